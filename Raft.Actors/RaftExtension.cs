@@ -34,17 +34,17 @@ public sealed class RaftExtension : IExtension
 {
     private readonly ExtendedActorSystem _system;
     private readonly PayloadCodec _codec;
-    private readonly Lock _pulseGate = new();
+    private readonly Lock _coalescerLock = new();
     private ImmutableList<StartedServer> _servers = [];
-    private (IActorRef Actor, string Dispatcher)? _pulse;
-    private bool? _arePeersProven;
-    private int _hasLookedAtRemoting;
+    private (IActorRef Actor, string Dispatcher)? _heartbeatCoalescer;
+    private bool? _arePeersAuthenticated;
+    private int _hasCheckedRemoting;
 
     internal RaftExtension(ExtendedActorSystem system)
     {
         _system = system;
         var isValidated = system.Settings.Setup.Get<ValidatedKeys>().HasValue;
-        foreach (var unknown in isValidated ? [] : ConfigurationKeys.UnknownIn(system.Settings.Config))
+        foreach (var unknown in isValidated ? [] : ConfigurationKeys.FindUnknown(system.Settings.Config))
         {
             system.Log.Warning("{0}", unknown);
         }
@@ -58,7 +58,7 @@ public sealed class RaftExtension : IExtension
     internal ImmutableList<StartedServer> Servers => Volatile.Read(ref _servers);
 
     /// <summary>The election rate limiter that all groups of this actor system share.</summary>
-    internal ElectionPace Elections { get; } = new();
+    internal ElectionRateLimiter Elections { get; } = new();
 
     /// <summary>By group: the evidence that this server was removed without being notified; null if there is none.</summary>
     internal ConcurrentDictionary<string, string?> MissedRemovals { get; } = new();
@@ -100,69 +100,69 @@ public sealed class RaftExtension : IExtension
     {
         settings = settings.Validate() with
         {
-            Journal = settings.Journal with { Plugin = JournalPluginOf(settings) },
-            Snapshots = settings.Snapshots with { Plugin = SnapshotPluginOf(settings) },
+            Journal = settings.Journal with { Plugin = SelectJournalPlugin(settings) },
+            Snapshots = settings.Snapshots with { Plugin = SelectSnapshotPlugin(settings) },
             InitialConfiguration = WithBoundPort(settings),
         };
         RaftStorage.RequireKind(_system.Settings.Config, settings);
-        var resolver = new DiscoveredPeerResolver(PeersOf(settings.Group));
-        Type? made = null;
-        var environment = new RaftEnvironment(settings, resolver, Make, _codec, NewSeed())
+        var resolver = new DiscoveredPeerResolver(CreatePeerResolver(settings.Group));
+        Type? stateMachineType = null;
+        var environment = new RaftEnvironment(settings, resolver, CreateStateMachine, _codec, NewSeed())
         {
             Changes = changes,
-            Pulse = PulseFor(settings),
+            CoalescedHeartbeat = GetHeartbeatCoalescer(settings),
             Elections = Elections,
             StateDirectory = () => RaftStorage.CreateStateDirectory(_system.Settings.Config, settings.Group, settings.ServerId),
-            ArePeersProven = ArePeersProven(),
+            ArePeersAuthenticated = ArePeersAuthenticated(),
             HasGauges = true,
             AnnouncesBuild = true,
             Files = new ReplicaFiles(
                 Path.Combine(RaftStorage.DirectoryOf(_system.Settings.Config, settings.Group), settings.ServerId.Value)),
         };
         var cluster = settings.Discovery.Enabled ? ICluster.Require(_system, "raft.discovery.enabled", "on") : null;
-        RequireFrames(settings);
-        if (Interlocked.Exchange(ref _hasLookedAtRemoting, 1) == 0)
+        ValidateFrameSize(settings);
+        if (Interlocked.Exchange(ref _hasCheckedRemoting, 1) == 0)
         {
-            WarnWithoutDoor();
-            WarnOfExposure();
+            WarnIfNoInboundFilter();
+            WarnIfExposed();
         }
 
         var supervisor = _system.ActorOf(RaftSupervisor.Props(environment), RaftSupervisor.NameOf(settings.Group));
         StartDiscovery(settings, supervisor, resolver, cluster);
 
         ShutDownWithSystem(supervisor, settings);
-        EarlyCompilation.Begin(_system);
-        var started = new StartedServer(_system, settings, supervisor, () => Volatile.Read(ref made)) { Changes = changes };
+        EarlyCompilation.Schedule(_system);
+        var started = new StartedServer(_system, settings, supervisor, () => Volatile.Read(ref stateMachineType)) { Changes = changes };
         ImmutableInterlocked.Update(ref _servers, known => known.Add(started));
         return supervisor;
 
-        IStateMachine Make()
+        IStateMachine CreateStateMachine()
         {
             var machine = stateMachine();
-            Volatile.Write(ref made, machine.GetType());
+            Volatile.Write(ref stateMachineType, machine.GetType());
             return machine;
         }
     }
 
-    internal IPeerResolver PeersOf(string group) =>
-        new ShortcutResolver(new RemotePeerResolver(_system, group), Shortcuts.Of(_system, group), _codec);
+    internal IPeerResolver CreatePeerResolver(string group) =>
+        new FastPathResolver(new RemotePeerResolver(_system, group), FastPathConnections.Of(_system, group), _codec);
 
     /// <summary>
     /// Returns the actor that sends the process's coalesced heartbeats. It runs on the dispatcher of the first group's node.
     /// A group on another dispatcher gets null and never quiesces, because it may have been moved there to escape starvation
     /// on the first one.
     /// </summary>
-    internal IActorRef? PulseFor(RaftSettings settings)
+    internal IActorRef? GetHeartbeatCoalescer(RaftSettings settings)
     {
-        lock (_pulseGate)
+        lock (_coalescerLock)
         {
-            var (actor, dispatcher) = _pulse ??=
-                (_system.SystemActorOf(PulseActor.Props(PulseAt, settings.Dispatcher), PulseActor.Name), settings.Dispatcher);
+            var (actor, dispatcher) = _heartbeatCoalescer ??=
+                (_system.SystemActorOf(CoalescedHeartbeatActor.Props(ResolveCoalescer, settings.Dispatcher), CoalescedHeartbeatActor.Name), settings.Dispatcher);
             return dispatcher == settings.Dispatcher ? actor : null;
         }
 
-        IActorRef PulseAt(Address process) => new ShortcutRef(
-            _system.Provider.ResolveActorRef($"{process}/system/{PulseActor.Name}"), Shortcuts.Of(_system), _codec);
+        IActorRef ResolveCoalescer(Address process) => new FastPathActorRef(
+            _system.Provider.ResolveActorRef($"{process}/system/{CoalescedHeartbeatActor.Name}"), FastPathConnections.Of(_system), _codec);
     }
 
     /// <summary>
@@ -170,7 +170,7 @@ public sealed class RaftExtension : IExtension
     /// the process alive.
     /// </summary>
     internal static Task ShutDownAsync(IActorRef supervisor, RaftSettings settings) => supervisor.Ask<object>(
-        new Shutdown { WithSystem = true }, settings.ElectionTimeout + settings.Journal.StallTimeout + settings.HeartbeatTimeout);
+        new Shutdown { IsSystemShutdown = true }, settings.ElectionTimeout + settings.Journal.StallTimeout + settings.HeartbeatTimeout);
 
     /// <summary>
     /// Replaces this server's address in the initial configuration with the one that Akka.Remote has bound, if its port is 0.
@@ -192,13 +192,13 @@ public sealed class RaftExtension : IExtension
             ? new DiscoveryEnvironment(
                 settings,
                 supervisor,
-                (_, _) => cluster.Look(system, settings.Discovery.Role),
+                (_, _) => cluster.GetView(system, settings.Discovery.Role),
                 resolver,
                 address => cluster.Down(system, address))
             : new DiscoveryEnvironment(
                 settings with { Discovery = ListedServers.Settings },
                 supervisor,
-                listed.Look,
+                listed.GetView,
                 resolver,
                 static _ => { });
         environment = environment with { ReportMissedRemoval = evidence => MissedRemovals[settings.Group] = evidence };
@@ -206,7 +206,7 @@ public sealed class RaftExtension : IExtension
     }
 
     /// <summary>Verifies that the largest log entry fits into an Akka.Remote frame. Does nothing without remoting.</summary>
-    private void RequireFrames(RaftSettings settings)
+    private void ValidateFrameSize(RaftSettings settings)
     {
         if (_system.Provider is Akka.Remote.IRemoteActorRefProvider)
         {
@@ -218,7 +218,7 @@ public sealed class RaftExtension : IExtension
     /// Returns whether each message is checked against its sender's certificate. Only then is a message known to come from a
     /// server of the group.
     /// </summary>
-    internal bool ArePeersProven() => _arePeersProven ??=
+    internal bool ArePeersAuthenticated() => _arePeersAuthenticated ??=
         _system.Provider is Akka.Remote.IRemoteActorRefProvider
         && IdentitySettings.Create(_system.Settings.Config).Mode == IdentityMode.On;
 
@@ -226,7 +226,7 @@ public sealed class RaftExtension : IExtension
     /// Logs a warning for each transport that has no inbound filter. A client-only application is not warned, because the
     /// filter would block the traffic of its own actors.
     /// </summary>
-    private void WarnWithoutDoor()
+    private void WarnIfNoInboundFilter()
     {
         var config = _system.Settings.Config;
         if (_system.Provider is not Akka.Remote.IRemoteActorRefProvider)
@@ -253,7 +253,7 @@ public sealed class RaftExtension : IExtension
     /// only warns, because the network may be secured in a way that it cannot see, and an upgrade must not keep an
     /// application from starting.
     /// </summary>
-    private void WarnOfExposure()
+    private void WarnIfExposed()
     {
         if (_system.Provider is Akka.Remote.IRemoteActorRefProvider
             && !_system.Settings.Config.GetBoolean("raft.tls.insecure", false)
@@ -270,16 +270,16 @@ public sealed class RaftExtension : IExtension
     /// Selects the journal plugin: the configured one, else the group's own from <see cref="RaftStorage"/>, else the actor
     /// system's default. Akka's in-memory journal is rejected unless it is named explicitly.
     /// </summary>
-    private string JournalPluginOf(RaftSettings settings)
+    private string SelectJournalPlugin(RaftSettings settings)
     {
         if (settings.Journal.Plugin.Length > 0)
         {
             return settings.Journal.Plugin;
         }
 
-        var own = RaftStorage.JournalPlugin(settings.Group);
+        var groupPlugin = RaftStorage.JournalPlugin(settings.Group);
         var config = _system.Settings.Config;
-        var plugin = config.HasPath(own) ? own : config.GetString("akka.persistence.journal.plugin", string.Empty);
+        var plugin = config.HasPath(groupPlugin) ? groupPlugin : config.GetString("akka.persistence.journal.plugin", string.Empty);
         return plugin.Length > 0 && !plugin.EndsWith(".inmem", StringComparison.Ordinal)
             ? plugin
             : throw new RaftConfigurationException(
@@ -292,16 +292,16 @@ public sealed class RaftExtension : IExtension
     /// Selects the snapshot store plugin: the configured one, else the group's own, else the actor system's default. Akka's
     /// local-file and in-memory stores are rejected unless they are named explicitly.
     /// </summary>
-    private string SnapshotPluginOf(RaftSettings settings)
+    private string SelectSnapshotPlugin(RaftSettings settings)
     {
         if (settings.Snapshots.Plugin.Length > 0)
         {
             return settings.Snapshots.Plugin;
         }
 
-        var own = RaftStorage.SnapshotPlugin(settings.Group);
+        var groupPlugin = RaftStorage.SnapshotPlugin(settings.Group);
         var config = _system.Settings.Config;
-        var plugin = config.HasPath(own) ? own : config.GetString("akka.persistence.snapshot-store.plugin", string.Empty);
+        var plugin = config.HasPath(groupPlugin) ? groupPlugin : config.GetString("akka.persistence.snapshot-store.plugin", string.Empty);
         return plugin.Length > 0
             && !plugin.EndsWith(".local", StringComparison.Ordinal)
             && !plugin.EndsWith(".inmem", StringComparison.Ordinal)

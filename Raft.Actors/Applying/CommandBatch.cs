@@ -12,7 +12,7 @@ internal sealed class CommandBatch
     private Command[] _commands = new Command[4];
     private object?[] _results = new object?[4];
     private int _count;
-    private bool? _isTakenAtOnce;
+    private bool? _supportsBatching;
 
     /// <summary>The results in command order. Valid after <see cref="ApplyTo"/>.</summary>
     public ReadOnlySpan<object?> Results => _results.AsSpan(0, _count);
@@ -41,7 +41,7 @@ internal sealed class CommandBatch
     /// <returns>Null on success; otherwise the exception and the range of commands that caused it.</returns>
     public StateMachineFault? ApplyTo(IStateMachine stateMachine)
     {
-        var length = (_isTakenAtOnce ??= HasOwnApplyBatch(stateMachine)) ? Math.Max(_count, 1) : 1;
+        var length = (_supportsBatching ??= ImplementsApplyBatch(stateMachine)) ? Math.Max(_count, 1) : 1;
         for (var first = 0; first < _count; first += length)
         {
             try
@@ -62,10 +62,10 @@ internal sealed class CommandBatch
     /// Returns whether the state machine implements ApplyBatch. If it does not, applying one command at a time is equivalent
     /// and identifies the command that failed.
     /// </summary>
-    private static bool HasOwnApplyBatch(IStateMachine stateMachine)
+    private static bool ImplementsApplyBatch(IStateMachine stateMachine)
     {
         var map = stateMachine.GetType().GetInterfaceMap(typeof(IStateMachine));
-        var place = Array.FindIndex(map.InterfaceMethods, static method => method.Name == nameof(IStateMachine.ApplyBatch));
-        return map.TargetMethods[place] is { } target && target.DeclaringType != typeof(IStateMachine);
+        var position = Array.FindIndex(map.InterfaceMethods, static method => method.Name == nameof(IStateMachine.ApplyBatch));
+        return map.TargetMethods[position] is { } target && target.DeclaringType != typeof(IStateMachine);
     }
 }

@@ -6,13 +6,13 @@ namespace Raft.Actors.Applying;
 /// <summary>
 /// Decodes commands, queries and results for the state machine and its clients. Raw bytes pass through unchanged.
 /// </summary>
-internal sealed class PayloadReading(PayloadCodec codec)
+internal sealed class PayloadDecoder(PayloadCodec codec)
 {
     /// <summary>Decodes the command in a log entry.</summary>
     /// <param name="entry">An entry of kind <see cref="EntryKind.Command"/>.</param>
     /// <param name="version">The group's state machine version at that entry.</param>
     /// <exception cref="PayloadException">This server cannot decode the command.</exception>
-    public Command CommandOf(LogEntry entry, int version)
+    public Command DecodeCommand(LogEntry entry, int version)
     {
         var isBytes = entry.Data.Format == PayloadFormat.Bytes;
         return new Command(
@@ -30,7 +30,7 @@ internal sealed class PayloadReading(PayloadCodec codec)
     /// <summary>Converts a query to the form that the state machine receives.</summary>
     /// <param name="query">The query as received: an encoded payload, bytes, or a local object.</param>
     /// <exception cref="PayloadException">This server cannot decode the query.</exception>
-    public object QueryOf(object query) => query switch
+    public object DecodeQuery(object query) => query switch
     {
         EncodedPayload encoded => codec.Decode(encoded) ?? throw new PayloadException("a query must not be null"),
         byte[] bytes => new ReadOnlyMemory<byte>(bytes),
@@ -41,22 +41,22 @@ internal sealed class PayloadReading(PayloadCodec codec)
     /// Prepares a response for the client. A result that a session has retained in encoded form is decoded only now, when a
     /// client asks for it.
     /// </summary>
-    /// <param name="answer">The response.</param>
+    /// <param name="response">The response.</param>
     /// <param name="entry">The entry that the response belongs to.</param>
     /// <returns>
-    /// The decoded response, or <see cref="AnswerNotKept"/> if this server cannot decode the retained result.
+    /// The decoded response, or <see cref="ResultNotRetained"/> if this server cannot decode the retained result.
     /// </returns>
-    public IRaftReply Readable(IRaftReply answer, LogEntry entry)
+    public IRaftReply DecodeResponse(IRaftReply response, LogEntry entry)
     {
         try
         {
-            return answer is Applied { Result: EncodedPayload kept } applied
-                ? applied with { Result = codec.Decode(kept) }
-                : answer;
+            return response is Applied { Result: EncodedPayload retained } applied
+                ? applied with { Result = codec.Decode(retained) }
+                : response;
         }
         catch (PayloadException)
         {
-            return new AnswerNotKept(entry.Session!.SessionId, entry.Session.Sequence, Outcome.Done);
+            return new ResultNotRetained(entry.Session!.SessionId, entry.Session.Sequence, Outcome.Done);
         }
     }
 }

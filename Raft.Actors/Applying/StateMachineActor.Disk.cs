@@ -22,7 +22,7 @@ internal sealed partial class StateMachineActor
 
     // The reason why the on-disk state conflicts with the log; null if no conflict is known. It is not persisted, because the
     // next incarnation detects the conflict again.
-    private string? _overruled;
+    private string? _invalidReason;
 
     private Bookmark Bookmark => new(_group, _lastApplied, _lastAppliedTerm, _version, _lastSkip);
 
@@ -31,7 +31,7 @@ internal sealed partial class StateMachineActor
     /// </summary>
     protected override SupervisorStrategy SupervisorStrategy() => new OneForOneStrategy(static _ => Directive.Escalate);
 
-    private void OnMessageOfDisk(object message)
+    private void OnDiskMessage(object message)
     {
         switch (message)
         {
@@ -41,23 +41,23 @@ internal sealed partial class StateMachineActor
             case Tick.Commit:
                 Commit();
                 break;
-            case SyncCheckpoint own:
-                Sync(own.Checkpoint);
+            case SyncCheckpoint syncRequest:
+                Sync(syncRequest.Checkpoint);
                 break;
-            case ReachCheckpoint order:
-                OnReach(order);
+            case ReachCheckpoint request:
+                OnReachCheckpoint(request);
                 break;
-            case StatePiece piece:
-                OnPiece(piece);
+            case StateChunk chunk:
+                OnStateChunk(chunk);
                 break;
-            case Tick.Silence:
-                OnSilence();
+            case Tick.FetchTimeout:
+                OnFetchTimeout();
                 break;
             case AbandonSnapshot:
                 EndFetch();
                 break;
             case SendState send:
-                OnSend(send);
+                OnSendState(send);
                 break;
             case Terminated ended:
                 _senders.RemoveAll(sender => sender.Actor.Equals(ended.ActorRef));
@@ -77,7 +77,7 @@ internal sealed partial class StateMachineActor
 
         try
         {
-            GoOnFrom(disk.Open(directory()));
+            ResumeFrom(disk.Open(directory()));
         }
         catch (StateDamagedException damage)
         {
@@ -97,7 +97,7 @@ internal sealed partial class StateMachineActor
         }
 
         // An empty state, such as one that an operator has cleared, does not need to be quarantined.
-        (_disk, _mustMoveState) = (disk, _mustMoveState && _lastApplied > 0);
+        (_disk, _mustQuarantineState) = (disk, _mustQuarantineState && _lastApplied > 0);
         Context.Parent.Tell(new StateOpened(_lastApplied));
         ScheduleScrub(isFirst: true);
     }
@@ -105,18 +105,18 @@ internal sealed partial class StateMachineActor
     /// <summary>
     /// Resumes from the serialized bookmark of the state machine's current state. Empty bytes mean a new state.
     /// </summary>
-    private void GoOnFrom(ReadOnlyMemory<byte> bytes)
+    private void ResumeFrom(ReadOnlyMemory<byte> bytes)
     {
-        (var bookmark, _sessions) = bytes.IsEmpty ? (new Bookmark(default, 0, 0, 0, 0), new SessionTable(codec)) : Read(bytes);
+        (var bookmark, _sessions) = bytes.IsEmpty ? (new Bookmark(default, 0, 0, 0, 0), new SessionTable(codec)) : ReadBookmark(bytes);
         (_group, _lastApplied, _lastAppliedTerm, _version, _lastSkip) = bookmark;
         if (!bytes.IsEmpty)
         {
             (_stateMachine as IRestoreObserver)?.OnRestored(_lastApplied);
-            WaitForTimedCommand();
+            ScheduleTimedCommand();
         }
     }
 
-    private (Bookmark Bookmark, SessionTable Sessions) Read(ReadOnlyMemory<byte> bytes)
+    private (Bookmark Bookmark, SessionTable Sessions) ReadBookmark(ReadOnlyMemory<byte> bytes)
     {
         var bookmark = Bookmark.Read(bytes, out var sessions);
         return (bookmark, SessionTable.Read(sessions.Span, codec));
@@ -127,14 +127,14 @@ internal sealed partial class StateMachineActor
     /// reported to the node as applied only once it knows that they are committed.
     /// </summary>
     /// <returns>False if the state contains an entry that the group has discarded or skipped.</returns>
-    private bool TryMatch(ApplyCommitted committed)
+    private bool TryMatchLog(ApplyCommitted committed)
     {
-        Join(committed.Group);
+        BindToGroup(committed.Group);
         foreach (var skip in committed.Skips)
         {
-            if (Bookmark.Ignores(skip))
+            if (Bookmark.ViolatesSkip(skip))
             {
-                Overrule($"it includes entry {skip.Index}, which the group has skipped");
+                InvalidateState($"it includes entry {skip.Index}, which the group has skipped");
                 return false;
             }
 
@@ -142,38 +142,38 @@ internal sealed partial class StateMachineActor
         }
 
         var index = Math.Min(_lastApplied, committed.CommitIndex);
-        if (index > _reported.Index && committed.Log.TermAt(index) is { } term && Has(index, term))
+        if (index > _reported.Index && committed.Log.TermAt(index) is { } term && ContainsEntry(index, term))
         {
-            Report(index, term);
+            ReportApplied(index, term);
         }
 
-        return _overruled is null;
+        return _invalidReason is null;
     }
 
     /// <summary>
     /// Returns whether the state includes a committed entry. Invalidates the state if it has a conflicting entry.
     /// </summary>
-    private bool Has(long index, long term)
+    private bool ContainsEntry(long index, long term)
     {
-        if (_overruled is null && Bookmark.Contradicts(index, term))
+        if (_invalidReason is null && Bookmark.Contradicts(index, term))
         {
-            Overrule($"it ends with entry {_lastApplied} of term {_lastAppliedTerm}, but entry {index} has term {term}");
+            InvalidateState($"it ends with entry {_lastApplied} of term {_lastAppliedTerm}, but entry {index} has term {term}");
         }
 
-        return _overruled is null && _lastApplied >= index;
+        return _invalidReason is null && _lastApplied >= index;
     }
 
-    private void Overrule(string reason)
+    private void InvalidateState(string reason)
     {
-        (_overruled, _isWaitingForState) = (reason, true);
-        Context.Parent.Tell(new StateOverruled(reason));
+        (_invalidReason, _isWaitingForState) = (reason, true);
+        Context.Parent.Tell(new StateInvalidated(reason));
     }
 
     /// <summary>
     /// Binds the state to a group, and throws if it belongs to another one. Such a state is never replaced, because it may be
     /// the last copy of that group's data.
     /// </summary>
-    private void Join(GroupIdentity group)
+    private void BindToGroup(GroupIdentity group)
     {
         if (!_group.IsNone && _group != group)
         {
@@ -188,7 +188,7 @@ internal sealed partial class StateMachineActor
     /// <summary>
     /// Schedules a commit that covers many commands, because most of a commit's cost is independent of their number.
     /// </summary>
-    private void CommitSoon()
+    private void ScheduleCommit()
     {
         if (_disk is not null && !_isCommitDue)
         {
@@ -217,9 +217,9 @@ internal sealed partial class StateMachineActor
     /// </summary>
     private void Sync(StoredSnapshot checkpoint)
     {
-        if (_mustMoveState)
+        if (_mustQuarantineState)
         {
-            Context.Parent.Tell(new SnapshotFailed(checkpoint.Number, _overruled!));
+            Context.Parent.Tell(new SnapshotFailed(checkpoint.Number, _invalidReason!));
             return;
         }
 
@@ -250,9 +250,9 @@ internal sealed partial class StateMachineActor
         var content = snapshot.Content;
         if (_disk is not null)
         {
-            Join(content.Configuration.Identity);
+            BindToGroup(content.Configuration.Identity);
             FailFetch("another snapshot is being restored");
-            if (Has(content.Index, content.Term))
+            if (ContainsEntry(content.Index, content.Term))
             {
                 OnRestored(snapshot);
                 return true;
@@ -266,7 +266,7 @@ internal sealed partial class StateMachineActor
             return false;
         }
 
-        FailRestore(snapshot, _disk is null ? NotDurable : _overruled ?? $"its on-disk state ends with entry {_lastApplied}");
+        FailRestore(snapshot, _disk is null ? NotDurable : _invalidReason ?? $"its on-disk state ends with entry {_lastApplied}");
         return true;
     }
 }

@@ -26,7 +26,7 @@ internal sealed partial class StateMachineActor
 
     // Null while the state is trusted.
     private StateIsolated? _isolation;
-    private bool _mustMoveState;
+    private bool _mustQuarantineState;
     private ReplicaMarks _marks = ReplicaMarks.None;
     private bool _areMarksStored = true;
 
@@ -40,12 +40,12 @@ internal sealed partial class StateMachineActor
         switch (message)
         {
             case ProbeHashing:
-                Context.Parent.Tell(new HashingProbed(_fault is null && !IsWithoutState ? IsHashable() : null));
+                Context.Parent.Tell(new HashingProbed(_fault is null && !IsStateUnavailable ? IsHashable() : null));
                 return true;
             case CopyMarked marked:
-                Mark(_marks with { IsCopy = marked.IsCopy });
+                SaveMarks(_marks with { IsCopy = marked.IsCopy });
                 return true;
-            case ForgetOutvoted:
+            case ClearOutvotedMark:
                 // The node restarts with a new actor, which must not happen while the mark remains, so a write failure is not
                 // caught.
                 files.WriteMarks(_marks with { Outvoted = null });
@@ -84,7 +84,7 @@ internal sealed partial class StateMachineActor
         }
     }
 
-    private void Mark(ReplicaMarks marks)
+    private void SaveMarks(ReplicaMarks marks)
     {
         try
         {
@@ -115,7 +115,7 @@ internal sealed partial class StateMachineActor
 
         switch (IntegrityFormat.Decode(entry))
         {
-            case VerifyReplicas start when settings.AreChecksOn && !IsSuperseded(entry.Index, committed):
+            case VerifyReplicas start when settings.AreChecksEnabled && !IsSuperseded(entry.Index, committed):
                 StopHashing();
                 StartHashing(entry.Index, start.Source);
                 break;
@@ -133,14 +133,14 @@ internal sealed partial class StateMachineActor
                         Term = entry.Term,
                         Journal = committed.Journal,
                     };
-                    Mark(_marks with { Outvoted = outvoted });
+                    SaveMarks(_marks with { Outvoted = outvoted });
                     Isolate(outvoted);
                     SaveToQuarantine();
                 }
                 else
                 {
                     // Rebuilding the state from the log also completes a repair.
-                    Mark(_marks with { IsQuarantined = false });
+                    SaveMarks(_marks with { IsQuarantined = false });
                 }
 
                 break;
@@ -226,7 +226,7 @@ internal sealed partial class StateMachineActor
 
     private void ScheduleScrub(bool isFirst)
     {
-        if (settings.Integrity is { IsScrubbingOn: true } scrubbing)
+        if (settings.Integrity is { IsScrubbingEnabled: true } scrubbing)
         {
             var delay = isFirst ? scrubbing.FirstScrubDelay(_random) : scrubbing.ScrubInterval;
             Timers.StartSingleTimer(Tick.Scrub, Tick.Scrub, delay);
@@ -235,7 +235,7 @@ internal sealed partial class StateMachineActor
 
     private void StartScrub()
     {
-        if (_fault is not null || IsWithoutState)
+        if (_fault is not null || IsStateUnavailable)
         {
             ScheduleScrub(isFirst: true);
             return;
@@ -331,12 +331,12 @@ internal sealed partial class StateMachineActor
     private void Isolate(StateIsolated isolation)
     {
         _isolation = isolation;
-        (_overruled, _isWaitingForState, _mustMoveState) = (isolation.Reason, true, _stateMachine is IDurableStateMachine);
+        (_invalidReason, _isWaitingForState, _mustQuarantineState) = (isolation.Reason, true, _stateMachine is IDurableStateMachine);
 
         // The open transaction may hold a partially applied command.
         _isCommitDue = false;
         _batch.Clear();
-        Array.Clear(_answers);
+        Array.Clear(_responses);
         Timers.Cancel(Tick.CommandDue);
         StopReaders();
         _senders.ForEach(static sender => Context.Stop(sender.Actor));
@@ -374,8 +374,8 @@ internal sealed partial class StateMachineActor
         try
         {
             var target = files.QuarantineState(_marks);
-            Mark(_marks with { IsQuarantined = true });
-            _mustMoveState = false;
+            SaveMarks(_marks with { IsQuarantined = true });
+            _mustQuarantineState = false;
             Context.GetLogger().Warning("{Server} moved its old state to {Path}", settings.PersistenceId, target);
         }
         catch (Exception immovable) when (immovable is IOException or UnauthorizedAccessException)

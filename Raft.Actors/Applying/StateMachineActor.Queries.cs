@@ -9,13 +9,13 @@ namespace Raft.Actors.Applying;
 /// </summary>
 internal sealed partial class StateMachineActor
 {
-    private readonly List<DiskWork> _begun = [];
+    private readonly List<DiskWork> _startedQueries = [];
 
     /// <summary>
     /// Converts a query's exception to a failure. Damaged state is reported as <see cref="Unavailable"/>, so that the client
     /// retries on another server.
     /// </summary>
-    private static RaftFailure Failed(Exception thrown, IActorRef self)
+    private static RaftFailure ToQueryFailure(Exception thrown, IActorRef self)
     {
         if (thrown is not StateDamagedException damage)
         {
@@ -26,7 +26,7 @@ internal sealed partial class StateMachineActor
         return new Unavailable($"its state is damaged: {damage.Message}");
     }
 
-    private DiskWork WorkOf(Func<object?> work, ReadResult answer, IActorRef client)
+    private DiskWork CreateQueryWork(Func<object?> work, ReadResult response, IActorRef client)
     {
         var self = Self;
         return new DiskWork(Run, client, IsQuery: true);
@@ -35,64 +35,64 @@ internal sealed partial class StateMachineActor
         {
             try
             {
-                return answer with { Result = work() };
+                return response with { Result = work() };
             }
             catch (Exception thrown)
             {
-                return Failed(thrown, self);
+                return ToQueryFailure(thrown, self);
             }
         }
     }
 
-    private void OnQueries(RunQueries asked)
+    private void OnQueries(RunQueries request)
     {
-        foreach (var query in asked.Queries)
+        foreach (var query in request.Queries)
         {
-            if (AnswerOrBegin(query) is { } answer)
+            if (RunOrStartQuery(query) is { } response)
             {
-                query.Client.Tell(answer);
+                query.Client.Tell(response);
             }
         }
 
-        if (_begun.Count > 0)
+        if (_startedQueries.Count > 0)
         {
-            PassToWorkers();
+            DispatchQueries();
         }
     }
 
-    private IRaftReply? AnswerOrBegin(ClientQuery asked)
+    private IRaftReply? RunOrStartQuery(ClientQuery request)
     {
-        if (IsWithoutState)
+        if (IsStateUnavailable)
         {
             return new Unavailable(_isolation?.Reason ?? "it is waiting for its state to be restored");
         }
 
         if (_fault is not null)
         {
-            return Failed(_fault.Cause, Self);
+            return ToQueryFailure(_fault.Cause, Self);
         }
 
         try
         {
-            var query = _reading.QueryOf(asked.Query);
+            var query = _decoder.DecodeQuery(request.Query);
             if (_disk?.BeginQuery(query) is not { } work)
             {
-                return new ReadResult(_lastApplied, _stateMachine.Query(query)) { Staleness = asked.Staleness };
+                return new ReadResult(_lastApplied, _stateMachine.Query(query)) { Staleness = request.Staleness };
             }
 
-            _begun.Add(WorkOf(work, new ReadResult(_lastApplied, null) { Staleness = asked.Staleness }, asked.Client));
+            _startedQueries.Add(CreateQueryWork(work, new ReadResult(_lastApplied, null) { Staleness = request.Staleness }, request.Client));
             return null;
         }
         catch (Exception thrown)
         {
-            return Failed(thrown, Self);
+            return ToQueryFailure(thrown, Self);
         }
     }
 
     /// <summary>
     /// Hands the started queries to the disk workers. Commits first, because workers see only committed state.
     /// </summary>
-    private void PassToWorkers()
+    private void DispatchQueries()
     {
         try
         {
@@ -100,19 +100,19 @@ internal sealed partial class StateMachineActor
         }
         catch (Exception thrown)
         {
-            _begun.ForEach(work => work.Receiver.Tell(new Unavailable($"it failed to commit its state: {thrown.Message}")));
-            _begun.Clear();
+            _startedQueries.ForEach(work => work.Receiver.Tell(new Unavailable($"it failed to commit its state: {thrown.Message}")));
+            _startedQueries.Clear();
             throw;
         }
 
-        foreach (var work in _begun)
+        foreach (var work in _startedQueries)
         {
-            if (!_workers.TryAnswer(work))
+            if (!_workers.TryEnqueueQuery(work))
             {
                 work.Receiver.Tell(new Overloaded(DiskWorkers.MaxQueries, PendingRead.RetryAfter));
             }
         }
 
-        _begun.Clear();
+        _startedQueries.Clear();
     }
 }

@@ -18,7 +18,7 @@ internal sealed record SnapshotSource(IActorRef Store, SnapshotKeys Keys, TimeSp
 internal sealed partial class StateMachineActor
 {
     private readonly Random _random = new(snapshots.Seed);
-    private readonly List<ApplyCommitted> _held = [];
+    private readonly List<ApplyCommitted> _deferred = [];
     private StateRestoration? _restoration;
     private StateReplacement _replacement = new();
 
@@ -38,7 +38,7 @@ internal sealed partial class StateMachineActor
 
     private void OnTakeView(TakeView take)
     {
-        if (_fault is not null || IsWithoutState)
+        if (_fault is not null || IsStateUnavailable)
         {
             Context.Parent.Tell(new SnapshotFailed(take.Number, "the state machine has no trusted state"));
             return;
@@ -67,29 +67,29 @@ internal sealed partial class StateMachineActor
         }
     }
 
-    private void OnCheck(CheckReplacement check)
+    private void OnCheckReplacement(CheckReplacement check)
     {
-        var isWhole = false;
-        var answer = _disk is not null ? new RestoreRefused(StateReplacement.NotOnDisk, Outcome.Unknown)
-            : _fault is not null || IsWithoutState ? new Unavailable("the state machine has no trusted state")
-            : _replacement.Check(check.RestoreId, _stateMachine.BeginRestore, out isWhole);
-        Context.Parent.Tell(new ReplacementChecked(check.RestoreId, answer, isWhole));
+        var isComplete = false;
+        var response = _disk is not null ? new RestoreRefused(StateReplacement.DurableStateUnsupported, Outcome.Unknown)
+            : _fault is not null || IsStateUnavailable ? new Unavailable("the state machine has no trusted state")
+            : _replacement.Check(check.RestoreId, _stateMachine.BeginRestore, out isComplete);
+        Context.Parent.Tell(new ReplacementChecked(check.RestoreId, response, isComplete));
     }
 
     /// <summary>
     /// Replaces the state with an uploaded snapshot at the entry's index. Returns false if that fails, which faults this
     /// replica.
     /// </summary>
-    private bool TryReplace(LogEntry entry, out IRaftReply? answer)
+    private bool TryReplace(LogEntry entry, out IRaftReply? response)
     {
         try
         {
             // A leader with in-memory state accepted this restore. A bookmark does not hold the earlier restore steps, so a
             // server with on-disk state would diverge.
-            answer = _disk is null
+            response = _disk is null
                 ? _replacement.Complete(entry, _stateMachine.BeginRestore)
-                : throw new NotSupportedException(StateReplacement.NotOnDisk);
-            if (answer is SnapshotRestored restored && restored.Index == entry.Index
+                : throw new NotSupportedException(StateReplacement.DurableStateUnsupported);
+            if (response is SnapshotRestored restored && restored.Index == entry.Index
                 && _stateMachine is IRestoreObserver observer)
             {
                 observer.OnImported(entry.Timestamp);
@@ -100,7 +100,7 @@ internal sealed partial class StateMachineActor
         }
         catch (Exception thrown)
         {
-            answer = null;
+            response = null;
             Fault(entry.Index, entry.Term, entry.Index, thrown);
             return false;
         }
@@ -141,7 +141,7 @@ internal sealed partial class StateMachineActor
         }
     }
 
-    private void OnChunk(LoadSnapshotResult loaded)
+    private void OnChunkLoaded(LoadSnapshotResult loaded)
     {
         // Ignore a chunk that was loaded for a superseded restore.
         if (_restoration is not { } restoration
@@ -153,7 +153,7 @@ internal sealed partial class StateMachineActor
         bool isDone;
         try
         {
-            isDone = restoration.Take(loaded);
+            isDone = restoration.AddChunk(loaded);
         }
         catch (Exception thrown)
         {
@@ -174,15 +174,15 @@ internal sealed partial class StateMachineActor
         _lastAppliedTerm = restoration.Snapshot.Content.Term;
         _version = restoration.Snapshot.Content.Configuration.StateMachineVersion;
         EndRestoration();
-        (_overruled, _isolation, _mustMoveState) = (null, null, false);
-        ShowRestored(restoration);
+        (_invalidReason, _isolation, _mustQuarantineState) = (null, null, false);
+        NotifyRestoreObserver(restoration);
         if (_isolation is { } isolation)
         {
             FailRestore(restoration.Snapshot, isolation.Reason);
             return;
         }
 
-        CommitSoon();
+        ScheduleCommit();
         OnRestored(restoration.Snapshot);
     }
 
@@ -190,21 +190,21 @@ internal sealed partial class StateMachineActor
     private void OnRestored(StoredSnapshot snapshot)
     {
         _isWaitingForState = false;
-        Mark(_marks with { Outvoted = null, IsQuarantined = false });
+        SaveMarks(_marks with { Outvoted = null, IsQuarantined = false });
         _reported = snapshot.Index > _reported.Index ? (snapshot.Index, snapshot.Content.Term) : _reported;
         Context.Parent.Tell(new StateRestored(snapshot));
-        WaitForTimedCommand();
-        ApplyHeld();
+        ScheduleTimedCommand();
+        ApplyDeferred();
     }
 
-    private void ApplyHeld()
+    private void ApplyDeferred()
     {
-        ApplyCommitted[] held = [.. _held];
-        _held.Clear();
-        Array.ForEach(held, OnReceive);
+        ApplyCommitted[] deferred = [.. _deferred];
+        _deferred.Clear();
+        Array.ForEach(deferred, OnReceive);
     }
 
-    private void ShowRestored(StateRestoration restoration)
+    private void NotifyRestoreObserver(StateRestoration restoration)
     {
         try
         {
@@ -219,7 +219,7 @@ internal sealed partial class StateMachineActor
         }
     }
 
-    private void OnChunkFailed(LoadSnapshotFailed failed)
+    private void OnChunkLoadFailed(LoadSnapshotFailed failed)
     {
         if (_restoration is not { } restoration)
         {
@@ -247,12 +247,12 @@ internal sealed partial class StateMachineActor
     private void FailRestore(StoredSnapshot snapshot, string reason)
     {
         EndRestoration();
-        foreach (var pending in _held.SelectMany(static committed => committed.Replies))
+        foreach (var pending in _deferred.SelectMany(static committed => committed.Replies))
         {
             pending.Client.Tell(new StateMachineFailed(pending.Index, reason, Outcome.Unknown));
         }
 
-        _held.Clear();
+        _deferred.Clear();
         Context.Parent.Tell(new RestoreFailed(snapshot, reason));
     }
 
@@ -263,11 +263,11 @@ internal sealed partial class StateMachineActor
         Timers.Cancel(Tick.Load);
     }
 
-    private void Hold(ApplyCommitted committed)
+    private void Defer(ApplyCommitted committed)
     {
         if (_restoration is not null || _fetch is not null)
         {
-            _held.Add(committed);
+            _deferred.Add(committed);
             return;
         }
 
@@ -282,7 +282,7 @@ internal sealed partial class StateMachineActor
         Load,
         CommandDue,
         Commit,
-        Silence,
+        FetchTimeout,
         Scrub,
     }
 }

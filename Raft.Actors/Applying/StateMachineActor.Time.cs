@@ -7,7 +7,7 @@ internal sealed partial class StateMachineActor
 {
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
 
-    private void WaitForTimedCommand()
+    private void ScheduleTimedCommand()
     {
         if (_stateMachine is not ITimedStateMachine timed || _isolation is not null)
         {

@@ -23,13 +23,13 @@ internal sealed partial class StateMachineActor
     private Fetch? _fetch;
 
     /// <summary>Whether the state is being restored or fetched, so that no entries are applied and no queries run.</summary>
-    private bool IsWithoutState => _isWaitingForState || _fetch is not null;
+    private bool IsStateUnavailable => _isWaitingForState || _fetch is not null;
 
-    private void OnSend(SendState send)
+    private void OnSendState(SendState send)
     {
-        var (follower, wanted) = (send.Link.Follower, send.Wanted);
+        var (follower, wanted) = (send.Link.Follower, send.Request);
         var sender = _senders.Find(known => known.Follower == follower && known.Stream == wanted.Stream).Actor;
-        if (sender is null && wanted.Offset == 0 && _disk is not null && !IsWithoutState && TryGoToCommit())
+        if (sender is null && wanted.Offset == 0 && _disk is not null && !IsStateUnavailable && TryReachCommitBoundary())
         {
             _senders.FindAll(known => known.Follower == follower).ForEach(static known => Context.Stop(known.Actor));
             sender = StartSender(send);
@@ -44,8 +44,8 @@ internal sealed partial class StateMachineActor
         IStateMachineSnapshot view;
         try
         {
-            var leadsHere = !wanted.Mark.IsEmpty && wanted.Lineage == Bookmark.Lineage;
-            view = leadsHere ? _disk!.TakeChanges(wanted.Mark) : _disk!.TakeSnapshot();
+            var canSendChanges = !wanted.Mark.IsEmpty && wanted.Lineage == Bookmark.Lineage;
+            view = canSendChanges ? _disk!.TakeChanges(wanted.Mark) : _disk!.TakeSnapshot();
         }
         catch (StateDamagedException damage)
         {
@@ -59,11 +59,11 @@ internal sealed partial class StateMachineActor
             return null;
         }
 
-        var (own, clock) = (settings, Context.System.Scheduler);
+        var (serverSettings, clock) = (settings, Context.System.Scheduler);
         var state = new OutgoingState(
             link.Header, wanted.Stream, Bookmark.Write(_sessions), view,
-            own.Replication.MaxBytesPerMessage, own.Snapshots.MaxMessagesInFlight, () => clock.HighResMonotonicClock);
-        var props = Props.Create(() => new StateSender(send, state, own)).On(DiskWorkers.Dispatcher);
+            serverSettings.Replication.MaxBytesPerMessage, serverSettings.Snapshots.MaxMessagesInFlight, () => clock.HighResMonotonicClock);
+        var props = Props.Create(() => new StateSender(send, state, serverSettings)).On(DiskWorkers.Dispatcher);
         var sender = Context.Watch(Context.ActorOf(props, $"sender-{++_sendersStarted}"));
         _senders.Add((link.Follower, wanted.Stream, sender));
         return sender;
@@ -75,9 +75,9 @@ internal sealed partial class StateMachineActor
     /// empty one.
     /// </summary>
     /// <returns>False while other threads still use the state machine that must be replaced.</returns>
-    private bool TryGoToCommit()
+    private bool TryReachCommitBoundary()
     {
-        if (!_mustMoveState && (_fault is null || _isReopened))
+        if (!_mustQuarantineState && (_fault is null || _isReopened))
         {
             Commit();
             return true;
@@ -90,44 +90,44 @@ internal sealed partial class StateMachineActor
 
         _disk!.Dispose();
         (_disk, _isReopened) = (null, _fault is not null);
-        if (_mustMoveState)
+        if (_mustQuarantineState)
         {
             MoveStateToQuarantine();
         }
 
         _stateMachine = factory();
         OpenIfDurable();
-        return !_mustMoveState;
+        return !_mustQuarantineState;
     }
 
-    private void OnReach(ReachCheckpoint order)
+    private void OnReachCheckpoint(ReachCheckpoint request)
     {
-        var (number, content) = (order.Checkpoint.Number, order.Checkpoint.Content);
+        var (number, content) = (request.Checkpoint.Number, request.Checkpoint.Content);
         EndFetch();
-        if (_disk is null || _restoration is not null || !TryGoToCommit())
+        if (_disk is null || _restoration is not null || !TryReachCommitBoundary())
         {
             Context.Parent.Tell(new SnapshotFailed(number, _disk is null ? NotDurable : "the state machine is busy"));
             return;
         }
 
-        Join(content.Configuration.Identity);
-        if (Has(content.Index, content.Term))
+        BindToGroup(content.Configuration.Identity);
+        if (ContainsEntry(content.Index, content.Term))
         {
-            Sync(order.Checkpoint);
+            Sync(request.Checkpoint);
             return;
         }
 
-        var mark = _overruled is null ? _disk.Mark().ToArray() : [];
-        if (mark.Length > StateWanted.MaxMarkBytes)
+        var mark = _invalidReason is null ? _disk.Mark().ToArray() : [];
+        if (mark.Length > StateTransferRequest.MaxMarkBytes)
         {
-            var reason = $"the state machine's mark is {mark.Length} bytes long; the limit is {StateWanted.MaxMarkBytes}";
+            var reason = $"the state machine's mark is {mark.Length} bytes long; the limit is {StateTransferRequest.MaxMarkBytes}";
             Context.Parent.Tell(new SnapshotFailed(number, reason));
             return;
         }
 
-        var wanted = new StateWanted(order.Header, _random.NextInt64(), 0, IsRepeated: false, Bookmark.Lineage, mark);
-        _fetch = new Fetch(order, wanted, new IncomingState(bookmark => BeginRestore(Read(bookmark).Bookmark, content)));
-        Ask(_fetch);
+        var wanted = new StateTransferRequest(request.Header, _random.NextInt64(), 0, IsRepeated: false, Bookmark.Lineage, mark);
+        _fetch = new Fetch(request, wanted, new IncomingState(bookmark => BeginRestore(ReadBookmark(bookmark).Bookmark, content)));
+        RequestChunks(_fetch);
     }
 
     /// <summary>
@@ -137,45 +137,45 @@ internal sealed partial class StateMachineActor
     private IStateMachineRestore BeginRestore(Bookmark offered, SnapshotDescriptor checkpoint)
     {
         var needed = Math.Max(checkpoint.Index, _reported.Index);
-        var flaw = offered.Group != _group ? $"belongs to group {offered.Group}, not to {_group}"
+        var problem = offered.Group != _group ? $"belongs to group {offered.Group}, not to {_group}"
             : offered.Index < needed ? $"ends with entry {offered.Index}, before entry {needed}"
             : offered.Version > SupportedVersion
                 ? $"has version {offered.Version}, but this server supports only up to {SupportedVersion}; upgrade this server"
             : null;
-        return flaw is null ? _stateMachine.BeginRestore() : throw new InvalidDataException($"the leader's state {flaw}");
+        return problem is null ? _stateMachine.BeginRestore() : throw new InvalidDataException($"the leader's state {problem}");
     }
 
-    private void Ask(Fetch fetch)
+    private void RequestChunks(Fetch fetch)
     {
-        var wanted = fetch.Wanted with { Offset = fetch.State.Offset, IsRepeated = fetch.Silence > TimeSpan.Zero };
-        fetch.Order.Leader.Tell(wanted, Context.Parent);
-        Timers.StartSingleTimer(Tick.Silence, Tick.Silence, settings.Replication.ResponseTimeout);
+        var wanted = fetch.Wanted with { Offset = fetch.State.Offset, IsRepeated = fetch.IdleTime > TimeSpan.Zero };
+        fetch.Request.Leader.Tell(wanted, Context.Parent);
+        Timers.StartSingleTimer(Tick.FetchTimeout, Tick.FetchTimeout, settings.Replication.ResponseTimeout);
     }
 
-    private void OnSilence()
+    private void OnFetchTimeout()
     {
         var fetch = _fetch!;
-        fetch.Silence += settings.Replication.ResponseTimeout;
-        if (fetch.Silence < settings.Replication.TransferSilence)
+        fetch.IdleTime += settings.Replication.ResponseTimeout;
+        if (fetch.IdleTime < settings.Replication.SnapshotIdleTimeout)
         {
-            Ask(fetch);
+            RequestChunks(fetch);
         }
         else
         {
-            FailFetch($"the leader has sent no state data for {fetch.Silence}; check the leader's log for the cause");
+            FailFetch($"the leader has sent no state data for {fetch.IdleTime}; check the leader's log for the cause");
         }
     }
 
-    private void OnPiece(StatePiece piece)
+    private void OnStateChunk(StateChunk chunk)
     {
-        if (_fetch is not { } fetch || piece.Stream != fetch.Wanted.Stream)
+        if (_fetch is not { } fetch || chunk.Stream != fetch.Wanted.Stream)
         {
             return;
         }
 
         try
         {
-            if (!fetch.State.Take(piece))
+            if (!fetch.State.Accept(chunk))
             {
                 return;
             }
@@ -189,15 +189,15 @@ internal sealed partial class StateMachineActor
 
         if (!fetch.State.IsComplete)
         {
-            fetch.Silence = TimeSpan.Zero;
-            Ask(fetch);
+            fetch.IdleTime = TimeSpan.Zero;
+            RequestChunks(fetch);
             return;
         }
 
         _disk!.Commit(fetch.State.Bookmark);
-        (_overruled, _isolation) = (null, null);
-        GoOnFrom(fetch.State.Bookmark);
-        Sync(fetch.Order.Checkpoint);
+        (_invalidReason, _isolation) = (null, null);
+        ResumeFrom(fetch.State.Bookmark);
+        Sync(fetch.Request.Checkpoint);
         EndFetch();
     }
 
@@ -205,7 +205,7 @@ internal sealed partial class StateMachineActor
     {
         if (_fetch is { } fetch)
         {
-            Context.Parent.Tell(new SnapshotFailed(fetch.Order.Checkpoint.Number, reason));
+            Context.Parent.Tell(new SnapshotFailed(fetch.Request.Checkpoint.Number, reason));
             EndFetch();
         }
     }
@@ -215,17 +215,17 @@ internal sealed partial class StateMachineActor
         if (_fetch is { } fetch)
         {
             _fetch = null;
-            Timers.Cancel(Tick.Silence);
+            Timers.Cancel(Tick.FetchTimeout);
             fetch.State.Dispose();
-            WaitForTimedCommand();
-            ApplyHeld();
+            ScheduleTimedCommand();
+            ApplyDeferred();
         }
     }
 
     /// <summary>One attempt to fetch the leader's state.</summary>
-    private sealed record Fetch(ReachCheckpoint Order, StateWanted Wanted, IncomingState State)
+    private sealed record Fetch(ReachCheckpoint Request, StateTransferRequest Wanted, IncomingState State)
     {
         /// <summary>The time since the stream last made progress.</summary>
-        public TimeSpan Silence { get; set; }
+        public TimeSpan IdleTime { get; set; }
     }
 }

@@ -30,9 +30,9 @@ internal sealed partial class StateMachineActor(
     FailedEntries? failed, ServerMetrics metrics, IReplicaFiles files, bool reportsBuild)
     : UntypedActor, IWithTimers
 {
-    private readonly PayloadReading _reading = new(codec);
+    private readonly PayloadDecoder _decoder = new(codec);
     private readonly CommandBatch _batch = new();
-    private readonly IRaftReply?[] _answers = new IRaftReply?[settings.StateMachineMaxBatchSize];
+    private readonly IRaftReply?[] _responses = new IRaftReply?[settings.StateMachineMaxBatchSize];
     private IStateMachine _stateMachine = factory();
     private SessionTable _sessions = new(codec);
     private long _lastApplied;
@@ -81,16 +81,16 @@ internal sealed partial class StateMachineActor(
     {
         switch (message)
         {
-            case ApplyCommitted committed when IsWithoutState:
-                Hold(committed);
+            case ApplyCommitted committed when IsStateUnavailable:
+                Defer(committed);
                 break;
             case ApplyCommitted committed:
                 OnCommitted(committed);
                 break;
-            case RunQueries asked:
-                OnQueries(asked);
+            case RunQueries request:
+                OnQueries(request);
                 break;
-            case TellVersion:
+            case GetSupportedVersion:
                 Context.Parent.Tell(new VersionSupported(SupportedVersion));
                 break;
             case TakeView take:
@@ -100,13 +100,13 @@ internal sealed partial class StateMachineActor(
                 OnRestore(restore);
                 break;
             case CheckReplacement check:
-                OnCheck(check);
+                OnCheckReplacement(check);
                 break;
             case LoadSnapshotResult loaded:
-                OnChunk(loaded);
+                OnChunkLoaded(loaded);
                 break;
             case LoadSnapshotFailed failed:
-                OnChunkFailed(failed);
+                OnChunkLoadFailed(failed);
                 break;
             case Tick.Load:
                 LoadNextChunk();
@@ -115,16 +115,16 @@ internal sealed partial class StateMachineActor(
                 OnCommandDue();
                 break;
             case var _ when !OnIntegrityMessage(message):
-                OnMessageOfDisk(message);
+                OnDiskMessage(message);
                 break;
         }
     }
 
     private void OnCommitted(ApplyCommitted committed)
     {
-        if (_disk is not null && _fault is null && !TryMatch(committed))
+        if (_disk is not null && _fault is null && !TryMatchLog(committed))
         {
-            Hold(committed);
+            Defer(committed);
             return;
         }
 
@@ -151,8 +151,8 @@ internal sealed partial class StateMachineActor(
     {
         while (_lastApplied < committed.CommitIndex && _fault is null && _isolation is null)
         {
-            var lastIndex = Collect(committed);
-            if (_fault is not null || _isolation is not null || !TryApply(out var took))
+            var lastIndex = CollectBatch(committed);
+            if (_fault is not null || _isolation is not null || !TryApply(out var elapsed))
             {
                 break;
             }
@@ -166,23 +166,23 @@ internal sealed partial class StateMachineActor(
             for (var index = _lastApplied + 1; index <= lastIndex; index++)
             {
                 var entry = committed.Log[index];
-                var answer = _answers[index - _lastApplied - 1] ?? Complete(entry, _batch.Results[result++]);
+                var response = _responses[index - _lastApplied - 1] ?? Complete(entry, _batch.Results[result++]);
                 if (reply < committed.Replies.Length && committed.Replies[reply].Index == index)
                 {
-                    committed.Replies[reply].Client.Tell(RefusalOf(entry) ?? _reading.Readable(answer, entry));
+                    committed.Replies[reply].Client.Tell(GetFilterRejection(entry) ?? _decoder.DecodeResponse(response, entry));
                     reply++;
                 }
             }
 
             var commands = _batch.Results.Length;
             _batch.Clear();
-            Array.Clear(_answers);
+            Array.Clear(_responses);
             _lastApplied = lastIndex;
             _lastAppliedTerm = committed.Log[lastIndex].Term;
-            Report(_lastApplied, _lastAppliedTerm);
-            CommitSoon();
-            metrics.Applied(took, commands);
-            WaitForTimedCommand();
+            ReportApplied(_lastApplied, _lastAppliedTerm);
+            ScheduleCommit();
+            metrics.RecordApplied(elapsed, commands);
+            ScheduleTimedCommand();
         }
     }
 
@@ -190,10 +190,10 @@ internal sealed partial class StateMachineActor(
     /// Collects the commands of the next batch, and the responses to entries that the state machine does not execute.
     /// </summary>
     /// <returns>The index of the last entry in the batch.</returns>
-    private long Collect(ApplyCommitted committed)
+    private long CollectBatch(ApplyCommitted committed)
     {
         long lastIndex;
-        var end = Math.Min(committed.CommitIndex, _lastApplied + _answers.Length);
+        var end = Math.Min(committed.CommitIndex, _lastApplied + _responses.Length);
         if (failed is not null && _lastApplied < failed.Last)
         {
             end = Math.Min(end, Math.Max(_lastApplied + 1, failed.First - 1));
@@ -204,7 +204,7 @@ internal sealed partial class StateMachineActor(
             var entry = committed.Log[lastIndex + 1];
             if (committed.IsSkipped(entry))
             {
-                if (!TrySkip(entry, out _answers[lastIndex - _lastApplied]))
+                if (!TrySkip(entry, out _responses[lastIndex - _lastApplied]))
                 {
                     break;
                 }
@@ -220,7 +220,7 @@ internal sealed partial class StateMachineActor(
                     break;
                 }
 
-                if (!TryShow(observer, entry))
+                if (!TryNotifyConfiguration(observer, entry))
                 {
                     break;
                 }
@@ -246,7 +246,7 @@ internal sealed partial class StateMachineActor(
             _replacement.Advance(_sessions.Time);
             if (entry.Kind == EntryKind.CompleteRestore)
             {
-                if (!TryReplace(entry, out _answers[0]))
+                if (!TryReplace(entry, out _responses[0]))
                 {
                     break;
                 }
@@ -261,7 +261,7 @@ internal sealed partial class StateMachineActor(
                 break;
             }
 
-            _answers[lastIndex - _lastApplied] = verdict.Answer;
+            _responses[lastIndex - _lastApplied] = verdict.Response;
         }
 
         return lastIndex;
@@ -271,11 +271,11 @@ internal sealed partial class StateMachineActor(
     /// Skips an entry. A session's command is recorded as completed, because its client would otherwise resend it and halt
     /// the group again. Returns false if the session's earlier commands must be applied first.
     /// </summary>
-    private bool TrySkip(LogEntry entry, out IRaftReply? answer)
+    private bool TrySkip(LogEntry entry, out IRaftReply? response)
     {
         _sessions.Advance(entry);
         _replacement.Advance(_sessions.Time);
-        answer = new CommandSkipped(entry.Index);
+        response = new CommandSkipped(entry.Index);
         if (entry is not { Kind: EntryKind.Command, Session: not null })
         {
             return true;
@@ -287,11 +287,11 @@ internal sealed partial class StateMachineActor(
             _sessions.CompleteSkipped(entry);
         }
 
-        answer = verdict.Answer ?? answer;
+        response = verdict.Response ?? response;
         return verdict.Kind != SessionVerdictKind.Wait;
     }
 
-    private bool TryShow(IConfigurationObserver observer, LogEntry entry)
+    private bool TryNotifyConfiguration(IConfigurationObserver observer, LogEntry entry)
     {
         try
         {
@@ -311,12 +311,12 @@ internal sealed partial class StateMachineActor(
         { Kind: EntryKind.Command or EntryKind.RegisterSession or EntryKind.KeepSessionAlive or EntryKind.CloseSession } =>
             _sessions.Decide(entry),
         { Kind: EntryKind.BeginRestore or EntryKind.RestoreBlock } =>
-            SessionVerdict.Reply(_replacement.Take(entry, _sessions.Time)),
+            SessionVerdict.Reply(_replacement.ApplyStep(entry, _sessions.Time)),
         _ => SessionVerdict.Reply(new Applied(entry.Index, entry.Term, null)),
     };
 
-    private InvalidRequest? RefusalOf(LogEntry entry) =>
-        _stateMachine is ICommandFilter filter && entry.Kind == EntryKind.Command && filter.WhyNot(entry.Data) is { } reason
+    private InvalidRequest? GetFilterRejection(LogEntry entry) =>
+        _stateMachine is ICommandFilter filter && entry.Kind == EntryKind.Command && filter.GetRejectionReason(entry.Data) is { } reason
             ? new InvalidRequest(reason)
             : null;
 
@@ -334,7 +334,7 @@ internal sealed partial class StateMachineActor(
     {
         try
         {
-            _batch.Add(_reading.CommandOf(entry, _version) with { LogTime = _sessions.Time });
+            _batch.Add(_decoder.DecodeCommand(entry, _version) with { LogTime = _sessions.Time });
             return true;
         }
         catch (PayloadException unreadable)
@@ -344,11 +344,11 @@ internal sealed partial class StateMachineActor(
         }
     }
 
-    private bool TryApply(out TimeSpan? took)
+    private bool TryApply(out TimeSpan? elapsed)
     {
-        var begunAt = metrics.BeginApply();
+        var startedAt = metrics.BeginApply();
         var fault = _batch.ApplyTo(_stateMachine);
-        took = metrics.EndApply(begunAt);
+        elapsed = metrics.EndApply(startedAt);
         if (fault is null)
         {
             return true;
@@ -379,7 +379,7 @@ internal sealed partial class StateMachineActor(
     private void Fault(long index, long term, long lastIndex, Exception cause) =>
         Fault(new StateMachineFault(index, term, lastIndex, cause));
 
-    private void Report(long index, long term)
+    private void ReportApplied(long index, long term)
     {
         _reported = (index, term);
         var removalCheck = (_stateMachine as IRemovalGuard)?.CreateRemovalCheck();

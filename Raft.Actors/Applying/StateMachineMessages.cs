@@ -61,9 +61,9 @@ internal sealed record AppliedUpTo(long Index, RestoreStatus? Restore)
 internal sealed record VersionSupported(int Version);
 
 /// <summary>From the node: report the version that the state machine supports.</summary>
-internal sealed record TellVersion
+internal sealed record GetSupportedVersion
 {
-    public static readonly TellVersion Instance = new();
+    public static readonly GetSupportedVersion Instance = new();
 }
 
 /// <summary>
@@ -78,16 +78,16 @@ internal sealed record StateMachineFault(long Index, long Term, long LastIndex, 
     /// <summary>
     /// Describes the failed entry or range for operators, who need its index and term for <see cref="SkipEntry"/>.
     /// </summary>
-    public string Place => Index == LastIndex ? $"entry {Index} of term {Term}" : $"one of the entries {Index} to {LastIndex}";
+    public string Location => Index == LastIndex ? $"entry {Index} of term {Term}" : $"one of the entries {Index} to {LastIndex}";
 
     /// <summary>
     /// Whether this release failed to decode the command, in which case the state machine never received it.
     /// </summary>
     public bool IsUnreadable => Cause is PayloadException;
 
-    public string InWords => IsUnreadable
-        ? $"the command of {Place} cannot be decoded: {Cause.Message}"
-        : $"the state machine threw at {Place}: {Cause.Message}";
+    public string Description => IsUnreadable
+        ? $"the command of {Location} cannot be decoded: {Cause.Message}"
+        : $"the state machine threw at {Location}: {Cause.Message}";
 
     public FailedEntries Entries => new(Index, LastIndex, 1);
 
@@ -100,9 +100,9 @@ internal sealed record StateMachineFault(long Index, long Term, long LastIndex, 
 /// </summary>
 /// <param name="First">The first index of the range.</param>
 /// <param name="Last">The last index of the range.</param>
-/// <param name="Times">The number of consecutive incarnations that failed in this range.</param>
-internal sealed record FailedEntries(long First, long Last, int Times)
+/// <param name="Occurrences">The number of consecutive incarnations that failed in this range.</param>
+internal sealed record FailedEntries(long First, long Last, int Occurrences)
 {
     /// <summary>Returns whether a later fault lies within this range, and so may be the same fault.</summary>
-    public bool Holds(StateMachineFault fault) => fault.Index >= First && fault.LastIndex <= Last;
+    public bool Contains(StateMachineFault fault) => fault.Index >= First && fault.LastIndex <= Last;
 }

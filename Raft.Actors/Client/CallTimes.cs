@@ -4,7 +4,7 @@ namespace Raft.Actors.Client;
 /// Tracks when each pending call is next due for a retry or a timeout, so that one timer serves all calls. Most calls
 /// complete before they are due, so they are sorted only when the timer fires.
 /// </summary>
-internal sealed class CallTimes
+internal sealed class CallSchedule
 {
     private readonly Dictionary<long, ClientCall> _calls = [];
 

@@ -7,31 +7,31 @@ namespace Raft.Actors.Client;
 /// </summary>
 /// <param name="number">The request's position in the client's order of arrival.</param>
 /// <param name="request">The request.</param>
-/// <param name="way">How the request is queued and sent.</param>
-/// <param name="user">The actor that receives the response; null for the client actor's own requests.</param>
+/// <param name="mode">How the request is queued and sent.</param>
+/// <param name="caller">The actor that receives the response; null for the client actor's own requests.</param>
 /// <param name="deadline">The time at which the request times out.</param>
-internal sealed class ClientCall(long number, IRaftRequest request, CallWay way, IActorRef? user, TimeSpan deadline)
+internal sealed class ClientCall(long number, IRaftRequest request, SendMode mode, IActorRef? caller, TimeSpan deadline)
 {
     private readonly IRaftRequest _request = request;
     private readonly RequestRules _rules = RequestRules.Of(request);
     private RaftFailure? _lastFailure;
-    private int _unanswered;
+    private int _attemptsInFlight;
     private int _failures;
-    private bool _isOpen;
+    private bool _hasUnknownOutcome;
 
     public long Number => number;
 
-    public CallWay Way => way;
+    public SendMode Mode => mode;
 
-    public IActorRef? User => user;
+    public IActorRef? Caller => caller;
 
     public TimeSpan Deadline => deadline;
 
     /// <summary>Whether the request can safely be sent more than once.</summary>
-    public bool IsRepeatable => way != CallWay.Plain || _rules.IsRepeatable;
+    public bool IsSafeToResend => mode != SendMode.Plain || _rules.IsIdempotent;
 
     /// <summary>Whether the request is sent to the leader first.</summary>
-    public bool IsForLeader => _rules.Answerer != Answerer.AnyServer;
+    public bool IsForLeader => _rules.ServedBy != ServedBy.AnyServer;
 
     /// <summary>
     /// Whether the request is a read that a server in the client's own process can serve, even as a follower.
@@ -42,7 +42,7 @@ internal sealed class ClientCall(long number, IRaftRequest request, CallWay way,
     public long CommandBytes => _request is Apply { Command: byte[] or ReadOnlyMemory<byte> } ? _rules.Bytes : 0;
 
     /// <summary>Whether only a leader can respond successfully, so that a success identifies the leader.</summary>
-    public bool ProvesLeader => _rules.Answerer == Answerer.Log;
+    public bool ProvesLeader => _rules.ServedBy == ServedBy.Log;
 
     /// <summary>Set if the request belongs to a watch.</summary>
     public WatchPoll? Poll { get; init; }
@@ -51,62 +51,62 @@ internal sealed class ClientCall(long number, IRaftRequest request, CallWay way,
     public TimeSpan ServerWait => _request is ReadChanges read ? read.Wait : TimeSpan.Zero;
 
     /// <summary>Whether the last attempt has had no response yet.</summary>
-    public bool IsAwaitingResponse => Sent > 0 && !IsPausing && !IsWaiting;
+    public bool IsAwaitingResponse => Attempts > 0 && !IsBackingOff && !IsQueued;
 
     /// <summary>When the last attempt was sent.</summary>
     public TimeSpan SentAt { get; private set; }
 
     /// <summary>The reference that receives the servers' responses; null once the call has completed.</summary>
-    public AnswerRef? Answers { get; set; }
+    public ResponseRef? ReplyTo { get; set; }
 
     /// <summary>The command's session and sequence number; null if it has none yet or needs none.</summary>
     public CommandSession? Session { get; set; }
 
     /// <summary>Whether the call is queued and has not been sent yet.</summary>
-    public bool IsWaiting { get; set; }
+    public bool IsQueued { get; set; }
 
-    /// <summary>The time of the next retry or timeout; see <see cref="CallTimes"/>.</summary>
+    /// <summary>The time of the next retry or timeout; see <see cref="CallSchedule"/>.</summary>
     public TimeSpan DueAt { get; set; }
 
     /// <summary>The address of the server that received the last attempt.</summary>
     public string Address { get; private set; } = string.Empty;
 
     /// <summary>The number of attempts so far.</summary>
-    public int Sent { get; private set; }
+    public int Attempts { get; private set; }
 
     /// <summary>
     /// Whether the call is waiting for a retry at <see cref="DueAt"/>. Otherwise that is when the current attempt times out.
     /// </summary>
-    public bool IsPausing { get; private set; }
+    public bool IsBackingOff { get; private set; }
 
     /// <summary>The request to send, with the current session numbers.</summary>
     public IRaftRequest Request => Session is null ? _request : (Apply)_request with { Session = Session };
 
-    private bool MayBeDone => (_isOpen || _unanswered > 0) && _rules.Effect != Effect.None;
+    private bool MayHaveBeenApplied => (_hasUnknownOutcome || _attemptsInFlight > 0) && _rules.Effect != RequestEffect.None;
 
     /// <summary>Records an attempt.</summary>
     public void OnSent(string address, TimeSpan now)
     {
         (Address, SentAt) = (address, now);
-        IsPausing = false;
-        Sent++;
-        _unanswered++;
+        IsBackingOff = false;
+        Attempts++;
+        _attemptsInFlight++;
     }
 
     /// <summary>Records a failed attempt.</summary>
     /// <returns>The delay before the next attempt, or null if the failure is final.</returns>
     public TimeSpan? OnFailure(RaftFailure failure, RaftClientSettings settings, Random random)
     {
-        _unanswered--;
+        _attemptsInFlight--;
         _lastFailure = failure;
-        if (!RetryRule.IsWorthARetry(failure, IsRepeatable))
+        if (!RetryRule.ShouldRetry(failure, IsSafeToResend))
         {
             return null;
         }
 
-        _isOpen |= failure.Outcome == Outcome.Unknown;
+        _hasUnknownOutcome |= failure.Outcome == Outcome.Unknown;
         _failures++;
-        IsPausing = true;
+        IsBackingOff = true;
         return failure switch
         {
             NotLeader { LeaderAddress: not null } when _failures % 3 == 1 => TimeSpan.Zero,
@@ -119,10 +119,10 @@ internal sealed class ClientCall(long number, IRaftRequest request, CallWay way,
     /// Resets the call after its only attempt was rejected because the session had expired. The command was not applied, so
     /// it can start over in a new session.
     /// </summary>
-    public void BeginAnew()
+    public void Reset()
     {
         Session = null;
-        (Sent, _unanswered) = (0, 0);
+        (Attempts, _attemptsInFlight) = (0, 0);
     }
 
     /// <summary>
@@ -131,22 +131,22 @@ internal sealed class ClientCall(long number, IRaftRequest request, CallWay way,
     /// where the skip covers all attempts.
     /// </summary>
     public RaftFailure OnLastFailure(RaftFailure failure) =>
-        failure.Outcome == Outcome.NotDone && MayBeDone && !(failure is CommandSkipped && Request is Apply { Session: not null })
+        failure.Outcome == Outcome.NotDone && MayHaveBeenApplied && !(failure is CommandSkipped && Request is Apply { Session: not null })
             ? failure with { Outcome = Outcome.Unknown }
             : failure;
 
     /// <summary>Creates the failure to report when the deadline has passed.</summary>
-    public DeadlinePassed OnDeadline()
+    public DeadlineExceeded OnDeadline()
     {
-        var reason = _lastFailure?.Message ?? (Sent > 0 ? "no server responded"
-            : way == CallWay.InSession ? "no session was available, or the session had too many commands in flight"
+        var reason = _lastFailure?.Message ?? (Attempts > 0 ? "no server responded"
+            : mode == SendMode.InSession ? "no session was available, or the session had too many commands in flight"
             : "too many earlier requests were in flight");
-        return new DeadlinePassed(MayBeDone ? Outcome.Unknown : Outcome.NotDone, Sent, reason);
+        return new DeadlineExceeded(MayHaveBeenApplied ? Outcome.Unknown : Outcome.NotDone, Attempts, reason);
     }
 }
 
 /// <summary>How a request is queued and sent to the group.</summary>
-internal enum CallWay
+internal enum SendMode
 {
     /// <summary>Sent without a session, subject to the limit on requests in flight.</summary>
     Plain,
@@ -155,5 +155,5 @@ internal enum CallWay
     InSession,
 
     /// <summary>Sent immediately without a session, ahead of all queued requests.</summary>
-    AtOnce,
+    Immediate,
 }

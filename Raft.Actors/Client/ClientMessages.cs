@@ -2,7 +2,7 @@ namespace Raft.Actors.Client;
 
 /// <summary>
 /// A request with its own timeout, for actors that send to <see cref="RaftClient.Actor"/>. The sender receives exactly one
-/// response: the request's result or a <see cref="RaftFailure"/>, which is <see cref="DeadlinePassed"/> if the timeout
+/// response: the request's result or a <see cref="RaftFailure"/>, which is <see cref="DeadlineExceeded"/> if the timeout
 /// expires.
 /// </summary>
 /// <param name="Request">The request to send to the group.</param>
@@ -22,9 +22,9 @@ public sealed record ClientRequest(IRaftRequest Request, TimeSpan? Timeout = nul
 
     /// <summary>Refuses a watch that began in another incarnation of the group, because its index means nothing here.</summary>
     /// <param name="identity">The group's current identity; null if it is not known.</param>
-    internal ChangesForgotten? RefusalBy(string? identity) =>
+    internal ChangesCompacted? CheckGroupIdentity(string? identity) =>
         Poll?.GroupIdentity is { } known && identity is not null && known != identity && Request is ReadChanges read
-            ? new ChangesForgotten(read.From)
+            ? new ChangesCompacted(read.From)
             : null;
 }
 

@@ -12,9 +12,9 @@ internal sealed class ClientSessionState
 {
     private readonly HashSet<long> _inFlight = [];
     private long _sequence;
-    private int _most;
+    private int _maxWindow;
     private int _window;
-    private int _answered;
+    private int _completedInRound;
 
     // The last sequence number assigned when the window was halved. Rejections of commands up to it do not halve it again.
     private long _halvedAt;
@@ -23,21 +23,21 @@ internal sealed class ClientSessionState
     public long Id { get; private set; }
 
     /// <summary>The lowest pending sequence number, or the next one to assign if none is pending.</summary>
-    public long LowestUnanswered { get; private set; } = 1;
+    public long LowestPendingSequence { get; private set; } = 1;
 
     /// <summary>Whether the window allows another command.</summary>
-    public bool HasRoom => Id > 0 && _sequence + 1 - LowestUnanswered < _window;
+    public bool HasCapacity => Id > 0 && _sequence + 1 - LowestPendingSequence < _window;
 
     /// <summary>Starts using a newly registered session.</summary>
     /// <param name="id">The session id.</param>
-    /// <param name="maxAnswers">The number of results that the session retains.</param>
-    public void Begin(long id, int maxAnswers)
+    /// <param name="maxResults">The number of results that the session retains.</param>
+    public void Begin(long id, int maxResults)
     {
         Id = id;
-        (_sequence, LowestUnanswered) = (0, 1);
+        (_sequence, LowestPendingSequence) = (0, 1);
         _inFlight.Clear();
-        _most = _window = Math.Max(1, maxAnswers);
-        (_answered, _halvedAt) = (0, 0);
+        _maxWindow = _window = Math.Max(1, maxResults);
+        (_completedInRound, _halvedAt) = (0, 0);
     }
 
     public void End() => Begin(0, 0);
@@ -46,12 +46,12 @@ internal sealed class ClientSessionState
     public CommandSession Next()
     {
         _inFlight.Add(++_sequence);
-        return new CommandSession(Id, _sequence, LowestUnanswered);
+        return new CommandSession(Id, _sequence, LowestPendingSequence);
     }
 
     /// <summary>Updates a command's lowest pending sequence number before it is resent.</summary>
     public CommandSession Stamp(CommandSession command) =>
-        command with { LowestUnanswered = Math.Min(LowestUnanswered, command.Sequence) };
+        command with { LowestPendingSequence = Math.Min(LowestPendingSequence, command.Sequence) };
 
     /// <summary>
     /// Releases the sequence number of a command that has completed or was abandoned. It will never be sent again.
@@ -63,14 +63,14 @@ internal sealed class ClientSessionState
             return;
         }
 
-        while (LowestUnanswered <= _sequence && !_inFlight.Contains(LowestUnanswered))
+        while (LowestPendingSequence <= _sequence && !_inFlight.Contains(LowestPendingSequence))
         {
-            LowestUnanswered++;
+            LowestPendingSequence++;
         }
 
-        if (_window < _most && ++_answered >= _window)
+        if (_window < _maxWindow && ++_completedInRound >= _window)
         {
-            _answered = 0;
+            _completedInRound = 0;
             _window++;
         }
     }
@@ -82,7 +82,7 @@ internal sealed class ClientSessionState
         {
             _halvedAt = _sequence;
             _window = Math.Max(1, _window / 2);
-            _answered = 0;
+            _completedInRound = 0;
         }
     }
 }

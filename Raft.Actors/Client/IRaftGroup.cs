@@ -9,30 +9,30 @@ public interface IRaftGroup<in TCommand, TResult>
     /// <summary>Replicates a command and returns the state machine's result.</summary>
     /// <param name="command">The command to apply.</param>
     /// <param name="timeout">The time limit, including retries. The default is the client's timeout.</param>
-    /// <param name="cancellation">Stops waiting. The command may still be applied.</param>
+    /// <param name="cancellationToken">Stops waiting. The command may still be applied.</param>
     /// <returns>The state machine's result.</returns>
     /// <exception cref="RaftRequestException">
     /// The command failed; <see cref="RaftRequestException.Outcome"/> tells whether it was not applied or may have been. If
     /// it was applied but its result is not a <typeparamref name="TResult"/>, the outcome is <see cref="Outcome.Done"/>.
     /// </exception>
-    Task<TResult> ApplyAsync(TCommand command, TimeSpan? timeout = null, CancellationToken cancellation = default);
+    Task<TResult> ApplyAsync(TCommand command, TimeSpan? timeout = null, CancellationToken cancellationToken = default);
 
     /// <summary>Runs a read-only query against the state machine (dissertation 6.4).</summary>
-    /// <typeparam name="TAnswer">The type of the query's result.</typeparam>
+    /// <typeparam name="TQueryResult">The type of the query's result.</typeparam>
     /// <param name="query">The query to pass to the state machine.</param>
     /// <param name="consistency">The required consistency. The default is linearizable.</param>
     /// <param name="timeout">The time limit, including retries. The default is the client's timeout.</param>
-    /// <param name="cancellation">Stops waiting.</param>
+    /// <param name="cancellationToken">Stops waiting.</param>
     /// <returns>The query's result.</returns>
     /// <exception cref="RaftRequestException">
     /// No server could serve the query at the required consistency in time, the query failed, or its result is not a
-    /// <typeparamref name="TAnswer"/>.
+    /// <typeparamref name="TQueryResult"/>.
     /// </exception>
-    Task<TAnswer> ReadAsync<TAnswer>(
+    Task<TQueryResult> ReadAsync<TQueryResult>(
         object query,
         ReadConsistency consistency = ReadConsistency.Linearizable,
         TimeSpan? timeout = null,
-        CancellationToken cancellation = default);
+        CancellationToken cancellationToken = default);
 }
 
 /// <summary>A strongly typed wrapper around a <see cref="RaftClient"/>. This type is thread-safe.</summary>
@@ -43,19 +43,19 @@ public sealed class RaftGroup<TCommand, TResult>(RaftClient client) : IRaftGroup
     where TCommand : notnull
 {
     /// <inheritdoc />
-    public async Task<TResult> ApplyAsync(TCommand command, TimeSpan? timeout = null, CancellationToken cancellation = default) =>
-        Typed<TResult>((await client.ApplyAsync(command, timeout, cancellation).ConfigureAwait(false)).Result, Outcome.Done);
+    public async Task<TResult> ApplyAsync(TCommand command, TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
+        CastResult<TResult>((await client.ApplyAsync(command, timeout, cancellationToken).ConfigureAwait(false)).Result, Outcome.Done);
 
     /// <inheritdoc />
-    public async Task<TAnswer> ReadAsync<TAnswer>(
+    public async Task<TQueryResult> ReadAsync<TQueryResult>(
         object query,
         ReadConsistency consistency = ReadConsistency.Linearizable,
         TimeSpan? timeout = null,
-        CancellationToken cancellation = default) =>
-        Typed<TAnswer>(
-            (await client.ReadAsync(query, consistency, timeout, cancellation).ConfigureAwait(false)).Result, Outcome.NotDone);
+        CancellationToken cancellationToken = default) =>
+        CastResult<TQueryResult>(
+            (await client.ReadAsync(query, consistency, timeout, cancellationToken).ConfigureAwait(false)).Result, Outcome.NotDone);
 
-    internal static T Typed<T>(object? result, Outcome outcome) => result switch
+    internal static T CastResult<T>(object? result, Outcome outcome) => result switch
     {
         T expected => expected,
         null when default(T) is null => default!,

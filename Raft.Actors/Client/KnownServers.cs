@@ -3,17 +3,17 @@ namespace Raft.Actors.Client;
 /// <summary>A client's view of its group: the servers, the leader, and the servers that have stopped responding.</summary>
 /// <param name="contacts">The servers to use until the leader has reported the members.</param>
 /// <param name="next">The position of the server that gets the first request.</param>
-/// <param name="own">The address of the client's own actor system, which may have a server of the group.</param>
-internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int next, Address own)
+/// <param name="localAddress">The address of the client's own actor system, which may have a server of the group.</param>
+internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int next, Address localAddress)
 {
     // Each request to an unresponsive server costs an attempt timeout, and a watch polls all servers in turn.
-    private static readonly TimeSpan Avoidance = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan AvoidancePeriod = TimeSpan.FromSeconds(30);
 
     // Longer than a deposed leader needs to step down, and longer than a few rounds of probes.
     private static readonly TimeSpan TakeoverDelay = TimeSpan.FromSeconds(10);
 
     private readonly Dictionary<string, TimeSpan> _avoidedUntil = [];
-    private readonly string _own = own.ToString();
+    private readonly string _localAddress = localAddress.ToString();
     private ImmutableArray<string> _members = [];
     private long _term;
     private TimeSpan? _contradictedSince;
@@ -41,14 +41,14 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
     public IEnumerable<string> All => _members.Append(Leader).OfType<string>().Union(contacts());
 
     /// <summary>Whether the client's own process hosts a member of the group.</summary>
-    public bool IsOwnServerMember => _members.Contains(_own);
+    public bool IsLocalServerMember => _members.Contains(_localAddress);
 
     /// <summary>Chooses the server for a call's next attempt; null if no server is known.</summary>
-    public string? For(ClientCall call, TimeSpan now)
+    public string? SelectServer(ClientCall call, TimeSpan now)
     {
-        if (call is { Sent: 0, IsLocalRead: true } && !IsAvoided(_own, now) && Current.Contains(_own))
+        if (call is { Attempts: 0, IsLocalRead: true } && !IsAvoided(_localAddress, now) && Current.Contains(_localAddress))
         {
-            return _own;
+            return _localAddress;
         }
 
         if (Leader is not null && call.IsForLeader)
@@ -63,11 +63,11 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
         }
 
         // A watch has its own rotation. In a shared one, three watches on three servers would each keep polling the same server.
-        var position = (int)((call.Poll is { } poll ? poll.Number + call.Sent : _next) % all.Length);
+        var position = (int)((call.Poll is { } poll ? poll.Number + call.Attempts : _next) % all.Length);
 
         // Only first attempts skip an unresponsive server, because it may have recovered and be the only one that can
         // respond.
-        for (var skipped = 0; call.Sent == 0 && skipped < all.Length && IsAvoided(all[position], now); skipped++)
+        for (var skipped = 0; call.Attempts == 0 && skipped < all.Length && IsAvoided(all[position], now); skipped++)
         {
             position = (position + 1) % all.Length;
         }
@@ -80,22 +80,22 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
     /// Returns the server at a position in this order: the local server, the leader, the others. Returns null past the end.
     /// </summary>
     public string? At(int position) =>
-        Current.OrderBy(address => address == _own ? 0 : address == Leader ? 1 : 2).ElementAtOrDefault(position);
+        Current.OrderBy(address => address == _localAddress ? 0 : address == Leader ? 1 : 2).ElementAtOrDefault(position);
 
     /// <summary>Records that a server has not responded within the attempt timeout.</summary>
-    public void LearnFromSilence(string address, TimeSpan now)
+    public void RecordTimeout(string address, TimeSpan now)
     {
-        foreach (var over in _avoidedUntil.Keys.Where(known => !IsAvoided(known, now)).ToArray())
+        foreach (var expired in _avoidedUntil.Keys.Where(known => !IsAvoided(known, now)).ToArray())
         {
-            _avoidedUntil.Remove(over);
+            _avoidedUntil.Remove(expired);
         }
 
-        _avoidedUntil[address] = now + Avoidance;
-        LearnFromFailure(address, null);
+        _avoidedUntil[address] = now + AvoidancePeriod;
+        RecordFailure(address, null);
     }
 
     /// <summary>Records a server's status. Only a leader's configuration counts: a follower may be replaying old ones.</summary>
-    public void LearnFromStatus(string address, RaftStatus status, TimeSpan now)
+    public void RecordStatus(string address, RaftStatus status, TimeSpan now)
     {
         _avoidedUntil.Remove(address);
         var identity = status.Identity.IsNone ? null : status.Identity.ToString();
@@ -107,7 +107,7 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
 
         if (status.Role != RaftRole.Leader)
         {
-            LearnFromFailure(address, null);
+            RecordFailure(address, null);
             return;
         }
 
@@ -140,14 +140,14 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
     /// Records the sender of a response as the leader, if only a leader can produce that response. The request may have been
     /// forwarded to it.
     /// </summary>
-    public void LearnFromAnswer(ClientCall call, IActorRef sender)
+    public void RecordResponse(ClientCall call, IActorRef sender)
     {
         if (!call.ProvesLeader || sender.IsNobody())
         {
             return;
         }
 
-        var address = sender.Path.Address.HasGlobalScope ? sender.Path.Address : own;
+        var address = sender.Path.Address.HasGlobalScope ? sender.Path.Address : localAddress;
         if (address.HasGlobalScope)
         {
             Leader = address.ToString();
@@ -157,9 +157,9 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
     /// <summary>Records that a server rejected a request or did not respond.</summary>
     /// <param name="address">The server's address.</param>
     /// <param name="failure">The rejection; null if there was no response.</param>
-    public void LearnFromFailure(string address, RaftFailure? failure)
+    public void RecordFailure(string address, RaftFailure? failure)
     {
-        if (failure is ChangesForgotten)
+        if (failure is ChangesCompacted)
         {
             // Any other server may still have the compacted changes.
             _avoidedUntil.Clear();

@@ -14,15 +14,15 @@ public sealed partial class RaftClient
     /// <see cref="VerifyReplicas.Source"/>.
     /// </param>
     /// <param name="timeout">The time that the replicas may take to hash their state. The default is 10 minutes.</param>
-    /// <param name="cancellation">Stops waiting. The check continues.</param>
+    /// <param name="cancellationToken">Stops waiting. The check continues.</param>
     /// <returns>The result of this check, or of a later check that superseded it.</returns>
     /// <exception cref="RaftRequestException">The leader refused the check, or no result was available in time.</exception>
     public async Task<ConsistencyCheck> VerifyReplicasAsync(
-        ServerId source = default, TimeSpan? timeout = null, CancellationToken cancellation = default)
+        ServerId source = default, TimeSpan? timeout = null, CancellationToken cancellationToken = default)
     {
         var request = new VerifyReplicas { Source = source };
-        var started = await RequestAsync<Applied>(request, null, cancellation).ConfigureAwait(false);
-        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        var started = await RequestAsync<Applied>(request, null, cancellationToken).ConfigureAwait(false);
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         deadline.CancelAfter(timeout ?? DefaultVerifyTimeout);
         try
         {
@@ -37,10 +37,10 @@ public sealed partial class RaftClient
                 }
             }
         }
-        catch (OperationCanceledException late) when (!cancellation.IsCancellationRequested)
+        catch (OperationCanceledException late) when (!cancellationToken.IsCancellationRequested)
         {
             var reason = $"the check at index {started.Index} has no result yet; it will appear in the servers' status";
-            throw new RaftRequestException(new DeadlinePassed(Outcome.Unknown, 1, reason), late);
+            throw new RaftRequestException(new DeadlineExceeded(Outcome.Unknown, 1, reason), late);
         }
     }
 }

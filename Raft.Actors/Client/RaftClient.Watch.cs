@@ -24,17 +24,17 @@ public sealed partial class RaftClient
     /// <summary>Streams committed key changes in log order and without gaps, even if servers fail.</summary>
     /// <param name="from">The first log index to report, or 0 for changes from now on.</param>
     /// <param name="prefix">The key prefix to watch. The default, an empty prefix, matches all keys.</param>
-    /// <param name="cancellation">Ends the stream.</param>
+    /// <param name="cancellationToken">Ends the stream.</param>
     /// <returns>A stream that ends only by cancellation or with an exception.</returns>
     /// <exception cref="RaftRequestException">
-    /// The changes are no longer available, or the group was bootstrapped again (<see cref="ChangesForgotten"/>); the state
+    /// The changes are no longer available, or the group was bootstrapped again (<see cref="ChangesCompacted"/>); the state
     /// machine has no change feed (<see cref="InvalidRequest"/>); or no server with a leader has responded for
-    /// <see cref="RaftClientSettings.WatchTimeout"/> (<see cref="DeadlinePassed"/>).
+    /// <see cref="RaftClientSettings.WatchTimeout"/> (<see cref="DeadlineExceeded"/>).
     /// </exception>
     public async IAsyncEnumerable<KeyChange> WatchAsync(
-        long from, ReadOnlyMemory<byte> prefix = default, [EnumeratorCancellation] CancellationToken cancellation = default)
+        long from, ReadOnlyMemory<byte> prefix = default, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
-        await foreach (var read in ReadChangesAsync(from, prefix, Settings.WatchWait, cancellation).ConfigureAwait(false))
+        await foreach (var read in ReadChangesAsync(from, prefix, Settings.WatchWait, cancellationToken).ConfigureAwait(false))
         {
             foreach (var change in read.Changes)
             {
@@ -47,19 +47,19 @@ public sealed partial class RaftClient
     /// Performs a linearizable read. The result includes the group's identity, so that a paged stream can detect a replaced
     /// group.
     /// </summary>
-    internal Task<ReadResult> ReadPageAsync(object query, TimeSpan timeout, CancellationToken cancellation) =>
-        AskAsync<ReadResult>(new ClientRequest(new Read(query), timeout) { Poll = new WatchPoll(0, null) }, cancellation);
+    internal Task<ReadResult> ReadPageAsync(object query, TimeSpan timeout, CancellationToken cancellationToken) =>
+        AskAsync<ReadResult>(new ClientRequest(new Read(query), timeout) { Poll = new WatchPoll(0, null) }, cancellationToken);
 
     /// <summary>Long-polls the servers for changes and yields every response, including empty ones.</summary>
     internal async IAsyncEnumerable<ChangesRead> ReadChangesAsync(
-        long from, ReadOnlyMemory<byte> prefix, TimeSpan wait, [EnumeratorCancellation] CancellationToken cancellation)
+        long from, ReadOnlyMemory<byte> prefix, TimeSpan wait, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         for (var cursor = new WatchCursor(from, prefix, Settings); ;)
         {
             ChangesRead read;
             try
             {
-                read = await AskAsync<ChangesRead>(cursor.NextRequest(wait), cancellation).ConfigureAwait(false);
+                read = await AskAsync<ChangesRead>(cursor.NextRequest(wait), cancellationToken).ConfigureAwait(false);
             }
             catch (RaftRequestException failed)
             {
@@ -68,7 +68,7 @@ public sealed partial class RaftClient
                     throw new RaftRequestException(final, failed.InnerException);
                 }
 
-                await Task.Delay(Settings.MinBackoff, cancellation).ConfigureAwait(false);
+                await Task.Delay(Settings.MinBackoff, cancellationToken).ConfigureAwait(false);
                 continue;
             }
 

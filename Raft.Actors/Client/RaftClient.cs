@@ -36,10 +36,10 @@ namespace Raft.Actors.Client;
 public sealed partial class RaftClient
 {
     // The client's actor enforces timeouts. This extra wait is a fallback in case the actor never responds.
-    private static readonly TimeSpan Grace = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan GracePeriod = TimeSpan.FromSeconds(5);
 
     private readonly Lazy<CancellationToken> _stopped;
-    private readonly StrongBox<int> _awaited = new();
+    private readonly StrongBox<int> _pendingCount = new();
 
     /// <summary>
     /// Creates a client that wraps an existing client actor. To start a new client, use <see cref="Start"/>.
@@ -55,12 +55,12 @@ public sealed partial class RaftClient
     internal RaftClient(IActorRef actor, RaftClientSettings settings)
     {
         (Actor, Settings) = (actor, settings);
-        _stopped = new(() => StoppedOf(actor));
+        _stopped = new(() => CreateStoppedToken(actor));
     }
 
     /// <summary>Creates a client that shares another one's actor, through a reference that wraps each request.</summary>
     internal RaftClient(RaftClient other, IActorRef wrapper) =>
-        (Actor, Settings, _stopped, _awaited) = (wrapper, other.Settings, other._stopped, other._awaited);
+        (Actor, Settings, _stopped, _pendingCount) = (wrapper, other.Settings, other._stopped, other._pendingCount);
 
     /// <summary>
     /// The actor that implements this client. It accepts Raft requests, <see cref="ClientRequest"/> and
@@ -87,13 +87,13 @@ public sealed partial class RaftClient
             settings,
             address => extended.Provider.ResolveActorRef(address + path),
             RaftExtension.NewSeed(),
-            ContactsOf(system, settings));
+            CreateContactProvider(system, settings));
         var actor = system.ActorOf(
             props.On(system.Settings.Config.GetString("raft.dispatcher")), name ?? $"raft-client-{settings.Group}");
         return new RaftClient(actor, settings);
     }
 
-    private static Func<ImmutableArray<string>>? ContactsOf(ActorSystem system, RaftClientSettings settings)
+    private static Func<ImmutableArray<string>>? CreateContactProvider(ActorSystem system, RaftClientSettings settings)
     {
         if (settings.ClusterRole is not { } role)
         {
@@ -103,7 +103,7 @@ public sealed partial class RaftClient
         var cluster = ICluster.Require(system, nameof(settings.ClusterRole), role);
         return () =>
         [
-            .. cluster.Look(system, role).Members
+            .. cluster.GetView(system, role).Members
                 .Where(static member => member.IsReachable)
                 .Select(static member => member.Address)
                 .Concat(settings.Contacts).Distinct(),
@@ -120,15 +120,15 @@ public sealed partial class RaftClient
     /// <param name="timeout">
     /// The time limit, including retries. The default is <see cref="RaftClientSettings.Timeout"/>.
     /// </param>
-    /// <param name="cancellation">Stops waiting. The command may still be applied.</param>
+    /// <param name="cancellationToken">Stops waiting. The command may still be applied.</param>
     /// <returns>The state machine's result, with the index and term of the command's log entry.</returns>
     /// <exception cref="RaftRequestException">
     /// The command failed. <see cref="RaftRequestException.Outcome"/> is <see cref="Outcome.NotDone"/> if it was not applied,
     /// <see cref="Outcome.Unknown"/> if it may have been, and <see cref="Outcome.Done"/> if it was applied but its result is
     /// unavailable.
     /// </exception>
-    public Task<Applied> ApplyAsync(object command, TimeSpan? timeout = null, CancellationToken cancellation = default) =>
-        RequestAsync<Applied>(new Apply(command), timeout, cancellation);
+    public Task<Applied> ApplyAsync(object command, TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
+        RequestAsync<Applied>(new Apply(command), timeout, cancellationToken);
 
     /// <summary>Runs a read-only query against the state machine, without appending to the log (dissertation 6.4).</summary>
     /// <param name="query">The query to pass to the state machine.</param>
@@ -136,7 +136,7 @@ public sealed partial class RaftClient
     /// <param name="timeout">
     /// The time limit, including retries. The default is <see cref="RaftClientSettings.Timeout"/>.
     /// </param>
-    /// <param name="cancellation">Stops waiting.</param>
+    /// <param name="cancellationToken">Stops waiting.</param>
     /// <returns>The query's result, with the applied index at which it was read.</returns>
     /// <exception cref="RaftRequestException">
     /// No server could serve the query at the required consistency in time, or the query failed. A read is always safe to
@@ -146,8 +146,8 @@ public sealed partial class RaftClient
         object query,
         ReadConsistency consistency = ReadConsistency.Linearizable,
         TimeSpan? timeout = null,
-        CancellationToken cancellation = default) =>
-        RequestAsync<ReadResult>(new Read(query, consistency), timeout, cancellation);
+        CancellationToken cancellationToken = default) =>
+        RequestAsync<ReadResult>(new Read(query, consistency), timeout, cancellationToken);
 
     /// <summary>
     /// Replaces the group's state with a snapshot, which is uploaded in chunks (see <see cref="RestoreRequest"/>). The upload
@@ -160,7 +160,7 @@ public sealed partial class RaftClient
     /// The time limit for each step. The default is <see cref="RaftClientSettings.Timeout"/>. The last step lasts as long as
     /// the state machines need to load the snapshot.
     /// </param>
-    /// <param name="cancellation">
+    /// <param name="cancellationToken">
     /// Abandons the upload. The state is unchanged unless the last step has already been sent.
     /// </param>
     /// <returns>The confirmation, with the log index at which the state was replaced.</returns>
@@ -171,17 +171,17 @@ public sealed partial class RaftClient
     /// The stream ended before <paramref name="bytes"/> bytes were read. The state is unchanged.
     /// </exception>
     public async Task<SnapshotRestored> RestoreSnapshotAsync(
-        Stream content, long bytes, uint checksum, TimeSpan? timeout = null, CancellationToken cancellation = default)
+        Stream content, long bytes, uint checksum, TimeSpan? timeout = null, CancellationToken cancellationToken = default)
     {
         return (SnapshotRestored)await SnapshotUpload
-            .SendAsync(content, bytes, checksum, SendAsync, static reply => reply, cancellation)
+            .SendAsync(content, bytes, checksum, SendAsync, static reply => reply, cancellationToken)
             .ConfigureAwait(false);
 
         async Task<IRaftReply> SendAsync(RestoreRequest step) => step switch
         {
-            BeginRestore => await RequestAsync<RestoreBegun>(step, timeout, cancellation).ConfigureAwait(false),
-            RestoreBlock => await RequestAsync<RestoreBlockTaken>(step, timeout, cancellation).ConfigureAwait(false),
-            _ => await RequestAsync<SnapshotRestored>(step, timeout, cancellation).ConfigureAwait(false),
+            BeginRestore => await RequestAsync<RestoreBegun>(step, timeout, cancellationToken).ConfigureAwait(false),
+            RestoreBlock => await RequestAsync<RestoreBlockAccepted>(step, timeout, cancellationToken).ConfigureAwait(false),
+            _ => await RequestAsync<SnapshotRestored>(step, timeout, cancellationToken).ConfigureAwait(false),
         };
     }
 
@@ -195,14 +195,14 @@ public sealed partial class RaftClient
     /// <param name="timeout">
     /// The time limit, including retries. The default is <see cref="RaftClientSettings.Timeout"/>.
     /// </param>
-    /// <param name="cancellation">Stops waiting.</param>
+    /// <param name="cancellationToken">Stops waiting.</param>
     /// <returns>The query's result, with the applied index at which it was read.</returns>
     /// <exception cref="RaftRequestException">
     /// No server with a sufficiently recent state responded in time, or the query failed.
     /// </exception>
     public Task<ReadResult> ReadBoundedAsync(
-        object query, TimeSpan maxStaleness, TimeSpan? timeout = null, CancellationToken cancellation = default) =>
-        RequestAsync<ReadResult>(new Read(query, ReadConsistency.Bounded) { MaxStaleness = maxStaleness }, timeout, cancellation);
+        object query, TimeSpan maxStaleness, TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
+        RequestAsync<ReadResult>(new Read(query, ReadConsistency.Bounded) { MaxStaleness = maxStaleness }, timeout, cancellationToken);
 
     /// <summary>
     /// Sends any request to the group, such as a membership change or a status request, and returns the response.
@@ -212,22 +212,22 @@ public sealed partial class RaftClient
     /// <param name="timeout">
     /// The time limit, including retries. The default is <see cref="RaftClientSettings.Timeout"/>.
     /// </param>
-    /// <param name="cancellation">Stops waiting. The request may still take effect.</param>
+    /// <param name="cancellationToken">Stops waiting. The request may still take effect.</param>
     /// <returns>The successful response.</returns>
     /// <exception cref="RaftRequestException">
     /// The request failed; <see cref="RaftRequestException.Outcome"/> tells whether it may have taken effect.
     /// </exception>
     /// <exception cref="InvalidOperationException">The response is not a <typeparamref name="T"/>.</exception>
     public Task<T> RequestAsync<T>(
-        IRaftRequest request, TimeSpan? timeout = null, CancellationToken cancellation = default) =>
-        AskAsync<T>(new ClientRequest(request, timeout ?? Settings.Timeout), cancellation);
+        IRaftRequest request, TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
+        AskAsync<T>(new ClientRequest(request, timeout ?? Settings.Timeout), cancellationToken);
 
     /// <summary>
     /// Replicates a command that is safe to apply twice, such as a renewal. It bypasses the client's queue.
     /// </summary>
     /// <exception cref="RaftRequestException">The command was not applied, or its outcome is unknown.</exception>
-    internal Task<Applied> ApplyIdempotentAsync(object command, TimeSpan timeout, CancellationToken cancellation) =>
-        AskAsync<Applied>(new ClientRequest(new Apply(command), timeout) { IsIdempotent = true }, cancellation);
+    internal Task<Applied> ApplyIdempotentAsync(object command, TimeSpan timeout, CancellationToken cancellationToken) =>
+        AskAsync<Applied>(new ClientRequest(new Apply(command), timeout) { IsIdempotent = true }, cancellationToken);
 
     /// <summary>
     /// Returns a reference to the server at a position in the client's current view: the local server, the leader, then the
@@ -236,7 +236,7 @@ public sealed partial class RaftClient
     internal IActorRef ServerAt(int position) =>
         new WrappingRef(Actor, $"server-{position}", request => new ServerRequest(position, request));
 
-    private async Task<T> AskAsync<T>(ClientRequest request, CancellationToken cancellation)
+    private async Task<T> AskAsync<T>(ClientRequest request, CancellationToken cancellationToken)
     {
         var stopped = _stopped.Value;
         if (stopped.IsCancellationRequested)
@@ -250,38 +250,38 @@ public sealed partial class RaftClient
             request = request with { Request = apply with { TraceParent = cause } };
         }
 
-        object answer;
-        using var both = cancellation.CanBeCanceled
-            ? CancellationTokenSource.CreateLinkedTokenSource(cancellation, stopped)
+        object response;
+        using var linked = cancellationToken.CanBeCanceled
+            ? CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, stopped)
             : null;
-        var isAlone = Interlocked.Increment(ref _awaited.Value) == 1;
+        var isOnlyCaller = Interlocked.Increment(ref _pendingCount.Value) == 1;
         try
         {
-            var asked = new AnswerTask(Actor, static answer => answer is not (RaftFailure or MalformedMessage));
-            Send(request, asked, isAlone);
-            answer = await asked.Answer.WaitAsync(request.Timeout!.Value + Grace, both?.Token ?? stopped).ConfigureAwait(false);
+            var pending = new ResponseTask(Actor, static response => response is not (RaftFailure or MalformedMessage));
+            Send(request, pending, isOnlyCaller);
+            response = await pending.Response.WaitAsync(request.Timeout!.Value + GracePeriod, linked?.Token ?? stopped).ConfigureAwait(false);
         }
-        catch (OperationCanceledException) when (stopped.IsCancellationRequested && !cancellation.IsCancellationRequested)
+        catch (OperationCanceledException) when (stopped.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
         {
             throw new RaftRequestException(
-                new ClientStopped(RequestRules.Of(request.Request).Effect == Effect.None ? Outcome.NotDone : Outcome.Unknown));
+                new ClientStopped(RequestRules.Of(request.Request).Effect == RequestEffect.None ? Outcome.NotDone : Outcome.Unknown));
         }
         catch (TimeoutException timeout)
         {
-            var reason = $"the client's actor has still not responded {Grace.TotalSeconds} s after the timeout; check the log "
+            var reason = $"the client's actor has still not responded {GracePeriod.TotalSeconds} s after the timeout; check the log "
                 + $"for a restart of the actor, and look for code that blocks the thread pool";
-            throw new RaftRequestException(new DeadlinePassed(Outcome.Unknown, 0, reason), timeout);
+            throw new RaftRequestException(new DeadlineExceeded(Outcome.Unknown, 0, reason), timeout);
         }
         finally
         {
-            Interlocked.Decrement(ref _awaited.Value);
+            Interlocked.Decrement(ref _pendingCount.Value);
         }
 
-        return answer switch
+        return response switch
         {
             RaftFailure failure => throw new RaftRequestException(failure),
             T expected => expected,
-            _ => throw new InvalidOperationException($"{request.Request.GetType().Name} received an unexpected response: {answer}"),
+            _ => throw new InvalidOperationException($"{request.Request.GetType().Name} received an unexpected response: {response}"),
         };
     }
 
@@ -290,15 +290,15 @@ public sealed partial class RaftClient
     /// inline on the caller's thread. With concurrent callers that would send one message per request, so their requests are
     /// left to a pool thread, which batches them.
     /// </summary>
-    private void Send(ClientRequest request, AnswerTask asked, bool isAlone)
+    private void Send(ClientRequest request, ResponseTask pending, bool isOnlyCaller)
     {
-        if (isAlone)
+        if (isOnlyCaller)
         {
-            WorkChain.Run(static call => call.Actor.Tell(call.request, call.asked), (Actor, request, asked));
+            WorkChain.Run(static call => call.Actor.Tell(call.request, call.pending), (Actor, request, pending));
         }
         else
         {
-            Actor.Tell(request, asked);
+            Actor.Tell(request, pending);
         }
     }
 
@@ -306,7 +306,7 @@ public sealed partial class RaftClient
     /// Returns a token that is cancelled when the actor stops. A stopped actor responds neither to pending requests nor to
     /// those in its mailbox, so their callers would otherwise wait for the full timeout.
     /// </summary>
-    private static CancellationToken StoppedOf(IActorRef actor)
+    private static CancellationToken CreateStoppedToken(IActorRef actor)
     {
         var stopped = new CancellationTokenSource();
         _ = CancelAsync();

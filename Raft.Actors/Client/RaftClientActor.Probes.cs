@@ -12,7 +12,7 @@ internal sealed partial class RaftClientActor
     private static readonly TimeSpan RefreshInterval = TimeSpan.FromSeconds(5);
 
     // A client next to a server can always query it locally, and its process may host a thousand quiescent groups.
-    private static readonly TimeSpan RefreshIntervalBesideServer = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan RefreshIntervalWithLocalServer = TimeSpan.FromMinutes(1);
 
     private readonly Dictionary<string, Probe> _probes = [];
     private readonly HashSet<string> _probedInRound = [];
@@ -37,7 +37,7 @@ internal sealed partial class RaftClientActor
     {
         ProbeRound(_servers.Leader is { } leader ? [leader] : _servers.All);
         Timers.StartSingleTimer(
-            Tick.Refresh, Tick.Refresh, _servers.IsOwnServerMember ? RefreshIntervalBesideServer : RefreshInterval);
+            Tick.Refresh, Tick.Refresh, _servers.IsLocalServerMember ? RefreshIntervalWithLocalServer : RefreshInterval);
     }
 
     /// <summary>
@@ -55,7 +55,7 @@ internal sealed partial class RaftClientActor
         if (!_isCheckScheduled)
         {
             _isCheckScheduled = true;
-            Timers.StartSingleTimer(Tick.Check, Tick.Check, CheckInterval > ShortestPause ? CheckInterval : ShortestPause);
+            Timers.StartSingleTimer(Tick.Check, Tick.Check, CheckInterval > MinTimerDelay ? CheckInterval : MinTimerDelay);
         }
     }
 
@@ -90,9 +90,9 @@ internal sealed partial class RaftClientActor
         foreach (var address in addresses.Where(address => _probedInRound.Add(address) && !_probes.ContainsKey(address)))
         {
             var probe = _probes[address] = new Probe(address);
-            probe.Responses = new AnswerRef(Self, probe, _name);
+            probe.ReplyTo = new ResponseRef(Self, probe, _clientPath);
             Timers.StartSingleTimer(probe, probe, _settings.AttemptTimeout);
-            _resolve(address).Tell(new GetStatus(), probe.Responses);
+            _resolve(address).Tell(new GetStatus(), probe.ReplyTo);
         }
     }
 
@@ -106,7 +106,7 @@ internal sealed partial class RaftClientActor
 
         _probes.Remove(probe.Address);
         Timers.Cancel(probe);
-        probe.Responses!.Close();
+        probe.ReplyTo!.Close();
         var wasLeader = _servers.Leader == probe.Address;
         switch (response)
         {
@@ -117,10 +117,10 @@ internal sealed partial class RaftClientActor
                 // Any server's mailbox may be full, so this says nothing about its role.
                 break;
             case RaftFailure failure:
-                _servers.LearnFromFailure(probe.Address, failure);
+                _servers.RecordFailure(probe.Address, failure);
                 break;
             default:
-                _servers.LearnFromSilence(probe.Address, Now);
+                _servers.RecordTimeout(probe.Address, Now);
                 break;
         }
 
@@ -133,7 +133,7 @@ internal sealed partial class RaftClientActor
     private void OnStatus(string address, RaftStatus status)
     {
         var (before, identity) = (_servers.Current, _servers.Identity);
-        _servers.LearnFromStatus(address, status, Now);
+        _servers.RecordStatus(address, status, Now);
         if (_servers.Leader != address)
         {
             // A removed server knows no leader, but its last configuration may name servers that do.
@@ -165,9 +165,9 @@ internal sealed partial class RaftClientActor
     private void ResendTo(string leader)
     {
         var now = Now;
-        var stuck = _calls.All.Where(call => call.IsForLeader && !call.IsWaiting && call.Address != leader
-            && (call.IsPausing || (call.IsRepeatable && IsLate(call, now))));
-        foreach (var call in stuck.Order(InOrder).ToArray())
+        var stuck = _calls.All.Where(call => call.IsForLeader && !call.IsQueued && call.Address != leader
+            && (call.IsBackingOff || (call.IsSafeToResend && IsLate(call, now))));
+        foreach (var call in stuck.Order(ArrivalOrder).ToArray())
         {
             Send(call);
         }
@@ -178,6 +178,6 @@ internal sealed partial class RaftClientActor
     {
         public string Address => address;
 
-        public AnswerRef? Responses { get; set; }
+        public ResponseRef? ReplyTo { get; set; }
     }
 }

@@ -7,7 +7,7 @@ namespace Raft.Actors.Client;
 /// </summary>
 internal sealed partial class RaftClientActor
 {
-    private readonly SortedSet<ClientCall> _waitingForSession = new(InOrder);
+    private readonly SortedSet<ClientCall> _waitingForSession = new(ArrivalOrder);
     private readonly ClientSessionState _session = new();
     private bool _isRegistering;
 
@@ -16,19 +16,19 @@ internal sealed partial class RaftClientActor
         if (!_isRegistering && _session.Id == 0)
         {
             _isRegistering = true;
-            Start(new RegisterSession(), CallWay.AtOnce, _settings.Timeout, null);
+            Start(new RegisterSession(), SendMode.Immediate, _settings.Timeout, null);
         }
     }
 
     private void OnRegistered(SessionRegistered registered)
     {
         _isRegistering = false;
-        _session.Begin(registered.SessionId, registered.MaxAnswers);
+        _session.Begin(registered.SessionId, registered.MaxResults);
         Timers.StartPeriodicTimer(Tick.KeepAlive, Tick.KeepAlive, registered.Timeout / 3);
         _logger.Info("The client of group {Group} registered session {SessionId}", _settings.Group, registered.SessionId);
     }
 
-    private void OnNotRegistered()
+    private void OnRegistrationFailed()
     {
         _isRegistering = false;
         if (_waitingForSession.Count > 0)

@@ -8,7 +8,7 @@ internal sealed partial class RaftClientActor
     private void OnWatch(Watch watch)
     {
         var settings = _settings;
-        if (WatchActor.WhyNot(watch, _watches, settings) is { } reason)
+        if (WatchActor.GetRejectionReason(watch, _watches, settings) is { } reason)
         {
             watch.Subscriber.Tell(new WatchEnded(watch.From, WatchEnd.Refused, reason), Self);
             return;

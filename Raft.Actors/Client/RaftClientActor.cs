@@ -13,25 +13,25 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
 {
     // The limit for requests without a session. A leader admits this many from each of several clients (raft.admission,
     // raft.node-mailbox).
-    private const int MostUnderWay = 4096;
+    private const int MaxInFlight = 4096;
 
-    private static readonly TimeSpan ShortestPause = TimeSpan.FromMilliseconds(1);
+    private static readonly TimeSpan MinTimerDelay = TimeSpan.FromMilliseconds(1);
 
-    private static readonly IComparer<ClientCall> InOrder =
+    private static readonly IComparer<ClientCall> ArrivalOrder =
         Comparer<ClientCall>.Create(static (one, other) => one.Number.CompareTo(other.Number));
 
     private readonly RaftClientSettings _settings;
     private readonly Func<string, IActorRef> _resolve;
     private readonly Random _random;
     private readonly ILoggingAdapter _logger = Context.GetLogger();
-    private readonly ActorPath _name = AnswerRef.NameClient(Context.Self, Context.Self.Path.Name);
+    private readonly ActorPath _clientPath = ResponseRef.GetClientPath(Context.Self, Context.Self.Path.Name);
     private readonly KnownServers _servers;
-    private readonly CallTimes _calls = new();
-    private readonly SortedSet<ClientCall> _waiting = new(InOrder);
-    private readonly long _frameBytes = FrameSizeCheck.LargestOf(Context.System);
+    private readonly CallSchedule _calls = new();
+    private readonly SortedSet<ClientCall> _queued = new(ArrivalOrder);
+    private readonly long _frameBytes = FrameSizeCheck.GetMaxFrameSize(Context.System);
     private long _lastNumber;
-    private int _underWay;
-    private TimeSpan _alarm = TimeSpan.MaxValue;
+    private int _inFlight;
+    private TimeSpan _timerDueAt = TimeSpan.MaxValue;
 
     /// <summary>Creates the actor.</summary>
     /// <param name="settings">The client's settings.</param>
@@ -74,19 +74,19 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
             case ClientRequest request when _calls.All.Count >= _settings.MaxRequests && !request.IsIdempotent:
                 Sender.Tell(new Overloaded(_calls.All.Count, _settings.MinBackoff));
                 break;
-            case ClientRequest request when request.RefusalBy(_servers.Identity) is { } forgotten:
-                Sender.Tell(forgotten);
+            case ClientRequest request when request.CheckGroupIdentity(_servers.Identity) is { } compacted:
+                Sender.Tell(compacted);
                 break;
             case ClientRequest request:
-                Start(request.Request, WayOf(request), request.Timeout ?? _settings.Timeout, Sender, request.Poll);
+                Start(request.Request, GetSendMode(request), request.Timeout ?? _settings.Timeout, Sender, request.Poll);
                 break;
             case ServerRequest request when _servers.At(request.Position) is { } address:
                 _resolve(address).Forward(request.Request);
                 break;
             case ServerRequest:
                 break;
-            case Answered { Question: Probe probe } answered:
-                OnProbeEnded(probe, answered.Answer);
+            case ReplyReceived { Request: Probe probe } received:
+                OnProbeEnded(probe, received.Response);
                 break;
             case Probe timedOut:
                 OnProbeEnded(timedOut, null);
@@ -97,8 +97,8 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
             case Tick.Refresh:
                 Refresh();
                 break;
-            case Answered answered:
-                OnAnswered((ClientCall)answered.Question, answered.Answer);
+            case ReplyReceived received:
+                OnResponse((ClientCall)received.Request, received.Response);
                 break;
             case Watch watch:
                 OnWatch(watch);
@@ -113,7 +113,7 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
                 Register();
                 break;
             case Tick.KeepAlive when _session.Id > 0:
-                Start(new KeepSessionAlive(_session.Id, _session.LowestUnanswered), CallWay.AtOnce, _settings.Timeout, null);
+                Start(new KeepSessionAlive(_session.Id, _session.LowestPendingSequence), SendMode.Immediate, _settings.Timeout, null);
                 break;
             case Tick.KeepAlive:
                 break;
@@ -131,12 +131,12 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
     {
         foreach (var call in _calls.All)
         {
-            call.Answers?.Close();
+            call.ReplyTo?.Close();
         }
 
         foreach (var probe in _probes.Values)
         {
-            probe.Responses!.Close();
+            probe.ReplyTo!.Close();
         }
 
         if (_session.Id > 0 && _servers.Leader is { } leader)
@@ -146,26 +146,26 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
     }
 
     // A watch polls continuously, and each poll mostly waits at the server, so polls bypass the in-flight limit.
-    private CallWay WayOf(ClientRequest request) => request switch
+    private SendMode GetSendMode(ClientRequest request) => request switch
     {
-        { IsIdempotent: true } or { Request: ReadChanges } => CallWay.AtOnce,
-        { Request: Apply { Session: null } } when _settings.ExactlyOnce => CallWay.InSession,
-        _ => CallWay.Plain,
+        { IsIdempotent: true } or { Request: ReadChanges } => SendMode.Immediate,
+        { Request: Apply { Session: null } } when _settings.ExactlyOnce => SendMode.InSession,
+        _ => SendMode.Plain,
     };
 
     /// <summary>Creates a call for a request and sends or queues it.</summary>
     /// <param name="request">The request.</param>
-    /// <param name="way">How the request is queued and sent.</param>
+    /// <param name="mode">How the request is queued and sent.</param>
     /// <param name="timeout">The time limit, including retries.</param>
-    /// <param name="user">The actor that receives the response; null for this actor's own requests.</param>
+    /// <param name="caller">The actor that receives the response; null for this actor's own requests.</param>
     /// <param name="poll">Set if the request belongs to a watch.</param>
-    private void Start(IRaftRequest request, CallWay way, TimeSpan timeout, IActorRef? user, WatchPoll? poll = null)
+    private void Start(IRaftRequest request, SendMode mode, TimeSpan timeout, IActorRef? caller, WatchPoll? poll = null)
     {
-        var call = new ClientCall(++_lastNumber, request, way, user, Now + timeout) { Poll = poll };
+        var call = new ClientCall(++_lastNumber, request, mode, caller, Now + timeout) { Poll = poll };
         if (call.CommandBytes > _frameBytes)
         {
             // Akka.Remote would silently drop every attempt, and the outcome would be unknown.
-            user?.Tell(new TooLarge(call.CommandBytes, _frameBytes), Self);
+            caller?.Tell(new TooLarge(call.CommandBytes, _frameBytes), Self);
             return;
         }
 
@@ -174,7 +174,7 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
         _isViewSuspect |= poll is not null && _servers.Identity is null;
 
         // The response to a poll must pass through this actor, which adds the group's identity.
-        call.Answers = new AnswerRef(Self, call, _name, poll is null ? user as AnswerTask : null);
+        call.ReplyTo = new ResponseRef(Self, call, _clientPath, poll is null ? caller as ResponseTask : null);
         Send(call);
     }
 
@@ -187,25 +187,25 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
             return;
         }
 
-        switch (call.Way)
+        switch (call.Mode)
         {
-            case CallWay.InSession when call.Session is null && !_session.HasRoom:
-                Wait(call, _waitingForSession);
+            case SendMode.InSession when call.Session is null && !_session.HasCapacity:
+                Enqueue(call, _waitingForSession);
                 Register();
                 return;
-            case CallWay.InSession:
+            case SendMode.InSession:
                 call.Session = call.Session is { } known ? _session.Stamp(known) : _session.Next();
                 break;
-            case CallWay.Plain when call.Sent == 0 && _underWay >= MostUnderWay:
-                Wait(call, _waiting);
+            case SendMode.Plain when call.Attempts == 0 && _inFlight >= MaxInFlight:
+                Enqueue(call, _queued);
                 return;
-            case CallWay.Plain when call.Sent == 0:
-                _underWay++;
+            case SendMode.Plain when call.Attempts == 0:
+                _inFlight++;
                 break;
         }
 
         var now = Now;
-        var address = _servers.For(call, now);
+        var address = _servers.SelectServer(call, now);
         call.OnSent(address ?? string.Empty, now);
         if (address is null)
         {
@@ -215,33 +215,33 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
 
         Schedule(call, now + _settings.AttemptTimeout);
         ScheduleCheck();
-        _resolve(address).Tell(call.Request, call.Answers);
+        _resolve(address).Tell(call.Request, call.ReplyTo);
     }
 
-    private void Wait(ClientCall call, SortedSet<ClientCall> line)
+    private void Enqueue(ClientCall call, SortedSet<ClientCall> queue)
     {
-        call.IsWaiting = true;
-        line.Add(call);
+        call.IsQueued = true;
+        queue.Add(call);
         Schedule(call, call.Deadline);
     }
 
     /// <summary>Sends queued calls while the in-flight limits allow.</summary>
-    private void SendWaiting()
+    private void SendQueued()
     {
-        while (_session.HasRoom && _waitingForSession.Min is { } next)
+        while (_session.HasCapacity && _waitingForSession.Min is { } next)
         {
-            Leave(next, _waitingForSession);
+            DequeueAndSend(next, _waitingForSession);
         }
 
-        while (_underWay < MostUnderWay && _waiting.Min is { } next)
+        while (_inFlight < MaxInFlight && _queued.Min is { } next)
         {
-            Leave(next, _waiting);
+            DequeueAndSend(next, _queued);
         }
 
-        void Leave(ClientCall next, SortedSet<ClientCall> line)
+        void DequeueAndSend(ClientCall next, SortedSet<ClientCall> queue)
         {
-            line.Remove(next);
-            next.IsWaiting = false;
+            queue.Remove(next);
+            next.IsQueued = false;
             Send(next);
         }
     }
@@ -249,22 +249,22 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
     private void Schedule(ClientCall call, TimeSpan at)
     {
         _calls.Set(call, at);
-        SetAlarm(call.DueAt);
+        SetTimer(call.DueAt);
     }
 
-    private void SetAlarm(TimeSpan next)
+    private void SetTimer(TimeSpan next)
     {
-        if (next < _alarm)
+        if (next < _timerDueAt)
         {
-            _alarm = next;
+            _timerDueAt = next;
             var pause = next - Now;
-            Timers.StartSingleTimer(Tick.Due, Tick.Due, pause > ShortestPause ? pause : ShortestPause);
+            Timers.StartSingleTimer(Tick.Due, Tick.Due, pause > MinTimerDelay ? pause : MinTimerDelay);
         }
     }
 
     private void OnDue()
     {
-        _alarm = TimeSpan.MaxValue;
+        _timerDueAt = TimeSpan.MaxValue;
         var now = Now;
         foreach (var call in _calls.Due(now))
         {
@@ -274,27 +274,27 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
                 _isViewSuspect |= call.IsAwaitingResponse;
                 Finish(call, call.OnDeadline());
             }
-            else if (call.IsPausing)
+            else if (call.IsBackingOff)
             {
                 Send(call);
             }
             else
             {
-                OnSilence(call);
+                OnAttemptTimeout(call);
             }
         }
 
-        SetAlarm(_calls.FindNext());
+        SetTimer(_calls.FindNext());
     }
 
     /// <summary>
     /// Handles an attempt timeout: the server may be unreachable. A request that is unsafe to resend keeps waiting until its
     /// deadline.
     /// </summary>
-    private void OnSilence(ClientCall call)
+    private void OnAttemptTimeout(ClientCall call)
     {
-        _servers.LearnFromSilence(call.Address, Now);
-        if (call.IsRepeatable)
+        _servers.RecordTimeout(call.Address, Now);
+        if (call.IsSafeToResend)
         {
             Send(call);
         }
@@ -304,44 +304,44 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
         }
     }
 
-    private void OnAnswered(ClientCall call, object answer)
+    private void OnResponse(ClientCall call, object response)
     {
-        switch (answer)
+        switch (response)
         {
-            case var _ when call.Answers is null:
+            case var _ when call.ReplyTo is null:
                 break;
             case RaftFailure failure:
                 OnFailure(call, failure);
                 break;
             case MalformedMessage:
                 // Any sender can cause this, so keep waiting for the real response.
-                Unhandled(answer);
+                Unhandled(response);
                 break;
             default:
-                _servers.LearnFromAnswer(call, Sender);
-                Finish(call, call.Poll is null ? answer : WatchPoll.Stamp(answer, _servers.Identity));
+                _servers.RecordResponse(call, Sender);
+                Finish(call, call.Poll is null ? response : WatchPoll.Stamp(response, _servers.Identity));
                 break;
         }
     }
 
     private void OnFailure(ClientCall call, RaftFailure failure)
     {
-        if (call.IsWaiting)
+        if (call.IsQueued)
         {
             // Ignore a late failure of an obsolete attempt.
             return;
         }
 
-        _servers.LearnFromFailure(call.Address, failure);
+        _servers.RecordFailure(call.Address, failure);
         if (failure is NotLeader or Unavailable or ShuttingDown or LeadershipLost)
         {
             SuspectView();
         }
 
-        if (failure is SessionExpired expired && call is { Way: CallWay.InSession, Sent: 1 })
+        if (failure is SessionExpired expired && call is { Mode: SendMode.InSession, Attempts: 1 })
         {
             OnSessionExpired(expired.SessionId);
-            call.BeginAnew();
+            call.Reset();
             Send(call);
             return;
         }
@@ -365,37 +365,37 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
         }
     }
 
-    private void Finish(ClientCall call, object answer)
+    private void Finish(ClientCall call, object response)
     {
         _calls.Remove(call);
         _waitingForSession.Remove(call);
-        _underWay -= call.Way == CallWay.Plain && !_waiting.Remove(call) ? 1 : 0;
-        call.Answers!.Close();
-        call.Answers = null;
+        _inFlight -= call.Mode == SendMode.Plain && !_queued.Remove(call) ? 1 : 0;
+        call.ReplyTo!.Close();
+        call.ReplyTo = null;
         if (call.Session is not null)
         {
             _session.Finish(call.Session);
         }
 
-        if (answer is SessionExpired expired)
+        if (response is SessionExpired expired)
         {
             OnSessionExpired(expired.SessionId);
         }
 
-        if (call.User is not null)
+        if (call.Caller is not null)
         {
-            call.User.Tell(answer, Self);
+            call.Caller.Tell(response, Self);
         }
-        else if (answer is SessionRegistered registered)
+        else if (response is SessionRegistered registered)
         {
             OnRegistered(registered);
         }
         else if (call.Request is RegisterSession)
         {
-            OnNotRegistered();
+            OnRegistrationFailed();
         }
 
-        SendWaiting();
+        SendQueued();
     }
 
     private enum Tick

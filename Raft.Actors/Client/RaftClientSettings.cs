@@ -54,7 +54,7 @@ public sealed record RaftClientSettings
     /// message with <see cref="ContinueWatch"/>. Otherwise its watch ends with <see cref="WatchEnd.TooSlow"/>. Default: 30
     /// seconds.
     /// </summary>
-    public TimeSpan WatchPatience { get; init; } = TimeSpan.FromSeconds(30);
+    public TimeSpan WatchAckTimeout { get; init; } = TimeSpan.FromSeconds(30);
 
     /// <summary>
     /// A watch fails if no server that has a leader responds to it for this long. Default: 1 minute, which outlasts elections
@@ -100,16 +100,16 @@ public sealed record RaftClientSettings
                 "must be an address such as akka.tcp://raft@10.0.0.1:4053");
         }
 
-        RaftSettings.Positive(Timeout, nameof(Timeout));
-        RaftSettings.Positive(AttemptTimeout, nameof(AttemptTimeout));
-        RaftSettings.Positive(MinBackoff, nameof(MinBackoff));
+        RaftSettings.CheckPositive(Timeout, nameof(Timeout));
+        RaftSettings.CheckPositive(AttemptTimeout, nameof(AttemptTimeout));
+        RaftSettings.CheckPositive(MinBackoff, nameof(MinBackoff));
         RaftSettings.Check(MaxBackoff >= MinBackoff, nameof(MaxBackoff), MaxBackoff, $"must not be below {nameof(MinBackoff)}");
-        RaftSettings.Positive(WatchPatience, nameof(WatchPatience));
+        RaftSettings.CheckPositive(WatchAckTimeout, nameof(WatchAckTimeout));
         RaftSettings.Check(
             WatchTimeout > TimeSpan.Zero && WatchTimeout <= TimeSpan.FromDays(30), nameof(WatchTimeout), WatchTimeout,
             "must be above zero and at most 30 days");
-        RaftSettings.Positive(MaxWatches, nameof(MaxWatches));
-        RaftSettings.Positive(MaxRequests, nameof(MaxRequests));
+        RaftSettings.CheckPositive(MaxWatches, nameof(MaxWatches));
+        RaftSettings.CheckPositive(MaxRequests, nameof(MaxRequests));
         return this;
     }
 }

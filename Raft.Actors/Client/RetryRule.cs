@@ -4,14 +4,14 @@ namespace Raft.Actors.Client;
 internal static class RetryRule
 {
     /// <summary>Returns whether a request should be retried after a failure.</summary>
-    public static bool IsWorthARetry(RaftFailure failure, bool isRepeatable) => failure switch
+    public static bool ShouldRetry(RaftFailure failure, bool isSafeToResend) => failure switch
     {
         { IsPermanent: true } => false,
 
         // These need another restore to end or an operator to act, which a client should not wait for.
         RestoreRefused or SkipRefused => false,
         { Outcome: Outcome.NotDone } => true,
-        { Outcome: Outcome.Unknown } => isRepeatable,
+        { Outcome: Outcome.Unknown } => isSafeToResend,
         _ => false,
     };
 }

@@ -7,7 +7,7 @@ namespace Raft.Actors.Client;
 internal static class SnapshotUpload
 {
     /// <summary>The maximum size of a chunk, in bytes.</summary>
-    public const int PieceBytes = 64 * 1024;
+    public const int ChunkBytes = 64 * 1024;
 
     /// <summary>Sends the steps of a restore, and stops at the first unexpected response.</summary>
     /// <param name="content">
@@ -16,8 +16,8 @@ internal static class SnapshotUpload
     /// <param name="bytes">The length of the content, in bytes.</param>
     /// <param name="checksum">The CRC-32C of the content.</param>
     /// <param name="send">Sends one step to the group and returns the response.</param>
-    /// <param name="replyOf">Extracts the group's reply from a response; returns null if there is none.</param>
-    /// <param name="cancellation">Cancels reading the content.</param>
+    /// <param name="getReply">Extracts the group's reply from a response; returns null if there is none.</param>
+    /// <param name="cancellationToken">Cancels reading the content.</param>
     /// <returns>The response to <see cref="CompleteRestore"/>, or to the step that failed.</returns>
     /// <exception cref="EndOfStreamException">
     /// The content is shorter than the given length. The state is unchanged.
@@ -25,39 +25,39 @@ internal static class SnapshotUpload
     /// <exception cref="RaftRequestException">
     /// The group stored fewer bytes than were sent. The state is unchanged.
     /// </exception>
-    public static async Task<TAnswer> SendAsync<TAnswer>(
+    public static async Task<TQueryResult> SendAsync<TQueryResult>(
         Stream content,
         long bytes,
         uint checksum,
-        Func<RestoreRequest, Task<TAnswer>> send,
-        Func<TAnswer, IRaftReply?> replyOf,
-        CancellationToken cancellation = default)
+        Func<RestoreRequest, Task<TQueryResult>> send,
+        Func<TQueryResult, IRaftReply?> getReply,
+        CancellationToken cancellationToken = default)
     {
-        var answer = await send(new BeginRestore(bytes, checksum)).ConfigureAwait(false);
-        if (replyOf(answer) is not RestoreBegun begun)
+        var response = await send(new BeginRestore(bytes, checksum)).ConfigureAwait(false);
+        if (getReply(response) is not RestoreBegun begun)
         {
-            return answer;
+            return response;
         }
 
         for (var offset = 0L; offset < bytes;)
         {
             // Allocate a new array for each chunk, because the group's log keeps a reference to it.
-            var piece = new byte[Math.Min(PieceBytes, (offset < begun.Offset ? begun.Offset : bytes) - offset)];
-            await content.ReadExactlyAsync(piece, cancellation).ConfigureAwait(false);
-            var end = offset + piece.Length;
+            var chunk = new byte[Math.Min(ChunkBytes, (offset < begun.Offset ? begun.Offset : bytes) - offset)];
+            await content.ReadExactlyAsync(chunk, cancellationToken).ConfigureAwait(false);
+            var end = offset + chunk.Length;
             if (offset >= begun.Offset)
             {
-                answer = await send(new RestoreBlock(begun.RestoreId, offset, piece)).ConfigureAwait(false);
-                if (replyOf(answer) is not RestoreBlockTaken taken)
+                response = await send(new RestoreBlock(begun.RestoreId, offset, chunk)).ConfigureAwait(false);
+                if (getReply(response) is not RestoreBlockAccepted accepted)
                 {
-                    return answer;
+                    return response;
                 }
 
                 // The group may be further ahead if another client is uploading the same snapshot.
-                if (taken.Offset < end)
+                if (accepted.Offset < end)
                 {
                     throw new RaftRequestException(new RestoreRefused(
-                        $"the group has the snapshot only up to byte {taken.Offset}, not up to {end}", Outcome.NotDone));
+                        $"the group has the snapshot only up to byte {accepted.Offset}, not up to {end}", Outcome.NotDone));
                 }
             }
 

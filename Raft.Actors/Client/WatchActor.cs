@@ -9,22 +9,22 @@ internal sealed class WatchActor(Watch watch, RaftClientSettings settings)
     : UntypedActor, IWithTimers
 {
     private readonly WatchCursor _cursor = new(watch.From, watch.Prefix, settings);
-    private long _told = watch.From;
-    private bool _isUnanswered;
-    private ChangesRead? _held;
+    private long _nextUndelivered = watch.From;
+    private bool _isAwaitingAck;
+    private ChangesRead? _buffered;
 
     /// <inheritdoc />
     public ITimerScheduler Timers { get; set; } = null!;
 
     /// <summary>Returns the reason why a watch cannot start, or null if it can.</summary>
     /// <param name="watch">The request.</param>
-    /// <param name="others">The number of watches that the client already has.</param>
+    /// <param name="activeWatches">The number of watches that the client already has.</param>
     /// <param name="settings">The client's settings.</param>
-    public static string? WhyNot(Watch watch, int others, RaftClientSettings settings) => watch switch
+    public static string? GetRejectionReason(Watch watch, int activeWatches, RaftClientSettings settings) => watch switch
     {
         { Subscriber: IActorRefScope { IsLocal: false } } => $"{watch.Subscriber.Path} is in another process",
         { From: < 0 } => $"{watch.From} is not a valid log index",
-        _ when others >= settings.MaxWatches =>
+        _ when activeWatches >= settings.MaxWatches =>
             $"the client already has {settings.MaxWatches} watches ({nameof(settings.MaxWatches)})",
         _ => null,
     };
@@ -34,7 +34,7 @@ internal sealed class WatchActor(Watch watch, RaftClientSettings settings)
     {
         Context.Watch(watch.Subscriber);
         watch.Subscriber.Tell(new WatchStarted(), Self);
-        AskNext();
+        PollNext();
     }
 
     /// <inheritdoc />
@@ -51,12 +51,12 @@ internal sealed class WatchActor(Watch watch, RaftClientSettings settings)
             case RaftFailure failure:
                 OnFailure(failure);
                 break;
-            case Tick.Ask:
-                AskNext();
+            case Tick.Poll:
+                PollNext();
                 break;
-            case Tick.Patience:
-                var silence = $"the subscriber has not sent ContinueWatch for {settings.WatchPatience.TotalSeconds:0.#} s";
-                End(new WatchEnded(_told, WatchEnd.TooSlow, silence));
+            case Tick.AckTimeout:
+                var reason = $"the subscriber has not sent ContinueWatch for {settings.WatchAckTimeout.TotalSeconds:0.#} s";
+                End(new WatchEnded(_nextUndelivered, WatchEnd.TooSlow, reason));
                 break;
             case StopWatching or Terminated:
                 Context.Stop(Self);
@@ -67,19 +67,19 @@ internal sealed class WatchActor(Watch watch, RaftClientSettings settings)
         }
     }
 
-    private void AskNext() => Context.Parent.Tell(_cursor.NextRequest(settings.WatchWait), Self);
+    private void PollNext() => Context.Parent.Tell(_cursor.NextRequest(settings.WatchWait), Self);
 
     private void OnFailure(RaftFailure failure)
     {
         switch (_cursor.OnFailure(failure))
         {
             case null:
-                Timers.StartSingleTimer(Tick.Ask, Tick.Ask, settings.MinBackoff);
+                Timers.StartSingleTimer(Tick.Poll, Tick.Poll, settings.MinBackoff);
                 break;
-            case ChangesForgotten forgotten:
-                End(new WatchEnded(_cursor.Next, WatchEnd.Forgotten, forgotten.Message) { Forgotten = forgotten.Forgotten });
+            case ChangesCompacted compacted:
+                End(new WatchEnded(_cursor.Next, WatchEnd.Compacted, compacted.Message) { CompactedIndex = compacted.CompactedIndex });
                 break;
-            case DeadlinePassed late:
+            case DeadlineExceeded late:
                 End(new WatchEnded(_cursor.Next, WatchEnd.TimedOut, late.Reason));
                 break;
             case var refusal:
@@ -93,49 +93,49 @@ internal sealed class WatchActor(Watch watch, RaftClientSettings settings)
         _cursor.Advance(read);
         if (read.Changes.IsEmpty)
         {
-            AskNext();
+            PollNext();
         }
-        else if (_isUnanswered)
+        else if (_isAwaitingAck)
         {
-            _held = read;
+            _buffered = read;
         }
         else
         {
-            Hand(read);
+            Deliver(read);
         }
     }
 
     private void OnContinue()
     {
-        if (!_isUnanswered)
+        if (!_isAwaitingAck)
         {
             return;
         }
 
-        _isUnanswered = false;
-        Timers.Cancel(Tick.Patience);
-        if (_held is { } held)
+        _isAwaitingAck = false;
+        Timers.Cancel(Tick.AckTimeout);
+        if (_buffered is { } buffered)
         {
-            _held = null;
-            Hand(held);
+            _buffered = null;
+            Deliver(buffered);
         }
     }
 
-    private void Hand(ChangesRead read)
+    private void Deliver(ChangesRead read)
     {
-        _told = read.Next;
-        _isUnanswered = true;
-        Timers.StartSingleTimer(Tick.Patience, Tick.Patience, settings.WatchPatience);
+        _nextUndelivered = read.Next;
+        _isAwaitingAck = true;
+        Timers.StartSingleTimer(Tick.AckTimeout, Tick.AckTimeout, settings.WatchAckTimeout);
         watch.Subscriber.Tell(new KeysChanged(read.Changes, read.Next), Self);
-        AskNext();
+        PollNext();
     }
 
     private void End(WatchEnded end)
     {
-        if (_held is { } held && end.End != WatchEnd.TooSlow)
+        if (_buffered is { } buffered && end.End != WatchEnd.TooSlow)
         {
             // Deliver the buffered changes before the final message, without waiting for an acknowledgement.
-            watch.Subscriber.Tell(new KeysChanged(held.Changes, held.Next), Self);
+            watch.Subscriber.Tell(new KeysChanged(buffered.Changes, buffered.Next), Self);
         }
 
         watch.Subscriber.Tell(end, Self);
@@ -144,7 +144,7 @@ internal sealed class WatchActor(Watch watch, RaftClientSettings settings)
 
     private enum Tick
     {
-        Ask,
-        Patience,
+        Poll,
+        AckTimeout,
     }
 }

@@ -33,14 +33,14 @@ internal sealed class WatchCursor(long from, ReadOnlyMemory<byte> prefix, RaftCl
     /// <summary>Returns the failure that ends the watch, or null if it should retry after the minimum backoff.</summary>
     public RaftFailure? OnFailure(RaftFailure failure) => failure switch
     {
-        ChangesForgotten or InvalidRequest when ++_refusals < ServersToTry => null,
+        ChangesCompacted or InvalidRequest when ++_refusals < ServersToTry => null,
         Overloaded when (_overloadedFor += settings.MinBackoff) < settings.WatchTimeout => null,
         Overloaded => TimedOut(0, $"the client has reached its {nameof(settings.MaxRequests)} limit"),
-        DeadlinePassed late => TimedOut(late.Attempts, late.Reason),
+        DeadlineExceeded late => TimedOut(late.Attempts, late.Reason),
         _ => failure,
     };
 
-    private DeadlinePassed TimedOut(int attempts, string cause) => new(
+    private DeadlineExceeded TimedOut(int attempts, string cause) => new(
         Outcome.NotDone,
         attempts,
         $"the watch failed to read changes from index {Next} for {settings.WatchTimeout.TotalSeconds:0.#} s "

@@ -46,20 +46,20 @@ public sealed record ContinueWatch;
 public sealed record WatchEnded(long Next, WatchEnd End, string Reason)
 {
     /// <summary>
-    /// For <see cref="WatchEnd.Forgotten"/>, the index up to which the changes are no longer available on any server that was
+    /// For <see cref="WatchEnd.Compacted"/>, the index up to which the changes are no longer available on any server that was
     /// tried. Read the current state, and watch again from the index after that read.
     /// </summary>
-    public long Forgotten { get; init; }
+    public long CompactedIndex { get; init; }
 }
 
 /// <summary>The reason why a watch ended.</summary>
 public enum WatchEnd : byte
 {
     /// <summary>The next changes are no longer available, because they were compacted or are too old.</summary>
-    Forgotten = 0,
+    Compacted = 0,
 
     /// <summary>
-    /// The subscriber did not send <see cref="ContinueWatch"/> within <see cref="RaftClientSettings.WatchPatience"/>.
+    /// The subscriber did not send <see cref="ContinueWatch"/> within <see cref="RaftClientSettings.WatchAckTimeout"/>.
     /// </summary>
     TooSlow = 1,
 

@@ -1,21 +1,21 @@
 namespace Raft.Actors.Dispatch;
 
 /// <summary>Delivers a response to the actor that sent the request. The response's original sender is preserved.</summary>
-/// <param name="Question">The object by which the requester identifies the request.</param>
-/// <param name="Answer">The response.</param>
-internal sealed record Answered(object Question, object Answer) : INoSerializationVerificationNeeded;
+/// <param name="Request">The object by which the requester identifies the request.</param>
+/// <param name="Response">The response.</param>
+internal sealed record ReplyReceived(object Request, object Response) : INoSerializationVerificationNeeded;
 
 /// <summary>
 /// A lightweight reply address for one request. Responses carry no correlation id, so each request needs its own address, as
 /// with <c>Ask</c>. A full actor per request would cost more than the request itself.
 /// </summary>
-/// <param name="asker">The actor that receives the response.</param>
-/// <param name="question">The object by which the requester identifies the request.</param>
-/// <param name="client">The client on whose behalf the request is sent (<see cref="NameClient"/>).</param>
+/// <param name="requester">The actor that receives the response.</param>
+/// <param name="request">The object by which the requester identifies the request.</param>
+/// <param name="client">The client on whose behalf the request is sent (<see cref="GetClientPath"/>).</param>
 /// <param name="task">The local task that awaits the request's result, if any.</param>
-internal sealed class AnswerRef(IActorRef asker, object question, ActorPath client, AnswerTask? task = null) : MinimalActorRef
+internal sealed class ResponseRef(IActorRef requester, object request, ActorPath client, ResponseTask? task = null) : MinimalActorRef
 {
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private ActorPath? _path;
     private bool _isClosed;
 
@@ -29,7 +29,7 @@ internal sealed class AnswerRef(IActorRef asker, object question, ActorPath clie
     {
         get
         {
-            lock (_gate)
+            lock (_lock)
             {
                 return _path ??= Register();
             }
@@ -37,16 +37,16 @@ internal sealed class AnswerRef(IActorRef asker, object question, ActorPath clie
     }
 
     /// <inheritdoc />
-    public override IActorRefProvider Provider => ((IInternalActorRef)asker).Provider;
+    public override IActorRefProvider Provider => ((IInternalActorRef)requester).Provider;
 
     /// <summary>Returns the path that identifies a client: <c>/temp/~{name}</c>.</summary>
-    public static ActorPath NameClient(IActorRef asker, string name) =>
-        ((IInternalActorRef)asker).Provider.TempContainer.Path / $"~{name}";
+    public static ActorPath GetClientPath(IActorRef requester, string name) =>
+        ((IInternalActorRef)requester).Provider.TempContainer.Path / $"~{name}";
 
     /// <summary>Unregisters the path, so that later responses from remote senders are dropped.</summary>
     public void Close()
     {
-        lock (_gate)
+        lock (_lock)
         {
             _isClosed = true;
             if (_path is not null)
@@ -60,8 +60,8 @@ internal sealed class AnswerRef(IActorRef asker, object question, ActorPath clie
     protected override void TellInternal(object message, IActorRef sender)
     {
         // Notify the requester first, so that it sees this response before the next request from the task's owner.
-        asker.Tell(new Answered(question, message), sender);
-        task?.Overhear(message);
+        requester.Tell(new ReplyReceived(request, message), sender);
+        task?.CompleteIfFinal(message);
     }
 
     private ActorPath Register()

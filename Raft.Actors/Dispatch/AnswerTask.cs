@@ -4,36 +4,36 @@ namespace Raft.Actors.Dispatch;
 /// An actor reference that exposes a local actor's response as a task. Unlike Akka's <c>Ask</c>, it registers no temporary
 /// path, because no remote sender needs to resolve it.
 /// </summary>
-/// <param name="asked">The actor that receives the request.</param>
+/// <param name="target">The actor that receives the request.</param>
 /// <param name="isFinal">
 /// Returns whether a server's response to that actor is final, so that the task can complete without waiting for the actor to
 /// relay it.
 /// </param>
-internal sealed class AnswerTask(IActorRef asked, Predicate<object> isFinal) : MinimalActorRef
+internal sealed class ResponseTask(IActorRef target, Predicate<object> isFinal) : MinimalActorRef
 {
-    private readonly TaskCompletionSource<object> _answer = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource<object> _response = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <summary>Completes with the first message received.</summary>
-    public Task<object> Answer => _answer.Task;
+    public Task<object> Response => _response.Task;
 
     /// <inheritdoc />
-    public override ActorPath Path => asked.Path;
+    public override ActorPath Path => target.Path;
 
     /// <inheritdoc />
-    public override IActorRefProvider Provider => ((IInternalActorRef)asked).Provider;
+    public override IActorRefProvider Provider => ((IInternalActorRef)target).Provider;
 
     /// <summary>
     /// Completes the task early if a response on its way to the target actor is final. This avoids waiting for that actor's
     /// mailbox.
     /// </summary>
-    public void Overhear(object message)
+    public void CompleteIfFinal(object message)
     {
         if (isFinal(message))
         {
-            _answer.TrySetResult(message);
+            _response.TrySetResult(message);
         }
     }
 
     /// <inheritdoc />
-    protected override void TellInternal(object message, IActorRef sender) => _answer.TrySetResult(message);
+    protected override void TellInternal(object message, IActorRef sender) => _response.TrySetResult(message);
 }

@@ -4,30 +4,30 @@ namespace Raft.Actors.Dispatch;
 /// A watchdog for work chains that are running potentially blocking work. A hung disk or a slow command delays the rest of
 /// its chain by 20 to 40 ms; then that work moves to other threads. The watchdog's thread sleeps while no such work runs.
 /// </summary>
-internal static class ChainGuard
+internal static class ChainWatchdog
 {
     /// <summary>Work that runs longer than this is considered blocked.</summary>
-    public static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(20);
+    public static readonly TimeSpan BlockedThreshold = TimeSpan.FromMilliseconds(20);
 
-    private static readonly object Gate = new();
+    private static readonly object SyncRoot = new();
     private static readonly HashSet<WorkChain> Watched = [];
     private static bool _isAsleep;
-    private static bool _wasNeeded;
+    private static bool _hadRecentWork;
 
-    static ChainGuard() =>
+    static ChainWatchdog() =>
         new Thread(Run) { IsBackground = true, Name = "raft-chain-guard", Priority = ThreadPriority.AboveNormal }.UnsafeStart();
 
     /// <summary>Starts monitoring a chain that is about to run potentially blocking work.</summary>
     public static void Watch(WorkChain chain)
     {
-        lock (Gate)
+        lock (SyncRoot)
         {
             Watched.Add(chain);
-            _wasNeeded = true;
+            _hadRecentWork = true;
             if (_isAsleep)
             {
                 _isAsleep = false;
-                Monitor.Pulse(Gate);
+                Monitor.Pulse(SyncRoot);
             }
         }
     }
@@ -35,7 +35,7 @@ internal static class ChainGuard
     /// <summary>Stops monitoring a chain.</summary>
     public static void Unwatch(WorkChain chain)
     {
-        lock (Gate)
+        lock (SyncRoot)
         {
             Watched.Remove(chain);
         }
@@ -47,26 +47,26 @@ internal static class ChainGuard
         {
             // This runs outside the lock: starting a thread can be slow on a busy machine, and other chains must not wait for
             // it.
-            foreach (var chain in WaitForNextLook())
+            foreach (var chain in WaitForNextCheck())
             {
-                chain.DissolveAfter(Patience);
+                chain.AbandonIfBlocked(BlockedThreshold);
             }
         }
     }
 
-    private static WorkChain[] WaitForNextLook()
+    private static WorkChain[] WaitForNextCheck()
     {
-        lock (Gate)
+        lock (SyncRoot)
         {
             // Under load the thread stays awake between writes, so that each write does not have to wake it.
-            _isAsleep = !_wasNeeded && Watched.Count == 0;
+            _isAsleep = !_hadRecentWork && Watched.Count == 0;
             while (_isAsleep)
             {
-                Monitor.Wait(Gate);
+                Monitor.Wait(SyncRoot);
             }
 
-            _wasNeeded = false;
-            Monitor.Wait(Gate, Patience);
+            _hadRecentWork = false;
+            Monitor.Wait(SyncRoot, BlockedThreshold);
             return [.. Watched];
         }
     }

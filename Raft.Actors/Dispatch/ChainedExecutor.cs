@@ -19,16 +19,16 @@ internal sealed class ChainedExecutor(Config config, IDispatcherPrerequisites pr
             ? new DedicatedThreadsExecutor.Threads(id, count, isChained: false, borrowBelow: TimeSpan.Zero)
             : null);
 
-    private sealed class Service(string id, DedicatedThreadsExecutor.Threads? own) : ExecutorService(id)
+    private sealed class Service(string id, DedicatedThreadsExecutor.Threads? dedicatedThreads) : ExecutorService(id)
     {
         public override void Execute(IRunnable run)
         {
-            if (!WorkChain.TryAddShort(run, own))
+            if (!WorkChain.TryAddShort(run, dedicatedThreads))
             {
-                WorkChain.Elsewhere(run, own);
+                WorkChain.StartOnAnotherThread(run, dedicatedThreads);
             }
         }
 
-        public override void Shutdown() => own?.Shutdown();
+        public override void Shutdown() => dedicatedThreads?.Shutdown();
     }
 }

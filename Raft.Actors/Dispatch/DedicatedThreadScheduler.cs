@@ -21,28 +21,28 @@ namespace Raft.Actors.Dispatch;
 /// </remarks>
 internal sealed class DedicatedThreadScheduler : SchedulerBase, IDisposable
 {
-    private const int FewTimers = 1024;
+    private const int MinPurgeThreshold = 1024;
 
-    private static readonly TimeSpan LongestStep = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan MaxTickDuration = TimeSpan.FromSeconds(1);
 
     // Alignment moves the start of a periodic timer by at most half of this.
-    private static readonly TimeSpan LongestBeat = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan MaxAlignment = TimeSpan.FromMilliseconds(100);
 
     private readonly PriorityQueue<Timer, (TimeSpan Due, long Order)> _timers = new();
     private readonly object _lock = new();
-    private readonly TimeSpan _step;
+    private readonly TimeSpan _tickDuration;
     private long _order;
-    private int _purgeAt = FewTimers;
+    private int _purgeAt = MinPurgeThreshold;
     private bool _isDisposed;
 
     /// <summary>Creates the scheduler and starts its thread. Called by the actor system.</summary>
     public DedicatedThreadScheduler(Config config, ILoggingAdapter log)
         : base(config, log)
     {
-        _step = config.GetTimeSpan("akka.scheduler.tick-duration", TimeSpan.FromMilliseconds(10));
+        _tickDuration = config.GetTimeSpan("akka.scheduler.tick-duration", TimeSpan.FromMilliseconds(10));
         RaftSettings.Check(
-            _step > TimeSpan.Zero && _step <= LongestStep,
-            "akka.scheduler.tick-duration", _step, $"must be above 0 and at most {LongestStep}");
+            _tickDuration > TimeSpan.Zero && _tickDuration <= MaxTickDuration,
+            "akka.scheduler.tick-duration", _tickDuration, $"must be above 0 and at most {MaxTickDuration}");
         new Thread(Run) { IsBackground = true, Name = "raft-scheduler", Priority = ThreadPriority.AboveNormal }.Start();
     }
 
@@ -118,7 +118,7 @@ internal sealed class DedicatedThreadScheduler : SchedulerBase, IDisposable
             if (!_isDisposed)
             {
                 var due = MonotonicClock + delay;
-                Add(new Timer(action, interval, cancelable), interval is { } every ? Beat(due, every) : due);
+                Add(new Timer(action, interval, cancelable), interval is { } every ? Align(due, every) : due);
             }
         }
     }
@@ -127,15 +127,15 @@ internal sealed class DedicatedThreadScheduler : SchedulerBase, IDisposable
     /// Aligns the start of a periodic timer, so that timers with the same interval fire together. The heartbeats of many
     /// groups then share one packet and wake each process once.
     /// </summary>
-    private static TimeSpan Beat(TimeSpan due, TimeSpan interval)
+    private static TimeSpan Align(TimeSpan due, TimeSpan interval)
     {
-        var beat = interval > TimeSpan.Zero && interval < LongestBeat ? interval : LongestBeat;
-        return Math.Round(due / beat) * beat;
+        var alignment = interval > TimeSpan.Zero && interval < MaxAlignment ? interval : MaxAlignment;
+        return Math.Round(due / alignment) * alignment;
     }
 
     private void Add(Timer timer, TimeSpan due)
     {
-        var isEarliest = !_timers.TryPeek(out _, out var earliest) || StepOf(due) < StepOf(earliest.Due);
+        var isEarliest = !_timers.TryPeek(out _, out var earliest) || RoundUpToTick(due) < RoundUpToTick(earliest.Due);
         _timers.Enqueue(timer, (due, _order++));
         if (isEarliest)
         {
@@ -149,7 +149,7 @@ internal sealed class DedicatedThreadScheduler : SchedulerBase, IDisposable
     }
 
     /// <summary>Rounds a due time up to the next tick, at which the timer fires.</summary>
-    private TimeSpan StepOf(TimeSpan due) => new((due.Ticks + _step.Ticks - 1) / _step.Ticks * _step.Ticks);
+    private TimeSpan RoundUpToTick(TimeSpan due) => new((due.Ticks + _tickDuration.Ticks - 1) / _tickDuration.Ticks * _tickDuration.Ticks);
 
     /// <summary>
     /// Removes cancelled timers. Most timers are deadlines that are cancelled long before they are due, and would otherwise
@@ -157,12 +157,12 @@ internal sealed class DedicatedThreadScheduler : SchedulerBase, IDisposable
     /// </summary>
     private void Purge()
     {
-        var left = _timers.UnorderedItems
+        var remaining = _timers.UnorderedItems
             .Where(static item => item.Element.Cancelable is not { IsCancellationRequested: true })
             .ToArray();
         _timers.Clear();
-        _timers.EnqueueRange(left);
-        _purgeAt = Math.Max(FewTimers, 2 * left.Length);
+        _timers.EnqueueRange(remaining);
+        _purgeAt = Math.Max(MinPurgeThreshold, 2 * remaining.Length);
     }
 
     private void Run()
@@ -199,7 +199,7 @@ internal sealed class DedicatedThreadScheduler : SchedulerBase, IDisposable
                     continue;
                 }
 
-                var remaining = StepOf(key.Due) - MonotonicClock;
+                var remaining = RoundUpToTick(key.Due) - MonotonicClock;
                 if (timer.Cancelable is { IsCancellationRequested: true })
                 {
                     _timers.Dequeue();
@@ -216,7 +216,7 @@ internal sealed class DedicatedThreadScheduler : SchedulerBase, IDisposable
                     {
                         // Runs that were missed during a long pause are skipped.
                         var next = key.Due + interval;
-                        Add(timer, next > MonotonicClock ? next : Beat(MonotonicClock + interval, interval));
+                        Add(timer, next > MonotonicClock ? next : Align(MonotonicClock + interval, interval));
                     }
 
                     return true;

@@ -36,31 +36,31 @@ internal sealed class DedicatedThreadsExecutor : ExecutorServiceConfigurator
             throw new ConfigurationException($"dedicated-threads.count = {_count}: use a number above 0");
         }
 
-        if (_borrowBelow > WorkChain.LongestLoan)
+        if (_borrowBelow > WorkChain.MaxBorrowTime)
         {
             throw new ConfigurationException(
                 $"dedicated-threads.borrow-below = {config.GetString("dedicated-threads.borrow-below")}: a thread cannot be "
-                + $"borrowed for that long; use at most {WorkChain.LongestLoan.TotalMilliseconds}ms");
+                + $"borrowed for that long; use at most {WorkChain.MaxBorrowTime.TotalMilliseconds}ms");
         }
     }
 
     /// <inheritdoc />
     public override ExecutorService Produce(string id) => new Threads(id, _count, _isChained, _borrowBelow);
 
-    internal sealed class Threads : ExecutorService, IOwnThreads
+    internal sealed class Threads : ExecutorService, IDedicatedThreads
     {
         // Each sample has a weight of 1/8 in the moving average, so one long work item affects it for dozens of short ones.
         private const int Smoothing = 8;
 
         // Longer work is not chained: a wake-up is negligible in comparison, and actors that it sends to would wait for it to
         // end.
-        private static readonly TimeSpan LongestInChain = TimeSpan.FromMilliseconds(5);
+        private static readonly TimeSpan MaxChainedDuration = TimeSpan.FromMilliseconds(5);
 
         private readonly Queue<IRunnable> _work = new();
         private readonly bool _isChained;
         private readonly TimeSpan _borrowBelow;
         private long _averageTicks;
-        private long _noLoansUntil;
+        private long _noBorrowingUntil;
         private bool _isShutDown;
 
         public Threads(string id, int count, bool isChained, TimeSpan borrowBelow)
@@ -69,41 +69,41 @@ internal sealed class DedicatedThreadsExecutor : ExecutorServiceConfigurator
             (_isChained, _borrowBelow) = (isChained, borrowBelow);
             for (var i = 1; i <= count; i++)
             {
-                new Thread(Serve) { IsBackground = true, Name = $"{id}-{i}" }.Start();
+                new Thread(RunWorkerLoop) { IsBackground = true, Name = $"{id}-{i}" }.Start();
             }
         }
 
-        public TimeSpan? Loan =>
-            Average < _borrowBelow && Stopwatch.GetTimestamp() >= Volatile.Read(ref _noLoansUntil) ? _borrowBelow : null;
+        public TimeSpan? BorrowTime =>
+            Average < _borrowBelow && Stopwatch.GetTimestamp() >= Volatile.Read(ref _noBorrowingUntil) ? _borrowBelow : null;
 
         private TimeSpan Average => new(Volatile.Read(ref _averageTicks));
 
         public override void Execute(IRunnable run)
         {
-            if (!(_isChained && WorkChain.TryAdd(run, this)) && !TryBegin(run))
+            if (!(_isChained && WorkChain.TryAdd(run, this)) && !TryEnqueue(run))
             {
                 throw new RejectedExecutionException($"{Id} has been shut down");
             }
         }
 
-        public void Begin(IRunnable work) => TryBegin(work);
+        public void Enqueue(IRunnable work) => TryEnqueue(work);
 
         public TimeSpan Run(IRunnable work)
         {
-            var began = Stopwatch.GetTimestamp();
+            var startedAt = Stopwatch.GetTimestamp();
             work.Run();
-            var took = Stopwatch.GetElapsedTime(began);
-            if (took > ChainGuard.Patience)
+            var elapsed = Stopwatch.GetElapsedTime(startedAt);
+            if (elapsed > ChainWatchdog.BlockedThreshold)
             {
                 // Suspend borrowing for a second, because a busy group's samples would quickly erase another group's slow
                 // command from the average.
-                Volatile.Write(ref _noLoansUntil, Stopwatch.GetTimestamp() + Stopwatch.Frequency);
+                Volatile.Write(ref _noBorrowingUntil, Stopwatch.GetTimestamp() + Stopwatch.Frequency);
             }
 
             // Concurrent updates may be lost, which is acceptable for an estimate.
             var average = Average.Ticks;
-            Volatile.Write(ref _averageTicks, average + ((took.Ticks - average) / Smoothing));
-            return took;
+            Volatile.Write(ref _averageTicks, average + ((elapsed.Ticks - average) / Smoothing));
+            return elapsed;
         }
 
         public override void Shutdown()
@@ -115,7 +115,7 @@ internal sealed class DedicatedThreadsExecutor : ExecutorServiceConfigurator
             }
         }
 
-        private bool TryBegin(IRunnable run)
+        private bool TryEnqueue(IRunnable run)
         {
             lock (_work)
             {
@@ -130,13 +130,13 @@ internal sealed class DedicatedThreadsExecutor : ExecutorServiceConfigurator
         }
 
         // Mailboxes catch their actors' exceptions, so an exception that reaches this loop is fatal to the process.
-        private void Serve()
+        private void RunWorkerLoop()
         {
             while (WaitForWork() is { } work)
             {
-                if (_isChained && Average <= LongestInChain)
+                if (_isChained && Average <= MaxChainedDuration)
                 {
-                    WorkChain.RunOwn(work, this);
+                    WorkChain.RunOnDedicatedThread(work, this);
                 }
                 else
                 {

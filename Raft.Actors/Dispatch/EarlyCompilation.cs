@@ -10,7 +10,7 @@ namespace Raft.Actors.Dispatch;
 /// </summary>
 internal static class EarlyCompilation
 {
-    private const BindingFlags Own = BindingFlags.DeclaredOnly
+    private const BindingFlags DeclaredMembers = BindingFlags.DeclaredOnly
         | BindingFlags.Instance | BindingFlags.Static | BindingFlags.Public | BindingFlags.NonPublic;
 
     /// <summary>
@@ -30,15 +30,15 @@ internal static class EarlyCompilation
     private static readonly HashSet<string> Unused =
         ["ToString", "PrintMembers", "Equals", "GetHashCode", "op_Equality", "op_Inequality"];
 
-    private static int _hasBegun;
+    private static int _isScheduled;
 
     /// <summary>
     /// Schedules the compilation on its own thread, five seconds after the process's first group starts. It takes about a
     /// second of CPU time. Later calls do nothing.
     /// </summary>
-    public static void Begin(ActorSystem system)
+    public static void Schedule(ActorSystem system)
     {
-        if (Interlocked.Exchange(ref _hasBegun, 1) == 0)
+        if (Interlocked.Exchange(ref _isScheduled, 1) == 0)
         {
             var log = system.Log;
             system.Scheduler.Advanced.ScheduleOnce(
@@ -53,7 +53,7 @@ internal static class EarlyCompilation
         var methods = oneOfEachAssembly
             .SelectMany(static type => type.Assembly.GetTypes())
             .Where(IsUsed)
-            .SelectMany(static type => type.GetMembers(Own))
+            .SelectMany(static type => type.GetMembers(DeclaredMembers))
             .OfType<MethodBase>()
             .Where(static method => !method.IsAbstract && !method.ContainsGenericParameters && !Unused.Contains(method.Name));
         var compiled = 0;
@@ -78,6 +78,6 @@ internal static class EarlyCompilation
         !type.ContainsGenericParameters
         && !type.IsInterface
         && !type.IsSubclassOf(typeof(Delegate))
-        && type.Namespace is { } own
-        && Array.Exists(Namespaces, used => own.StartsWith(used, StringComparison.Ordinal));
+        && type.Namespace is { } typeNamespace
+        && Array.Exists(Namespaces, used => typeNamespace.StartsWith(used, StringComparison.Ordinal));
 }

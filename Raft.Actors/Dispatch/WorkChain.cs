@@ -10,55 +10,55 @@ namespace Raft.Actors.Dispatch;
 /// </summary>
 /// <remarks>
 /// Potentially blocking work (the journal's or the state machine's) has dedicated threads and is scheduled last. A thread
-/// that can be replaced may run such work itself (<see cref="Lend"/>). If the work does block, <see cref="ChainGuard"/> moves
+/// that can be replaced may run such work itself (<see cref="Lend"/>). If the work does block, <see cref="ChainWatchdog"/> moves
 /// the rest of the chain to other threads.
 /// </remarks>
 internal sealed class WorkChain
 {
     // Further items go to other threads, so that a busy node cannot keep a connection from being read.
-    private const int Most = 16;
+    private const int MaxItems = 16;
 
     // Enough for one journal write and a few state machines. The writes of several groups run in parallel.
-    internal static readonly TimeSpan LongestLoan = TimeSpan.FromMilliseconds(1.5);
+    internal static readonly TimeSpan MaxBorrowTime = TimeSpan.FromMilliseconds(1.5);
 
     [ThreadStatic]
-    private static WorkChain? _ofThread;
+    private static WorkChain? _current;
 
     // The watchdog accesses a chain only while _blockingSince is set, and only under this lock.
-    private readonly Lock _gate = new();
-    private readonly Queue<(IRunnable Work, IOwnThreads? Home)> _short = new();
+    private readonly Lock _lock = new();
+    private readonly Queue<(IRunnable Work, IDedicatedThreads? FallbackThreads)> _short = new();
     private readonly Queue<BlockingWork> _borrowing = new();
-    private readonly Queue<BlockingWork> _handedOver = new();
+    private readonly Queue<BlockingWork> _forDedicatedThreads = new();
     private long? _blockingSince;
     private bool _isRunning;
-    private bool _isDissolved;
+    private bool _isAbandoned;
     private Action? _replaceThread;
-    private TimeSpan _toLend;
+    private TimeSpan _borrowBudget;
 
     /// <summary>Adds short work to the current thread's chain. Returns false if the thread is not running a chain.</summary>
     /// <param name="work">The work item.</param>
-    /// <param name="home">The threads that run the item if the chain does not; null for the .NET thread pool.</param>
-    public static bool TryAddShort(IRunnable work, IOwnThreads? home = null) =>
-        _ofThread is { _isRunning: true } chain && chain.TryEnqueue(chain._short, (work, home));
+    /// <param name="fallbackThreads">The threads that run the item if the chain does not; null for the .NET thread pool.</param>
+    public static bool TryAddShort(IRunnable work, IDedicatedThreads? fallbackThreads = null) =>
+        _current is { _isRunning: true } chain && chain.TryEnqueue(chain._short, (work, fallbackThreads));
 
     /// <summary>
     /// Adds potentially blocking work to the end of the current thread's chain. Returns false if the thread is not running a
     /// chain.
     /// </summary>
-    public static bool TryAdd(IRunnable work, IOwnThreads owner)
+    public static bool TryAdd(IRunnable work, IDedicatedThreads owner)
     {
-        if (_ofThread is not { _isRunning: true } chain)
+        if (_current is not { _isRunning: true } chain)
         {
             return false;
         }
 
-        if (owner.Loan is { } loan && loan <= chain._toLend)
+        if (owner.BorrowTime is { } borrowTime && borrowTime <= chain._borrowBudget)
         {
-            chain._toLend -= loan;
+            chain._borrowBudget -= borrowTime;
             return chain.TryEnqueue(chain._borrowing, new BlockingWork(work, owner));
         }
 
-        return chain.TryEnqueue(chain._handedOver, new BlockingWork(work, owner));
+        return chain.TryEnqueue(chain._forDedicatedThreads, new BlockingWork(work, owner));
     }
 
     /// <summary>Allows the current thread to run potentially blocking work for the rest of its chain.</summary>
@@ -67,9 +67,9 @@ internal sealed class WorkChain
     /// </param>
     public static void Lend(Action replaceThread)
     {
-        if (_ofThread is { _isRunning: true, _isDissolved: false } chain)
+        if (_current is { _isRunning: true, _isAbandoned: false } chain)
         {
-            (chain._replaceThread, chain._toLend) = (replaceThread, LongestLoan);
+            (chain._replaceThread, chain._borrowBudget) = (replaceThread, MaxBorrowTime);
         }
     }
 
@@ -77,7 +77,7 @@ internal sealed class WorkChain
     /// <returns>False if the thread blocked while it was lent, and another thread has replaced it.</returns>
     public static bool Run<TState>(Action<TState> work, TState state)
     {
-        var chain = _ofThread ??= new WorkChain();
+        var chain = _current ??= new WorkChain();
         if (chain._isRunning)
         {
             work(state);
@@ -88,32 +88,32 @@ internal sealed class WorkChain
         try
         {
             work(state);
-            chain.RunRest();
-            return !chain._isDissolved || chain._replaceThread is null;
+            chain.RunQueued();
+            return !chain._isAbandoned || chain._replaceThread is null;
         }
         finally
         {
-            (chain._isRunning, chain._isDissolved, chain._replaceThread, chain._toLend) = (false, false, null, TimeSpan.Zero);
-            chain.GiveRestAway();
+            (chain._isRunning, chain._isAbandoned, chain._replaceThread, chain._borrowBudget) = (false, false, null, TimeSpan.Zero);
+            chain.OffloadQueued();
         }
     }
 
     /// <summary>
     /// Runs potentially blocking work on one of its dedicated threads, followed by the work that it schedules.
     /// </summary>
-    public static void RunOwn(IRunnable work, IOwnThreads owner) =>
-        Run(static first => _ofThread!.RunGuarded(first), new BlockingWork(work, owner));
+    public static void RunOnDedicatedThread(IRunnable work, IDedicatedThreads owner) =>
+        Run(static first => _current!.RunGuarded(first), new BlockingWork(work, owner));
 
     /// <summary>Starts a new chain on one of the given dedicated threads, or else on the .NET thread pool.</summary>
-    public static void Elsewhere(IRunnable work, IOwnThreads? home = null)
+    public static void StartOnAnotherThread(IRunnable work, IDedicatedThreads? fallbackThreads = null)
     {
-        if (home is null)
+        if (fallbackThreads is null)
         {
-            ThreadPool.UnsafeQueueUserWorkItem(new Beginning(work), preferLocal: false);
+            ThreadPool.UnsafeQueueUserWorkItem(new ChainStarter(work), preferLocal: false);
         }
         else
         {
-            home.Begin(new Beginning(work));
+            fallbackThreads.Enqueue(new ChainStarter(work));
         }
     }
 
@@ -121,19 +121,19 @@ internal sealed class WorkChain
     /// Moves the queued work to other threads if the current item has been running for at least the timeout. Called by the
     /// watchdog.
     /// </summary>
-    public void DissolveAfter(TimeSpan patience)
+    public void AbandonIfBlocked(TimeSpan timeout)
     {
         Action? replaceThread;
-        lock (_gate)
+        lock (_lock)
         {
-            if (_isDissolved || _blockingSince is not { } since || Stopwatch.GetElapsedTime(since) < patience)
+            if (_isAbandoned || _blockingSince is not { } since || Stopwatch.GetElapsedTime(since) < timeout)
             {
                 return;
             }
 
-            _isDissolved = true;
+            _isAbandoned = true;
             replaceThread = _replaceThread;
-            GiveRestAway();
+            OffloadQueued();
         }
 
         replaceThread?.Invoke();
@@ -141,29 +141,29 @@ internal sealed class WorkChain
 
     private bool TryEnqueue<TWork>(Queue<TWork> queue, TWork work)
     {
-        lock (_gate)
+        lock (_lock)
         {
-            if (!_isDissolved)
+            if (!_isAbandoned)
             {
                 queue.Enqueue(work);
             }
 
-            return !_isDissolved;
+            return !_isAbandoned;
         }
     }
 
-    private void RunRest()
+    private void RunQueued()
     {
         var lent = TimeSpan.Zero;
-        for (var count = 0; count < Most; count++)
+        for (var count = 0; count < MaxItems; count++)
         {
             if (_short.TryDequeue(out var next))
             {
                 next.Work.Run();
             }
-            else if (lent < LongestLoan && _borrowing.TryDequeue(out var blocking))
+            else if (lent < MaxBorrowTime && _borrowing.TryDequeue(out var blocking))
             {
-                HandOver(_handedOver);
+                Offload(_forDedicatedThreads);
                 lent += RunGuarded(blocking);
             }
             else
@@ -176,47 +176,47 @@ internal sealed class WorkChain
     private TimeSpan RunGuarded(BlockingWork blocking)
     {
         SetBlockingSince(Stopwatch.GetTimestamp());
-        ChainGuard.Watch(this);
+        ChainWatchdog.Watch(this);
         try
         {
             return blocking.Owner.Run(blocking.Work);
         }
         finally
         {
-            ChainGuard.Unwatch(this);
+            ChainWatchdog.Unwatch(this);
             SetBlockingSince(null);
         }
     }
 
     private void SetBlockingSince(long? timestamp)
     {
-        lock (_gate)
+        lock (_lock)
         {
             _blockingSince = timestamp;
         }
     }
 
-    private void GiveRestAway()
+    private void OffloadQueued()
     {
-        HandOver(_handedOver);
-        HandOver(_borrowing);
-        while (_short.TryDequeue(out var rest))
+        Offload(_forDedicatedThreads);
+        Offload(_borrowing);
+        while (_short.TryDequeue(out var item))
         {
-            Elsewhere(rest.Work, rest.Home);
+            StartOnAnotherThread(item.Work, item.FallbackThreads);
         }
     }
 
-    private static void HandOver(Queue<BlockingWork> queue)
+    private static void Offload(Queue<BlockingWork> queue)
     {
         while (queue.TryDequeue(out var blocking))
         {
-            blocking.Owner.Begin(blocking.Work);
+            blocking.Owner.Enqueue(blocking.Work);
         }
     }
 
-    private readonly record struct BlockingWork(IRunnable Work, IOwnThreads Owner);
+    private readonly record struct BlockingWork(IRunnable Work, IDedicatedThreads Owner);
 
-    private sealed class Beginning(IRunnable first) : IRunnable
+    private sealed class ChainStarter(IRunnable first) : IRunnable
     {
         public void Run() => WorkChain.Run(static work => work.Run(), first);
 
@@ -225,15 +225,15 @@ internal sealed class WorkChain
 }
 
 /// <summary>The dedicated threads of a dispatcher whose work may block.</summary>
-internal interface IOwnThreads
+internal interface IDedicatedThreads
 {
     /// <summary>
     /// The time for which a work item would borrow another thread; null if recent items took too long to allow borrowing.
     /// </summary>
-    TimeSpan? Loan { get; }
+    TimeSpan? BorrowTime { get; }
 
     /// <summary>Queues a work item and wakes a dedicated thread to run it.</summary>
-    void Begin(IRunnable work);
+    void Enqueue(IRunnable work);
 
     /// <summary>Runs a work item on the calling thread and returns its duration.</summary>
     TimeSpan Run(IRunnable work);

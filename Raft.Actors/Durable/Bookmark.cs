@@ -56,5 +56,5 @@ internal sealed record Bookmark(GroupIdentity Group, long Index, long Term, int 
     public bool Contradicts(long index, long term) => index == Index ? term != Term : index < Index && term > Term;
 
     /// <summary>Returns whether the state includes an entry that a committed skip excludes.</summary>
-    public bool Ignores(SkippedEntry skip) => skip.At > LastSkip && skip.Index <= Index && Index < skip.At;
+    public bool ViolatesSkip(SkippedEntry skip) => skip.At > LastSkip && skip.Index <= Index && Index < skip.At;
 }

@@ -22,7 +22,7 @@ internal sealed class DiskWorkers(IActorContext context)
 
     private const int Readers = 4;
     private const int Syncer = Readers;
-    private const int MaxQueriesEach = 256;
+    private const int MaxQueriesPerWorker = 256;
 
     private readonly IActorRef?[] _workers = new IActorRef?[Readers + 1];
     private readonly int[] _loads = new int[Readers + 1];
@@ -31,33 +31,33 @@ internal sealed class DiskWorkers(IActorContext context)
     public bool AreIdle => !_loads.AsSpan().ContainsAnyExcept(0);
 
     /// <summary>The maximum number of pending queries.</summary>
-    public static int MaxQueries => Readers * MaxQueriesEach;
+    public static int MaxQueries => Readers * MaxQueriesPerWorker;
 
     /// <summary>Queues a sync on its own worker, so that it never waits behind a query.</summary>
-    public void Sync(Func<object> run, IActorRef node) => Give(Syncer, new DiskWork(run, node, IsQuery: false));
+    public void Sync(Func<object> run, IActorRef node) => Enqueue(Syncer, new DiskWork(run, node, IsQuery: false));
 
     /// <summary>Queues a query on the least loaded worker. Returns false if too many are pending.</summary>
-    public bool TryAnswer(DiskWork query)
+    public bool TryEnqueueQuery(DiskWork query)
     {
-        var idlest = 0;
+        var leastLoaded = 0;
         for (var reader = 1; reader < Readers; reader++)
         {
-            idlest = _loads[reader] < _loads[idlest] ? reader : idlest;
+            leastLoaded = _loads[reader] < _loads[leastLoaded] ? reader : leastLoaded;
         }
 
-        if (_loads[idlest] == MaxQueriesEach)
+        if (_loads[leastLoaded] == MaxQueriesPerWorker)
         {
             return false;
         }
 
-        Give(idlest, query);
+        Enqueue(leastLoaded, query);
         return true;
     }
 
     /// <summary>Records that a worker has completed an item.</summary>
     public void OnDone(WorkDone done) => _loads[done.Worker]--;
 
-    private void Give(int worker, DiskWork work)
+    private void Enqueue(int worker, DiskWork work)
     {
         _loads[worker]++;
         (_workers[worker] ??= Start(worker)).Tell(work, context.Self);

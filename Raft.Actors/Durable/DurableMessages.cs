@@ -8,7 +8,7 @@ internal sealed record StateOpened(long Index);
 /// To the node: the on-disk state includes entries that the group has discarded or skipped. It must be replaced by the
 /// leader's state.
 /// </summary>
-internal sealed record StateOverruled(string Reason);
+internal sealed record StateInvalidated(string Reason);
 
 /// <summary>
 /// From the node to the state machine's actor: a checkpoint has arrived from the leader. Advance the state to it, fetching

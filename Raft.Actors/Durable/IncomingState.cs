@@ -13,9 +13,9 @@ namespace Raft.Actors.Durable;
 internal sealed class IncomingState(Func<ReadOnlyMemory<byte>, IStateMachineRestore> begin) : IDisposable
 {
     /// <summary>The maximum number of out-of-order chunks that are buffered.</summary>
-    public const int MaxPiecesAhead = 64;
+    public const int MaxChunksAhead = 64;
 
-    private readonly Dictionary<long, StatePiece> _ahead = [];
+    private readonly Dictionary<long, StateChunk> _ahead = [];
     private readonly FrameReader _frames = new();
     private readonly ArrayBufferWriter<byte> _bookmark = new();
     private IStateMachineRestore? _restore;
@@ -37,19 +37,19 @@ internal sealed class IncomingState(Func<ReadOnlyMemory<byte>, IStateMachineRest
     /// </summary>
     /// <returns>Whether the stream advanced.</returns>
     /// <exception cref="MalformedMessageException">The chunks do not form a valid state.</exception>
-    public bool Take(StatePiece piece)
+    public bool Accept(StateChunk chunk)
     {
-        if (piece.Offset != Offset)
+        if (chunk.Offset != Offset)
         {
-            if (piece.Offset > Offset && _ahead.Count < MaxPiecesAhead)
+            if (chunk.Offset > Offset && _ahead.Count < MaxChunksAhead)
             {
-                _ahead[piece.Offset] = piece;
+                _ahead[chunk.Offset] = chunk;
             }
 
             return false;
         }
 
-        Read(piece);
+        Read(chunk);
         while (!IsComplete && _ahead.Remove(Offset, out var next))
         {
             Read(next);
@@ -61,11 +61,11 @@ internal sealed class IncomingState(Func<ReadOnlyMemory<byte>, IStateMachineRest
     /// <inheritdoc />
     public void Dispose() => _restore?.Dispose();
 
-    private void Read(StatePiece piece)
+    private void Read(StateChunk chunk)
     {
-        var bytes = piece.Bytes;
+        var bytes = chunk.Bytes;
         _checksum = Crc32C.Continue(_checksum, bytes.Span);
-        if (_checksum != piece.Checksum)
+        if (_checksum != chunk.Checksum)
         {
             throw new MalformedMessageException($"the chunk at byte {Offset} is damaged or belongs to another snapshot");
         }
@@ -86,7 +86,7 @@ internal sealed class IncomingState(Func<ReadOnlyMemory<byte>, IStateMachineRest
             }
         }
 
-        if (!piece.IsLast)
+        if (!chunk.IsLast)
         {
             return;
         }

@@ -12,20 +12,20 @@ namespace Raft.Actors.Durable;
 /// <param name="stream">The stream id that the follower chose.</param>
 /// <param name="bookmark">The bookmark of the commit that the snapshot reflects.</param>
 /// <param name="view">The snapshot, which is disposed with this object.</param>
-/// <param name="pieceBytes">The maximum size of a chunk, in bytes.</param>
+/// <param name="chunkBytes">The maximum size of a chunk, in bytes.</param>
 /// <param name="window">The maximum number of unacknowledged chunks.</param>
 /// <param name="clock">A monotonic clock.</param>
 internal sealed class OutgoingState(
-    PeerHeader header, long stream, byte[] bookmark, IStateMachineSnapshot view, int pieceBytes, int window, Func<TimeSpan> clock)
+    PeerHeader header, long stream, byte[] bookmark, IStateMachineSnapshot view, int chunkBytes, int window, Func<TimeSpan> clock)
     : IDisposable
 {
     // An incremental snapshot may scan much data and yield little. Send a partial chunk after this time, or the follower
     // would time out.
-    private static readonly TimeSpan LongestFilling = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan MaxFillTime = TimeSpan.FromMilliseconds(100);
 
-    private readonly Queue<StatePiece> _unanswered = new();
+    private readonly Queue<StateChunk> _unacknowledged = new();
     private IEnumerator<ReadOnlyMemory<byte>>? _frames;
-    private ReadOnlyMemory<byte> _rest;
+    private ReadOnlyMemory<byte> _remainder;
     private long _offset;
     private uint _checksum;
     private bool _isAtEnd;
@@ -33,26 +33,26 @@ internal sealed class OutgoingState(
     /// <summary>
     /// Returns the chunks to send for a follower's request. The snapshot is read lazily, and its exceptions propagate.
     /// </summary>
-    public IEnumerable<StatePiece> PiecesFor(StateWanted wanted)
+    public IEnumerable<StateChunk> ChunksFor(StateTransferRequest wanted)
     {
-        while (_unanswered.TryPeek(out var oldest) && oldest.Offset < wanted.Offset)
+        while (_unacknowledged.TryPeek(out var oldest) && oldest.Offset < wanted.Offset)
         {
-            _unanswered.Dequeue();
+            _unacknowledged.Dequeue();
         }
 
         if (wanted.IsRepeated)
         {
-            foreach (var piece in _unanswered)
+            foreach (var chunk in _unacknowledged)
             {
-                yield return piece;
+                yield return chunk;
             }
         }
 
-        while (!_isAtEnd && _unanswered.Count < Math.Min(window, IncomingState.MaxPiecesAhead))
+        while (!_isAtEnd && _unacknowledged.Count < Math.Min(window, IncomingState.MaxChunksAhead))
         {
-            var piece = Next();
-            _unanswered.Enqueue(piece);
-            yield return piece;
+            var chunk = Next();
+            _unacknowledged.Enqueue(chunk);
+            yield return chunk;
         }
     }
 
@@ -63,28 +63,28 @@ internal sealed class OutgoingState(
         view.Dispose();
     }
 
-    private StatePiece Next()
+    private StateChunk Next()
     {
         _frames ??= SnapshotFrames.Write(BookmarkBlocks(), [], view.Blocks()).GetEnumerator();
-        var (bytes, length) = (GC.AllocateUninitializedArray<byte>(pieceBytes), 0);
-        var dueAt = clock() + LongestFilling;
+        var (bytes, length) = (GC.AllocateUninitializedArray<byte>(chunkBytes), 0);
+        var dueAt = clock() + MaxFillTime;
         while (length < bytes.Length && !_isAtEnd && (length == 0 || clock() < dueAt))
         {
-            if (_rest.IsEmpty)
+            if (_remainder.IsEmpty)
             {
                 _isAtEnd = !_frames.MoveNext();
-                _rest = _isAtEnd ? default : _frames.Current;
+                _remainder = _isAtEnd ? default : _frames.Current;
             }
 
-            var count = Math.Min(_rest.Length, bytes.Length - length);
-            _rest[..count].CopyTo(bytes.AsMemory(length));
-            _rest = _rest[count..];
+            var count = Math.Min(_remainder.Length, bytes.Length - length);
+            _remainder[..count].CopyTo(bytes.AsMemory(length));
+            _remainder = _remainder[count..];
             length += count;
         }
 
         _checksum = Crc32C.Continue(_checksum, bytes.AsSpan(0, length));
         _offset += length;
-        return new StatePiece(header, stream, _offset - length, bytes.AsMemory(0, length), _checksum, _isAtEnd);
+        return new StateChunk(header, stream, _offset - length, bytes.AsMemory(0, length), _checksum, _isAtEnd);
     }
 
     private IEnumerable<ReadOnlyMemory<byte>> BookmarkBlocks() =>

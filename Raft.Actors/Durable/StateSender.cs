@@ -9,22 +9,22 @@ namespace Raft.Actors.Durable;
 /// Streams a snapshot of on-disk state to one follower, at the follower's pace. It stops when the transfer ends or the
 /// follower stops responding, because an open snapshot keeps a database from reclaiming space.
 /// </summary>
-/// <param name="first">The follower's first request.</param>
+/// <param name="firstRequest">The follower's first request.</param>
 /// <param name="state">The snapshot to send.</param>
 /// <param name="settings">This server's settings.</param>
-internal sealed class StateSender(SendState first, OutgoingState state, RaftSettings settings) : UntypedActor
+internal sealed class StateSender(SendState firstRequest, OutgoingState state, RaftSettings settings) : UntypedActor
 {
     protected override void PreStart()
     {
-        Context.Watch(first.Transfer);
-        SetReceiveTimeout(settings.Replication.TransferSilence);
+        Context.Watch(firstRequest.Transfer);
+        SetReceiveTimeout(settings.Replication.SnapshotIdleTimeout);
     }
 
     protected override void OnReceive(object message)
     {
         switch (message)
         {
-            case StateWanted wanted:
+            case StateTransferRequest wanted:
                 Send(wanted);
                 break;
             case Terminated or ReceiveTimeout:
@@ -38,20 +38,20 @@ internal sealed class StateSender(SendState first, OutgoingState state, RaftSett
 
     protected override void PostStop() => state.Dispose();
 
-    private void Send(StateWanted wanted)
+    private void Send(StateTransferRequest wanted)
     {
         try
         {
-            foreach (var piece in state.PiecesFor(wanted))
+            foreach (var chunk in state.ChunksFor(wanted))
             {
-                first.Link.Peer.Tell(piece, first.Transfer);
+                firstRequest.Link.Peer.Tell(chunk, firstRequest.Transfer);
             }
         }
         catch (Exception thrown)
         {
             // This reads the application's snapshot. An exception fails only this attempt, and the follower retries.
             Context.GetLogger().Warning(
-                "{Server} failed to read its state for follower {Follower}: {Reason}", settings.PersistenceId, first.Link.Follower, thrown.Message);
+                "{Server} failed to read its state for follower {Follower}: {Reason}", settings.PersistenceId, firstRequest.Link.Follower, thrown.Message);
             if (thrown is StateDamagedException)
             {
                 Context.Parent.Tell(thrown);

@@ -11,7 +11,7 @@ internal sealed class ElectionTimer(Random random)
     private TimeSpan _deadline;
 
     /// <summary>Starts the timer with a new random timeout and returns that timeout.</summary>
-    public TimeSpan Begin(TimeSpan now, TimeSpan timeout)
+    public TimeSpan Start(TimeSpan now, TimeSpan timeout)
     {
         _timeout = timeout + (timeout * random.NextDouble());
         _deadline = now + _timeout;

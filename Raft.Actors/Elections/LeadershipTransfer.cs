@@ -13,20 +13,20 @@ internal sealed class LeadershipTransfer(ServerId to, IActorRef? client, long te
     public long Term => term;
 
     /// <summary>Whether TimeoutNow was sent to the target, which may become leader at any time afterwards.</summary>
-    public bool IsTold { get; set; }
+    public bool IsTimeoutNowSent { get; set; }
 
     /// <summary>
     /// Chooses the target: the voter with the highest match index among those that responded recently. The first one wins a
     /// tie.
     /// </summary>
-    public static ServerId Choose(IEnumerable<(ServerId Server, long MatchIndex, bool IsHeard)> voters)
+    public static ServerId Choose(IEnumerable<(ServerId Server, long MatchIndex, bool IsResponsive)> voters)
     {
-        var (best, most) = (default(ServerId), -1L);
-        foreach (var (server, matchIndex, isHeard) in voters)
+        var (best, bestMatchIndex) = (default(ServerId), -1L);
+        foreach (var (server, matchIndex, isResponsive) in voters)
         {
-            if (isHeard && matchIndex > most)
+            if (isResponsive && matchIndex > bestMatchIndex)
             {
-                (best, most) = (server, matchIndex);
+                (best, bestMatchIndex) = (server, matchIndex);
             }
         }
 

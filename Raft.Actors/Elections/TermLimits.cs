@@ -10,13 +10,13 @@ internal static class TermLimits
     /// <summary>
     /// The highest valid term. Reaching it would take a hundred thousand years at a million elections per second.
     /// </summary>
-    public const long Highest = 1L << 62;
+    public const long MaxTerm = 1L << 62;
 
     /// <summary>
     /// The maximum amount by which a message's term may exceed the receiver's. Even a server that was offline for years lags
     /// less.
     /// </summary>
-    public const long LargestStep = 1L << 32;
+    public const long MaxIncrease = 1L << 32;
 
     /// <summary>
     /// The number of low bits of a term that count elections. A recovery increments the bits above them, on the assumption
@@ -31,9 +31,9 @@ internal static class TermLimits
     /// <param name="term">The message's term.</param>
     /// <param name="current">The receiver's term.</param>
     /// <param name="hasEntries">Whether the receiver has a log. An empty server cannot know its group's term.</param>
-    public static string? WhyNot(long term, long current, bool hasEntries) =>
+    public static string? GetInvalidReason(long term, long current, bool hasEntries) =>
         term < 0 ? $"its term {term} is negative"
-        : term > Highest ? $"its term {term} exceeds the highest valid term"
-        : hasEntries && term - current > LargestStep ? $"its term {term} is too far ahead of this server's term {current}"
+        : term > MaxTerm ? $"its term {term} exceeds the highest valid term"
+        : hasEntries && term - current > MaxIncrease ? $"its term {term} is too far ahead of this server's term {current}"
         : null;
 }

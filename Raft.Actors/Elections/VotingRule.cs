@@ -14,21 +14,21 @@ internal static class VotingRule
     /// Returns whether the server has not voted in this term, or has voted for this candidate, whose request may arrive
     /// twice.
     /// </summary>
-    public static bool IsFree(ServerId votedFor, ServerId candidate) => votedFor.IsNone || votedFor == candidate;
+    public static bool CanVoteFor(ServerId votedFor, ServerId candidate) => votedFor.IsNone || votedFor == candidate;
 
     /// <summary>
     /// Returns whether the terms allow a pre-vote: the election would be in a later term than the voter's, or in the same
     /// term and the voter can still vote for the candidate. A pre-vote is not binding.
     /// </summary>
     public static bool MayPreVote(long campaignTerm, long currentTerm, ServerId votedFor, ServerId candidate) =>
-        campaignTerm > currentTerm || (campaignTerm == currentTerm && IsFree(votedFor, candidate));
+        campaignTerm > currentTerm || (campaignTerm == currentTerm && CanVoteFor(votedFor, candidate));
 
     /// <summary>
     /// Returns whether a candidate should yield to a competing candidate whose log is at least as up to date. It yields to a
     /// log that is ahead, and on a tie to the greater id. If neither yielded, the vote would split and the group would wait
     /// for another election timeout.
     /// </summary>
-    public static bool Yields(
+    public static bool ShouldYield(
         ServerId self, long lastTerm, long lastIndex, ServerId other, long otherLastTerm, long otherLastIndex) =>
         !IsUpToDate(lastTerm, lastIndex, otherLastTerm, otherLastIndex)
         || string.CompareOrdinal(other.Value, self.Value) > 0;

@@ -3,19 +3,19 @@ using System.Collections.Concurrent;
 namespace Raft.Actors.Health;
 
 /// <summary>Runs a health check within a timeout. Returns a description of the problem, or null if healthy.</summary>
-internal delegate Task<string?> FurtherCheck(TimeSpan timeout, CancellationToken cancellation);
+internal delegate Task<string?> AdditionalHealthCheck(TimeSpan timeout, CancellationToken cancellationToken);
 
 /// <summary>
 /// An actor system's registry of health checks for problems that a group's own node cannot see, such as those of partitions.
 /// </summary>
-internal sealed class FurtherChecks : IExtension
+internal sealed class AdditionalHealthChecks : IExtension
 {
-    public ConcurrentDictionary<(string Group, HealthQuestion Question), FurtherCheck> All { get; } = new();
+    public ConcurrentDictionary<(string Group, HealthCheckKind Kind), AdditionalHealthCheck> All { get; } = new();
 
-    public static FurtherChecks Of(ActorSystem system) => system.WithExtension<FurtherChecks, Provider>();
+    public static AdditionalHealthChecks Of(ActorSystem system) => system.WithExtension<AdditionalHealthChecks, Provider>();
 
-    private sealed class Provider : ExtensionIdProvider<FurtherChecks>
+    private sealed class Provider : ExtensionIdProvider<AdditionalHealthChecks>
     {
-        public override FurtherChecks CreateExtension(ExtendedActorSystem system) => new();
+        public override AdditionalHealthChecks CreateExtension(ExtendedActorSystem system) => new();
     }
 }

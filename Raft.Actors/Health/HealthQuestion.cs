@@ -1,7 +1,7 @@
 namespace Raft.Actors.Health;
 
 /// <summary>The kinds of health check for a server.</summary>
-internal enum HealthQuestion
+internal enum HealthCheckKind
 {
     /// <summary>
     /// Liveness: fails only if the process must be restarted. Quorum, disk space and load do not affect it.

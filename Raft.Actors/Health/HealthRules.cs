@@ -5,7 +5,7 @@ namespace Raft.Actors.Health;
 /// </summary>
 internal static class HealthRules
 {
-    public static string? WhyNotReady(RaftStatus status) => status switch
+    public static string? FindReadinessProblem(RaftStatus status) => status switch
     {
         { Role: RaftRole.Recovering } => "the node is still replaying its journal",
         { NotServing: { } state } => $"the node is not serving requests: {state}",
@@ -16,7 +16,7 @@ internal static class HealthRules
     };
 
     /// <summary>Reports the followers, and the state machine, that lag by more than the given number of entries.</summary>
-    public static string? WhyBehind(RaftStatus status, long limit)
+    public static string? FindReplicationProblem(RaftStatus status, long limit)
     {
         var behind = status.Followers
             .Select(follower => (follower.ServerId, Lag: status.LastLogIndex - follower.MatchIndex))
@@ -36,7 +36,7 @@ internal static class HealthRules
     /// <param name="age">The age of the newest snapshot; null if there is none.</param>
     /// <param name="threshold">The number of entries after which a snapshot is due.</param>
     /// <param name="limit">The maximum age of the newest snapshot while another is overdue.</param>
-    public static string? WhyWithoutSnapshot(RaftStatus status, TimeSpan? age, long threshold, TimeSpan limit) =>
+    public static string? FindSnapshotProblem(RaftStatus status, TimeSpan? age, long threshold, TimeSpan limit) =>
         status.LastApplied - status.Snapshot.Index is var since && since > 2 * threshold && !(age <= limit)
             ? $"no snapshot has been taken for {since} entries; check the server's log for the cause"
             : null;

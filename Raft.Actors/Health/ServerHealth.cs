@@ -19,43 +19,43 @@ internal sealed class ServerHealth(ActorSystem system, string group, HealthLimit
     private RaftExtension? Extension => system.HasExtension<RaftExtension>() ? RaftExtension.Get(system) : null;
 
     /// <summary>Runs a health check. Returns a description of the problem, or null if the server is healthy.</summary>
-    public async Task<string?> WhyNotAsync(HealthQuestion question, TimeSpan timeout, CancellationToken cancellation)
+    public async Task<string?> FindProblemAsync(HealthCheckKind kind, TimeSpan timeout, CancellationToken cancellationToken)
     {
-        if (question == HealthQuestion.Disk)
+        if (kind == HealthCheckKind.Disk)
         {
-            return WhyFull();
+            return FindDiskProblem();
         }
 
         try
         {
             var server = (await system.ActorSelection($"/user/{RaftSupervisor.NameOf(group)}")
-                .Ask<ActorIdentity>(new Identify(null), timeout, cancellation)).Subject;
+                .Ask<ActorIdentity>(new Identify(null), timeout, cancellationToken)).Subject;
             var reason = server is null
                 ? "the node was shut down and will not restart in this process"
-                : WhyNot(question, await server.Ask<object>(new GetStatus(), timeout, cancellation));
-            return reason ?? await WhyElseNotAsync(question, timeout, cancellation);
+                : FindProblem(kind, await server.Ask<object>(new GetStatus(), timeout, cancellationToken));
+            return reason ?? await FindAdditionalProblemAsync(kind, timeout, cancellationToken);
         }
         catch (AskTimeoutException)
         {
             // The node may just be busy, which a restart would not fix, so a timeout fails only the readiness check.
-            return question == HealthQuestion.Ready ? $"the node did not respond within {timeout.TotalSeconds:0} s" : null;
+            return kind == HealthCheckKind.Ready ? $"the node did not respond within {timeout.TotalSeconds:0} s" : null;
         }
     }
 
     /// <summary>Returns the reason why the node with this status is not ready, or null.</summary>
-    public string? WhyNotReady(RaftStatus status) => MissedRemoval(status) ?? HealthRules.WhyNotReady(status);
+    public string? FindReadinessProblem(RaftStatus status) => MissedRemoval(status) ?? HealthRules.FindReadinessProblem(status);
 
     /// <summary>Returns whether the server's own configuration lists it, and the other servers do not contradict that.</summary>
     public bool IsMember(RaftStatus status) => status.Configuration.Contains(status.ServerId) && MissedRemoval(status) is null;
 
     /// <summary>Returns a problem that the group's own node cannot see, such as one of a partition's replica, or null.</summary>
-    public async Task<string?> WhyElseNotAsync(HealthQuestion question, TimeSpan timeout, CancellationToken cancellation) =>
-        FurtherChecks.Of(system).All.TryGetValue((group, question), out var check) ? await check(timeout, cancellation) : null;
+    public async Task<string?> FindAdditionalProblemAsync(HealthCheckKind kind, TimeSpan timeout, CancellationToken cancellationToken) =>
+        AdditionalHealthChecks.Of(system).All.TryGetValue((group, kind), out var check) ? await check(timeout, cancellationToken) : null;
 
     /// <summary>
     /// Returns the free and total bytes of the server's data disk, or null if the data is in an external database.
     /// </summary>
-    public (long Free, long Total)? DiskRoom()
+    public (long Free, long Total)? GetDiskSpace()
     {
         if (_storage.Value.Provider == StorageProvider.Postgres)
         {
@@ -66,19 +66,19 @@ internal sealed class ServerHealth(ActorSystem system, string group, HealthLimit
         return (disk.AvailableFreeSpace, disk.TotalSize);
     }
 
-    private string? WhyNot(HealthQuestion question, object answer) => (question, answer) switch
+    private string? FindProblem(HealthCheckKind kind, object response) => (kind, response) switch
     {
-        (HealthQuestion.Live, Unavailable { OnlyRestartHelps: true } dead) => dead.Reason,
-        (HealthQuestion.Ready, RaftStatus status) => WhyNotReady(status),
-        (HealthQuestion.Replication, RaftStatus status) => HealthRules.WhyBehind(status, limits.Lag),
-        (HealthQuestion.Snapshots, RaftStatus status) => HealthRules.WhyWithoutSnapshot(
+        (HealthCheckKind.Live, Unavailable { OnlyRestartHelps: true } dead) => dead.Reason,
+        (HealthCheckKind.Ready, RaftStatus status) => FindReadinessProblem(status),
+        (HealthCheckKind.Replication, RaftStatus status) => HealthRules.FindReplicationProblem(status, limits.Lag),
+        (HealthCheckKind.Snapshots, RaftStatus status) => HealthRules.FindSnapshotProblem(
             status,
             MeasuredServers.AgeOfSnapshot(group, status.ServerId),
             _settings.Value.Snapshots.ThresholdEntries,
             limits.SnapshotAge),
-        (HealthQuestion.Integrity, RaftStatus status) => status.Integrity.Problem,
-        (HealthQuestion.Ready, RaftFailure failure) => failure.Message,
-        (HealthQuestion.Ready, _) => $"the node responded with {answer.GetType().Name} instead of a status",
+        (HealthCheckKind.Integrity, RaftStatus status) => status.Integrity.Problem,
+        (HealthCheckKind.Ready, RaftFailure failure) => failure.Message,
+        (HealthCheckKind.Ready, _) => $"the node responded with {response.GetType().Name} instead of a status",
 
         // A server without a status is reported by the readiness check alone.
         _ => null,
@@ -87,7 +87,7 @@ internal sealed class ServerHealth(ActorSystem system, string group, HealthLimit
     private string? MissedRemoval(RaftStatus status) =>
         status.LeaderId.IsNone ? Extension?.MissedRemovals.GetValueOrDefault(group) : null;
 
-    private string? WhyFull() => DiskRoom() is { } disk && disk.Free < limits.FreeBytes
+    private string? FindDiskProblem() => GetDiskSpace() is { } disk && disk.Free < limits.FreeBytes
         ? $"the disk of {Path.GetFullPath(_storage.Value.Directory)} has only {disk.Free >> 20} MiB left"
         : null;
 }

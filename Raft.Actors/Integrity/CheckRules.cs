@@ -28,21 +28,21 @@ internal static class CheckRules
         foreach (var format in formats)
         {
             var states = format.GroupBy(static member => member.Check.Hash).ToList();
-            var majority = states.Find(state => Witnesses(state) >= quorum && 2 * state.Count() > format.Count());
+            var majority = states.Find(state => CountWitnesses(state) >= quorum && 2 * state.Count() > format.Count());
             var chosen = majority is null && states.Count > 1 && mayUseSource
                 ? states.Find(state => state.Any(member => member.IsVoter && member.Check.ServerId == source))
                 : null;
             var reference = states.Count == 1 ? states[0] : majority ?? chosen;
             var agreeing = reference?.Count(static member => member.IsVoter) ?? 0;
             var isConfirmed = majority is not null || chosen is not null || agreeing == voters;
-            var isApart = states.Count == 1 && (formats.Count > 1 ? agreeing < quorum : format.Count() == 1 && members.Count > 1);
+            var isIncomparable = states.Count == 1 && (formats.Count > 1 ? agreeing < quorum : format.Count() == 1 && members.Count > 1);
             (hasQuorum, usedSource) = (hasQuorum || agreeing >= quorum, usedSource || chosen is not null);
             foreach (var check in format.Select(static member => member.Check))
             {
                 results[check.ServerId] =
                     reference is null ? check with { Outcome = ReplicaOutcome.Differs }
                     : check.Hash != reference.Key ? check with { Outcome = ReplicaOutcome.Outvoted, IsCopy = true }
-                    : isApart ? check with { Outcome = ReplicaOutcome.NotCompared }
+                    : isIncomparable ? check with { Outcome = ReplicaOutcome.NotCompared }
                     : check with
                     {
                         Outcome = ReplicaOutcome.Agrees,
@@ -65,6 +65,6 @@ internal static class CheckRules
     private static ulong FormatOf(CheckedMember member) => member.Check.Hash!.Value.Format;
 
     /// <summary>Counts the voters that computed a state themselves, or whose copy a check has confirmed.</summary>
-    private static int Witnesses(IEnumerable<CheckedMember> state) =>
+    private static int CountWitnesses(IEnumerable<CheckedMember> state) =>
         state.Count(static member => member.IsVoter && !member.Check.IsCopy);
 }

@@ -30,9 +30,9 @@ internal sealed record HashComputed(long Index, StateHash? Hash, bool? IsHashabl
 internal sealed record CopyMarked(bool IsCopy);
 
 /// <summary>From the node to the state machine's actor: remove the mark of an outvoted state, and stop.</summary>
-internal sealed record ForgetOutvoted
+internal sealed record ClearOutvotedMark
 {
-    public static readonly ForgetOutvoted Instance = new();
+    public static readonly ClearOutvotedMark Instance = new();
 }
 
 /// <summary>To the node: hashing for this check was cancelled.</summary>

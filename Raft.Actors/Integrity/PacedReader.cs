@@ -17,7 +17,7 @@ internal sealed class PacedReader(IEnumerable<long> steps, IDisposable? resource
     // A step without bytes still takes CPU time.
     private const long MinBytesPerStep = 64;
 
-    private readonly ByteBudget _budget = new(bytesPerSecond);
+    private readonly ByteRateLimiter _budget = new(bytesPerSecond);
     private IEnumerator<long>? _steps;
 
     public ITimerScheduler Timers { get; set; } = null!;
@@ -34,7 +34,7 @@ internal sealed class PacedReader(IEnumerable<long> steps, IDisposable? resource
             {
                 End(null);
             }
-            else if (_budget.PauseAt(Now) is { } pause)
+            else if (_budget.GetDelay(Now) is { } pause)
             {
                 Timers.StartSingleTimer(Tick.Read, Tick.Read, pause);
             }
@@ -72,7 +72,7 @@ internal sealed class PacedReader(IEnumerable<long> steps, IDisposable? resource
             bytes += Math.Max(_steps.Current, MinBytesPerStep);
         }
 
-        _budget.Spend(bytes, Now);
+        _budget.Consume(bytes, Now);
         return true;
     }
 

@@ -60,7 +60,7 @@ internal sealed class ReplicaFiles(string directory) : IReplicaFiles
         writer.Checksum();
         var bytes = writer.ToArray();
         Directory.CreateDirectory(directory);
-        NewFile.Replace(MarksPath, _ => bytes, isDurable: true);
+        AtomicFile.Replace(MarksPath, _ => bytes, isDurable: true);
     }
 
     public string QuarantineState(ReplicaMarks marks)

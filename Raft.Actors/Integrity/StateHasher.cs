@@ -20,7 +20,7 @@ internal sealed class StateHasher(byte[] sessions, ICanonicalSnapshot snapshot)
     public IEnumerable<long> Steps()
     {
         using var sha256 = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
-        var format = Abilities.Hash(Encoding.UTF8.GetBytes(LibraryFormat + snapshot.Format));
+        var format = Capabilities.Hash(Encoding.UTF8.GetBytes(LibraryFormat + snapshot.Format));
         sha256.AppendData(sessions);
         foreach (var block in snapshot.CanonicalBlocks())
         {

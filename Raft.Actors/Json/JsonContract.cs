@@ -26,16 +26,16 @@ internal sealed class JsonContract
     private const BindingFlags Declared =
         BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.DeclaredOnly;
 
-    private static readonly ConcurrentDictionary<Type, object?> Unchangeable = new();
+    private static readonly ConcurrentDictionary<Type, object?> ImmutableEmptyValues = new();
 
-    private static readonly HashSet<Type> Reversed =
+    private static readonly HashSet<Type> StackTypes =
         [typeof(Stack<>), typeof(ConcurrentStack<>), typeof(ImmutableStack<>), typeof(IImmutableStack<>)];
 
     private readonly JsonSerializerOptions _options = new()
     {
         TypeInfoResolver = new DefaultJsonTypeInfoResolver
         {
-            Modifiers = { Tolerate, JsonRules.RefuseUnnamedDerivedTypes, JsonRules.SortTextsByOrdinal },
+            Modifiers = { AllowMissingProperties, JsonRules.RejectUndeclaredDerivedTypes, JsonRules.SortStringsByOrdinal },
         },
         Converters = { new UniversalTimeConverter(), new OffsetTimeConverter(), new EnumerationConverters() },
         IncludeFields = true,
@@ -70,13 +70,13 @@ internal sealed class JsonContract
     public static string ReasonOf(Exception cause) => cause.Message.Split(" Path: ")[0];
 
     /// <summary>Returns the serialization metadata of a type.</summary>
-    public JsonTypeInfo InfoOf(Type type) => _options.GetTypeInfo(type);
+    public JsonTypeInfo GetTypeInfo(Type type) => _options.GetTypeInfo(type);
 
     /// <summary>Returns the serialization metadata of a type that is not listed in the settings.</summary>
     /// <exception cref="NotSupportedException">
     /// The type would lose data in a round trip. The message gives the reason.
     /// </exception>
-    public static JsonTypeInfo InfoOf<T>() => OfType<T>.Info.Value;
+    public static JsonTypeInfo GetTypeInfo<T>() => OfType<T>.Info.Value;
 
     /// <summary>Returns the discriminators that may occur in an object of a type, at any depth.</summary>
     public IReadOnlyCollection<string> DiscriminatorsIn(Type type)
@@ -92,48 +92,48 @@ internal sealed class JsonContract
         }
 
         return reached
-            .SelectMany(part => InfoOf(part).PolymorphismOptions?.DerivedTypes ?? [])
+            .SelectMany(part => GetTypeInfo(part).PolymorphismOptions?.DerivedTypes ?? [])
             .Select(static derived => Convert.ToString(derived.TypeDiscriminator, CultureInfo.InvariantCulture)!)
             .ToHashSet(StringComparer.Ordinal);
     }
 
     /// <summary>Verifies that a type, and every type that it contains, survives a round trip.</summary>
     /// <exception cref="NotSupportedException">The type would lose data. The message gives the reason.</exception>
-    public void Require(Type type) => Look(type, type.ToString());
+    public void Require(Type type) => ValidateType(type, type.ToString());
 
-    private void Look(Type type, string place)
+    private void ValidateType(Type type, string path)
     {
         if (_parts.ContainsKey(type))
         {
             return;
         }
 
-        if (WhyNot(type) is { } reason)
+        if (FindTypeProblem(type) is { } reason)
         {
-            throw new NotSupportedException($"'{place}' cannot be serialized: {reason}");
+            throw new NotSupportedException($"'{path}' cannot be serialized: {reason}");
         }
 
-        var info = InfoOf(type);
-        (Type Type, string Place)[] parts =
+        var info = GetTypeInfo(type);
+        (Type Type, string Path)[] parts =
         [
             .. (info.PolymorphismOptions?.DerivedTypes ?? []).Select(static one => (one.DerivedType, one.DerivedType.ToString())),
             .. info.Properties.Select(property => (property.PropertyType, $"{type}.{property.Name}")),
             .. new[] { info.KeyType, info.ElementType, Nullable.GetUnderlyingType(type) }.OfType<Type>()
-                .Select(part => (part, place)),
+                .Select(part => (part, path)),
         ];
         _parts[type] = [.. parts.Select(static part => part.Type)];
         foreach (var part in parts)
         {
-            Look(part.Type, part.Place);
+            ValidateType(part.Type, part.Path);
         }
 
-        if (info.Kind is JsonTypeInfoKind.Enumerable or JsonTypeInfoKind.Dictionary && WhyNotFilled(info) is { } flaw)
+        if (info.Kind is JsonTypeInfoKind.Enumerable or JsonTypeInfoKind.Dictionary && FindCollectionProblem(info) is { } problem)
         {
-            throw new NotSupportedException($"'{place}' cannot be serialized: {flaw}");
+            throw new NotSupportedException($"'{path}' cannot be serialized: {problem}");
         }
     }
 
-    private string? WhyNot(Type type)
+    private string? FindTypeProblem(Type type)
     {
         if (type.ContainsGenericParameters || type.IsPointer || type.IsByRef || type.IsByRefLike)
         {
@@ -150,7 +150,7 @@ internal sealed class JsonContract
             return $"the receiver cannot tell which type to deserialize a '{type}' as; declare the concrete type";
         }
 
-        var info = InfoOf(type);
+        var info = GetTypeInfo(type);
         if (info.Kind != JsonTypeInfoKind.Object)
         {
             return null;
@@ -170,35 +170,35 @@ internal sealed class JsonContract
             return "it is abstract; declare its derived types with [JsonDerivedType(typeof(…), \"name\")]";
         }
 
-        return type.IsAbstract ? null : WhyNotMade(info) ?? WhyNotWhole(info);
+        return type.IsAbstract ? null : FindConstructorProblem(info) ?? FindLostMember(info);
     }
 
-    private static string? WhyNotMade(JsonTypeInfo info)
+    private static string? FindConstructorProblem(JsonTypeInfo info)
     {
         if (info.CreateObject is not null)
         {
             return null;
         }
 
-        var arrive = info.Properties.Select(static property => property.AssociatedParameter?.Name).ToHashSet();
+        var serialized = info.Properties.Select(static property => property.AssociatedParameter?.Name).ToHashSet();
         return info.ConstructorAttributeProvider is not ConstructorInfo constructor
             ? "it needs one public constructor, or one with [JsonConstructor]"
-            : constructor.GetParameters().FirstOrDefault(parameter => !arrive.Contains(parameter.Name)) is { } lost
-                ? $"no property matches the name and type of its constructor parameter '{lost.Name}'"
+            : constructor.GetParameters().FirstOrDefault(parameter => !serialized.Contains(parameter.Name)) is { } unmatched
+                ? $"no property matches the name and type of its constructor parameter '{unmatched.Name}'"
                 : null;
     }
 
     /// <summary>
     /// Returns the reason why a collection cannot be deserialized with the same content and order, or null.
     /// </summary>
-    private string? WhyNotFilled(JsonTypeInfo info)
+    private string? FindCollectionProblem(JsonTypeInfo info)
     {
-        if (info.Type.IsGenericType && Reversed.Contains(info.Type.GetGenericTypeDefinition()))
+        if (info.Type.IsGenericType && StackTypes.Contains(info.Type.GetGenericTypeDefinition()))
         {
             return "a stack would be deserialized in reverse order; use a list";
         }
 
-        if (info.KeyType is { } key && (InfoOf(key).Kind != JsonTypeInfoKind.None || Nullable.GetUnderlyingType(key) is not null))
+        if (info.KeyType is { } key && (GetTypeInfo(key).Kind != JsonTypeInfoKind.None || Nullable.GetUnderlyingType(key) is not null))
         {
             return $"JSON does not support '{key}' as a key; use a list of pairs";
         }
@@ -206,7 +206,7 @@ internal sealed class JsonContract
         // Only the elements of a custom collection are serialized, so any fields that it adds would be lost.
         for (var level = info.Type; level.BaseType is { } parent && parent != typeof(object); level = parent)
         {
-            if (!IsOfNet(level) && level.GetFields(Declared).Length > 0)
+            if (!IsFrameworkType(level) && level.GetFields(Declared).Length > 0)
             {
                 return $"only the elements of a collection are serialized, but '{level}' has additional fields; use an object "
                     + $"that holds the collection in a property";
@@ -225,12 +225,12 @@ internal sealed class JsonContract
         }
     }
 
-    private static bool IsOfNet(Type type) => $"{type.Namespace}.".StartsWith("System.", StringComparison.Ordinal);
+    private static bool IsFrameworkType(Type type) => $"{type.Namespace}.".StartsWith("System.", StringComparison.Ordinal);
 
     /// <summary>
     /// Returns the reason why a field would be lost, or null if every field is serialized or explicitly ignored.
     /// </summary>
-    private static string? WhyNotWhole(JsonTypeInfo info)
+    private static string? FindLostMember(JsonTypeInfo info)
     {
         // The framework's pairs and tuples round-trip, although their fields and properties have different names.
         if (typeof(ITuple).IsAssignableFrom(info.Type)
@@ -239,19 +239,19 @@ internal sealed class JsonContract
             return null;
         }
 
-        var arrive = info.Properties.Select(static property => (property.AttributeProvider as MemberInfo)?.Name).ToHashSet();
+        var serialized = info.Properties.Select(static property => (property.AttributeProvider as MemberInfo)?.Name).ToHashSet();
         for (var level = info.Type; level is not null; level = level.BaseType)
         {
             foreach (var field in level.GetFields(Declared))
             {
                 // <Name>k__BackingField backs a property. Other names that start with < are captured constructor parameters.
-                var isMade = field.Name.StartsWith('<');
-                var name = isMade ? field.Name[1..field.Name.IndexOf('>', StringComparison.Ordinal)] : field.Name;
-                var isKept = isMade && !field.Name.EndsWith("k__BackingField", StringComparison.Ordinal);
+                var isCompilerGenerated = field.Name.StartsWith('<');
+                var name = isCompilerGenerated ? field.Name[1..field.Name.IndexOf('>', StringComparison.Ordinal)] : field.Name;
+                var isCapturedParameter = isCompilerGenerated && !field.Name.EndsWith("k__BackingField", StringComparison.Ordinal);
                 var member = (MemberInfo?)level.GetProperty(name, Declared) ?? field;
-                if (!isKept && !arrive.Contains(name) && !member.IsDefined(typeof(JsonIgnoreAttribute)))
+                if (!isCapturedParameter && !serialized.Contains(name) && !member.IsDefined(typeof(JsonIgnoreAttribute)))
                 {
-                    return IsOfNet(info.Type)
+                    return IsFrameworkType(info.Type)
                         ? "this .NET type has no JSON representation; use a string or a number instead"
                         : $"its member '{name}' would be lost, because the deserializer cannot set it; expose it as a public "
                             + $"property with init, add [JsonInclude], or add [JsonIgnore] if it is not needed";
@@ -266,7 +266,7 @@ internal sealed class JsonContract
     /// Makes a type tolerate objects from other releases: no property is required, and a missing non-nullable string or
     /// collection becomes empty.
     /// </summary>
-    private static void Tolerate(JsonTypeInfo info)
+    private static void AllowMissingProperties(JsonTypeInfo info)
     {
         if (info.Kind != JsonTypeInfoKind.Object)
         {
@@ -283,17 +283,17 @@ internal sealed class JsonContract
             }
         }
 
-        var never = info.Properties
+        var nonNullable = info.Properties
             .Where(static property => property is { Get: not null, Set: not null } && !MayBeNull(property)).ToArray();
-        if (never.Length == 0)
+        if (nonNullable.Length == 0)
         {
             return;
         }
 
-        var then = info.OnDeserialized;
+        var previousCallback = info.OnDeserialized;
         info.OnDeserialized = read =>
         {
-            foreach (var property in never)
+            foreach (var property in nonNullable)
             {
                 if (IsMissing(property.Get!(read)))
                 {
@@ -301,7 +301,7 @@ internal sealed class JsonContract
                 }
             }
 
-            then?.Invoke(read);
+            previousCallback?.Invoke(read);
         };
     }
 
@@ -323,7 +323,7 @@ internal sealed class JsonContract
     private static object? Empty(Type type, JsonSerializerOptions options) =>
         type == typeof(string) ? string.Empty
         : type.IsArray || type.Namespace == typeof(ImmutableArray).Namespace
-            ? Unchangeable.GetOrAdd(type, static (type, options) => NewEmpty(type, options), options)
+            ? ImmutableEmptyValues.GetOrAdd(type, static (type, options) => NewEmpty(type, options), options)
             : NewEmpty(type, options);
 
     private static object? NewEmpty(Type type, JsonSerializerOptions options)
@@ -345,7 +345,7 @@ internal sealed class JsonContract
         {
             var contract = new JsonContract();
             contract.Require(typeof(T));
-            return contract.InfoOf(typeof(T));
+            return contract.GetTypeInfo(typeof(T));
         });
     }
 }

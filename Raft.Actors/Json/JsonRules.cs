@@ -12,14 +12,14 @@ internal static class JsonRules
     /// <summary>
     /// Rejects instances of undeclared derived types, because the serializer writes only the properties of the declared type.
     /// </summary>
-    public static void RefuseUnnamedDerivedTypes(JsonTypeInfo info)
+    public static void RejectUndeclaredDerivedTypes(JsonTypeInfo info)
     {
         if (info is not { Kind: JsonTypeInfoKind.Object, Type.IsSealed: false })
         {
             return;
         }
 
-        var then = info.OnSerializing;
+        var previousCallback = info.OnSerializing;
         info.OnSerializing = value =>
         {
             if (value.GetType() != info.Type)
@@ -29,7 +29,7 @@ internal static class JsonRules
                     + $"[JsonDerivedType(typeof({value.GetType().Name}), \"name\")]");
             }
 
-            then?.Invoke(value);
+            previousCallback?.Invoke(value);
         };
     }
 
@@ -37,7 +37,7 @@ internal static class JsonRules
     /// Gives sorted collections with string keys an ordinal comparer. JSON does not store the comparer, and the default one
     /// depends on each server's culture.
     /// </summary>
-    public static void SortTextsByOrdinal(JsonTypeInfo info)
+    public static void SortStringsByOrdinal(JsonTypeInfo info)
     {
         if (info.Type.IsGenericType && Sorted.Contains(info.Type.GetGenericTypeDefinition())
             && info.Type.GenericTypeArguments[0] == typeof(string))

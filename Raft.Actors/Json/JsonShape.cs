@@ -43,7 +43,7 @@ internal sealed class JsonShape
 
     private static readonly HashSet<Type> SetTypes = [typeof(ISet<>), typeof(IReadOnlySet<>), typeof(IImmutableSet<>)];
 
-    private static readonly HashSet<Type> TextTypes =
+    private static readonly HashSet<Type> StringTypes =
     [
         typeof(string), typeof(char), typeof(Guid), typeof(DateOnly), typeof(TimeOnly), typeof(TimeSpan), typeof(Uri),
         typeof(Version), typeof(byte[]), typeof(Memory<byte>), typeof(ReadOnlyMemory<byte>),
@@ -128,7 +128,7 @@ internal sealed class JsonShape
         JsonTypeInfoKind.Object => JsonShapeKind.Record,
         JsonTypeInfoKind.Dictionary => JsonShapeKind.Dictionary,
         JsonTypeInfoKind.Enumerable => IsOrdered(info) ? JsonShapeKind.List : JsonShapeKind.Set,
-        _ when TextTypes.Contains(info.Type) => JsonShapeKind.Text,
+        _ when StringTypes.Contains(info.Type) => JsonShapeKind.Text,
         _ when info.Type == typeof(DateTimeOffset) => JsonShapeKind.Instant,
         _ => Type.GetTypeCode(info.Type) switch
         {
@@ -184,7 +184,7 @@ internal sealed class JsonShape
 
     private static class OfType<T>
     {
-        public static readonly Lazy<JsonShape> Shape = new(static () => Build(JsonContract.InfoOf<T>(), []));
+        public static readonly Lazy<JsonShape> Shape = new(static () => Build(JsonContract.GetTypeInfo<T>(), []));
         public static readonly Lazy<string> Fingerprint = new(static () => Shape.Value.ComputeFingerprint());
     }
 }

@@ -16,22 +16,22 @@ namespace Raft.Actors.Log;
 /// <param name="metrics">Records each write; may be null.</param>
 internal sealed class JournalQueue(int maxEntriesPerEvent, long maxBytesPerEvent, ServerMetrics? metrics = null)
 {
-    private readonly ImmutableArray<IJournalEvent>.Builder _gathered = ImmutableArray.CreateBuilder<IJournalEvent>();
+    private readonly ImmutableArray<IJournalEvent>.Builder _queued = ImmutableArray.CreateBuilder<IJournalEvent>();
     private readonly ImmutableArray<LogEntry>.Builder _entries = ImmutableArray.CreateBuilder<LogEntry>();
     private long _entryBytes;
-    private List<Waiting> _afterGathered = [];
-    private List<Waiting> _afterInFlight = [];
+    private List<PendingAction> _afterQueued = [];
+    private List<PendingAction> _afterInFlight = [];
     private TimeSpan _startedAt;
-    private long _begun;
-    private int _gatheredEntries;
-    private int _gatheredOthers;
+    private long _writesStarted;
+    private int _queuedEntries;
+    private int _queuedOthers;
     private int _entriesInFlight;
     private int _othersInFlight;
     private int _eventsInFlight;
 
     // The last queued entry and the last entry in flight, each with the number of truncations before it. A write queued
     // before a truncation must not mark the replacement entries as durable.
-    private (long Index, long Truncations) _gatheredEnd;
+    private (long Index, long Truncations) _queuedEnd;
     private (long Index, long Truncations) _inFlightEnd;
     private long _truncations;
 
@@ -39,25 +39,25 @@ internal sealed class JournalQueue(int maxEntriesPerEvent, long maxBytesPerEvent
     public bool IsWriting { get; private set; }
 
     /// <summary>Whether events are queued and no write is in flight.</summary>
-    public bool IsWriteDue => !IsWriting && HasGathered;
+    public bool IsWriteDue => !IsWriting && HasQueuedEvents;
 
     /// <summary>Whether any write has become durable.</summary>
-    public bool HasWritten => _begun > (IsWriting ? 1 : 0);
+    public bool HasWritten => _writesStarted > (IsWriting ? 1 : 0);
 
     /// <summary>Whether everything is durable.</summary>
-    public bool IsEmpty => !IsWriting && !HasGathered;
+    public bool IsEmpty => !IsWriting && !HasQueuedEvents;
 
     /// <summary>The index of the last durable entry. It decreases when the log is truncated.</summary>
     public long DurableIndex { get; private set; }
 
     /// <summary>The number of the write that makes all queued events durable; 0 if they already are.</summary>
-    public long AwaitedWrite => HasGathered ? _begun + 1 : IsWriting ? _begun : 0;
+    public long AwaitedWrite => HasQueuedEvents ? _writesStarted + 1 : IsWriting ? _writesStarted : 0;
 
     /// <summary>The amount of pending work, including the write in flight.</summary>
     public JournalQueueSize Size => new(
-        _entriesInFlight + _gatheredEntries, _othersInFlight + _gatheredOthers, _afterInFlight.Count + _afterGathered.Count);
+        _entriesInFlight + _queuedEntries, _othersInFlight + _queuedOthers, _afterInFlight.Count + _afterQueued.Count);
 
-    private bool HasGathered => _gathered.Count > 0 || _entries.Count > 0;
+    private bool HasQueuedEvents => _queued.Count > 0 || _entries.Count > 0;
 
     /// <summary>Sets the durable index after recovery from the journal.</summary>
     public void Recovered(long durableIndex) => DurableIndex = durableIndex;
@@ -69,8 +69,8 @@ internal sealed class JournalQueue(int maxEntriesPerEvent, long maxBytesPerEvent
     public void Add(IJournalEvent change)
     {
         CloseEvent();
-        _gathered.Add(change);
-        _gatheredOthers++;
+        _queued.Add(change);
+        _queuedOthers++;
     }
 
     /// <summary>Queues the event of a snapshot that replaces the whole log.</summary>
@@ -82,9 +82,9 @@ internal sealed class JournalQueue(int maxEntriesPerEvent, long maxBytesPerEvent
     public void AddReplacement(IJournalEvent replaced, long baseIndex, long keptIndex)
     {
         Truncated(keptIndex + 1);
-        _gathered.Add(replaced);
-        _gatheredOthers++;
-        _gatheredEnd = (baseIndex, _truncations);
+        _queued.Add(replaced);
+        _queuedOthers++;
+        _queuedEnd = (baseIndex, _truncations);
     }
 
     /// <summary>Queues an entry that was appended to the log.</summary>
@@ -97,8 +97,8 @@ internal sealed class JournalQueue(int maxEntriesPerEvent, long maxBytesPerEvent
 
         _entries.Add(entry);
         _entryBytes += entry.Size;
-        _gatheredEntries++;
-        _gatheredEnd = (entry.Index, _truncations);
+        _queuedEntries++;
+        _queuedEnd = (entry.Index, _truncations);
     }
 
     /// <summary>Records that the log was truncated from an index. The replacement entries are queued next.</summary>
@@ -106,7 +106,7 @@ internal sealed class JournalQueue(int maxEntriesPerEvent, long maxBytesPerEvent
     {
         CloseEvent();
         _truncations++;
-        _gatheredEnd = (Math.Min(_gatheredEnd.Index, fromIndex - 1), _truncations);
+        _queuedEnd = (Math.Min(_queuedEnd.Index, fromIndex - 1), _truncations);
         DurableIndex = Math.Min(DurableIndex, fromIndex - 1);
     }
 
@@ -124,22 +124,22 @@ internal sealed class JournalQueue(int maxEntriesPerEvent, long maxBytesPerEvent
             return;
         }
 
-        var waiting = HasGathered ? _afterGathered : _afterInFlight;
-        var place = key is null ? -1 : waiting.FindIndex(other => key.Equals(other.Key));
-        if (place < 0)
+        var waiting = HasQueuedEvents ? _afterQueued : _afterInFlight;
+        var position = key is null ? -1 : waiting.FindIndex(other => key.Equals(other.Key));
+        if (position < 0)
         {
-            waiting.Add(new Waiting(action, key));
+            waiting.Add(new PendingAction(action, key));
         }
         else
         {
-            waiting[place] = new Waiting(action, key);
+            waiting[position] = new PendingAction(action, key);
         }
     }
 
     /// <summary>Starts the next write if events are queued and no write is in flight.</summary>
     /// <param name="now">The current time, for <see cref="WriteAge"/>.</param>
     /// <param name="events">The events to persist together; empty if no write is due.</param>
-    public bool TryBegin(TimeSpan now, out ImmutableArray<IJournalEvent> events)
+    public bool TryBeginWrite(TimeSpan now, out ImmutableArray<IJournalEvent> events)
     {
         if (!IsWriteDue)
         {
@@ -148,14 +148,14 @@ internal sealed class JournalQueue(int maxEntriesPerEvent, long maxBytesPerEvent
         }
 
         CloseEvent();
-        events = _gathered.DrainToImmutable();
-        (_afterInFlight, _afterGathered) = (_afterGathered, _afterInFlight);
-        _inFlightEnd = _gatheredEnd;
-        (_entriesInFlight, _gatheredEntries) = (_gatheredEntries, 0);
-        (_othersInFlight, _gatheredOthers) = (_gatheredOthers, 0);
+        events = _queued.DrainToImmutable();
+        (_afterInFlight, _afterQueued) = (_afterQueued, _afterInFlight);
+        _inFlightEnd = _queuedEnd;
+        (_entriesInFlight, _queuedEntries) = (_queuedEntries, 0);
+        (_othersInFlight, _queuedOthers) = (_queuedOthers, 0);
         _eventsInFlight = events.Length;
         _startedAt = now;
-        _begun++;
+        _writesStarted++;
         IsWriting = true;
         return true;
     }
@@ -170,7 +170,7 @@ internal sealed class JournalQueue(int maxEntriesPerEvent, long maxBytesPerEvent
     public void Complete()
     {
         IsWriting = false;
-        metrics?.Wrote(_startedAt, _entriesInFlight);
+        metrics?.RecordJournalWrite(_startedAt, _entriesInFlight);
         (_entriesInFlight, _othersInFlight) = (0, 0);
         if (_inFlightEnd.Truncations == _truncations)
         {
@@ -189,12 +189,12 @@ internal sealed class JournalQueue(int maxEntriesPerEvent, long maxBytesPerEvent
     {
         if (_entries.Count > 0)
         {
-            _gathered.Add(new EntriesAppended(_entries.DrainToImmutable()));
+            _queued.Add(new EntriesAppended(_entries.DrainToImmutable()));
             _entryBytes = 0;
         }
     }
 
-    private readonly record struct Waiting(Action Action, object? Key);
+    private readonly record struct PendingAction(Action Action, object? Key);
 }
 
 /// <summary>The amount of work that is waiting for a node's journal.</summary>

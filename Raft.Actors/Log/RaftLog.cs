@@ -77,18 +77,18 @@ internal sealed class RaftLog
 
         var offset = entry.Index - _origin;
         var segment = (int)(offset / LogView.SegmentLength);
-        var place = (int)(offset % LogView.SegmentLength);
+        var slot = (int)(offset % LogView.SegmentLength);
         if (segment == _segments.Length)
         {
             Array.Resize(ref _segments, _segments.Length * 2);
         }
 
-        if (place == 0 || _segments[segment] is null)
+        if (slot == 0 || _segments[segment] is null)
         {
             _segments[segment] = new LogEntry[LogView.SegmentLength];
         }
 
-        _segments[segment][place] = entry;
+        _segments[segment][slot] = entry;
         Bytes += entry.Size;
         LastIndex = entry.Index;
         LastTerm = entry.Term;
@@ -109,13 +109,13 @@ internal sealed class RaftLog
         LastTerm = TermAt(index - 1)!.Value;
         var kept = index - _origin;
         var segment = (int)(kept / LogView.SegmentLength);
-        var place = (int)(kept % LogView.SegmentLength);
+        var slot = (int)(kept % LogView.SegmentLength);
         var segments = new LogEntry[_segments.Length][];
         Array.Copy(_segments, segments, segment);
-        if (place > 0)
+        if (slot > 0)
         {
             segments[segment] = new LogEntry[LogView.SegmentLength];
-            Array.Copy(_segments[segment], segments[segment], place);
+            Array.Copy(_segments[segment], segments[segment], slot);
         }
 
         _segments = segments;

@@ -25,13 +25,13 @@ internal sealed class SkippedEntries
     public void CompactTo(long index) => All = All.RemoveAll(skip => skip.At <= index);
 
     /// <summary>Returns the highest index that may be applied at a given commit index.</summary>
-    public long Limit(long commitIndex) => Limit(All, commitIndex, commitIndex);
+    public long GetApplyLimit(long commitIndex) => GetApplyLimit(All, commitIndex, commitIndex);
 
     /// <summary>
     /// Returns the highest index that may be applied, given a log's last index and commit index. It stops before any entry
     /// whose skip is uncommitted or not in that log yet.
     /// </summary>
-    public static long Limit(ImmutableArray<SkippedEntry> skips, long lastIndex, long commitIndex)
+    public static long GetApplyLimit(ImmutableArray<SkippedEntry> skips, long lastIndex, long commitIndex)
     {
         var limit = commitIndex;
         foreach (var skip in skips)
@@ -70,7 +70,7 @@ internal sealed class SkippedEntries
     /// Returns whether an index lies between a skipped entry and its skip. A snapshot at such an index may include the
     /// skipped entry and cannot be trusted, because a server that knows the skip never takes one there.
     /// </summary>
-    public bool Cover(long lastIndex)
+    public bool SpansIndex(long lastIndex)
     {
         foreach (var skip in All)
         {

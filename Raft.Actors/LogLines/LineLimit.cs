@@ -1,14 +1,14 @@
 namespace Raft.Actors.LogLines;
 
 /// <summary>
-/// Rate-limits log messages that peers can trigger to one per minute for each kind (<see cref="LinePace"/>). Thread-safe.
+/// Rate-limits log messages that peers can trigger to one per minute for each kind (<see cref="LogRateLimiter"/>). Thread-safe.
 /// </summary>
 /// <typeparam name="TKind">
 /// The key that identifies a kind of message. All keys are cleared at a thousand, because unknown senders can create any
 /// number.
 /// </typeparam>
 /// <param name="time">The clock.</param>
-internal sealed class LineLimit<TKind>(TimeProvider time)
+internal sealed class KeyedLogRateLimiter<TKind>(TimeProvider time)
     where TKind : notnull
 {
     /// <summary>The minimum time between two messages of the same kind.</summary>
@@ -17,32 +17,32 @@ internal sealed class LineLimit<TKind>(TimeProvider time)
     private const int MaxKinds = 1000;
 
     private readonly Lock _lock = new();
-    private readonly Dictionary<TKind, LinePace> _kinds = [];
+    private readonly Dictionary<TKind, LogRateLimiter> _kinds = [];
     private readonly long _start = time.GetTimestamp();
 
     /// <summary>
     /// Returns whether to log a message and, if so, how many of its kind were suppressed since the last one.
     /// </summary>
-    public bool IsTold(TKind kind, out long inSilence)
+    public bool ShouldLog(TKind kind, out long suppressed)
     {
         lock (_lock)
         {
-            if (!_kinds.TryGetValue(kind, out var pace))
+            if (!_kinds.TryGetValue(kind, out var limiter))
             {
                 if (_kinds.Count >= MaxKinds)
                 {
                     _kinds.Clear();
                 }
 
-                _kinds[kind] = pace = new LinePace(Interval);
+                _kinds[kind] = limiter = new LogRateLimiter(Interval);
             }
 
-            return pace.IsTold(time.GetElapsedTime(_start), out inSilence);
+            return limiter.ShouldLog(time.GetElapsedTime(_start), out suppressed);
         }
     }
 
     /// <summary>Resets the kinds whose cause has ended, so that their next message is logged immediately.</summary>
-    public bool Forget(Func<TKind, bool> hasEnded)
+    public bool Reset(Func<TKind, bool> hasEnded)
     {
         lock (_lock)
         {

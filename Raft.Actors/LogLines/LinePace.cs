@@ -5,30 +5,30 @@ namespace Raft.Actors.LogLines;
 /// Not thread-safe.
 /// </summary>
 /// <param name="interval">The minimum time between two messages.</param>
-internal sealed class LinePace(TimeSpan interval)
+internal sealed class LogRateLimiter(TimeSpan interval)
 {
-    private TimeSpan? _toldAt;
-    private long _inSilence;
+    private TimeSpan? _lastLoggedAt;
+    private long _suppressed;
 
     /// <summary>
     /// Returns a suffix that reports the number of suppressed messages, or an empty string if there were none.
     /// </summary>
-    public static string Others(long inSilence) =>
-        inSilence == 0 ? string.Empty : $" ({inSilence} similar messages suppressed)";
+    public static string FormatSuppressed(long suppressed) =>
+        suppressed == 0 ? string.Empty : $" ({suppressed} similar messages suppressed)";
 
     /// <summary>Returns whether to log the message now.</summary>
     /// <param name="now">The time on a monotonic clock.</param>
-    /// <param name="inSilence">The number of messages suppressed since the last one that was logged.</param>
-    public bool IsTold(TimeSpan now, out long inSilence)
+    /// <param name="suppressed">The number of messages suppressed since the last one that was logged.</param>
+    public bool ShouldLog(TimeSpan now, out long suppressed)
     {
-        inSilence = _inSilence;
-        if (_toldAt is { } before && now - before < interval)
+        suppressed = _suppressed;
+        if (_lastLoggedAt is { } before && now - before < interval)
         {
-            _inSilence++;
+            _suppressed++;
             return false;
         }
 
-        (_toldAt, _inSilence) = (now, 0);
+        (_lastLoggedAt, _suppressed) = (now, 0);
         return true;
     }
 }

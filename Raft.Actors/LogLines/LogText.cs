@@ -9,9 +9,9 @@ internal static class LogText
     public const int MaxLength = 400;
 
     /// <summary>Replaces unprintable characters with question marks, and truncates text that is too long.</summary>
-    public static string Clean(string text)
+    public static string Sanitize(string text)
     {
-        if (text.Length <= MaxLength && !text.Any(IsUnclean))
+        if (text.Length <= MaxLength && !text.Any(IsUnprintable))
         {
             return text;
         }
@@ -19,9 +19,9 @@ internal static class LogText
         var shown = text.Length <= MaxLength ? text : text[..MaxLength];
         var clean = string.Create(shown.Length, shown, static (characters, source) =>
         {
-            for (var place = 0; place < characters.Length; place++)
+            for (var position = 0; position < characters.Length; position++)
             {
-                characters[place] = IsUnclean(source[place]) ? '?' : source[place];
+                characters[position] = IsUnprintable(source[position]) ? '?' : source[position];
             }
         });
         return text.Length <= MaxLength ? clean : $"{clean}… ({text.Length} characters)";
@@ -29,7 +29,7 @@ internal static class LogText
 
     // Control characters, and characters that can reorder or hide text or break a line: format characters, separators and
     // surrogates.
-    private static bool IsUnclean(char character) => char.GetUnicodeCategory(character)
+    private static bool IsUnprintable(char character) => char.GetUnicodeCategory(character)
         is System.Globalization.UnicodeCategory.Control
         or System.Globalization.UnicodeCategory.Format
         or System.Globalization.UnicodeCategory.LineSeparator

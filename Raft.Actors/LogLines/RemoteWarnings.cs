@@ -12,7 +12,7 @@ internal sealed class RemoteWarnings
     /// The maximum number of distinct messages per template in 30 seconds. It allows one for each peer if a server loses all
     /// of them.
     /// </summary>
-    public const int MaxTexts = 10;
+    public const int MaxMessagesPerTemplate = 10;
 
     private const int MaxKinds = 200;
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(30);
@@ -24,7 +24,7 @@ internal sealed class RemoteWarnings
         // Akka.Remote includes the stack trace of a lost connection in its message. Keep only the first line, plus the second
         // if the first ends with a colon, as it does for a rejected certificate.
         var text = log.Message?.ToString() ?? string.Empty;
-        if (!IsOfRemoting(log))
+        if (!IsFromRemoting(log))
         {
             return text;
         }
@@ -37,23 +37,23 @@ internal sealed class RemoteWarnings
     /// Returns the constant part of a warning. It drops the port and channel, which differ for each inbound connection, so
     /// that a client that keeps reconnecting cannot flood the log.
     /// </summary>
-    public static string Gist(string text)
+    public static string StripConnectionDetails(string text)
     {
-        var place = text.IndexOf(" channel [", StringComparison.Ordinal);
-        place = place >= 0 ? place : text.IndexOf(" connection from [", StringComparison.Ordinal);
-        place = place >= 0 ? place : text.IndexOf(" validation failed for [", StringComparison.Ordinal);
-        return place >= 0 ? text[..place] : text;
+        var position = text.IndexOf(" channel [", StringComparison.Ordinal);
+        position = position >= 0 ? position : text.IndexOf(" connection from [", StringComparison.Ordinal);
+        position = position >= 0 ? position : text.IndexOf(" validation failed for [", StringComparison.Ordinal);
+        return position >= 0 ? text[..position] : text;
     }
 
-    public static bool IsOfRemoting(LogEvent log) =>
+    public static bool IsFromRemoting(LogEvent log) =>
         log.LogClass?.Namespace?.StartsWith("Akka.Remote", StringComparison.Ordinal) == true
         || log.LogSource.StartsWith("remoting", StringComparison.Ordinal)
         || log.LogSource.Contains("/system/endpointManager", StringComparison.Ordinal);
 
-    public bool IsWorthALine(LogEvent log, out long leftOut)
+    public bool ShouldLog(LogEvent log, out long suppressed)
     {
-        leftOut = 0;
-        if (!IsOfRemoting(log) && !log.LogSource.StartsWith(nameof(CoordinatedShutdown), StringComparison.Ordinal))
+        suppressed = 0;
+        if (!IsFromRemoting(log) && !log.LogSource.StartsWith(nameof(CoordinatedShutdown), StringComparison.Ordinal))
         {
             return true;
         }
@@ -69,19 +69,19 @@ internal sealed class RemoteWarnings
             return false;
         }
 
-        var text = Gist(Text(log));
+        var text = StripConnectionDetails(Text(log));
         var template = (log.Message as LogMessage)?.Format ?? text;
-        return IsWorthALine(template, text, log.Timestamp, out leftOut);
+        return ShouldLog(template, text, log.Timestamp, out suppressed);
     }
 
     /// <summary>Returns whether to log a warning.</summary>
     /// <param name="template">The message template that all warnings of this kind share.</param>
     /// <param name="text">The full message.</param>
     /// <param name="now">The current time.</param>
-    /// <param name="leftOut">
+    /// <param name="suppressed">
     /// The number of warnings with this template that were suppressed since the last one that was logged.
     /// </param>
-    public bool IsWorthALine(string template, string text, DateTime now, out long leftOut)
+    public bool ShouldLog(string template, string text, DateTime now, out long suppressed)
     {
         if (!_kinds.TryGetValue(template, out var kind))
         {
@@ -94,14 +94,14 @@ internal sealed class RemoteWarnings
             _kinds[template] = kind = new Kind();
         }
 
-        leftOut = kind.LeftOut;
-        if (!kind.Takes(text, now))
+        suppressed = kind.Suppressed;
+        if (!kind.TryAdd(text, now))
         {
-            kind.LeftOut++;
+            kind.Suppressed++;
             return false;
         }
 
-        kind.LeftOut = 0;
+        kind.Suppressed = 0;
         return true;
     }
 
@@ -109,16 +109,16 @@ internal sealed class RemoteWarnings
     {
         private readonly Dictionary<string, DateTime> _texts = new(StringComparer.Ordinal);
 
-        public long LeftOut { get; set; }
+        public long Suppressed { get; set; }
 
-        public bool Takes(string text, DateTime now)
+        public bool TryAdd(string text, DateTime now)
         {
             if (_texts.TryGetValue(text, out var last) && now - last < Interval)
             {
                 return false;
             }
 
-            if (_texts.Count >= MaxTexts)
+            if (_texts.Count >= MaxMessagesPerTemplate)
             {
                 foreach (var (old, since) in _texts.ToArray())
                 {
@@ -129,7 +129,7 @@ internal sealed class RemoteWarnings
                 }
             }
 
-            if (_texts.Count >= MaxTexts)
+            if (_texts.Count >= MaxMessagesPerTemplate)
             {
                 return false;
             }

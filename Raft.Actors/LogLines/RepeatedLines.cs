@@ -1,10 +1,10 @@
 namespace Raft.Actors.LogLines;
 
 /// <summary>Suppresses repeated log messages: each combination of sender and reason is logged once per 30 seconds.</summary>
-internal sealed class RepeatedLines
+internal sealed class LogDeduplicator
 {
     // Enough for all servers of a group and a few unknown senders. A flood of spoofed senders shares one overflow key.
-    private const int MaxRemembered = 64;
+    private const int MaxKeys = 64;
 
     private static readonly TimeSpan LogAgainAfter = TimeSpan.FromSeconds(30);
 
@@ -14,10 +14,10 @@ internal sealed class RepeatedLines
     public bool ShouldLog(ServerId sender, string reason, TimeSpan now)
     {
         var key = (sender, reason);
-        if (!_logged.ContainsKey(key) && _logged.Count >= MaxRemembered)
+        if (!_logged.ContainsKey(key) && _logged.Count >= MaxKeys)
         {
-            Forget(now);
-            key = _logged.Count >= MaxRemembered ? (default, string.Empty) : key;
+            RemoveExpired(now);
+            key = _logged.Count >= MaxKeys ? (default, string.Empty) : key;
         }
 
         if (_logged.TryGetValue(key, out var last) && now - last < LogAgainAfter)
@@ -30,7 +30,7 @@ internal sealed class RepeatedLines
     }
 
     /// <summary>Removes the keys whose suppression period has ended.</summary>
-    private void Forget(TimeSpan now)
+    private void RemoveExpired(TimeSpan now)
     {
         foreach (var (key, last) in _logged)
         {

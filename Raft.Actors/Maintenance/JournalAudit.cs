@@ -37,7 +37,7 @@ internal sealed class JournalAudit
     {
         if (_last > 0 && row.SequenceNr != _last + 1)
         {
-            Note(row.SequenceNr, $"the preceding events {_last + 1} to {row.SequenceNr - 1} are missing");
+            AddProblem(row.SequenceNr, $"the preceding events {_last + 1} to {row.SequenceNr - 1} are missing");
         }
 
         _first = _first == 0 ? row.SequenceNr : _first;
@@ -46,35 +46,35 @@ internal sealed class JournalAudit
         _bytes += row.Bytes.Length;
         try
         {
-            Take(row.SequenceNr, Read(row));
+            Replay(row.SequenceNr, Read(row));
         }
         catch (MalformedMessageException unreadable)
         {
-            Note(row.SequenceNr, unreadable.Message);
+            AddProblem(row.SequenceNr, unreadable.Message);
         }
     }
 
     /// <summary>Records that the remaining rows cannot be read.</summary>
-    public void EndsBecause(string reason) => Note(_last + 1, $"the journal is unreadable from this event onward: {reason}");
+    public void RecordUnreadableTail(string reason) => AddProblem(_last + 1, $"the journal is unreadable from this event onward: {reason}");
 
     /// <summary>Records damage that affects the whole journal.</summary>
-    public void IsDamaged(string description) => Note(0, description);
+    public void RecordDamage(string description) => AddProblem(0, description);
 
     /// <summary>Records a reason, other than damage, why a server would refuse to start from this journal.</summary>
-    public void IsRefused(string reason) => _refusals.Add(reason);
+    public void RecordRefusal(string reason) => _refusals.Add(reason);
 
     public JournalReport Report()
     {
-        if (_term > TermLimits.Highest)
+        if (_term > TermLimits.MaxTerm)
         {
-            IsRefused($"its term {_term} exceeds the highest valid term. Stop the group, and recover one server");
+            RecordRefusal($"its term {_term} exceeds the highest valid term. Stop the group, and recover one server");
         }
 
         if (!_snapshots.IsEmpty
             && _entries.Find(entry => entry.Index == _snapshots[0].Index) is { Index: > 0 } covered
             && covered.Term != _snapshots[0].Content.Term)
         {
-            Note(
+            AddProblem(
                 covered.SequenceNr,
                 $"entry {covered.Index} has term {covered.Term}, but the newest snapshot records term "
                 + $"{_snapshots[0].Content.Term} for it");
@@ -86,13 +86,13 @@ internal sealed class JournalAudit
             && (_snapshots.IsEmpty || _snapshots[0].Index < first - 1 || _snapshots[0].Index > LastIndex))
         {
             var snapshot = _snapshots.IsEmpty ? "any snapshot" : $"the newest snapshot, at entry {_snapshots[0].Index}";
-            Note(_first, $"the log ({first} to {LastIndex}) does not continue from {snapshot}");
+            AddProblem(_first, $"the log ({first} to {LastIndex}) does not continue from {snapshot}");
         }
 
-        return Describe();
+        return CreateReport();
     }
 
-    private JournalReport Describe() => new()
+    private JournalReport CreateReport() => new()
     {
         FirstSequenceNr = _first,
         LastSequenceNr = _last,
@@ -128,27 +128,27 @@ internal sealed class JournalAudit
         return format.Read(ref reader, Codec);
     }
 
-    private void Take(long sequenceNr, object @event)
+    private void Replay(long sequenceNr, object @event)
     {
         switch (@event)
         {
             case HardStateChanged changed:
-                Take(sequenceNr, changed);
+                Replay(sequenceNr, changed);
                 break;
             case JournalIdentified identified:
-                Take(sequenceNr, identified);
+                Replay(sequenceNr, identified);
                 break;
             case EntriesAppended appended:
-                BeginWith(appended.FirstIndex);
+                RebaseIfCompacted(appended.FirstIndex);
                 Truncate(appended.FirstIndex);
                 foreach (var entry in appended.Entries)
                 {
-                    Take(sequenceNr, entry);
+                    Replay(sequenceNr, entry);
                 }
 
                 break;
             case SnapshotCompleted completed:
-                Take(sequenceNr, completed);
+                Replay(sequenceNr, completed);
                 break;
             case SafetyBroken broken:
                 _brokenSafety = broken;
@@ -162,7 +162,7 @@ internal sealed class JournalAudit
     /// <summary>
     /// A compacted journal begins in the middle of the log; the missing entries are in a snapshot whose event follows.
     /// </summary>
-    private void BeginWith(long firstIndex)
+    private void RebaseIfCompacted(long firstIndex)
     {
         if (_first > 1 && (firstIndex > LastIndex + 1 || firstIndex <= _base))
         {
@@ -171,10 +171,10 @@ internal sealed class JournalAudit
         }
     }
 
-    private void Take(long sequenceNr, SnapshotCompleted completed)
+    private void Replay(long sequenceNr, SnapshotCompleted completed)
     {
-        Take(sequenceNr, new HardStateChanged(completed.Term, completed.VotedFor));
-        Take(sequenceNr, new JournalIdentified(completed.Journal, completed.Group));
+        Replay(sequenceNr, new HardStateChanged(completed.Term, completed.VotedFor));
+        Replay(sequenceNr, new JournalIdentified(completed.Journal, completed.Group));
         var content = completed.Newest.Content;
         _snapshots = completed.Snapshots;
         if (completed.DiscardsLog || content.Index > LastIndex)
@@ -190,12 +190,12 @@ internal sealed class JournalAudit
         }
     }
 
-    private void Take(long sequenceNr, JournalIdentified identified)
+    private void Replay(long sequenceNr, JournalIdentified identified)
     {
         if ((!_identity.Journal.IsNone && identified.Journal != _identity.Journal)
             || (!_identity.Group.IsNone && identified.Group != _identity.Group))
         {
-            Note(
+            AddProblem(
                 sequenceNr,
                 $"it belongs to journal {identified.Journal} and group {identified.Group}, but earlier events belong to "
                 + $"{_identity.Journal} and {_identity.Group}");
@@ -204,31 +204,31 @@ internal sealed class JournalAudit
         _identity = identified;
     }
 
-    private void Take(long sequenceNr, HardStateChanged changed)
+    private void Replay(long sequenceNr, HardStateChanged changed)
     {
-        if (changed.Term < _term && _term <= TermLimits.Highest)
+        if (changed.Term < _term && _term <= TermLimits.MaxTerm)
         {
-            Note(sequenceNr, $"the term decreases from {_term} to {changed.Term}");
+            AddProblem(sequenceNr, $"the term decreases from {_term} to {changed.Term}");
         }
         else if (changed.Term == _term && !_votedFor.IsNone && changed.VotedFor != _votedFor)
         {
-            Note(sequenceNr, $"the server voted twice in term {_term}: for {_votedFor} and for {changed.VotedFor}");
+            AddProblem(sequenceNr, $"the server voted twice in term {_term}: for {_votedFor} and for {changed.VotedFor}");
         }
 
         _term = changed.Term;
         _votedFor = changed.VotedFor;
     }
 
-    private void Take(long sequenceNr, LogEntry entry)
+    private void Replay(long sequenceNr, LogEntry entry)
     {
         if (entry.Index != LastIndex + 1)
         {
-            Note(sequenceNr, $"entries {LastIndex + 1} to {entry.Index - 1} are missing before its first entry");
+            AddProblem(sequenceNr, $"entries {LastIndex + 1} to {entry.Index - 1} are missing before its first entry");
         }
 
         if (_entries.Count > 0 && entry.Term < _entries[^1].Term)
         {
-            Note(sequenceNr, $"the term decreases from {_entries[^1].Term} to {entry.Term} at entry {entry.Index}");
+            AddProblem(sequenceNr, $"the term decreases from {_entries[^1].Term} to {entry.Term} at entry {entry.Index}");
         }
 
         _entries.Add(new StoredEntry(
@@ -247,7 +247,7 @@ internal sealed class JournalAudit
         }
         catch (MalformedMessageException unreadable)
         {
-            Note(sequenceNr, $"the configuration of entry {entry.Index}: {unreadable.Message}");
+            AddProblem(sequenceNr, $"the configuration of entry {entry.Index}: {unreadable.Message}");
         }
     }
 
@@ -263,5 +263,5 @@ internal sealed class JournalAudit
         _configurations.RemoveAll(configuration => configuration.Index >= fromIndex);
     }
 
-    private void Note(long sequenceNr, string description) => _problems.Add(new JournalProblem(sequenceNr, description));
+    private void AddProblem(long sequenceNr, string description) => _problems.Add(new JournalProblem(sequenceNr, description));
 }

@@ -59,7 +59,7 @@ public sealed record RecoveryPlan
     /// <exception cref="RecoveryRefusedException">
     /// The journal is damaged or has no configuration, or the server is not a voter in the new configuration.
     /// </exception>
-    public static RecoveryPlan Make(ServerId server, JournalReport journal, Configuration next)
+    public static RecoveryPlan Create(ServerId server, JournalReport journal, Configuration next)
     {
         ArgumentNullException.ThrowIfNull(journal);
         ArgumentNullException.ThrowIfNull(next);
@@ -84,7 +84,7 @@ public sealed record RecoveryPlan
                 Next = WithIdentities(next, before.Configuration, server, journal.Journal),
                 Index = journal.LastIndex + 1,
                 TermBefore = journal.Term,
-                Term = NextTerm(server, LastPossibleTerm(journal)),
+                Term = NextTerm(server, LastValidTerm(journal)),
                 LastSequenceNr = journal.LastSequenceNr,
             }
             : throw new RecoveryRefusedException(
@@ -116,8 +116,8 @@ public sealed record RecoveryPlan
     }
 
     /// <summary>Returns the server's highest term, ignoring a current term that exceeds the valid range.</summary>
-    private static long LastPossibleTerm(JournalReport journal) =>
-        journal.Term <= TermLimits.Highest ? Math.Max(journal.Term, journal.LastTerm) : journal.LastTerm;
+    private static long LastValidTerm(JournalReport journal) =>
+        journal.Term <= TermLimits.MaxTerm ? Math.Max(journal.Term, journal.LastTerm) : journal.LastTerm;
 
     private static long NextTerm(ServerId server, long term)
     {
@@ -128,7 +128,7 @@ public sealed record RecoveryPlan
         }
 
         // Use the upper bits of the FNV-1a hash, which are the best mixed.
-        var place = BitOperations.RotateLeft(hash, TermBits) & ((1 << TermBits) - 1);
-        return checked((((term >> TermBits) + 1) << TermBits) + place);
+        var offset = BitOperations.RotateLeft(hash, TermBits) & ((1 << TermBits) - 1);
+        return checked((((term >> TermBits) + 1) << TermBits) + offset);
     }
 }

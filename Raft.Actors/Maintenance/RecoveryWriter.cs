@@ -45,10 +45,10 @@ internal sealed class RecoveryWriter : UntypedPersistentActor
             return;
         }
 
-        var left = append.Events.Length;
+        var remaining = append.Events.Length;
         PersistAll(append.Events, _ =>
         {
-            if (--left == 0)
+            if (--remaining == 0)
             {
                 _client.Tell(new Appended(LastSequenceNr));
             }

@@ -11,7 +11,7 @@ namespace Raft.Actors.Maintenance;
 /// </summary>
 public sealed class StoppedServer : IDisposable
 {
-    private static readonly TimeSpan WritePatience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan WriteTimeout = TimeSpan.FromSeconds(60);
 
     private readonly RaftStorage _storage;
     private readonly GroupStorage _journal;
@@ -32,7 +32,7 @@ public sealed class StoppedServer : IDisposable
     public ServerId Server => _journal.Server;
 
     /// <summary>A human-readable description of the journal's location.</summary>
-    public string Place => _journal.Place;
+    public string Location => _journal.Location;
 
     /// <summary>Opens a stopped server's journal for reading and writing.</summary>
     /// <param name="settings">The server's storage settings.</param>
@@ -73,14 +73,14 @@ public sealed class StoppedServer : IDisposable
     public JournalReport Read()
     {
         var audit = new JournalAudit();
-        if (_journal.Damage() is { } damage)
+        if (_journal.FindDamage() is { } damage)
         {
-            audit.IsDamaged(damage);
+            audit.RecordDamage(damage);
         }
 
-        foreach (var refusal in _journal.Refusals())
+        foreach (var refusal in _journal.GetStartupErrors())
         {
-            audit.IsRefused(refusal);
+            audit.RecordRefusal(refusal);
         }
 
         using var rows = _journal.ReadJournal().GetEnumerator();
@@ -98,7 +98,7 @@ public sealed class StoppedServer : IDisposable
                 unreadable is System.Data.Common.DbException or InvalidDataException or InvalidCastException
                     or InvalidOperationException or OverflowException or FileNotFoundException or MalformedMessageException)
             {
-                audit.EndsBecause(unreadable.Message);
+                audit.RecordUnreadableTail(unreadable.Message);
                 break;
             }
 
@@ -165,7 +165,7 @@ public sealed class StoppedServer : IDisposable
         if (!journal.Problems.IsEmpty || !journal.Refusals.IsEmpty)
         {
             throw new RaftConfigurationException(
-                $"{Place} was not converted, because no server would start from it: "
+                $"{Location} was not converted, because no server would start from it: "
                 + (journal.Problems.IsEmpty ? journal.Refusals[0] : journal.Problems[0].Description));
         }
 
@@ -190,7 +190,7 @@ public sealed class StoppedServer : IDisposable
         {
             var writer = system.ActorOf(Props.Create(() =>
                 new RecoveryWriter(_journal.PersistenceId, RaftStorage.JournalPlugin(Group), lastSequenceNr)));
-            await writer.Ask<RecoveryWriter.Appended>(new RecoveryWriter.Append(events), WritePatience).ConfigureAwait(false);
+            await writer.Ask<RecoveryWriter.Appended>(new RecoveryWriter.Append(events), WriteTimeout).ConfigureAwait(false);
         }
         finally
         {

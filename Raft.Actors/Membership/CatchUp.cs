@@ -10,7 +10,7 @@ internal sealed class CatchUp
     private readonly TimeSpan _electionTimeout;
     private readonly TimeSpan _deadline;
     private long _target;
-    private TimeSpan _roundBegan;
+    private TimeSpan _roundStartedAt;
 
     /// <summary>Starts the first round.</summary>
     /// <param name="lastIndex">The leader's last log index.</param>
@@ -22,7 +22,7 @@ internal sealed class CatchUp
         _electionTimeout = electionTimeout;
         _deadline = now + timeout;
         Timeout = timeout;
-        Begin(lastIndex, now);
+        StartRound(lastIndex, now);
     }
 
     /// <summary>The time limit for all rounds together.</summary>
@@ -35,29 +35,29 @@ internal sealed class CatchUp
     /// Returns whether the server has caught up, which requires a round that completed in time. Starts another round after a
     /// slow one.
     /// </summary>
-    public bool IsClose(long matchIndex, long lastIndex, TimeSpan now)
+    public bool IsCaughtUp(long matchIndex, long lastIndex, TimeSpan now)
     {
         if (matchIndex < _target)
         {
             return false;
         }
 
-        if (now - _roundBegan <= _electionTimeout)
+        if (now - _roundStartedAt <= _electionTimeout)
         {
             return true;
         }
 
-        Begin(lastIndex, now);
+        StartRound(lastIndex, now);
         return matchIndex >= _target;
     }
 
     /// <summary>Returns whether the catch-up has timed out.</summary>
-    public bool IsOver(TimeSpan now) => now >= _deadline;
+    public bool HasTimedOut(TimeSpan now) => now >= _deadline;
 
-    private void Begin(long lastIndex, TimeSpan now)
+    private void StartRound(long lastIndex, TimeSpan now)
     {
         Rounds++;
         _target = lastIndex;
-        _roundBegan = now;
+        _roundStartedAt = now;
     }
 }

@@ -82,7 +82,7 @@ internal sealed class ConfigurationHistory
     /// Discards the configurations that precede the one in effect at the applied index. The commit index would be too early,
     /// because a snapshot needs the configuration at its own index.
     /// </summary>
-    public void Forget(long index)
+    public void CompactTo(long index)
     {
         while (_appended.Count > 1 && _appended[1].Index <= index)
         {

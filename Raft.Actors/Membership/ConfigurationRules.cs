@@ -27,8 +27,8 @@ internal static class ConfigurationRules
 
         return request switch
         {
-            AddVoter add => Place(current, add.Server, add.Address, isToVote: true),
-            AddNonvoter add => Place(current, add.Server, add.Address, isToVote: false),
+            AddVoter add => AddOrUpdate(current, add.Server, add.Address, asVoter: true),
+            AddNonvoter add => AddOrUpdate(current, add.Server, add.Address, asVoter: false),
             DemoteVoter demote => Demote(current, demote.Server),
             RemoveServer remove => Remove(current, remove.Server),
             _ => ConfigurationStep.Refuse($"{request.GetType().Name} is not a supported membership request"),
@@ -51,15 +51,15 @@ internal static class ConfigurationRules
     /// one. The server may have lost votes and acknowledged entries, so it votes again only after it has caught up with its
     /// new journal (<see cref="Promote"/>).
     /// </summary>
-    public static Configuration? LoseJournal(Configuration current, ServerId id) =>
+    public static Configuration? DemoteAfterJournalLoss(Configuration current, ServerId id) =>
         current.Find(id) is { Suffrage: Suffrage.Voter } server && current.Voters.Length > 1
             ? current.With(server with { Suffrage = Suffrage.Nonvoter, Journal = default, RegainsVote = true })
             : null;
 
     /// <summary>Returns the start of the refusal to demote or remove a non-member. Tools match on this text.</summary>
-    public static string NoMember(string id) => $"server {id} is not a member";
+    public static string NotAMemberMessage(string id) => $"server {id} is not a member";
 
-    private static ConfigurationStep Place(Configuration current, ServerId id, string address, bool isToVote)
+    private static ConfigurationStep AddOrUpdate(Configuration current, ServerId id, string address, bool asVoter)
     {
         if (!Address.TryParse(address, out var parsed) || parsed.Host is null || parsed.Port is null)
         {
@@ -76,7 +76,7 @@ internal static class ConfigurationRules
 
         // A new voter starts as a nonvoter and is promoted after it has caught up.
         var known = current.Find(id);
-        var promotes = isToVote && known is not { Suffrage: Suffrage.Voter };
+        var promotes = asVoter && known is not { Suffrage: Suffrage.Voter };
         return known is null ? new ConfigurationStep(current.With(new Server(id, address, Suffrage.Nonvoter)), promotes, null)
             : known.Address != address ? new ConfigurationStep(current.With(known with { Address = address }), promotes, null)
             : new ConfigurationStep(null, promotes, null);
@@ -84,7 +84,7 @@ internal static class ConfigurationRules
 
     private static ConfigurationStep Demote(Configuration current, ServerId id) => current.Find(id) switch
     {
-        null => ConfigurationStep.Refuse($"{NoMember(id.Value)} ({current})"),
+        null => ConfigurationStep.Refuse($"{NotAMemberMessage(id.Value)} ({current})"),
         { RegainsVote: true } server => new ConfigurationStep(current.With(server with { RegainsVote = false }), false, null),
         { Suffrage: Suffrage.Nonvoter } => new ConfigurationStep(null, false, null),
         _ when current.Voters.Length == 1 => ConfigurationStep.Refuse($"{id} is the last voter"),
@@ -93,7 +93,7 @@ internal static class ConfigurationRules
     };
 
     private static ConfigurationStep Remove(Configuration current, ServerId id) =>
-        !current.Contains(id) ? ConfigurationStep.Refuse($"{NoMember(id.Value)} ({current})")
+        !current.Contains(id) ? ConfigurationStep.Refuse($"{NotAMemberMessage(id.Value)} ({current})")
         : current.IsVoter(id) && current.Voters.Length == 1 ? ConfigurationStep.Refuse($"{id} is the last voter")
         : new ConfigurationStep(current.Without(id), false, null);
 }

@@ -23,10 +23,10 @@ internal sealed class PendingChange(MembershipRequest request, IActorRef client)
     public CatchUp? CatchUp { get; set; }
 
     /// <summary>The time at which the server was first found to be caught up; null until then.</summary>
-    public TimeSpan? CloseSince { get; set; }
+    public TimeSpan? CaughtUpSince { get; set; }
 
     /// <summary>The reason why the promotion of a caught-up server is delayed; otherwise null.</summary>
-    public string? Waits { get; set; }
+    public string? DelayReason { get; set; }
 
     /// <summary>The progress of checking that the server can deserialize the types in the log.</summary>
     public CheckedTypes? Types { get; set; }
@@ -35,5 +35,5 @@ internal sealed class PendingChange(MembershipRequest request, IActorRef client)
 /// <summary>The leader's progress in checking that a server can deserialize the types in the log.</summary>
 /// <param name="Digest">The digest of the capabilities that the server announced.</param>
 /// <param name="UpTo">The index of the last entry checked.</param>
-/// <param name="Lacked">The type that the server cannot deserialize; null if none has been found.</param>
-internal sealed record CheckedTypes(ulong Digest, long UpTo, string? Lacked);
+/// <param name="MissingType">The type that the server cannot deserialize; null if none has been found.</param>
+internal sealed record CheckedTypes(ulong Digest, long UpTo, string? MissingType);

@@ -14,21 +14,21 @@ internal static class QuorumHealth
     /// <param name="current">The latest configuration.</param>
     /// <param name="next">The proposed configuration.</param>
     /// <param name="isHealthy">Returns whether a server is currently healthy. The leader is.</param>
-    public static string? WhyNot(Configuration current, Configuration next, Func<ServerId, bool> isHealthy)
+    public static string? GetRejectionReason(Configuration current, Configuration next, Func<ServerId, bool> isHealthy)
     {
         ArgumentNullException.ThrowIfNull(current);
         ArgumentNullException.ThrowIfNull(next);
         var lost = current.Voters.Where(voter => !next.IsVoter(voter) && isHealthy(voter)).ToImmutableArray();
-        var silent = next.Voters.Where(voter => !isHealthy(voter)).ToImmutableArray();
-        var healthy = next.Voters.Length - silent.Length;
+        var unhealthy = next.Voters.Where(voter => !isHealthy(voter)).ToImmutableArray();
+        var healthy = next.Voters.Length - unhealthy.Length;
         if (lost.IsEmpty || Quorum.IsReached(healthy, next.Voters.Length))
         {
             return null;
         }
 
-        var (does, it) = silent.Length == 1 ? ("does", "it") : ("do", "these");
+        var (does, it) = unhealthy.Length == 1 ? ("does", "it") : ("do", "these");
         return $"the group would lose its quorum without {string.Join(", ", lost)}: {next.QuorumSize} of the "
-            + $"{next.Voters.Length} remaining voters are needed, and {string.Join(", ", silent)} {does} not currently follow "
+            + $"{next.Voters.Length} remaining voters are needed, and {string.Join(", ", unhealthy)} {does} not currently follow "
             + $"the leader. Repair or remove {it} first, or force the change";
     }
 }

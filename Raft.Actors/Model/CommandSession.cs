@@ -8,17 +8,17 @@ namespace Raft.Actors.Model;
 /// <param name="Sequence">
 /// The command's sequence number in the session, starting at 1. Numbers may have gaps and arrive in any order.
 /// </param>
-/// <param name="LowestUnanswered">
+/// <param name="LowestPendingSequence">
 /// The lowest sequence number whose result the client still awaits, from 1 to <paramref name="Sequence"/>. The group discards
 /// the results below it, and never applies a command below it afterwards.
 /// </param>
-public sealed record CommandSession(long SessionId, long Sequence, long LowestUnanswered)
+public sealed record CommandSession(long SessionId, long Sequence, long LowestPendingSequence)
 {
     /// <summary>The reason why the numbers are invalid; null if they are valid.</summary>
-    internal string? Flaw =>
+    internal string? ValidationError =>
         SessionId <= 0 ? $"{SessionId} is not a valid session id"
         : Sequence <= 0 ? $"the sequence number {Sequence} is not positive"
-        : LowestUnanswered <= 0 || LowestUnanswered > Sequence
-            ? $"the lowest pending sequence number {LowestUnanswered} is not between 1 and {Sequence}"
+        : LowestPendingSequence <= 0 || LowestPendingSequence > Sequence
+            ? $"the lowest pending sequence number {LowestPendingSequence} is not between 1 and {Sequence}"
         : null;
 }

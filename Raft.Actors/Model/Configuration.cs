@@ -82,11 +82,11 @@ public sealed class Configuration : IEquatable<Configuration>
     /// records that journal or none. A server that lost its disk has a new journal, and no record of its earlier votes and
     /// acknowledgements.
     /// </summary>
-    internal bool Counts(ServerId id, JournalIdentity journal) =>
+    internal bool MatchesJournal(ServerId id, JournalIdentity journal) =>
         Find(id) is { } server && (server.Journal.IsNone || server.Journal == journal);
 
     /// <summary>Returns whether a server is a voter in this configuration with the given journal.</summary>
-    internal bool IsVoter(ServerId id, JournalIdentity journal) => IsVoter(id) && Counts(id, journal);
+    internal bool IsVoter(ServerId id, JournalIdentity journal) => IsVoter(id) && MatchesJournal(id, journal);
 
     /// <summary>
     /// Returns a copy of this configuration in which a server replaces the one with the same id, or is appended if there is
@@ -96,8 +96,8 @@ public sealed class Configuration : IEquatable<Configuration>
     /// <exception cref="ArgumentException">The server has no id, or another server has the same address.</exception>
     public Configuration With(Server changed)
     {
-        var place = Servers.IndexOf(Find(changed.Id)!);
-        var servers = place < 0 ? Servers.Add(changed) : Servers.SetItem(place, changed);
+        var position = Servers.IndexOf(Find(changed.Id)!);
+        var servers = position < 0 ? Servers.Add(changed) : Servers.SetItem(position, changed);
         return new Configuration(servers, Identity, StateMachineVersion);
     }
 

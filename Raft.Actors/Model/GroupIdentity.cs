@@ -28,18 +28,18 @@ public readonly record struct GroupIdentity(UInt128 Value)
         ArgumentNullException.ThrowIfNull(first);
         const ulong offset = 14695981039346656037;
         const ulong prime = 1099511628211;
-        var mixed = offset;
-        var founder = 0UL;
+        var hash = offset;
+        var firstJournal = 0UL;
         foreach (var server in first.Servers)
         {
-            founder = founder == 0 ? server.Journal.Value : founder;
+            firstJournal = firstJournal == 0 ? server.Journal.Value : firstJournal;
             foreach (var octet in BitConverter.GetBytes(server.Journal.Value))
             {
-                mixed = unchecked((mixed ^ octet) * prime);
+                hash = unchecked((hash ^ octet) * prime);
             }
         }
 
-        return new GroupIdentity(new UInt128(founder, mixed));
+        return new GroupIdentity(new UInt128(firstJournal, hash));
     }
 
     /// <summary>Parses an identity from the 32 hexadecimal digits that <see cref="ToString"/> returns.</summary>

@@ -20,7 +20,7 @@ internal enum GroupKind : byte
 /// <summary>Describes group kinds in errors and log messages.</summary>
 internal static class GroupKinds
 {
-    public static string InWords(this GroupKind kind) => kind switch
+    public static string Describe(this GroupKind kind) => kind switch
     {
         GroupKind.Ordinary => "a group without partitions",
         GroupKind.Map => "the map of a partitioned state",

@@ -80,7 +80,7 @@ internal sealed record LogEntry(
     /// Whether the entry was created by the group or an operator rather than a client. Such entries are rare: one per
     /// election, membership change or skip.
     /// </summary>
-    internal bool IsOfGroup => Kind is EntryKind.Noop or EntryKind.Configuration or EntryKind.SkipEntry;
+    internal bool IsControlEntry => Kind is EntryKind.Noop or EntryKind.Configuration or EntryKind.SkipEntry;
 
     /// <inheritdoc />
     public override string ToString() => $"{Index}/{Term} {Kind} ({Data.Bytes.Length} B)";

@@ -10,20 +10,20 @@ namespace Raft.Actors.Node;
 /// </summary>
 internal sealed class Campaign(NodeState state, Outbox outbox)
 {
-    private readonly QuestionBox _box = new(state, outbox);
+    private readonly ResponseEndpoint _responseEndpoint = new(state, outbox);
     private readonly ElectionTimer _timer = new(state.Random);
     private Ballot _ballot = new([]);
 
     /// <summary>Whether this incarnation of the node has ever started an election or a pre-vote.</summary>
-    public bool HasBegun { get; private set; }
+    public bool HasStarted { get; private set; }
 
     /// <summary>Starts a new vote tally for the given voters.</summary>
-    public void Begin(ImmutableArray<ServerId> voters) => (_ballot, HasBegun) = (new Ballot(voters), true);
+    public void Start(ImmutableArray<ServerId> voters) => (_ballot, HasStarted) = (new Ballot(voters), true);
 
     /// <summary>Sends a request to every other voter, except <paramref name="leader"/> if one is given.</summary>
-    public void Ask(string question, Func<ServerId, IPeerMessage> message, ServerId? leader = null)
+    public void Broadcast(string requestName, Func<ServerId, IPeerMessage> message, ServerId? leader = null)
     {
-        var sender = _box.Open(question);
+        var sender = _responseEndpoint.Open(requestName);
         foreach (var server in state.Configuration.Servers)
         {
             if (server.Suffrage == Suffrage.Voter && server.Id != state.Self && server.Id != leader)
@@ -38,34 +38,34 @@ internal sealed class Campaign(NodeState state, Outbox outbox)
     /// Followers otherwise talk only to the leader, so an election after the leader's failure would have to wait for these
     /// connections.
     /// </summary>
-    public void Rehearse(ServerId leader) =>
-        Ask("rehearsal", to => new RequestPreVote(state.HeaderTo(to), LastLogIndex: 0, LastLogTerm: 0), leader);
+    public void WarmUpConnections(ServerId leader) =>
+        Broadcast("rehearsal", to => new RequestPreVote(state.HeaderTo(to), LastLogIndex: 0, LastLogTerm: 0), leader);
 
     /// <summary>Records this server's own vote, and returns whether the election is won.</summary>
-    public bool RecordOwn() => _ballot.Record(state.Self, granted: true);
+    public bool RecordOwnVote() => _ballot.Record(state.Self, granted: true);
 
     /// <summary>Records a vote response, and returns whether the election is won.</summary>
-    public bool Record(PeerHeader voter, bool granted) =>
-        KnownJournals.Counts(state, outbox, voter) && _ballot.Record(voter.From, granted);
+    public bool RecordVote(PeerHeader voter, bool granted) =>
+        JournalIdentityCheck.CountsTowardQuorum(state, outbox, voter) && _ballot.Record(voter.From, granted);
 
     /// <summary>Ends the campaign. Responses that arrive later are dropped.</summary>
-    public void End() => _box.Close();
+    public void End() => _responseEndpoint.Close();
 
     /// <summary>Starts the election timer with a randomized timeout of at least <paramref name="timeout"/>.</summary>
-    public void BeginTimer(TimeSpan timeout) => StartTimer(_timer.Begin(state.Now, timeout));
+    public void StartElectionTimer(TimeSpan timeout) => ScheduleTick(_timer.Start(state.Now, timeout));
 
     /// <summary>
     /// Resets the election deadline after contact with the leader, or after granting a vote (dissertation 3.4).
     /// </summary>
-    public void ExtendTimer() => _timer.Extend(state.Now);
+    public void ResetElectionTimer() => _timer.Extend(state.Now);
 
     /// <summary>
     /// Restarts the election timer after quiescence, counting from when the leader was last known to be alive.
     /// </summary>
-    public void ResumeTimer(TimeSpan heardAt)
+    public void ResumeElectionTimer(TimeSpan lastContact)
     {
-        _timer.Extend(heardAt);
-        StartTimer(_timer.Remaining(state.Now) is { Ticks: > 0 } remaining ? remaining : TimeSpan.Zero);
+        _timer.Extend(lastContact);
+        ScheduleTick(_timer.Remaining(state.Now) is { Ticks: > 0 } remaining ? remaining : TimeSpan.Zero);
     }
 
     /// <summary>
@@ -73,16 +73,16 @@ internal sealed class Campaign(NodeState state, Outbox outbox)
     /// can fire early and is then rescheduled for the remaining time.
     /// </summary>
     /// <returns>Whether the election timeout has elapsed.</returns>
-    public bool IsTimerDue()
+    public bool HasElectionTimedOut()
     {
         var remaining = _timer.Remaining(state.Now);
         if (remaining > TimeSpan.Zero)
         {
-            StartTimer(remaining);
+            ScheduleTick(remaining);
         }
 
         return remaining <= TimeSpan.Zero;
     }
 
-    private void StartTimer(TimeSpan wait) => outbox.Timers.StartSingleTimer(NodeTick.Election, NodeTick.Election, wait);
+    private void ScheduleTick(TimeSpan wait) => outbox.Timers.StartSingleTimer(NodeTick.Election, NodeTick.Election, wait);
 }

@@ -18,7 +18,7 @@ namespace Raft.Actors.Node;
 /// number of requests queued ahead of them. Delivery is FIFO. Akka creates the mailbox from the configuration section named
 /// by <see cref="Id"/>.
 /// </remarks>
-internal sealed class IntakeMailbox : MailboxType, IProducesMessageQueue<IntakeQueue>
+internal sealed class NodeMailbox : MailboxType, IProducesMessageQueue<NodeMessageQueue>
 {
     /// <summary>The path of the mailbox's configuration section.</summary>
     public const string Id = "raft.intake-mailbox";
@@ -28,29 +28,29 @@ internal sealed class IntakeMailbox : MailboxType, IProducesMessageQueue<IntakeQ
 
     /// <summary>Creates the mailbox type. Called by Akka.</summary>
     /// <exception cref="RaftConfigurationException">A setting is invalid.</exception>
-    public IntakeMailbox(Akka.Actor.Settings settings, Config config)
+    public NodeMailbox(Akka.Actor.Settings settings, Config config)
         : base(settings, config)
     {
         _maxRequests = config.GetInt("max-requests");
         _maxBytes = config.GetByteSize("max-bytes", 0) ?? 0;
         RaftSettings.Check(
-            _maxRequests is >= 64 and <= IntakeQueue.MostRequests,
+            _maxRequests is >= 64 and <= NodeMessageQueue.MaxRequestsLimit,
             $"{Id}.max-requests",
             _maxRequests,
-            $"from 64 to {IntakeQueue.MostRequests}");
+            $"from 64 to {NodeMessageQueue.MaxRequestsLimit}");
         RaftSettings.Check(
-            _maxBytes is >= 1024 * 1024 and <= IntakeQueue.MostBytes,
+            _maxBytes is >= 1024 * 1024 and <= NodeMessageQueue.MaxBytesLimit,
             $"{Id}.max-bytes",
             _maxBytes,
-            $"from 1 MiB to {IntakeQueue.MostBytes} bytes");
+            $"from 1 MiB to {NodeMessageQueue.MaxBytesLimit} bytes");
     }
 
     /// <inheritdoc />
-    public override IMessageQueue Create(IActorRef owner, ActorSystem system) => new IntakeQueue(owner, _maxRequests, _maxBytes);
+    public override IMessageQueue Create(IActorRef owner, ActorSystem system) => new NodeMessageQueue(owner, _maxRequests, _maxBytes);
 }
 
 /// <summary>
-/// The message queue of <see cref="IntakeMailbox"/>, which limits client requests. Any thread may enqueue; only the owning
+/// The message queue of <see cref="NodeMailbox"/>, which limits client requests. Any thread may enqueue; only the owning
 /// actor dequeues.
 /// </summary>
 /// <remarks>
@@ -59,15 +59,15 @@ internal sealed class IntakeMailbox : MailboxType, IProducesMessageQueue<IntakeQ
 /// reserved for requests other than commands and reads, so that an operator can still query the status or remove a server
 /// under load.
 /// </remarks>
-internal sealed class IntakeQueue : IMessageQueue, IUnboundedDequeBasedMessageQueueSemantics
+internal sealed class NodeMessageQueue : IMessageQueue, IUnboundedDequeBasedMessageQueueSemantics
 {
-    internal const int MostRequests = 1 << 22;
-    internal const long MostBytes = 1L << 39;
+    internal const int MaxRequestsLimit = 1 << 22;
+    internal const long MaxBytesLimit = 1L << 39;
 
-    private const int ShareOfFree = 8;
+    private const int FairShareFactor = 8;
 
     // Commands and reads may not use the last 1/8 of the capacity.
-    private const int Reserve = 8;
+    private const int ReserveDivisor = 8;
 
     // Count and bytes are packed into one long so that a single interlocked add updates both. The low 40 bits hold the bytes.
     private const int CountShift = 40;
@@ -77,11 +77,11 @@ internal sealed class IntakeQueue : IMessageQueue, IUnboundedDequeBasedMessageQu
 
     private readonly ConcurrentQueue<Item> _queue = new();
     private readonly Stack<Envelope> _prepended = new();
-    private readonly Dictionary<ActorPath, SenderUse> _senders = [];
+    private readonly Dictionary<ActorPath, SenderUsage> _senders = [];
     private readonly IActorRef _owner;
     private readonly int _maxRequests;
     private readonly long _maxBytes;
-    private long _use;
+    private long _usage;
 
     // Counts the proposals that this queue rejects; null until metrics are attached.
     private ServerMetrics? _metrics;
@@ -89,7 +89,7 @@ internal sealed class IntakeQueue : IMessageQueue, IUnboundedDequeBasedMessageQu
     // Null until the owning actor has stopped.
     private IMessageQueue? _deadLetters;
 
-    internal IntakeQueue(IActorRef owner, int maxRequests, long maxBytes) =>
+    internal NodeMessageQueue(IActorRef owner, int maxRequests, long maxBytes) =>
         (_owner, _maxRequests, _maxBytes) = (owner, maxRequests, maxBytes);
 
     /// <inheritdoc />
@@ -99,23 +99,23 @@ internal sealed class IntakeQueue : IMessageQueue, IUnboundedDequeBasedMessageQu
     public int Count => _queue.Count + _prepended.Count;
 
     /// <summary>The number of queued client requests.</summary>
-    internal int Requests => (int)(Volatile.Read(ref _use) >> CountShift);
+    internal int Requests => (int)(Volatile.Read(ref _usage) >> CountShift);
 
     /// <summary>The total size of the queued client requests, in bytes.</summary>
-    internal long Bytes => Volatile.Read(ref _use) & BytesMask;
+    internal long Bytes => Volatile.Read(ref _usage) & BytesMask;
 
     /// <summary>Attaches metrics to an actor's mailbox.</summary>
     /// <param name="actor">A node or its supervisor.</param>
     /// <param name="metrics">The server's metrics.</param>
     /// <param name="isNode">Whether the actor is the node. Only the node's mailbox length is reported.</param>
-    public static void Measure(IActorContext actor, ServerMetrics metrics, bool isNode)
+    public static void AttachMetrics(IActorContext actor, ServerMetrics metrics, bool isNode)
     {
-        if (actor is ActorCell { Mailbox.MessageQueue: IntakeQueue queue })
+        if (actor is ActorCell { Mailbox.MessageQueue: NodeMessageQueue queue })
         {
             queue._metrics = metrics;
             if (isNode)
             {
-                metrics.Measure(() => queue._queue.Count);
+                metrics.SetMailboxLengthSource(() => queue._queue.Count);
             }
         }
     }
@@ -130,21 +130,21 @@ internal sealed class IntakeQueue : IMessageQueue, IUnboundedDequeBasedMessageQu
         }
 
         var cost = (1L << CountShift) + size;
-        var use = Interlocked.Add(ref _use, cost);
+        var usage = Interlocked.Add(ref _usage, cost);
         var request = envelope.Message is ForwardedRequest forwarded ? forwarded.Request : envelope.Message;
-        var isWork = request is Apply or Read;
-        var (count, bytes) = (use >> CountShift, use & BytesMask);
-        var (maxCount, maxBytes) = isWork
-            ? (_maxRequests - (_maxRequests / Reserve), _maxBytes - (_maxBytes / Reserve))
+        var isCommandOrRead = request is Apply or Read;
+        var (count, bytes) = (usage >> CountShift, usage & BytesMask);
+        var (maxCount, maxBytes) = isCommandOrRead
+            ? (_maxRequests - (_maxRequests / ReserveDivisor), _maxBytes - (_maxBytes / ReserveDivisor))
             : (_maxRequests, _maxBytes);
-        SenderUse? sender = null;
+        SenderUsage? sender = null;
         var isFull = count > maxCount || bytes > maxBytes;
         var isHalfFull = count > maxCount / 2 || bytes > maxBytes / 2;
-        if (isFull || (isHalfFull && (sender = Enter(envelope.Sender, FreeOf(maxCount, count, maxBytes, bytes))) is null))
+        if (isFull || (isHalfFull && (sender = TryChargeSender(envelope.Sender, RemainingCapacity(maxCount, count, maxBytes, bytes))) is null))
         {
-            Interlocked.Add(ref _use, -cost);
+            Interlocked.Add(ref _usage, -cost);
             var refusal = new Overloaded((int)count, RetryAfter);
-            _metrics?.Refused(refusal, RequestRules.Of((IRaftRequest)request).Answerer == Answerer.Log ? 1 : 0);
+            _metrics?.RecordRefused(refusal, RequestRules.Of((IRaftRequest)request).ServedBy == ServedBy.Log ? 1 : 0);
             envelope.Sender.Tell(refusal, _owner);
             return;
         }
@@ -176,12 +176,12 @@ internal sealed class IntakeQueue : IMessageQueue, IUnboundedDequeBasedMessageQu
 
         if (item.Cost > 0)
         {
-            Interlocked.Add(ref _use, -item.Cost);
+            Interlocked.Add(ref _usage, -item.Cost);
         }
 
         if (item.Sender is { } sender)
         {
-            Leave(sender);
+            ReleaseSender(sender);
         }
 
         envelope = item.Envelope;
@@ -227,20 +227,20 @@ internal sealed class IntakeQueue : IMessageQueue, IUnboundedDequeBasedMessageQu
     };
 
     /// <summary>Returns how many more requests fit, according to whichever of the count and byte limits is closer.</summary>
-    private static long FreeOf(long maxCount, long count, long maxBytes, long bytes) =>
+    private static long RemainingCapacity(long maxCount, long count, long maxBytes, long bytes) =>
         Math.Min(maxCount - count, (long)((maxBytes - bytes) / (double)maxBytes * maxCount));
 
-    private SenderUse? Enter(IActorRef client, long free)
+    private SenderUsage? TryChargeSender(IActorRef client, long free)
     {
         var path = ProposalSender.Of(client);
         lock (_senders)
         {
             if (!_senders.TryGetValue(path, out var sender))
             {
-                _senders[path] = sender = new SenderUse(path);
+                _senders[path] = sender = new SenderUsage(path);
             }
 
-            if (sender.Requests > 0 && sender.Requests >= ShareOfFree * free)
+            if (sender.Requests > 0 && sender.Requests >= FairShareFactor * free)
             {
                 return null;
             }
@@ -250,7 +250,7 @@ internal sealed class IntakeQueue : IMessageQueue, IUnboundedDequeBasedMessageQu
         }
     }
 
-    private void Leave(SenderUse sender)
+    private void ReleaseSender(SenderUsage sender)
     {
         lock (_senders)
         {
@@ -264,9 +264,9 @@ internal sealed class IntakeQueue : IMessageQueue, IUnboundedDequeBasedMessageQu
     /// <param name="Envelope">The message.</param>
     /// <param name="Cost">The packed count and size charged against the limits; 0 for an exempt message.</param>
     /// <param name="Sender">The sender that is charged; null if per-sender accounting did not apply.</param>
-    private readonly record struct Item(Envelope Envelope, long Cost, SenderUse? Sender);
+    private readonly record struct Item(Envelope Envelope, long Cost, SenderUsage? Sender);
 
-    private sealed class SenderUse(ActorPath path)
+    private sealed class SenderUsage(ActorPath path)
     {
         public ActorPath Path => path;
 

@@ -10,20 +10,20 @@ namespace Raft.Actors.Node;
 /// Rebuilds a node's state by replaying its journal. After log compaction the journal no longer starts at the first event;
 /// recovery then fails unless the newest snapshot covers everything that was deleted.
 /// </summary>
-internal sealed class JournalRecovery(NodeState state, Outbox outbox, KeptSnapshots kept, Compaction compaction)
+internal sealed class JournalRecovery(NodeState state, Outbox outbox, RetainedSnapshots retained, LogCompactor compaction)
 {
-    private const string WhatToDo = "restore the journal, or remove this server's data and let it rejoin the group";
+    private const string Remedy = "restore the journal, or remove this server's data and let it rejoin the group";
 
     // The sequence numbers of the first and the latest replayed event. The first is above 1 if earlier events were deleted.
-    private long _first;
-    private long _latest;
+    private long _firstSequenceNr;
+    private long _lastSequenceNr;
 
     /// <summary>Replays one journal event.</summary>
     /// <exception cref="InvalidOperationException">The journal is corrupt, or was not written by this library.</exception>
-    public void Read(long sequenceNr, object read)
+    public void Replay(long sequenceNr, object journalEvent)
     {
         CheckSequence(sequenceNr);
-        switch (read)
+        switch (journalEvent)
         {
             case HardStateChanged changed:
                 state.HardState.Recover(changed.Term, changed.VotedFor);
@@ -32,44 +32,44 @@ internal sealed class JournalRecovery(NodeState state, Outbox outbox, KeptSnapsh
                 state.Identity.Recover(identified.Journal, identified.Group);
                 break;
             case EntriesAppended appended:
-                ReadEntries(appended);
+                ReplayEntries(appended);
                 break;
             case SnapshotBegun begun:
-                kept.RecoverNumber(begun.Number);
+                retained.RecoverNumber(begun.Number);
                 break;
             case SnapshotCompleted completed:
-                ReadSnapshot(completed);
+                ReplaySnapshot(completed);
                 break;
             case SafetyBroken broken:
-                state.Safety.Break(broken.Reason);
+                state.Safety.RecordViolation(broken.Reason);
                 break;
             case SafetyRestored:
-                state.Safety.Restore();
+                state.Safety.ClearViolation();
                 break;
             default:
                 throw new InvalidOperationException(
-                    $"the journal of {state.Name} contains a {read.GetType()}, which is not a RaftAkka event");
+                    $"the journal of {state.Name} contains a {journalEvent.GetType()}, which is not a RaftAkka event");
         }
 
-        compaction.Add(sequenceNr, (IJournalEvent)read);
+        compaction.Add(sequenceNr, (IJournalEvent)journalEvent);
     }
 
     /// <summary>Validates the recovered state after the whole journal has been replayed.</summary>
     /// <exception cref="InvalidOperationException">
     /// The log does not continue from the newest snapshot, has no group identity, or has an invalid term.
     /// </exception>
-    public void Check()
+    public void Validate()
     {
-        if (state.Term > TermLimits.Highest)
+        if (state.Term > TermLimits.MaxTerm)
         {
             throw new InvalidOperationException(
                 $"the journal of {state.Name} has the invalid term {state.Term}. Stop the group, and recover one server");
         }
 
-        CheckSnapshotFits();
+        CheckLogFollowsSnapshot();
         if (state.Log.LastIndex > 0 && (state.Identity.Journal.IsNone || state.Identity.Group.IsNone))
         {
-            throw new InvalidOperationException($"the journal of {state.Name} has entries but no group identity: {WhatToDo}");
+            throw new InvalidOperationException($"the journal of {state.Name} has entries but no group identity: {Remedy}");
         }
     }
 
@@ -106,17 +106,17 @@ internal sealed class JournalRecovery(NodeState state, Outbox outbox, KeptSnapsh
     /// </summary>
     private void CheckSequence(long sequenceNr)
     {
-        if (_latest > 0 && sequenceNr != _latest + 1)
+        if (_lastSequenceNr > 0 && sequenceNr != _lastSequenceNr + 1)
         {
             throw new InvalidOperationException(
-                $"the journal of {state.Name} is missing events {_latest + 1} to {sequenceNr - 1}: {WhatToDo}");
+                $"the journal of {state.Name} is missing events {_lastSequenceNr + 1} to {sequenceNr - 1}: {Remedy}");
         }
 
-        _first = _latest == 0 ? sequenceNr : _first;
-        _latest = sequenceNr;
+        _firstSequenceNr = _lastSequenceNr == 0 ? sequenceNr : _firstSequenceNr;
+        _lastSequenceNr = sequenceNr;
     }
 
-    private void ReadEntries(EntriesAppended appended)
+    private void ReplayEntries(EntriesAppended appended)
     {
         var (log, configurations) = (state.Log, state.Configurations);
         var first = appended.FirstIndex;
@@ -125,7 +125,7 @@ internal sealed class JournalRecovery(NodeState state, Outbox outbox, KeptSnapsh
             log.TruncateFrom(first);
             configurations.TruncateFrom(first);
         }
-        else if (first != log.LastIndex + 1 && _first > 1)
+        else if (first != log.LastIndex + 1 && _firstSequenceNr > 1)
         {
             // The earlier entries were compacted into a snapshot whose event comes later in the journal. The first remaining
             // entry, which that snapshot also covers, becomes the log's base.
@@ -145,11 +145,11 @@ internal sealed class JournalRecovery(NodeState state, Outbox outbox, KeptSnapsh
         }
     }
 
-    private void ReadSnapshot(SnapshotCompleted completed)
+    private void ReplaySnapshot(SnapshotCompleted completed)
     {
         state.HardState.Recover(completed.Term, completed.VotedFor);
         state.Identity.Recover(completed.Journal, completed.Group);
-        kept.Recover(completed);
+        retained.Recover(completed);
         var content = completed.Newest.Content;
         if (completed.DiscardsLog || content.Index > state.Log.LastIndex)
         {
@@ -160,16 +160,16 @@ internal sealed class JournalRecovery(NodeState state, Outbox outbox, KeptSnapsh
     }
 
     /// <summary>Verifies that the log continues from the newest snapshot without a gap.</summary>
-    private void CheckSnapshotFits()
+    private void CheckLogFollowsSnapshot()
     {
         var log = state.Log;
-        if (kept.Newest is not { } newest)
+        if (retained.Newest is not { } newest)
         {
-            if (_first > 1 || log.BaseIndex > 0)
+            if (_firstSequenceNr > 1 || log.BaseIndex > 0)
             {
                 throw new InvalidOperationException(
-                    $"the journal of {state.Name} starts at event {_first}, but no snapshot covers the earlier events: "
-                    + WhatToDo);
+                    $"the journal of {state.Name} starts at event {_firstSequenceNr}, but no snapshot covers the earlier events: "
+                    + Remedy);
             }
 
             return;
@@ -179,10 +179,10 @@ internal sealed class JournalRecovery(NodeState state, Outbox outbox, KeptSnapsh
         {
             throw new InvalidOperationException(
                 $"the log of {state.Name} ({log.FirstIndex} to {log.LastIndex}) does not continue from its newest snapshot at "
-                + $"entry {newest.Index}/{newest.Content.Term}: {WhatToDo}");
+                + $"entry {newest.Index}/{newest.Content.Term}: {Remedy}");
         }
 
-        if (!state.Settings.Snapshots.AreOn)
+        if (!state.Settings.Snapshots.IsEnabled)
         {
             throw new InvalidOperationException(
                 $"the journal of {state.Name} continues from a snapshot at index {newest.Index}, but no snapshot store is "

@@ -21,4 +21,4 @@ internal sealed record SettingsChanged(RaftSettings Settings);
 /// Asks a supervisor that was shut down, but kept alive, to start a new node. A new supervisor might never receive peer
 /// messages, because Akka.Remote caches the actor for each path.
 /// </summary>
-internal sealed record StartAgain(RaftEnvironment Environment);
+internal sealed record RestartNode(RaftEnvironment Environment);

@@ -23,7 +23,7 @@ internal readonly record struct NodeObservation(
     public string? BrokenSafety { get; init; }
 
     /// <summary>Whether the node is quiescent: it neither sends nor expects heartbeats.</summary>
-    public bool IsResting { get; init; }
+    public bool IsQuiescent { get; init; }
 
     /// <summary>The last consistency check, and any damage or divergence.</summary>
     public required IntegrityStatus Integrity { get; init; }

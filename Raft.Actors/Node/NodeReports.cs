@@ -6,12 +6,12 @@ using Raft.Actors.Node.State;
 namespace Raft.Actors.Node;
 
 /// <summary>Builds the server's status and configuration reports. It never changes state.</summary>
-internal sealed class NodeReports(
-    NodeState state, MachineState machine, Serving serving, KeptSnapshots kept, ProposalQueue proposals)
+internal sealed class NodeStatusReporter(
+    NodeState state, StateMachineProxy machine, ServingStatus serving, RetainedSnapshots retained, ProposalQueue proposals)
 {
     public IntegrityStatus Integrity => machine.Integrity.Status;
 
-    private Abilities Own => machine.Version.Abilities;
+    private Capabilities LocalCapabilities => machine.Version.Capabilities;
 
     /// <summary>Builds the server's status.</summary>
     /// <param name="leader">The leader role; null if this server is not the leader.</param>
@@ -31,20 +31,20 @@ internal sealed class NodeReports(
         state.Journal.DurableIndex,
         state.Configuration,
         proposals.InFlight,
-        leader is null ? state.Leader.SilenceAt(state.Now) : null,
+        leader is null ? state.Leader.TimeSinceContact(state.Now) : null,
         leader is null ? [] : [.. leader.Reports.Statuses()])
     {
-        Snapshot = kept.Newest?.Content is { } snapshot
+        Snapshot = retained.Newest?.Content is { } snapshot
             ? new SnapshotStatus(snapshot.Index, snapshot.Term, snapshot.Bytes)
             : SnapshotStatus.None,
-        Restore = machine.RestoreByHand,
+        Restore = machine.ManualRestore,
         Identity = state.Identity.Group,
         Journal = state.Identity.Journal,
-        NotServing = serving.WhyNot,
-        Software = Own.Software,
+        NotServing = serving.NotServingReason,
+        Software = LocalCapabilities.Software,
         Failure = machine.StoppedAt?.AsFailure,
-        CommandTimes = leader is null ? null : proposals.Passages.Times,
-        IsResting = leader?.Rest.IsResting ?? state.Leader.IsResting,
+        CommandTimes = leader is null ? null : proposals.Latencies.Times,
+        IsQuiescent = leader?.Quiescence.IsQuiescent ?? state.Leader.IsQuiescent,
         Build = state.Identity.Build,
         Integrity = Integrity,
     };
@@ -63,31 +63,31 @@ internal sealed class NodeReports(
         {
             if (server.Id == state.Self)
             {
-                yield return StatusOf(server.Id, Own) with { NotServing = serving.WhyNot };
+                yield return StatusOf(server.Id, LocalCapabilities) with { NotServing = serving.NotServingReason };
             }
             else if (leader?.Followers.Find(server.Id) is { } follower)
             {
-                yield return StatusOf(server.Id, follower.Abilities) with
+                yield return StatusOf(server.Id, follower.Capabilities) with
                 {
                     NotServing = follower.NotServing,
-                    WaitsToVote = leader.Changes.WhyWaits(server.Id),
+                    PendingPromotionReason = leader.Changes.GetPendingPromotionReason(server.Id),
                 };
             }
         }
     }
 
-    private MemberStatus StatusOf(ServerId server, Abilities? abilities) => abilities is null
+    private MemberStatus StatusOf(ServerId server, Capabilities? capabilities) => capabilities is null
         ? new MemberStatus(server)
         : new MemberStatus(server)
         {
-            Software = abilities.Software,
-            HighestEntryKind = abilities.HighestEntryKind,
-            StateMachineVersion = abilities.StateMachineVersion,
-            LacksTypes = Own.Types.Count(type => !abilities.Reads(type)),
-            LackedTypes =
+            Software = capabilities.Software,
+            HighestEntryKind = capabilities.HighestEntryKind,
+            StateMachineVersion = capabilities.StateMachineVersion,
+            UnsupportedTypeCount = LocalCapabilities.Types.Count(type => !capabilities.SupportsType(type)),
+            UnsupportedTypes =
             [
                 .. machine.Codec.Types
-                    .Where(type => !abilities.Reads(type.Hash))
+                    .Where(type => !capabilities.SupportsType(type.Hash))
                     .Select(static type => type.Name)
                     .Take(MemberStatus.MaxNames),
             ],

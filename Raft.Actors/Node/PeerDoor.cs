@@ -7,29 +7,29 @@ using Raft.Actors.Replication;
 namespace Raft.Actors.Node;
 
 /// <summary>
-/// Validates peer messages. Rejects unknown senders (<see cref="PeerGate"/>), unsolicited responses
-/// (<see cref="QuestionBox"/>) and messages that contradict local state.
+/// Validates peer messages. Rejects unknown senders (<see cref="PeerFilter"/>), unsolicited responses
+/// (<see cref="ResponseEndpoint"/>) and messages that contradict local state.
 /// </summary>
-internal sealed class PeerDoor(NodeState state, Outbox outbox)
+internal sealed class PeerValidator(NodeState state, Outbox outbox)
 {
-    private readonly PeerGate _gate = new(state.Settings.Group, state.Self, state.Settings.Kind);
+    private readonly PeerFilter _filter = new(state.Settings.Group, state.Self, state.Settings.Kind);
 
     /// <summary>Validates a peer message, and logs a rejection at a limited rate.</summary>
     /// <param name="message">The message to validate.</param>
-    /// <param name="wasAsked">Whether it arrived at an actor that receives the responses to this server's requests.</param>
+    /// <param name="wasSolicited">Whether it arrived at an actor that receives the responses to this server's requests.</param>
     /// <returns><see langword="true"/> if the message was rejected and must be dropped.</returns>
-    public bool Refuses(IPeerMessage message, bool wasAsked)
+    public bool TryReject(IPeerMessage message, bool wasSolicited)
     {
-        if (WhyRefused(message, wasAsked) is not { } refusal)
+        if (GetRejection(message, wasSolicited) is not { } refusal)
         {
             return false;
         }
 
-        if (_gate.ShouldLog(refusal.Kind, message.Header.From, state.Configuration, state.Now))
+        if (_filter.ShouldLog(refusal.Kind, message.Header.From, state.Configuration, state.Now))
         {
             outbox.Logger.Warning(
                 "{Server} rejected {MessageType} from {Sender}: {Reason}",
-                state.Name, message.GetType().Name, LogText.Clean(outbox.Sender.Path.ToString()), LogText.Clean(refusal.Reason));
+                state.Name, message.GetType().Name, LogText.Sanitize(outbox.Sender.Path.ToString()), LogText.Sanitize(refusal.Reason));
         }
 
         if (message is ForwardedRequest)
@@ -42,13 +42,13 @@ internal sealed class PeerDoor(NodeState state, Outbox outbox)
     }
 
     /// <summary>Rejects a request that could not be deserialized, and logs it at a limited rate.</summary>
-    public void Refuse(UnreadableRequest unreadable)
+    public void RejectUnreadable(UnreadableRequest unreadable)
     {
         if (outbox.ShouldLog(default, "unreadable"))
         {
             outbox.Logger.Warning(
                 "{Server} rejected a request from {Sender}: {Reason}",
-                state.Name, LogText.Clean(outbox.Sender.Path.ToString()), unreadable.Reason);
+                state.Name, LogText.Sanitize(outbox.Sender.Path.ToString()), unreadable.Reason);
         }
 
         outbox.Reply(new InvalidRequest(unreadable.Reason));
@@ -59,14 +59,14 @@ internal sealed class PeerDoor(NodeState state, Outbox outbox)
     /// anyone could then force it out of the group with a forged message. While the current leader contradicts committed
     /// entries, this server stops serving clients; the leader's next entries resolve the doubt.
     /// </summary>
-    public void RefuseContradiction(IPeerMessage message, SafetyBrokenException broken)
+    public void RejectContradiction(IPeerMessage message, SafetyBrokenException broken)
     {
-        if (broken.IsOfCommitted)
+        if (broken.AffectsCommitted)
         {
-            state.Safety.Doubt(broken.Message);
+            state.Safety.RecordContradiction(broken.Message);
         }
 
-        if (outbox.ShouldLog(message.Header.From, broken.IsOfCommitted ? "contradiction" : "second leader"))
+        if (outbox.ShouldLog(message.Header.From, broken.AffectsCommitted ? "contradiction" : "second leader"))
         {
             outbox.Logger.Error(
                 "{Server} rejected {MessageType}: {Reason}. Either the message was forged, or the group's safety is broken "
@@ -75,26 +75,26 @@ internal sealed class PeerDoor(NodeState state, Outbox outbox)
         }
     }
 
-    private PeerRefusal? WhyRefused(IPeerMessage message, bool wasAsked)
+    private PeerRefusal? GetRejection(IPeerMessage message, bool wasSolicited)
     {
-        if (!wasAsked && IsUnasked(message))
+        if (!wasSolicited && RequiresResponseEndpoint(message))
         {
             return new PeerRefusal(
-                PeerRefusalKind.Unasked,
+                PeerRefusalKind.Unsolicited,
                 "it is an unsolicited response: it was forged, or a server runs a different version");
         }
 
         var own = new LocalIdentity(state.Identity.Group, state.Log.LastIndex > 0, state.Term);
-        return _gate.Refusal(message, state.Configuration, state.Leader.Id, state.HasLiveLeader, own)
-            ?? WhyOfAnotherStateMachine(message.Header)
-            ?? (message is AppendEntries append && EntryRules.WhyNot(append) is { } senseless
-                ? new PeerRefusal(PeerRefusalKind.Senseless, senseless)
+        return _filter.GetRejection(message, state.Configuration, state.Leader.Id, state.HasLiveLeader, own)
+            ?? CheckStateMachineName(message.Header)
+            ?? (message is AppendEntries append && EntryRules.GetValidationError(append) is { } invalidReason
+                ? new PeerRefusal(PeerRefusalKind.Malformed, invalidReason)
                 : null);
     }
 
-    private PeerRefusal? WhyOfAnotherStateMachine(PeerHeader header) =>
-        state.Identity.Build is { } own && header.Identity is { StateMachine: not 0 and var theirs }
-        && theirs != state.Identity.StateMachine
+    private PeerRefusal? CheckStateMachineName(PeerHeader header) =>
+        state.Identity.Build is { } own && header.Identity is { StateMachine: not 0 and var peerStateMachine }
+        && peerStateMachine != state.Identity.StateMachine
             ? new PeerRefusal(
                 PeerRefusalKind.Group,
                 $"server {header.From} runs a different state machine than '{own.StateMachine}'; its status shows which. If "
@@ -105,5 +105,5 @@ internal sealed class PeerDoor(NodeState state, Outbox outbox)
     /// Returns whether a message is a response that is valid only at a per-request endpoint, not at the node's well-known
     /// address. Read index responses are exempt: they carry an unguessable sequence number instead.
     /// </summary>
-    private static bool IsUnasked(IPeerMessage message) => message is IPeerAnswer and not ReadIndexResponse;
+    private static bool RequiresResponseEndpoint(IPeerMessage message) => message is IPeerResponse and not ReadIndexResponse;
 }

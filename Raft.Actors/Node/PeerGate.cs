@@ -16,11 +16,11 @@ namespace Raft.Actors.Node;
 /// server without a group identity may send responses, because a leader has to catch it up; the only requests it may send are
 /// those that bootstrap the group.</para>
 /// </remarks>
-internal sealed class PeerGate(string group, ServerId self, GroupKind groupKind = GroupKind.Ordinary)
+internal sealed class PeerFilter(string group, ServerId self, GroupKind groupKind = GroupKind.Ordinary)
 {
     private static readonly string[] Kinds = Enum.GetNames<PeerRefusalKind>();
 
-    private readonly RepeatedLines _lines = new();
+    private readonly LogDeduplicator _logLimiter = new();
 
     /// <summary>Returns the reason for rejecting a message, or null to accept it.</summary>
     /// <param name="message">The message to check.</param>
@@ -28,7 +28,7 @@ internal sealed class PeerGate(string group, ServerId self, GroupKind groupKind 
     /// <param name="leader">The leader that this server follows; none if it is unknown.</param>
     /// <param name="hasLiveLeader">Whether this server is the leader or has had recent contact with it.</param>
     /// <param name="own">This server's group identity and term, and whether its log has entries.</param>
-    public PeerRefusal? Refusal(
+    public PeerRefusal? GetRejection(
         IPeerMessage message, Configuration configuration, ServerId leader, bool hasLiveLeader, LocalIdentity own)
     {
         var header = message.Header;
@@ -44,11 +44,11 @@ internal sealed class PeerGate(string group, ServerId self, GroupKind groupKind 
             return new(PeerRefusalKind.Group, $"it belongs to group '{header.Group}', not to '{group}'");
         }
 
-        if (header.Identity is { } theirs && IsOfAnotherKind(theirs, own.Group))
+        if (header.Identity is { } peer && IsDifferentGroupKind(peer, own.Group))
         {
             return new(
                 PeerRefusalKind.Group,
-                $"its sender runs '{group}' as {theirs.Kind.InWords()}, but this server runs it as {groupKind.InWords()}. "
+                $"its sender runs '{group}' as {peer.Kind.Describe()}, but this server runs it as {groupKind.Describe()}. "
                 + $"Rename one of the groups");
         }
 
@@ -62,21 +62,21 @@ internal sealed class PeerGate(string group, ServerId self, GroupKind groupKind 
             return new(PeerRefusalKind.Sender, "it claims to come from this server: is another server running with the same id?");
         }
 
-        if (TermLimits.WhyNot(header.Term, own.Term, own.HasEntries) is { } impossible)
+        if (TermLimits.GetInvalidReason(header.Term, own.Term, own.HasEntries) is { } invalidTerm)
         {
-            return new(PeerRefusalKind.Term, impossible);
+            return new(PeerRefusalKind.Term, invalidTerm);
         }
 
-        if (message is RequestPledge)
+        if (message is RequestBootstrapVote)
         {
             // Always respond, with a rejection reason if there is one: the sender has no other way to learn that the group
             // already exists.
             return null;
         }
 
-        if (IdentityRefusal(message, own.Group) is { } foreign)
+        if (CheckGroupIdentity(message, own.Group) is { } identityMismatch)
         {
-            return new(PeerRefusalKind.Identity, foreign);
+            return new(PeerRefusalKind.Identity, identityMismatch);
         }
 
         if (configuration.IsEmpty || configuration.Contains(header.From) || header.From == leader)
@@ -84,10 +84,10 @@ internal sealed class PeerGate(string group, ServerId self, GroupKind groupKind 
             return null;
         }
 
-        var bringsLog = message is not (
-            IPeerAnswer or Heartbeat or Rest or Pulse or TimeoutNow or ForwardedRequest or RequestReadIndex or BeginGroup
-            or RequestFounding);
-        return bringsLog && !hasLiveLeader
+        var carriesLogPosition = message is not (
+            IPeerResponse or Heartbeat or Quiesce or CoalescedHeartbeat or TimeoutNow or ForwardedRequest or RequestReadIndex or BootstrapEntryWritten
+            or RequestBootstrap);
+        return carriesLogPosition && !hasLiveLeader
             ? null
             : new(PeerRefusalKind.Member, $"server {header.From} is not a member ({configuration})");
     }
@@ -96,22 +96,22 @@ internal sealed class PeerGate(string group, ServerId self, GroupKind groupKind 
     /// Returns whether the peer runs a different kind of group. A partition map server of version 0.1.0 sends no kind, so in
     /// a bootstrapped group a matching identity is enough.
     /// </summary>
-    private bool IsOfAnotherKind(PeerIdentity theirs, GroupIdentity own) =>
-        theirs.Kind != groupKind && (theirs.Kind != GroupKind.Ordinary || own.IsNone || theirs.Group != own);
+    private bool IsDifferentGroupKind(PeerIdentity peer, GroupIdentity own) =>
+        peer.Kind != groupKind && (peer.Kind != GroupKind.Ordinary || own.IsNone || peer.Group != own);
 
-    private static string? IdentityRefusal(IPeerMessage message, GroupIdentity own)
+    private static string? CheckGroupIdentity(IPeerMessage message, GroupIdentity own)
     {
-        var theirs = message.Header.Identity?.Group ?? default;
-        if (theirs.IsNone)
+        var peer = message.Header.Identity?.Group ?? default;
+        if (peer.IsNone)
         {
-            return message is IPeerAnswer or RequestFounding
+            return message is IPeerResponse or RequestBootstrap
                 ? null
                 : $"its sender does not have this group's identity ({own}): is its journal empty?";
         }
 
-        return own.IsNone || own == theirs
+        return own.IsNone || own == peer
             ? null
-            : $"it belongs to another group of this name (identity {theirs}; this server's is {own}): one of the groups was "
+            : $"it belongs to another group of this name (identity {peer}; this server's is {own}): one of the groups was "
                 + $"bootstrapped again, or a server has another group's data";
     }
 
@@ -120,7 +120,7 @@ internal sealed class PeerGate(string group, ServerId self, GroupKind groupKind 
     /// flood the log.
     /// </summary>
     public bool ShouldLog(PeerRefusalKind kind, ServerId sender, Configuration configuration, TimeSpan now) =>
-        _lines.ShouldLog(configuration.Contains(sender) ? sender : default, Kinds[(int)kind], now);
+        _logLimiter.ShouldLog(configuration.Contains(sender) ? sender : default, Kinds[(int)kind], now);
 }
 
 /// <summary>The reason category of a rejected peer message.</summary>
@@ -148,10 +148,10 @@ internal enum PeerRefusalKind
     Member,
 
     /// <summary>The message is an unsolicited response.</summary>
-    Unasked,
+    Unsolicited,
 
     /// <summary>The message is malformed: no valid leader could have sent it.</summary>
-    Senseless,
+    Malformed,
 }
 
 /// <summary>The rejection of a peer message.</summary>
@@ -159,7 +159,7 @@ internal enum PeerRefusalKind
 /// <param name="Reason">A description for the log.</param>
 internal sealed record PeerRefusal(PeerRefusalKind Kind, string Reason);
 
-/// <summary>The local state that <see cref="PeerGate"/> checks messages against.</summary>
+/// <summary>The local state that <see cref="PeerFilter"/> checks messages against.</summary>
 /// <param name="Group">The group's identity; none until the server knows it for certain.</param>
 /// <param name="HasEntries">Whether the server's log has any entries.</param>
 /// <param name="Term">The server's current term.</param>

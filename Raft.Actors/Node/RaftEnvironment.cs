@@ -28,11 +28,11 @@ internal sealed record RaftEnvironment(
     /// <summary>The state machine's change feed for watchers; null if it publishes no changes.</summary>
     public Watching.ChangeFeed? Changes { get; init; }
 
-    /// <summary>The process's <see cref="Resting.PulseActor"/>; null if the group never quiesces.</summary>
-    public IActorRef? Pulse { get; init; }
+    /// <summary>The process's <see cref="Resting.CoalescedHeartbeatActor"/>; null if the group never quiesces.</summary>
+    public IActorRef? CoalescedHeartbeat { get; init; }
 
     /// <summary>The election rate limiter shared by the process's groups; null if this group is not limited.</summary>
-    public Elections.ElectionPace? Elections { get; init; }
+    public Elections.ElectionRateLimiter? Elections { get; init; }
 
     /// <summary>
     /// Creates the directory for an on-disk state and returns its path. Only durable state machines need one.
@@ -64,7 +64,7 @@ internal sealed record RaftEnvironment(
     /// entries excludes this server from its group until an operator intervenes. Otherwise, which is the default, the message
     /// is rejected and logged.
     /// </summary>
-    public bool ArePeersProven { get; init; }
+    public bool ArePeersAuthenticated { get; init; }
 
     /// <summary>The server's metrics.</summary>
     internal ServerMetrics Metrics { get; init; } = new(Settings.Group, Settings.ServerId);
@@ -81,13 +81,13 @@ internal sealed record RaftEnvironment(
     /// <summary>
     /// The entries at which the state machine threw in an earlier incarnation of the node; null if it did not throw.
     /// </summary>
-    internal FailedEntries? FailedBefore { get; init; }
+    internal FailedEntries? PreviousFailure { get; init; }
 
     /// <summary>
     /// The library version that the node announces. The simulation uses a fixed value, because message bytes are part of a
     /// trace's hash.
     /// </summary>
-    internal string Software { get; init; } = Protocol.Abilities.OwnSoftware;
+    internal string Software { get; init; } = Protocol.Capabilities.LocalVersion;
 
     /// <summary>
     /// A callback that receives each node when it is created. The simulation uses it for read-only inspection.

@@ -8,10 +8,10 @@ internal sealed partial class RaftNode
 {
     private void BecomeCandidate(bool leadershipTransfer)
     {
-        _state.Leader.Change(default);
-        _state.EnterTerm(_state.Term + 1, votedFor: _state.Self);
-        _campaign.Begin(_state.Configuration.Voters);
-        _campaign.BeginTimer(_state.Settings.ElectionTimeout);
+        _state.Leader.Set(default);
+        _state.SetTermAndVote(_state.Term + 1, votedFor: _state.Self);
+        _campaign.Start(_state.Configuration.Voters);
+        _campaign.StartElectionTimer(_state.Settings.ElectionTimeout);
         BecomeRole(RaftRole.Candidate, Candidate);
 
         // The term and the vote must be durable before the server counts its own vote or requests others.
@@ -20,17 +20,17 @@ internal sealed partial class RaftNode
         {
             if (_state.Role == RaftRole.Candidate && _state.Term == term)
             {
-                AskForVotes(leadershipTransfer);
+                RequestVotes(leadershipTransfer);
             }
         });
     }
 
-    private void AskForVotes(bool leadershipTransfer)
+    private void RequestVotes(bool leadershipTransfer)
     {
         _logger.Debug("{Server} requested votes for term {Term}", PersistenceId, _state.Term);
-        _campaign.Ask(
+        _campaign.Broadcast(
             "votes", to => new RequestVote(_state.HeaderTo(to), _state.Log.LastIndex, _state.Log.LastTerm, leadershipTransfer));
-        if (_campaign.RecordOwn())
+        if (_campaign.RecordOwnVote())
         {
             BecomeLeader();
         }
@@ -59,7 +59,7 @@ internal sealed partial class RaftNode
         {
             StepDownTo(response.Header.Term);
         }
-        else if (response.Header.Term == _state.Term && _campaign.Record(response.Header, response.Granted))
+        else if (response.Header.Term == _state.Term && _campaign.RecordVote(response.Header, response.Granted))
         {
             BecomeLeader();
         }
@@ -72,7 +72,7 @@ internal sealed partial class RaftNode
     private void OnTimeoutNow(TimeoutNow message)
     {
         if (message.Header.Term == _state.Term && message.Header.From == _state.Leader.Id && _state.Role == RaftRole.Follower
-            && _state.IsVoter && IsFitToLead)
+            && _state.IsVoter && IsEligibleToLead)
         {
             _logger.Info("{Server} started an election: {Leader} is transferring leadership to it", PersistenceId, message.Header.From);
             BecomeCandidate(leadershipTransfer: true);

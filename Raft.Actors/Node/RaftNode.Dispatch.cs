@@ -19,7 +19,7 @@ internal sealed partial class RaftNode
     /// Whether the state machine is still being created. Until then the node cannot compare its name with a peer's, and drops
     /// peer messages, which their senders retry.
     /// </summary>
-    private bool AwaitsBuild => _environment.AnnouncesBuild && _state.Identity.Build is null;
+    private bool IsAwaitingStateMachine => _environment.AnnouncesBuild && _state.Identity.Build is null;
 
     /// <summary>
     /// Switches to a role. Messages that the role's behaviour does not handle fall through to the common handlers.
@@ -32,23 +32,23 @@ internal sealed partial class RaftNode
     }
 
     /// <summary>Stops participating in the group. From now on, only the given behaviour handles messages.</summary>
-    private void BecomeOutsider(UntypedReceive behaviour)
+    private void BecomeInactive(UntypedReceive behaviour)
     {
         _state.Role = RaftRole.Follower;
-        _state.Leader.Change(default);
+        _state.Leader.Set(default);
         Become(behaviour);
     }
 
     private void Handle(object message, Func<object, bool> behaviour)
     {
-        var wasAsked = false;
-        if (message is AnswerReceived received)
+        var wasSolicited = false;
+        if (message is ResponseReceived received)
         {
-            (message, wasAsked) = (received.Answer, true);
+            (message, wasSolicited) = (received.Response, true);
         }
 
         var peerMessage = message as IPeerMessage;
-        if (peerMessage is not null && (AwaitsBuild || _door.Refuses(peerMessage, wasAsked)))
+        if (peerMessage is not null && (IsAwaitingStateMachine || _peerValidator.TryReject(peerMessage, wasSolicited)))
         {
             return;
         }
@@ -56,20 +56,20 @@ internal sealed partial class RaftNode
         try
         {
             // The handlers are ordered by message frequency.
-            if (!behaviour(message) && !OnCommon(message) && !OnPart(message) && !IsTooLate(message))
+            if (!behaviour(message) && !HandleCommon(message) && !DispatchToComponents(message) && !IsStale(message))
             {
                 Unhandled(message);
             }
         }
         catch (SafetyBrokenException broken)
         {
-            if (peerMessage is null || _environment.ArePeersProven)
+            if (peerMessage is null || _environment.ArePeersAuthenticated)
             {
                 Exclude(broken.Message);
             }
             else
             {
-                _door.RefuseContradiction(peerMessage, broken);
+                _peerValidator.RejectContradiction(peerMessage, broken);
             }
         }
     }
@@ -77,16 +77,16 @@ internal sealed partial class RaftNode
     /// <summary>
     /// Returns whether an unhandled message belongs to an election or a leadership that has ended, and can be ignored.
     /// </summary>
-    private static bool IsTooLate(object message) => message
+    private static bool IsStale(object message) => message
         is PreVoteResponse or VoteResponse or RequestReadIndex or NodeTick or IFollowerReport or LaterTermSeen or CommandDue;
 
     /// <summary>Offers a message to the components that are active in every role.</summary>
-    private bool OnPart(object message) =>
-        _snapshots.Handle(message) || _founding.Handle(message) || _reading.Handle(message) || _passedOn.Handle(message)
-        || OnIntegrity(message) || _storageRepair.Handle(message);
+    private bool DispatchToComponents(object message) =>
+        _snapshots.Handle(message) || _bootstrapper.Handle(message) || _followerReads.Handle(message) || _forwarder.Handle(message)
+        || HandleIntegrityMessage(message) || _storageRepair.Handle(message);
 
     /// <summary>Handles the messages that are treated the same way in every role.</summary>
-    private bool OnCommon(object message)
+    private bool HandleCommon(object message)
     {
         switch (message)
         {
@@ -105,17 +105,17 @@ internal sealed partial class RaftNode
             case Heartbeat heartbeat:
                 OnHeartbeat(heartbeat);
                 return true;
-            case Rest rest:
-                OnRest(rest);
+            case Quiesce quiesce:
+                OnQuiesce(quiesce);
                 return true;
-            case RestEnded ended:
-                _rest.OnEnded(ended);
+            case QuiescenceExpired ended:
+                _quiescence.OnEnded(ended);
                 return true;
             case TimeoutNow timeout:
                 OnTimeoutNow(timeout);
                 return true;
             case NodeTick.Transfer:
-                _handOver.OnTimeout();
+                _leadershipTransfer.OnTimeout();
                 return true;
             case NodeTick.Retry:
                 _faults.OnRetry();
@@ -123,20 +123,20 @@ internal sealed partial class RaftNode
             case InstallSnapshot install:
                 OnInstallSnapshot(install);
                 return true;
-            case StatePiece piece:
-                _installation.OnStatePiece(piece);
+            case StateChunk chunk:
+                _snapshotInstaller.OnStateChunk(chunk);
                 return true;
             case AppliedUpTo applied:
-                _machine.Advance(applied);
+                _machine.OnApplied(applied);
                 return true;
             case StateMachineFault fault:
                 OnFault(fault);
                 return true;
             case VersionSupported supported:
-                _machine.LearnVersion(supported.Version);
+                _machine.OnVersionReported(supported.Version);
                 return true;
             case Terminated terminated when _machine.Is(terminated.ActorRef):
-                _faults.RestartAtOnce("its state machine actor was stopped");
+                _faults.RestartNode("its state machine actor was stopped");
                 return true;
             case SettingsChanged changed:
                 OnSettingsChanged(changed.Settings);
@@ -150,31 +150,31 @@ internal sealed partial class RaftNode
                 OnRequest(request);
                 return true;
             case ReplacementChecked result:
-                _restores.OnReplacementChecked(result, _leader?.Intake);
+                _restores.OnReplacementChecked(result, _leader?.Admission);
                 return true;
-            case SnapshotStored stored when _installation.Awaits(stored.Snapshot):
-                _installation.OnStored(stored.Snapshot);
+            case SnapshotStored stored when _snapshotInstaller.IsReceiving(stored.Snapshot):
+                _snapshotInstaller.OnStored(stored.Snapshot);
                 return true;
-            case CheckpointReached reached when _installation.Awaits(reached.Checkpoint):
-                _installation.Install(reached.Checkpoint);
+            case CheckpointReached reached when _snapshotInstaller.IsReceiving(reached.Checkpoint):
+                _snapshotInstaller.Install(reached.Checkpoint);
                 return true;
             case StateOpened opened:
                 _machine.OnOpened(opened);
                 return true;
-            case StateOverruled overruled:
-                OnOverruled(overruled);
+            case StateInvalidated rejected:
+                OnStateRejected(rejected);
                 return true;
             case ReadingEnded ended:
-                _exports.End(ended);
+                _exports.OnReaderStopped(ended);
                 return true;
             case DeleteMessagesSuccess deleted:
-                _compaction.Deleted(deleted);
+                _compaction.OnDeleted(deleted);
                 return true;
             case DeleteMessagesFailure failed:
-                _compaction.NotDeleted(failed);
+                _compaction.OnDeleteFailed(failed);
                 return true;
             case RestoreFailed failed:
-                _loading.OnLoadFailed(failed);
+                _snapshotLoader.OnLoadFailed(failed);
                 return true;
             case StateRestored restored:
                 _machine.OnLoaded(restored.Snapshot);

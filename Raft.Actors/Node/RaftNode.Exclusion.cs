@@ -14,15 +14,15 @@ internal sealed partial class RaftNode
 {
     private void Exclude(string reason)
     {
-        _state.Safety.Break(reason);
+        _state.Safety.RecordViolation(reason);
         _logger.Error(
             "{Server} excluded itself from its group because the group's safety is broken: {Reason}. It stays excluded until "
             + "an operator readmits it (docs/repair.md, Broken safety)",
             PersistenceId, reason);
         _snapshots.Abandon("the server is excluded from its group");
-        AnswerAllPending();
-        _passedOn.EndAll();
-        LeaveLeadership();
+        FailAllPending();
+        _forwarder.FailAll();
+        EndLeadership();
 
         _state.Journal.Add(new SafetyBroken(_state.CommitIndex, reason));
         BecomeExcluded();
@@ -32,12 +32,12 @@ internal sealed partial class RaftNode
     {
         Timers.CancelAll();
         _campaign.End();
-        _founding.Stop();
+        _bootstrapper.Stop();
 
         // If the journal fails before the event is durable, the next incarnation still learns of the exclusion from the
         // supervisor.
-        Context.Parent.Tell(new NodeExcluded(_state.Safety.Broken!), Self);
-        BecomeOutsider(Excluded);
+        Context.Parent.Tell(new NodeExcluded(_state.Safety.Violation!), Self);
+        BecomeInactive(Excluded);
     }
 
     /// <summary>The behaviour of an excluded node: ignores peers, and rejects client requests with the reason.</summary>
@@ -50,7 +50,7 @@ internal sealed partial class RaftNode
                 break;
             case AppliedUpTo applied:
                 // Entries that were committed before the exclusion are still applied, and their clients get responses.
-                _machine.Advance(applied);
+                _machine.OnApplied(applied);
                 break;
             case StateMachineFault fault:
                 _faults.OnFault(fault);
@@ -58,7 +58,7 @@ internal sealed partial class RaftNode
             case Snapshots.ViewTaken view:
                 view.View?.Dispose();
                 break;
-            case Shutdown { CameOverTheWire: false }:
+            case Shutdown { IsRemote: false }:
                 BecomeStopping();
                 break;
             case GetStatus:

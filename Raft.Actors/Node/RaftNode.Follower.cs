@@ -12,14 +12,14 @@ namespace Raft.Actors.Node;
 /// </summary>
 internal sealed partial class RaftNode
 {
-    private void BecomeFollower(ServerId leader, string? heardFrom = null)
+    private void BecomeFollower(ServerId leader, string? leaderAddress = null)
     {
-        LeaveLeadership();
+        EndLeadership();
 
-        _state.Leader.Change(leader, heardFrom);
-        _campaign.BeginTimer(_state.Settings.HeartbeatTimeout);
+        _state.Leader.Set(leader, leaderAddress);
+        _campaign.StartElectionTimer(_state.Settings.HeartbeatTimeout);
         BecomeRole(RaftRole.Follower, Follower);
-        _reading.OnLeaderChanged();
+        _followerReads.OnLeaderChanged();
     }
 
     /// <summary>
@@ -29,7 +29,7 @@ internal sealed partial class RaftNode
     {
         if (term > _state.Term)
         {
-            _state.EnterTerm(term, votedFor: default);
+            _state.SetTermAndVote(term, votedFor: default);
         }
 
         BecomeFollower(default);
@@ -51,44 +51,44 @@ internal sealed partial class RaftNode
     /// Whether this server may start an election. It needs a working disk and a state; otherwise it could not win, or could
     /// not serve.
     /// </summary>
-    private bool IsFitToLead =>
-        (_machine.HasState || MayLeadToTransfer) && !_machine.Version.IsExceeded && !_state.IsJournalStalled && !AwaitsBuild;
+    private bool IsEligibleToLead =>
+        (_machine.HasState || MayLeadToTransfer) && !_machine.Version.IsUnsupported && !_state.IsJournalStalled && !IsAwaitingStateMachine;
 
     /// <summary>
     /// An isolated server may have the longest log among the live voters, and then no other can win. It leads only to bring
     /// another voter up to date and transfer leadership.
     /// </summary>
     private bool MayLeadToTransfer =>
-        _machine is { Integrity.Isolation: not null, Loading: null } && _snapshots.UnderWay is not { IsStored: true };
+        _machine is { Integrity.Isolation: not null, Loading: null } && _snapshots.Pending is not { IsStored: true };
 
     /// <summary>Starts an election immediately at startup if this server is the only voter.</summary>
-    private void CampaignIfAlone()
+    private void CampaignIfSoleVoter()
     {
-        if (!_campaign.HasBegun && _state.Leader.HeardAt is null && _state.Configuration.Voters.Length == 1
-            && TakesPart && _state.IsVoter && IsFitToLead && !MayHaveForgottenLeader)
+        if (!_campaign.HasStarted && _state.Leader.LastContact is null && _state.Configuration.Voters.Length == 1
+            && IsParticipating && _state.IsVoter && IsEligibleToLead && !MayHaveLeaseFromBeforeRestart)
         {
-            OnLeaderSilent();
+            OnElectionTimeout();
         }
     }
 
     /// <summary>Handles an election timeout: an eligible voter starts a pre-vote or an election.</summary>
-    private void OnLeaderSilent()
+    private void OnElectionTimeout()
     {
         var hadLeader = !_state.Leader.Id.IsNone;
         if (hadLeader)
         {
             _logger.Info("{Server} lost contact with leader {Leader}", PersistenceId, _state.Leader.Id);
-            _state.Leader.Change(default);
+            _state.Leader.Set(default);
         }
 
-        if (_membership.MustLeave)
+        if (_membership.ShouldShutDown)
         {
-            ShutDownRemoved();
+            ShutDownAfterRemoval();
         }
         else if (!_state.Configurations.MayCampaign(_state.Self, _state.Identity.Journal)
-            || !IsFitToLead
-            || _faults.LeavesElectionToOthers()
-            || (!hadLeader && MustWaitForTurn()))
+            || !IsEligibleToLead
+            || _faults.TryDeferElection()
+            || (!hadLeader && IsElectionThrottled()))
         {
             // This also ends any earlier campaign, even if responses to it are still arriving.
             BecomeFollower(default);
@@ -107,34 +107,34 @@ internal sealed partial class RaftNode
     /// Rate-limits elections across the process's groups, at startup and on retries. The first attempt after losing a leader
     /// is never delayed, and neither is a sole voter, whose election puts no load on other processes.
     /// </summary>
-    private bool MustWaitForTurn() =>
-        _state.Configuration.Voters.Length > 1 && _environment.Elections?.TryBegin(_state.Now) == false;
+    private bool IsElectionThrottled() =>
+        _state.Configuration.Voters.Length > 1 && _environment.Elections?.TryAcquire(_state.Now) == false;
 
     private void OnAppendEntries(AppendEntries append)
     {
         if (TryFollow(append.Header))
         {
-            _receiver.OnAppendEntries(append);
+            _appendHandler.OnAppendEntries(append);
         }
         else
         {
             // Rule 1 of figure 3.1: the term in the response tells the sender that its own term is stale.
-            _receiver.Deny(append, LogMatch.Mismatch(0, 0));
+            _appendHandler.Reject(append, LogMatch.Mismatch(0, 0));
         }
     }
 
     /// <summary>
-    /// Handles a chunk of the leader's snapshot. <see cref="Installation"/> implements the remaining steps.
+    /// Handles a chunk of the leader's snapshot. <see cref="SnapshotInstaller"/> implements the remaining steps.
     /// </summary>
     private void OnInstallSnapshot(InstallSnapshot install)
     {
         if (!TryFollow(install.Header))
         {
-            _installation.Refuse(install, Sender);
+            _snapshotInstaller.Refuse(install, Sender);
             return;
         }
 
-        _installation.OnInstallSnapshot(install);
+        _snapshotInstaller.OnInstallSnapshot(install);
     }
 
     private void OnHeartbeat(Heartbeat heartbeat)
@@ -145,24 +145,24 @@ internal sealed partial class RaftNode
             return;
         }
 
-        _rest.Wake();
-        _receiver.OnHeartbeat(heartbeat);
+        _quiescence.Wake();
+        _appendHandler.OnHeartbeat(heartbeat);
     }
 
-    private void OnRest(Rest rest)
+    private void OnQuiesce(Quiesce quiesce)
     {
-        if (TryFollow(rest.Header))
+        if (TryFollow(quiesce.Header))
         {
-            _rest.Begin(rest.Token);
+            _quiescence.Quiesce(quiesce.Token);
         }
     }
 
     /// <summary>Resumes the election timer when quiescence has ended.</summary>
     private void ResumeTimerIfWoken()
     {
-        if (_rest.TryEnd() && _state.Role == RaftRole.Follower && TakesPart && !_state.Leader.Id.IsNone)
+        if (_quiescence.TryEnd() && _state.Role == RaftRole.Follower && IsParticipating && !_state.Leader.Id.IsNone)
         {
-            _campaign.ResumeTimer(_state.Leader.HeardAt!.Value);
+            _campaign.ResumeElectionTimer(_state.Leader.LastContact!.Value);
         }
     }
 
@@ -179,22 +179,22 @@ internal sealed partial class RaftNode
         var isLaterTerm = leader.Term > _state.Term;
         if (isLaterTerm)
         {
-            _state.EnterTerm(leader.Term, votedFor: default);
+            _state.SetTermAndVote(leader.Term, votedFor: default);
         }
 
-        _state.Leader.CheckSole(leader.Term, leader.From);
-        _state.Leader.Lead(leader.Term, leader.From);
+        _state.Leader.CheckElectionSafety(leader.Term, leader.From);
+        _state.Leader.RecordTermLeader(leader.Term, leader.From);
         // The previous term's leader may lead this term too, but from a new address (seed 440000809).
         if (isLaterTerm || _state.Role != RaftRole.Follower || _state.Leader.Id != leader.From)
         {
             _logger.Info("{Server} became a follower of {Leader} in term {Term}", PersistenceId, leader.From, leader.Term);
             BecomeFollower(leader.From, Sender.Path.Address is { HasGlobalScope: true } address ? address.ToString() : null);
-            _campaign.Rehearse(leader.From);
+            _campaign.WarmUpConnections(leader.From);
         }
 
-        _state.Leader.Hear(_state.Now);
-        _faults.HearLeader();
-        _campaign.ExtendTimer();
+        _state.Leader.RecordContact(_state.Now);
+        _faults.OnLeaderContact();
+        _campaign.ResetElectionTimer();
         _state.Identity.Join(leader.Identity!.Group);
         return true;
     }

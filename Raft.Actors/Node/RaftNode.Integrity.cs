@@ -10,10 +10,10 @@ namespace Raft.Actors.Node;
 /// </summary>
 internal sealed partial class RaftNode
 {
-    private bool _hasOrderedIsolation;
+    private bool _isIsolationRequested;
     private IntegrityChanged _reportedIntegrity;
 
-    private bool OnIntegrity(object message)
+    private bool HandleIntegrityMessage(object message)
     {
         var integrity = _machine.Integrity;
         switch (message)
@@ -67,12 +67,12 @@ internal sealed partial class RaftNode
 
     private void OnIsolated(StateIsolated isolated)
     {
-        _hasOrderedIsolation = false;
+        _isIsolationRequested = false;
         _machine.Isolate(isolated);
-        var reason = _machine.Integrity.WhyIsolated!;
+        var reason = _machine.Integrity.IsolationReason!;
         _logger.Error("{Server} stopped serving clients but still votes: {Reason}", PersistenceId, reason);
         _snapshots.Abandon("the state is isolated");
-        _leader?.Transfers.AbortAll();
+        _leader?.SnapshotTransfers.AbortAll();
         _leader?.Checks.OnProbed(new HashingProbed(null));
         RefuseWaiting(new Unavailable(reason));
 
@@ -81,7 +81,7 @@ internal sealed partial class RaftNode
         if (isolated.Term > 0
             && (isolated.Journal != _state.Identity.Journal || TermLimits.IsRecoveryBetween(isolated.Term, _state.Log.LastTerm)))
         {
-            _machine.Tell(ForgetOutvoted.Instance);
+            _machine.Tell(ClearOutvotedMark.Instance);
         }
     }
 
@@ -91,10 +91,10 @@ internal sealed partial class RaftNode
     /// </summary>
     private void IsolateIfDamaged()
     {
-        if (_machine.Integrity is { Damage: { } damage, Isolation: null } && !_hasOrderedIsolation
+        if (_machine.Integrity is { Damage: { } damage, Isolation: null } && !_isIsolationRequested
             && _state.Role == RaftRole.Follower && _machine.Integrity.TrustedLeaderTerm == _state.Term)
         {
-            _hasOrderedIsolation = true;
+            _isIsolationRequested = true;
             _machine.Tell(new IsolateState(damage));
         }
     }
@@ -112,9 +112,9 @@ internal sealed partial class RaftNode
     private void PublishIntegrity()
     {
         var integrity = _machine.Integrity;
-        _state.Metrics.Show(_reports.Integrity);
+        _state.Metrics.SetStatus(_reports.Integrity);
         _leader?.Followers.AnnounceTrust(integrity.IsTrusted);
-        var changed = new IntegrityChanged(integrity.History, integrity.WhyIsolated);
+        var changed = new IntegrityChanged(integrity.History, integrity.IsolationReason);
         if (changed != _reportedIntegrity)
         {
             _reportedIntegrity = changed;

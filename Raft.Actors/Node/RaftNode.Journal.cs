@@ -12,7 +12,7 @@ internal sealed partial class RaftNode
     /// </summary>
     private void BeginWrite()
     {
-        if (!_state.Journal.TryBegin(_state.Now, out var events))
+        if (!_state.Journal.TryBeginWrite(_state.Now, out var events))
         {
             return;
         }
@@ -44,7 +44,7 @@ internal sealed partial class RaftNode
     protected override void OnPersistFailure(Exception cause, object @event, long sequenceNr)
     {
         // Akka.Persistence stops the actor after this call. The event may or may not have been written.
-        JournalFails($"a write failed: {cause.Message}");
+        ReportJournalFailure($"a write failed: {cause.Message}");
         _logger.Error(cause, "{Server} failed to write to its journal and is stopping; it restarts when the journal works again", PersistenceId);
     }
 
@@ -52,7 +52,7 @@ internal sealed partial class RaftNode
     protected override void OnPersistRejected(Exception cause, object @event, long sequenceNr)
     {
         // Continuing would leave a gap in the log.
-        JournalFails($"a write was rejected: {cause.Message}");
+        ReportJournalFailure($"a write was rejected: {cause.Message}");
         _logger.Error(cause, "{Server} failed to write to its journal and is stopping: {Event} was rejected", PersistenceId, @event);
         Context.Stop(Self);
     }
@@ -60,21 +60,21 @@ internal sealed partial class RaftNode
     /// <inheritdoc />
     protected override void OnRecoveryFailure(Exception reason, object? message = null)
     {
-        JournalFails($"the journal cannot be read: {reason.Message}");
+        ReportJournalFailure($"the journal cannot be read: {reason.Message}");
         _logger.Error(reason, "{Server} failed to read its journal and cannot participate in the group", PersistenceId);
     }
 
-    private void JournalFails(string reason)
+    private void ReportJournalFailure(string reason)
     {
         var failure = new NodeFailed(reason, _ => new StorageFailed(reason, Outcome.Unknown));
-        _lastWords.Announce(failure, new StorageFailed(reason, Outcome.NotDone));
+        _termination.ReportFailure(failure, new StorageFailed(reason, Outcome.NotDone));
     }
 
     /// <inheritdoc />
     protected override void PostStop()
     {
-        AnswerAllPending();
-        _passedOn.EndAll();
+        FailAllPending();
+        _forwarder.FailAll();
         base.PostStop();
     }
 
@@ -83,17 +83,17 @@ internal sealed partial class RaftNode
     /// state machine has already responded to committed commands, and the supervisor responds to messages left in the state
     /// machine's or the node's mailbox.
     /// </summary>
-    private void AnswerAllPending()
+    private void FailAllPending()
     {
-        _snapshots.AnswerAwaiting(_lastWords.NotDone);
+        _snapshots.RespondToWaiting(_termination.NotDone);
         foreach (var pending in _proposals.TakeUncommitted())
         {
-            pending.Client.Tell(_lastWords.OpenOutcome(pending.Index), Self);
+            pending.Client.Tell(_termination.UnknownOutcome(pending.Index), Self);
         }
 
-        _founding.AnswerClient(_lastWords.OpenOutcome(1));
-        _handOver.End(new LeadershipTransferFailed("the node is stopping", Outcome.Unknown));
-        _leader?.Changes.Fail(_lastWords.OpenOutcome);
-        RefuseWaiting(_lastWords.NotDone);
+        _bootstrapper.RespondToClient(_termination.UnknownOutcome(1));
+        _leadershipTransfer.Complete(new LeadershipTransferFailed("the node is stopping", Outcome.Unknown));
+        _leader?.Changes.Fail(_termination.UnknownOutcome);
+        RefuseWaiting(_termination.NotDone);
     }
 }

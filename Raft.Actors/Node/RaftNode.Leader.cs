@@ -9,31 +9,31 @@ internal sealed partial class RaftNode
     private void BecomeLeader()
     {
         Timers.Cancel(NodeTick.Election);
-        _state.Leader.Change(_state.Self);
-        _state.Leader.Lead(_state.Term, _state.Self);
-        _state.Safety.Trust();
+        _state.Leader.Set(_state.Self);
+        _state.Leader.RecordTermLeader(_state.Term, _state.Self);
+        _state.Safety.ClearContradiction();
         _leader = new LeaderRole(
-            _state, _outbox, _proposals, _handOver, _restores, _machine, _kept, _snapshots, _compaction, _observing,
+            _state, _outbox, _proposals, _leadershipTransfer, _restores, _machine, _retainedSnapshots, _snapshots, _compaction, _observations,
             Context.System.Scheduler.Now);
         BecomeRole(RaftRole.Leader, _leader.Handle);
-        _leader.Begin(_reading.TakeAll());
+        _leader.Start(_followerReads.TakeAll());
     }
 
-    private void StepDownIfResigned()
+    private void StepDownIfRequested()
     {
-        if (_leader?.ResignsInto is not { } term)
+        if (_leader?.StepDownTerm is not { } term)
         {
             return;
         }
 
         StepDownTo(term);
-        if (_membership.MustLeave)
+        if (_membership.ShouldShutDown)
         {
-            ShutDownRemoved();
+            ShutDownAfterRemoval();
         }
     }
 
-    private void LeaveLeadership()
+    private void EndLeadership()
     {
         _leader?.End();
         _leader = null;

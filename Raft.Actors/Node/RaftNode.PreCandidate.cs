@@ -11,17 +11,17 @@ internal sealed partial class RaftNode
 {
     private void BecomePreCandidate()
     {
-        _campaign.Begin(_state.Configuration.Voters);
-        _campaign.BeginTimer(_state.Settings.ElectionTimeout);
+        _campaign.Start(_state.Configuration.Voters);
+        _campaign.StartElectionTimer(_state.Settings.ElectionTimeout);
         BecomeRole(RaftRole.PreCandidate, PreCandidate);
-        if (_campaign.RecordOwn())
+        if (_campaign.RecordOwnVote())
         {
             BecomeCandidate(leadershipTransfer: false);
             return;
         }
 
         _logger.Debug("{Server} requested pre-votes for term {Term}", PersistenceId, _state.Term + 1);
-        _campaign.Ask(
+        _campaign.Broadcast(
             "pre-votes",
             to => new RequestPreVote(_state.HeaderTo(to, _state.Term + 1), _state.Log.LastIndex, _state.Log.LastTerm));
     }
@@ -51,7 +51,7 @@ internal sealed partial class RaftNode
         {
             // If a majority rejects the pre-vote, the timer keeps running: another server may become the leader in the
             // meantime.
-            if (_campaign.Record(response.Header, response.Granted))
+            if (_campaign.RecordVote(response.Header, response.Granted))
             {
                 BecomeCandidate(leadershipTransfer: false);
             }

@@ -15,58 +15,58 @@ internal sealed partial class RaftNode
         }
         else
         {
-            _recovery.Read(LastSequenceNr, message);
+            _recovery.Replay(LastSequenceNr, message);
         }
     }
 
     private void OnRecovered()
     {
-        _recovery.Check();
+        _recovery.Validate();
         _state.Journal.Recovered(_state.Log.LastIndex);
         _snapshots.Start();
         _storageRepair.Start();
         if (_state.Identity.Journal.IsNone)
         {
-            _state.Identity.BeginJournal(_environment.NewIdentity);
+            _state.Identity.InitializeJournal(_environment.NewIdentity);
         }
 
-        if (StaysExcluded())
+        if (TryResumeExclusion())
         {
             return;
         }
 
-        _recovery.LogResult(_founding.IsEmpty);
-        if (_kept.Newest is { } newest)
+        _recovery.LogResult(_bootstrapper.IsEmpty);
+        if (_retainedSnapshots.Newest is { } newest)
         {
             _state.CommitSnapshot(newest);
-            _membership.Learn(newest.Content.Configuration);
-            _loading.LoadTrusted(newest);
+            _membership.RecordMembership(newest.Content.Configuration);
+            _snapshotLoader.LoadTrusted(newest);
         }
 
         Context.Parent.Tell(NodeRecovered.Instance, Self);
         PublishIntegrity();
         BecomeFollower(default);
-        if (_founding.IsEmpty && _state.Settings.InitialConfiguration.IsVoter(_state.Self))
+        if (_bootstrapper.IsEmpty && _state.Settings.InitialConfiguration.IsVoter(_state.Self))
         {
-            _founding.Begin(_state.Settings.InitialConfiguration);
+            _bootstrapper.Start(_state.Settings.InitialConfiguration);
         }
 
-        _membership.WarnOfBeginningAlone();
+        _membership.WarnIfSoloBootstrapPossible();
     }
 
     /// <summary>
     /// Keeps the node excluded if an earlier incarnation detected a safety violation that no operator has resolved. Returns
     /// whether it stays excluded.
     /// </summary>
-    private bool StaysExcluded()
+    private bool TryResumeExclusion()
     {
-        if (_state.Safety.Broken is null && _environment.BrokenSafety is null)
+        if (_state.Safety.Violation is null && _environment.BrokenSafety is null)
         {
             return false;
         }
 
         Context.Parent.Tell(NodeRecovered.Instance, Self);
-        if (_state.Safety.Broken is null)
+        if (_state.Safety.Violation is null)
         {
             // The journal failed before the exclusion was persisted.
             Exclude(_environment.BrokenSafety!);
@@ -75,7 +75,7 @@ internal sealed partial class RaftNode
         {
             _logger.Error(
                 "{Server} remains excluded from its group because the group's safety is broken: "
-                    + "{Reason}", PersistenceId, _state.Safety.Broken);
+                    + "{Reason}", PersistenceId, _state.Safety.Violation);
             BecomeExcluded();
         }
 

@@ -14,9 +14,9 @@ internal sealed partial class RaftNode
     /// </summary>
     private void OnRequest(IRaftRequest request)
     {
-        if (Carriage.WhyNot(_state, _machine.Codec, request) is { } unfit)
+        if (PayloadValidator.Validate(_state, _machine.Codec, request) is { } invalid)
         {
-            _outbox.Reply(unfit);
+            _outbox.Reply(invalid);
             return;
         }
 
@@ -35,10 +35,10 @@ internal sealed partial class RaftNode
                 _outbox.Reply(new LeaderInfo(_state.Term, _state.Leader.Id, _state.LeaderAddress));
                 break;
             case Bootstrap bootstrap:
-                _founding.OnBootstrap(bootstrap);
+                _bootstrapper.OnBootstrap(bootstrap);
                 break;
-            case PledgeBootstrap pledge:
-                _founding.OnPledgeBootstrap(pledge);
+            case DiscoveryVoteRequest voteRequest:
+                _bootstrapper.OnDiscoveryVoteRequest(voteRequest);
                 break;
             case DescribeServer:
                 _outbox.Reply(new InvalidRequest("DescribeServer must be sent to /user/raft-{group}-discovery"));
@@ -46,22 +46,22 @@ internal sealed partial class RaftNode
             case GetConfiguration:
                 _outbox.Reply(_reports.ConfigurationInfo(_leader));
                 break;
-            case Read read when RequestRules.Of(read).Answerer == Answerer.AnyServer:
-                _reading.OnRead(read);
+            case Read read when RequestRules.Of(read).ServedBy == ServedBy.AnyServer:
+                _followerReads.OnRead(read);
                 break;
             case ReadChanges { From: 0 }:
                 OnWatchFromNow();
                 break;
             case UnreadableRequest unreadable:
-                _door.Refuse(unreadable);
+                _peerValidator.RejectUnreadable(unreadable);
                 break;
-            case Shutdown { CameOverTheWire: true }:
+            case Shutdown { IsRemote: true }:
                 _outbox.Reply(RaftSupervisor.RefusedShutdown);
                 break;
             case Shutdown:
                 OnShutdown();
                 break;
-            case var _ when !_passedOn.TryPassOn(request):
+            case var _ when !_forwarder.TryForward(request):
                 Refuse(request);
                 break;
         }
@@ -70,24 +70,24 @@ internal sealed partial class RaftNode
     /// <summary>Resolves the start index for a watcher that wants only future changes.</summary>
     private void OnWatchFromNow()
     {
-        var read = new PendingRead(null, Sender, _state.Now, _state.Now + _state.Settings.Reads.Timeout) { AsksForNow = true };
+        var read = new PendingRead(null, Sender, _state.Now, _state.Now + _state.Settings.Reads.Timeout) { IsWatchStart = true };
         if (_leader is { } leader)
         {
-            leader.Reads.Confirm(read);
+            leader.Reads.EnqueueForConfirmation(read);
         }
         else
         {
-            _reading.OnWatchFromNow(read);
+            _followerReads.OnWatchFromNow(read);
         }
     }
 
     private void Refuse(IRaftRequest request)
     {
-        var isOutside = !_state.Configuration.IsEmpty && !_state.Configuration.Contains(_state.Self);
+        var isNonMember = !_state.Configuration.IsEmpty && !_state.Configuration.Contains(_state.Self);
         RaftFailure refusal = request switch
         {
             UnreadableRequest unreadable => new InvalidRequest(unreadable.Reason),
-            _ when _state.Leader.Id.IsNone && isOutside => new Unavailable(
+            _ when _state.Leader.Id.IsNone && isNonMember => new Unavailable(
                 $"server {_state.Self} is not in the group's configuration at index {_state.Configurations.LatestIndex}: it "
                 + $"was removed, or has not been added yet"),
             _ => new NotLeader(_state.Leader.Id, _state.LeaderAddress),
@@ -99,8 +99,8 @@ internal sealed partial class RaftNode
     private void RefuseWaiting(RaftFailure reason)
     {
         _leader?.Reads.RefuseAll(reason);
-        _leader?.Rest.RefuseHeld(reason);
-        _reading.Refuse(reason);
+        _leader?.Quiescence.RefuseHeld(reason);
+        _followerReads.RefuseAll(reason);
         _restores.RefuseAll(reason);
         foreach (var client in _proposals.TakeWaiting())
         {
@@ -115,7 +115,7 @@ internal sealed partial class RaftNode
     private void OnFault(StateMachineFault fault)
     {
         _faults.OnFault(fault);
-        if (_machine.StoppedInWords is { } stopped)
+        if (_machine.FaultDescription is { } stopped)
         {
             RefuseWaiting(new Unavailable(stopped));
         }
@@ -125,12 +125,12 @@ internal sealed partial class RaftNode
     /// Discards an on-disk state that does not match the log. Only a leader can supply a new state, so this server steps
     /// down.
     /// </summary>
-    private void OnOverruled(StateOverruled overruled)
+    private void OnStateRejected(StateInvalidated rejected)
     {
         _logger.Error(
             "{Server} discarded its on-disk state and waits for the leader's: {Reason} (docs/durable-state.md, Failures)",
-            PersistenceId, overruled.Reason);
-        _machine.Lack();
+            PersistenceId, rejected.Reason);
+        _machine.MarkStateMissing();
         if (_state.Role != RaftRole.Follower)
         {
             StepDownTo(_state.Term);

@@ -17,19 +17,19 @@ internal sealed partial class RaftNode
     {
         // A read that joins a pending batch triggers nothing that the first read did not. Settle would add about 5% to its
         // cost.
-        var joinsOthers = message is Read && _leader is { Reads.AreGathering: true };
+        var joinsReadBatch = message is Read && _leader is { Reads.IsBatching: true };
         var handled = base.AroundReceive(receive, message);
-        if (joinsOthers)
+        if (joinsReadBatch)
         {
             return handled;
         }
 
-        if (_state.Role != RaftRole.Recovering && !_lastWords.HasFailed)
+        if (_state.Role != RaftRole.Recovering && !_termination.HasFailed)
         {
             Settle();
         }
 
-        _observing.TellWhatChanged();
+        _observations.PublishChanges();
         return handled;
     }
 
@@ -38,79 +38,79 @@ internal sealed partial class RaftNode
         // 1. Commit. This comes first: a leader that steps down still responds to the commands it has committed, and the
         // state machine must receive entries before any query that has to see them.
         _leader?.CommitIfDue();
-        if (_state.TryTakeCommitted(out var before) && !TryHandOut(before))
+        if (_state.TryTakeCommitted(out var previousCommitIndex) && !TryDispatchCommitted(previousCommitIndex))
         {
             return;
         }
 
-        if (_proposals.HoldsUpTo(_machine.Answered))
+        if (_proposals.HasInFlightUpTo(_machine.LastResponded))
         {
-            _proposals.Applied(_machine.Answered, _state.Now);
+            _proposals.OnApplied(_machine.LastResponded, _state.Now);
         }
 
         // 2. Role changes. No later step sees a leader that has stepped down.
-        StepDownIfResigned();
-        _handOver.EndIfSucceeded();
-        StopIfHandedOver();
-        _founding.EndIfBegun();
-        CampaignIfAlone();
-        if (TakesPart)
+        StepDownIfRequested();
+        _leadershipTransfer.CompleteIfSucceeded();
+        StopIfTransferEnded();
+        _bootstrapper.CompleteIfBootstrapped();
+        CampaignIfSoleVoter();
+        if (IsParticipating)
         {
             // 3. Snapshots. These come before admission, because log compaction makes room for new entries.
-            var followers = _leader?.Followers.Present ?? [];
-            _installation.AbandonIfLeft();
-            _leader?.Transfers.RenewIfOutdated();
+            var followers = _leader?.Followers.Members ?? [];
+            _snapshotInstaller.AbandonIfStale();
+            _leader?.SnapshotTransfers.RestartIfOutdated();
             RepairStorageIfDue();
             _compaction.CompactIfDue(followers);
-            _sweeping.SweepIfDue(followers);
+            _snapshotCleaner.SweepIfDue(followers);
             _snapshots.TakeIfDue();
 
             // 4. New entries. TimeoutNow is sent last, because the transfer target needs all of them.
-            _leader?.Intake.AcceptWaiting();
-            _leader?.Changes.PromoteIfClose();
-            _leader?.Succession.TellSuccessorIfReady();
+            _leader?.Admission.AcceptWaiting();
+            _leader?.Changes.PromoteIfCaughtUp();
+            _leader?.TransferInitiator.SendTimeoutNowIfReady();
 
             // 5. Reads.
-            _leader?.Reads.AnswerConfirmed();
-            _reading.AnswerOrAsk();
+            _leader?.Reads.ServeConfirmed();
+            _followerReads.ProcessWaiting();
 
             // 6. The state machine. Rebuilding its state may restart the node.
-            _machine.AskVersionIfExceeded();
+            _machine.QueryVersionIfUnsupported();
             IsolateIfDamaged();
             _faults.RebuildIfSkipped();
         }
 
         // 7. Wake from quiescence. Any earlier step may have created work.
-        _leader?.Rest.WakeIfNeeded();
+        _leader?.Quiescence.WakeIfNeeded();
         ResumeTimerIfWoken();
 
         // 8. Write, send, or stop.
-        _passedOn.FollowLeader();
+        _forwarder.ResendIfLeaderChanged();
         RequestFlushIfDue();
-        StopIfQuiet();
+        StopIfDrained();
     }
 
-    private bool TakesPart => !_lastWords.IsStopping && _state.Safety.Broken is null;
+    private bool IsParticipating => !_termination.IsStopping && _state.Safety.Violation is null;
 
     /// <summary>Passes newly committed entries to the state machine and to the components that wait for them.</summary>
     /// <returns>False if the entries forced the node to restart.</returns>
-    private bool TryHandOut(long before)
+    private bool TryDispatchCommitted(long previousCommitIndex)
     {
         var replies = _proposals.Commit(_state.CommitIndex);
-        if (!_faults.OnSkipsCommitted(before, ref replies))
+        if (!_faults.OnSkipsCommitted(previousCommitIndex, ref replies))
         {
             return false;
         }
 
-        _machine.HandOut(replies);
-        _snapshots.OnCommitted(before);
+        _machine.DispatchCommitted(replies);
+        _snapshots.OnCommitted(previousCommitIndex);
         foreach (var (index, configuration) in _state.Configurations.Commit(_state.CommitIndex))
         {
             _membership.OnCommitted(index, configuration);
             _leader?.Changes.OnCommitted(index, configuration);
         }
 
-        _leader?.ResignIfRemoved();
+        _leader?.StepDownIfRemoved();
         return true;
     }
 
@@ -120,7 +120,7 @@ internal sealed partial class RaftNode
     /// </summary>
     private void RequestFlushIfDue()
     {
-        if (!_isFlushRequested && (_state.Journal.IsWriteDue || _leader is { HasNews: true }))
+        if (!_isFlushRequested && (_state.Journal.IsWriteDue || _leader is { HasPendingSends: true }))
         {
             _isFlushRequested = true;
             Self.Tell(NodeTick.Flush);
@@ -131,6 +131,6 @@ internal sealed partial class RaftNode
     {
         _isFlushRequested = false;
         BeginWrite();
-        _leader?.SendNews();
+        _leader?.SendPending();
     }
 }

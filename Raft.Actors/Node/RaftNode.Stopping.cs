@@ -13,25 +13,25 @@ internal sealed partial class RaftNode
     /// </summary>
     private void OnShutdown()
     {
-        if (!_handOver.TryBeginShutdown())
+        if (!_leadershipTransfer.TryBeginShutdown())
         {
             return;
         }
 
-        var to = !_state.IsJournalStalled && _leader is { } leader ? leader.Succession.Best() : default;
+        var to = !_state.IsJournalStalled && _leader is { } leader ? leader.TransferInitiator.SelectTarget() : default;
         if (to.IsNone)
         {
             BecomeStopping();
         }
-        else if (!_handOver.IsOpen)
+        else if (!_leadershipTransfer.IsResultPending)
         {
-            _leader!.Succession.HandOverTo(to, null);
+            _leader!.TransferInitiator.TransferTo(to, null);
         }
     }
 
-    private void StopIfHandedOver()
+    private void StopIfTransferEnded()
     {
-        if (_handOver.ShutsDownNext && !_lastWords.IsStopping && (_leader is null || !_handOver.IsOpen))
+        if (_leadershipTransfer.IsShutdownRequested && !_termination.IsStopping && (_leader is null || !_leadershipTransfer.IsResultPending))
         {
             BecomeStopping();
         }
@@ -43,26 +43,26 @@ internal sealed partial class RaftNode
     /// </summary>
     private void BecomeStopping()
     {
-        AnswerAllPending();
+        FailAllPending();
         Timers.Cancel(NodeTick.Election);
-        LeaveLeadership();
+        EndLeadership();
 
         Timers.StartSingleTimer(NodeTick.StopDeadline, NodeTick.StopDeadline, _state.Settings.Journal.StallTimeout);
-        _lastWords.IsStopping = true;
-        _passedOn.Stop();
-        BecomeOutsider(Stopping);
+        _termination.IsStopping = true;
+        _forwarder.Stop();
+        BecomeInactive(Stopping);
     }
 
     private void Stopping(object message)
     {
-        _passedOn.Handle(message);
+        _forwarder.Handle(message);
         switch (message)
         {
             case NodeTick.Flush:
                 OnFlush();
                 break;
             case AppliedUpTo applied:
-                _machine.Advance(applied);
+                _machine.OnApplied(applied);
                 break;
             case StateMachineFault fault:
                 _faults.OnFault(fault);
@@ -80,16 +80,16 @@ internal sealed partial class RaftNode
         }
     }
 
-    private void StopIfQuiet()
+    private void StopIfDrained()
     {
-        if (_lastWords.IsStopping && _proposals.InFlight == 0 && _passedOn.Count == 0 && _state.Journal.IsEmpty)
+        if (_termination.IsStopping && _proposals.InFlight == 0 && _forwarder.Count == 0 && _state.Journal.IsEmpty)
         {
             Context.Stop(Self);
         }
     }
 
     /// <summary>Shuts down a removed server through the supervisor, which would otherwise restart the node.</summary>
-    private void ShutDownRemoved()
+    private void ShutDownAfterRemoval()
     {
         _logger.Warning("{Server} was removed from its group and is shutting down (raft.shutdown-on-remove)", PersistenceId);
         Context.Parent.Tell(new Shutdown(), ActorRefs.NoSender);

@@ -10,21 +10,21 @@ internal sealed partial class RaftNode
     /// promises the leader not to vote for another server for a while, and that promise is not persisted. With leader leases
     /// on, the server therefore withholds its vote after startup for the longest time that the promise could last.
     /// </summary>
-    private bool MayHaveForgottenLeader =>
-        _state.Settings.Reads.Lease && _state.Leader.MayBeForgotten(_state.Now, _state.Settings.HeartbeatTimeout);
+    private bool MayHaveLeaseFromBeforeRestart =>
+        _state.Settings.Reads.Lease && _state.Leader.StartedWithin(_state.Now, _state.Settings.HeartbeatTimeout);
 
     private void OnRequestPreVote(RequestPreVote request)
     {
         var candidate = request.Header.From;
         var granted = request.Header.Term >= _state.Term
-            && !_state.HasLiveLeader && !MayHaveForgottenLeader
+            && !_state.HasLiveLeader && !MayHaveLeaseFromBeforeRestart
             && !_state.IsJournalStalled // A server with a stalled journal could not persist the real vote.
             && MayVoteFor(request.Header, request.LastLogTerm, request.LastLogIndex)
             && VotingRule.MayPreVote(request.Header.Term, _state.Term, _state.VotedFor, candidate)
             && VotingRule.IsUpToDate(request.LastLogTerm, request.LastLogIndex, _state.Log.LastTerm, _state.Log.LastIndex);
         _outbox.Reply(new PreVoteResponse(_state.HeaderTo(candidate), request.Header.Term, granted));
         if (granted && _state.Role == RaftRole.PreCandidate
-            && VotingRule.Yields(
+            && VotingRule.ShouldYield(
                 _state.Self, _state.Log.LastTerm, _state.Log.LastIndex, candidate, request.LastLogTerm, request.LastLogIndex))
         {
             BecomeFollower(default);
@@ -35,12 +35,12 @@ internal sealed partial class RaftNode
     {
         var candidate = request.Header.From;
         if (request.Header.Term < _state.Term
-            || ((_state.HasLiveLeader || MayHaveForgottenLeader) && !request.LeadershipTransfer)
+            || ((_state.HasLiveLeader || MayHaveLeaseFromBeforeRestart) && !request.LeadershipTransfer)
             || _state.IsJournalStalled || !MayVoteFor(request.Header, request.LastLogTerm, request.LastLogIndex))
         {
             // Do not adopt the term if the request is rejected because a leader is alive, or comes from a nonvoter. With a
             // stalled journal, every candidate's term would queue up for writing, and the vote could not be granted anyway.
-            AnswerVote(candidate, granted: false);
+            SendVoteResponse(candidate, granted: false);
             return;
         }
 
@@ -49,20 +49,20 @@ internal sealed partial class RaftNode
             StepDownTo(request.Header.Term);
         }
 
-        if (!VotingRule.IsFree(_state.VotedFor, candidate)
+        if (!VotingRule.CanVoteFor(_state.VotedFor, candidate)
             || !VotingRule.IsUpToDate(request.LastLogTerm, request.LastLogIndex, _state.Log.LastTerm, _state.Log.LastIndex))
         {
-            AnswerVote(candidate, granted: false);
+            SendVoteResponse(candidate, granted: false);
             return;
         }
 
         if (_state.VotedFor.IsNone)
         {
-            _state.EnterTerm(_state.Term, candidate);
+            _state.SetTermAndVote(_state.Term, candidate);
         }
 
         // Granting a vote resets the election timer, which gives the candidate time to win (dissertation 3.4).
-        _campaign.ExtendTimer();
+        _campaign.ResetElectionTimer();
         var header = _state.HeaderTo(candidate);
         var sender = Sender;
         _state.Journal.WhenDurable(() => sender.Tell(new VoteResponse(header, Granted: true), Self));
@@ -77,14 +77,14 @@ internal sealed partial class RaftNode
         _state.Configuration.IsVoter(candidate.From)
         || !VotingRule.IsUpToDate(_state.Log.LastTerm, _state.Log.LastIndex, lastLogTerm, lastLogIndex);
 
-    private void AnswerVote(ServerId to, bool granted) => _outbox.Reply(new VoteResponse(_state.HeaderTo(to), granted));
+    private void SendVoteResponse(ServerId to, bool granted) => _outbox.Reply(new VoteResponse(_state.HeaderTo(to), granted));
 
     private void OnElectionTick()
     {
         // While the follower is quiescent, ticks are ignored. The timer is restarted when it wakes.
-        if (!_state.Leader.IsResting && _campaign.IsTimerDue())
+        if (!_state.Leader.IsQuiescent && _campaign.HasElectionTimedOut())
         {
-            OnLeaderSilent();
+            OnElectionTimeout();
         }
     }
 }

@@ -31,32 +31,32 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
     private readonly NodeState _state;
     private readonly ActorOutbox _outbox;
     private readonly ProposalQueue _proposals;
-    private readonly LastWords _lastWords;
+    private readonly NodeTermination _termination;
 
     // The components that exist in every role. Each owns its state and depends only on components constructed before it.
-    private readonly Observing _observing;
-    private readonly MachineState _machine;
-    private readonly MachineFaults _faults;
-    private readonly KeptSnapshots _kept;
-    private readonly LocalSnapshots _snapshots;
-    private readonly Installation _installation;
-    private readonly StateLoading _loading;
-    private readonly Compaction _compaction;
-    private readonly Exports _exports;
-    private readonly Sweeping _sweeping;
+    private readonly ObservationPublisher _observations;
+    private readonly StateMachineProxy _machine;
+    private readonly StateMachineFaultHandler _faults;
+    private readonly RetainedSnapshots _retainedSnapshots;
+    private readonly SnapshotCoordinator _snapshots;
+    private readonly SnapshotInstaller _snapshotInstaller;
+    private readonly SnapshotLoader _snapshotLoader;
+    private readonly LogCompactor _compaction;
+    private readonly SnapshotExporter _exports;
+    private readonly SnapshotCleaner _snapshotCleaner;
     private readonly StorageRepair _storageRepair;
-    private readonly HandOver _handOver;
+    private readonly LeadershipTransferTracker _leadershipTransfer;
     private readonly RestoreRequests _restores;
-    private readonly FollowerReading _reading;
-    private readonly PassedOnRequests _passedOn;
-    private readonly FollowerRest _rest;
-    private readonly LogReceiver _receiver;
-    private readonly GroupFounding _founding;
+    private readonly FollowerReadHandler _followerReads;
+    private readonly RequestForwarder _forwarder;
+    private readonly FollowerQuiescence _quiescence;
+    private readonly AppendEntriesHandler _appendHandler;
+    private readonly GroupBootstrapper _bootstrapper;
     private readonly Campaign _campaign;
     private readonly JournalRecovery _recovery;
-    private readonly OwnMembership _membership;
-    private readonly PeerDoor _door;
-    private readonly NodeReports _reports;
+    private readonly LocalMembership _membership;
+    private readonly PeerValidator _peerValidator;
+    private readonly NodeStatusReporter _reports;
 
     // Null unless this server is the leader.
     private LeaderRole? _leader;
@@ -71,36 +71,36 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
         var state = _state = new NodeState(
             environment.Settings, environment.Metrics, () => clock.HighResMonotonicClock, new Random(environment.Seed));
         var outbox = _outbox = new ActorOutbox(this, Context);
-        _lastWords = new LastWords(outbox);
-        _proposals = new ProposalQueue(state.Settings.Intake, state.Metrics);
-        _observing = new Observing(state, outbox);
-        var version = new VersionSupport(state, environment.Codec.AbilitiesOf(environment.Software));
+        _termination = new NodeTermination(outbox);
+        _proposals = new ProposalQueue(state.Settings.Admission, state.Metrics);
+        _observations = new ObservationPublisher(state, outbox);
+        var version = new VersionSupport(state, environment.Codec.GetCapabilities(environment.Software));
         var integrity = new ReplicaIntegrity(state, outbox, environment.IntegrityHistory);
-        _reportedIntegrity = new IntegrityChanged(integrity.History, integrity.WhyIsolated);
-        _machine = new MachineState(state, outbox, version, integrity, environment.Codec);
-        _faults = new MachineFaults(state, outbox, _machine, _lastWords, environment.FailedBefore);
-        _handOver = new HandOver(state, outbox);
-        _restores = new RestoreRequests(state, outbox, _machine, _handOver);
-        _membership = new OwnMembership(state, outbox);
-        _kept = new KeptSnapshots(state, outbox);
-        _snapshots = new LocalSnapshots(state, outbox, _machine, _kept, _observing);
-        _installation = new Installation(state, outbox, _machine, _faults, _kept, _snapshots, _membership, _observing);
-        _loading = new StateLoading(state, outbox, _kept, _machine);
-        _compaction = new Compaction(state, outbox, _kept, _machine);
-        _exports = new Exports(state, outbox, _kept, _machine);
-        _sweeping = new Sweeping(state, outbox, _kept, _snapshots, _exports);
-        _storageRepair = new StorageRepair(state, outbox, _machine, _kept, _snapshots, _compaction);
-        _founding = new GroupFounding(state, outbox);
-        _passedOn = new PassedOnRequests(state, outbox);
-        var serving = new Serving(state, _founding, _machine);
+        _reportedIntegrity = new IntegrityChanged(integrity.History, integrity.IsolationReason);
+        _machine = new StateMachineProxy(state, outbox, version, integrity, environment.Codec);
+        _faults = new StateMachineFaultHandler(state, outbox, _machine, _termination, environment.PreviousFailure);
+        _leadershipTransfer = new LeadershipTransferTracker(state, outbox);
+        _restores = new RestoreRequests(state, outbox, _machine, _leadershipTransfer);
+        _membership = new LocalMembership(state, outbox);
+        _retainedSnapshots = new RetainedSnapshots(state, outbox);
+        _snapshots = new SnapshotCoordinator(state, outbox, _machine, _retainedSnapshots, _observations);
+        _snapshotInstaller = new SnapshotInstaller(state, outbox, _machine, _faults, _retainedSnapshots, _snapshots, _membership, _observations);
+        _snapshotLoader = new SnapshotLoader(state, outbox, _retainedSnapshots, _machine);
+        _compaction = new LogCompactor(state, outbox, _retainedSnapshots, _machine);
+        _exports = new SnapshotExporter(state, outbox, _retainedSnapshots, _machine);
+        _snapshotCleaner = new SnapshotCleaner(state, outbox, _retainedSnapshots, _snapshots, _exports);
+        _storageRepair = new StorageRepair(state, outbox, _machine, _retainedSnapshots, _snapshots, _compaction);
+        _bootstrapper = new GroupBootstrapper(state, outbox);
+        _forwarder = new RequestForwarder(state, outbox);
+        var serving = new ServingStatus(state, _bootstrapper, _machine);
         var firstSequence = (long)((ulong)environment.NewIdentity() >> 2);
-        _reading = new FollowerReading(state, outbox, _machine, serving, firstSequence);
-        _rest = new FollowerRest(state, outbox, serving, _snapshots);
-        _receiver = new LogReceiver(state, outbox, _machine, serving, _kept, _snapshots, _rest);
+        _followerReads = new FollowerReadHandler(state, outbox, _machine, serving, firstSequence);
+        _quiescence = new FollowerQuiescence(state, outbox, serving, _snapshots);
+        _appendHandler = new AppendEntriesHandler(state, outbox, _machine, serving, _retainedSnapshots, _snapshots, _quiescence);
         _campaign = new Campaign(state, outbox);
-        _recovery = new JournalRecovery(state, outbox, _kept, _compaction);
-        _door = new PeerDoor(state, outbox);
-        _reports = new NodeReports(state, _machine, serving, _kept, _proposals);
+        _recovery = new JournalRecovery(state, outbox, _retainedSnapshots, _compaction);
+        _peerValidator = new PeerValidator(state, outbox);
+        _reports = new NodeStatusReporter(state, _machine, serving, _retainedSnapshots, _proposals);
         JournalPluginId = _state.Settings.Journal.Plugin;
 
         // The node does not use Akka.Persistence's snapshot recovery (see Snapshots/), and the default store would create an
@@ -122,26 +122,26 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
     public static Props Props(RaftEnvironment environment) =>
         Akka.Actor.Props.Create(() => new RaftNode(environment))
             .On(environment.Settings.Dispatcher)
-            .WithMailbox(IntakeMailbox.Id);
+            .WithMailbox(NodeMailbox.Id);
 
     /// <inheritdoc />
     protected override void PreStart()
     {
-        if (_state.Settings.Snapshots.AreOn)
+        if (_state.Settings.Snapshots.IsEnabled)
         {
-            _kept.Start(Persistence.Instance.Apply(Context.System).SnapshotStoreFor(_state.Settings.Snapshots.Plugin));
+            _retainedSnapshots.Start(Persistence.Instance.Apply(Context.System).SnapshotStoreFor(_state.Settings.Snapshots.Plugin));
         }
 
-        IntakeQueue.Measure(Context, _environment.Metrics, isNode: true);
-        var (shortest, longest) = (_state.Settings.RestartMinBackoff, _state.Settings.RestartMaxBackoff);
-        var source = new SnapshotSource(_kept.Store, _kept.Keys, shortest, longest, _state.Random.Next());
+        NodeMessageQueue.AttachMetrics(Context, _environment.Metrics, isNode: true);
+        var (minBackoff, maxBackoff) = (_state.Settings.RestartMinBackoff, _state.Settings.RestartMaxBackoff);
+        var source = new SnapshotSource(_retainedSnapshots.Store, _retainedSnapshots.Keys, minBackoff, maxBackoff, _state.Random.Next());
 
         // Copy to locals first: Akka.NET compiles any computation inside the Props expression on every call.
-        var (make, codec, settings) = (_environment.StateMachine, _environment.Codec, _state.Settings);
-        var (directory, failedBefore, metrics) = (_environment.StateDirectory, _environment.FailedBefore, _environment.Metrics);
+        var (createStateMachine, codec, settings) = (_environment.StateMachine, _environment.Codec, _state.Settings);
+        var (directory, previousFailure, metrics) = (_environment.StateDirectory, _environment.PreviousFailure, _environment.Metrics);
         var (files, reportsBuild) = (_environment.Files, _environment.AnnouncesBuild);
         var props = Akka.Actor.Props.Create(() => new StateMachineActor(
-            make, codec, settings, source, directory, failedBefore, metrics, files, reportsBuild));
+            createStateMachine, codec, settings, source, directory, previousFailure, metrics, files, reportsBuild));
         _machine.Start(Context.Watch(Context.ActorOf(props.On(_state.Settings.StateMachineDispatcher), "state-machine")));
         base.PreStart();
     }
@@ -159,10 +159,10 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
         _state.Log.View, _state.Journal.DurableIndex, _state.CommitIndex, _machine.LastApplied, _state.Configuration,
         _proposals.InFlight, _machine.HasState, _machine.StoppedAt?.Index ?? 0,
         new QueueSizes(
-            _proposals.WaitingCount, (_leader?.Reads.Count ?? 0) + _reading.Count, _state.Journal.Size, _state.Log.Bytes))
+            _proposals.WaitingCount, (_leader?.Reads.Count ?? 0) + _followerReads.Count, _state.Journal.Size, _state.Log.Bytes))
     {
-        BrokenSafety = _state.Safety.Broken ?? _state.Safety.Contradiction,
-        IsResting = _leader?.Rest.IsResting ?? _state.Leader.IsResting,
+        BrokenSafety = _state.Safety.Violation ?? _state.Safety.Contradiction,
+        IsQuiescent = _leader?.Quiescence.IsQuiescent ?? _state.Leader.IsQuiescent,
         Integrity = _state.Metrics.Integrity,
     };
 
@@ -173,15 +173,15 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
     {
         _logger.Info("{Server} reloaded its settings: {Settings}", PersistenceId, ReloadSettings.Of(settings));
         _state.Settings = settings;
-        _snapshots.ChangeSettings();
+        _snapshots.OnSettingsChanged();
         if (_leader is { } leader)
         {
             leader.OnSettingsChanged();
         }
         else
         {
-            _rest.Wake();
-            _campaign.BeginTimer(_state.Role == RaftRole.Follower ? settings.HeartbeatTimeout : settings.ElectionTimeout);
+            _quiescence.Wake();
+            _campaign.StartElectionTimer(_state.Role == RaftRole.Follower ? settings.HeartbeatTimeout : settings.ElectionTimeout);
         }
     }
 
@@ -193,7 +193,7 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
 
         public override IActorRef Supervisor => context.Parent;
 
-        public override IActorRef? Pulse => node._state.Settings.RestAfter > TimeSpan.Zero ? node._environment.Pulse : null;
+        public override IActorRef? CoalescedHeartbeat => node._state.Settings.QuiesceAfter > TimeSpan.Zero ? node._environment.CoalescedHeartbeat : null;
 
         public override ILoggingAdapter Logger => node._logger;
 

@@ -21,7 +21,7 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
     /// <summary>The node's actor name under the supervisor.</summary>
     public const string NodeName = "node";
 
-    private static readonly TimeSpan LogAgainAfter = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan LogInterval = TimeSpan.FromSeconds(30);
 
     private RaftEnvironment _environment;
     private readonly Random _random;
@@ -30,16 +30,16 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
     private readonly ObserverList _observers;
     private IActorRef? _node;
     private IActorRef? _changes;
-    private readonly NodeCondition _condition = new();
-    private readonly LostMessages _lost = new(Context.Self.Path / NodeName);
+    private readonly NodeHealth _health = new();
+    private readonly DeadLetterResponder _deadLetters = new(Context.Self.Path / NodeName);
     private bool _isStopping;
     private IActorRef? _journal;
-    private bool _staysWithSystem;
+    private bool _staysUntilSystemStops;
     private bool _isShutDown;
 
     // Why the state machine's changes must not be served; null while its state is trusted.
     private string? _isolation;
-    private readonly LinePace _refusals = new(LogAgainAfter);
+    private readonly LogRateLimiter _refusalLogLimiter = new(LogInterval);
 
     public RaftSupervisor(RaftEnvironment environment)
     {
@@ -66,13 +66,13 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
     public static Props Props(RaftEnvironment environment) =>
         Akka.Actor.Props.Create(() => new RaftSupervisor(environment))
             .On(environment.Settings.Dispatcher)
-            .WithMailbox(IntakeMailbox.Id);
+            .WithMailbox(NodeMailbox.Id);
 
     /// <inheritdoc />
     protected override void PreStart()
     {
         _environment.Metrics.Begin(Context.System.Scheduler, _environment.HasGauges);
-        IntakeQueue.Measure(Context, _environment.Metrics, isNode: false);
+        NodeMessageQueue.AttachMetrics(Context, _environment.Metrics, isNode: false);
         DeadLetterRouter.Of(Context.System).Add(Self);
         WatchJournal();
         StartNode();
@@ -99,9 +99,9 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
     /// Stops a node that throws instead of restarting it in place. A new node recovers from the journal after a backoff.
     /// </summary>
     protected override SupervisorStrategy SupervisorStrategy() =>
-        new OneForOneStrategy(thrown =>
+        new OneForOneStrategy(exception =>
         {
-            _condition.Threw(thrown);
+            _health.OnException(exception);
             return Directive.Stop;
         });
 
@@ -111,7 +111,7 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
         switch (message)
         {
             case NodeRecovered:
-                _condition.Recovered();
+                _health.OnRecovered();
                 break;
             case NodeExcluded excluded:
                 _environment = _environment with { BrokenSafety = excluded.Reason };
@@ -120,19 +120,19 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
                 (_environment, _isolation) = (_environment with { IntegrityHistory = changed.History }, changed.Isolation);
                 break;
             case NodeFailed failed:
-                _condition.Failed(failed);
+                _health.OnFailed(failed);
                 break;
             case Terminated terminated when terminated.ActorRef.Equals(_node):
                 OnNodeStopped();
                 break;
             case Terminated terminated when terminated.ActorRef.Equals(_journal):
-                OnJournalEnded();
+                OnJournalTerminated();
                 break;
             case Terminated terminated when terminated.ActorRef.Equals(_changes):
                 StartChanges();
                 break;
             case RaftObservation observation:
-                _observers.Tell(observation, Self);
+                _observers.Publish(observation, Self);
                 break;
             case Observe observe:
                 OnObserve(observe);
@@ -149,17 +149,17 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
             case Tick.Finish:
                 FinishShutdown();
                 break;
-            case DeadLetter lost:
-                _lost.Answer(lost, NotDone(), _condition.OpenOutcome, Self);
+            case DeadLetter deadLetter:
+                _deadLetters.Respond(deadLetter, NotDoneFailure(), _health.UnknownOutcome, Self);
                 break;
-            case Shutdown { CameOverTheWire: true } when !Settings.AcceptRemoteShutdown:
+            case Shutdown { IsRemote: true } when !Settings.AcceptRemoteShutdown:
                 RefuseShutdown();
                 break;
             case Shutdown shutdown:
                 OnShutdown(shutdown);
                 break;
-            case StartAgain again when _isShutDown:
-                _environment = again.Environment with { Metrics = _environment.Metrics };
+            case RestartNode restart when _isShutDown:
+                _environment = restart.Environment with { Metrics = _environment.Metrics };
                 _isStopping = _isShutDown = false;
                 _environment.Metrics.Begin(Context.System.Scheduler, _environment.HasGauges);
                 StartNode();
@@ -167,8 +167,8 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
                 // When it terminates, a new changes actor is started for the new feed.
                 _changes?.Tell(PoisonPill.Instance);
                 break;
-            case ForwardedRequest when _isStopping || _node is null || !_condition.HasRecovered:
-                Sender.Tell(NotDone(), Self);
+            case ForwardedRequest when _isStopping || _node is null || !_health.HasRecovered:
+                Sender.Tell(NotDoneFailure(), Self);
                 break;
             case IPeerMessage peerMessage:
                 // Peers address the supervisor rather than the node; see RemotePeerResolver.
@@ -187,13 +187,13 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
                 Sender.Tell(new InvalidRequest("this server's state machine does not publish changes (ChangeFeed)"), Self);
                 break;
             case IRaftRequest when _isStopping:
-                Sender.Tell(NotDone(), Self);
+                Sender.Tell(NotDoneFailure(), Self);
                 break;
-            case IRaftRequest request when _node is not null && _condition.HasRecovered:
+            case IRaftRequest request when _node is not null && _health.HasRecovered:
                 _node.Forward(request);
                 break;
             case IRaftRequest:
-                Sender.Tell(NotDone(), Self);
+                Sender.Tell(NotDoneFailure(), Self);
                 break;
             default:
                 Unhandled(message);
@@ -203,17 +203,17 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
 
     private void StartNode()
     {
-        _condition.Started(Now);
+        _health.OnStarted(Now);
         _isolation = _environment.IntegrityHistory.Suspension;
-        var environment = _environment with { Seed = _random.Next(), FailedBefore = _condition.FailedBefore };
+        var environment = _environment with { Seed = _random.Next(), PreviousFailure = _health.PreviousFailure };
         _node = Context.Watch(Context.ActorOf(RaftNode.Props(environment), NodeName));
     }
 
     private void OnNodeStopped()
     {
         _node = null;
-        _condition.Stopped();
-        _observers.NodeStopped(Self);
+        _health.OnStopped();
+        _observers.OnNodeStopped(Self);
         if (_isStopping)
         {
             // Queue behind the dead letters from the node's mailbox, so that their senders get responses first.
@@ -221,15 +221,15 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
             return;
         }
 
-        if (_condition.IsDownForGood)
+        if (_health.IsPermanentlyDown)
         {
             return;
         }
 
-        var pause = _condition.PauseBeforeRestart(Now, Settings, _random);
-        _logger.Warning("{Server} is down ({Reason}) and will restart in {Delay}", Settings.PersistenceId, _condition.Reason, pause);
-        _environment.Metrics.NodeRestarts();
-        Timers.StartSingleTimer(Tick.Restart, Tick.Restart, pause);
+        var delay = _health.NextRestartDelay(Now, Settings, _random);
+        _logger.Warning("{Server} is down ({Reason}) and will restart in {Delay}", Settings.PersistenceId, _health.Reason, delay);
+        _environment.Metrics.RecordRestart();
+        Timers.StartSingleTimer(Tick.Restart, Tick.Restart, delay);
     }
 
     private void OnReload(ReloadSettings reload)
@@ -261,15 +261,15 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
         observe.Observer.Tell(_observers.State, Self);
     }
 
-    private RaftFailure NotDone() => _isStopping
+    private RaftFailure NotDoneFailure() => _isStopping
         ? new ShuttingDown(Outcome.NotDone)
-        : _condition.NotDone;
+        : _health.NotDone;
 
     private void RefuseShutdown()
     {
-        if (_refusals.IsTold(Now, out _))
+        if (_refusalLogLimiter.ShouldLog(Now, out _))
         {
-            var sender = LogText.Clean(Sender.Path.ToString());
+            var sender = LogText.Sanitize(Sender.Path.ToString());
             _logger.Warning("{Server} rejected a shutdown request from {Sender}: {Reason}", Settings.PersistenceId, sender, RefusedShutdown.Reason);
         }
 
@@ -293,7 +293,7 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
     /// Handles the termination of the journal actor. Akka.Persistence never recreates it, and writes to a stopped journal are
     /// neither persisted nor rejected.
     /// </summary>
-    private void OnJournalEnded()
+    private void OnJournalTerminated()
     {
         if (_isStopping)
         {
@@ -301,19 +301,19 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
         }
 
         var reason = $"its journal actor ({Settings.Journal.Plugin}) was stopped, and only a process restart creates a new one";
-        _condition.EndForGood(reason);
+        _health.MarkPermanentlyDown(reason);
         _logger.Error("{Server} is permanently down: {Reason}", Settings.PersistenceId, reason);
         Timers.Cancel(Tick.Restart);
         if (_node is not null)
         {
-            _condition.Failed(new NodeFailed(reason, _ => new StorageFailed(reason, Outcome.Unknown)));
+            _health.OnFailed(new NodeFailed(reason, _ => new StorageFailed(reason, Outcome.Unknown)));
             Context.Stop(_node);
         }
     }
 
     private void OnShutdown(Shutdown shutdown)
     {
-        _staysWithSystem |= shutdown.WithSystem;
+        _staysUntilSystemStops |= shutdown.IsSystemShutdown;
         if (_isShutDown)
         {
             Sender.Tell(new ShutdownComplete(), Self);
@@ -332,7 +332,7 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
         {
             FinishShutdown();
         }
-        else if (_condition.HasRecovered)
+        else if (_health.HasRecovered)
         {
             _node.Tell(new Shutdown(), Self);
         }
@@ -349,7 +349,7 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
             client.Tell(new ShutdownComplete(), Self);
         }
 
-        if (_staysWithSystem)
+        if (_staysUntilSystemStops)
         {
             // The remaining phases of the actor system's shutdown can take a long time. Stay alive to direct clients to
             // another server; if this actor stopped, they would get no response and wait for their full timeout.

@@ -3,7 +3,7 @@ namespace Raft.Actors.Observation;
 /// <summary>
 /// Detects when a leader's followers become unresponsive and when they recover. Each transition is reported once.
 /// </summary>
-internal sealed class FollowerSilence
+internal sealed class FollowerFailureDetector
 {
     private readonly Dictionary<ServerId, Watched> _watched = [];
 
@@ -15,7 +15,7 @@ internal sealed class FollowerSilence
     /// <returns>
     /// The time without contact if it has just become unresponsive, zero if it has just recovered, and otherwise null.
     /// </returns>
-    public TimeSpan? Look(ServerId follower, TimeSpan? contact, TimeSpan now, TimeSpan timeout)
+    public TimeSpan? Check(ServerId follower, TimeSpan? contact, TimeSpan now, TimeSpan timeout)
     {
         if (!_watched.TryGetValue(follower, out var watched))
         {

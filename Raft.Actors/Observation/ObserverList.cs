@@ -25,10 +25,10 @@ internal sealed class ObserverList(string group, ServerId server, int limit, Ser
             return $"{request.Observer.Path} is in another process";
         }
 
-        var place = _observers.FindIndex(known => known.Observer.Equals(request.Observer));
-        if (place >= 0)
+        var index = _observers.FindIndex(known => known.Observer.Equals(request.Observer));
+        if (index >= 0)
         {
-            _observers[place] = (request.Observer, request.Kinds);
+            _observers[index] = (request.Observer, request.Kinds);
             return null;
         }
 
@@ -44,10 +44,10 @@ internal sealed class ObserverList(string group, ServerId server, int limit, Ser
     public void Remove(IActorRef observer) => _observers.RemoveAll(known => known.Observer.Equals(observer));
 
     /// <summary>Updates the state with an event, and sends the event to the observers subscribed to its kind.</summary>
-    public void Tell(RaftObservation observation, IActorRef sender)
+    public void Publish(RaftObservation observation, IActorRef sender)
     {
         State = State.After(observation);
-        metrics?.Note(observation, State);
+        metrics?.RecordObservation(observation, State);
         foreach (var (observer, kinds) in _observers)
         {
             if ((kinds & observation.Kind) != 0)
@@ -60,16 +60,16 @@ internal sealed class ObserverList(string group, ServerId server, int limit, Ser
     /// <summary>
     /// Publishes that the node has stopped: it has no leader and no role until the next incarnation has recovered.
     /// </summary>
-    public void NodeStopped(IActorRef sender)
+    public void OnNodeStopped(IActorRef sender)
     {
         if (!State.LeaderId.IsNone)
         {
-            Tell(new LeaderChanged(group, server, State.Term, default, null), sender);
+            Publish(new LeaderChanged(group, server, State.Term, default, null), sender);
         }
 
         if (State.Role != RaftRole.Recovering)
         {
-            Tell(new RoleChanged(group, server, RaftRole.Recovering, State.Term), sender);
+            Publish(new RoleChanged(group, server, RaftRole.Recovering, State.Term), sender);
         }
     }
 }

@@ -9,7 +9,7 @@ namespace Raft.Actors.Protocol;
 /// commands that a voter is known not to support. Types are announced as hashes of their names, so that even a long list fits
 /// easily in one frame.
 /// </summary>
-internal sealed class Abilities
+internal sealed class Capabilities
 {
     /// <summary>
     /// The maximum number of types that a server may announce (256 KiB of hashes). <see cref="Serialization.PayloadCodec"/>
@@ -17,12 +17,12 @@ internal sealed class Abilities
     /// </summary>
     internal const int MaxTypes = 32 * 1024;
 
-    private const ulong Offset = 14695981039346656037;
-    private const ulong Prime = 1099511628211;
+    private const ulong FnvOffsetBasis = 14695981039346656037;
+    private const ulong FnvPrime = 1099511628211;
 
     private readonly FrozenSet<ulong> _types;
 
-    internal Abilities(string software, byte highestEntryKind, ImmutableArray<ulong> types, int stateMachineVersion = 0)
+    internal Capabilities(string software, byte highestEntryKind, ImmutableArray<ulong> types, int stateMachineVersion = 0)
     {
         (Software, HighestEntryKind, Types, StateMachineVersion) = (software, highestEntryKind, types, stateMachineVersion);
         _types = types.ToFrozenSet();
@@ -49,28 +49,28 @@ internal sealed class Abilities
     public ulong Digest { get; }
 
     /// <summary>Returns whether the server can deserialize the type with the given hash.</summary>
-    public bool Reads(ulong type) => _types.Contains(type);
+    public bool SupportsType(ulong type) => _types.Contains(type);
 
     /// <summary>The version of the library in this process, including the commit that it was built from.</summary>
-    internal static string OwnSoftware { get; } =
-        typeof(Abilities).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion ?? "unknown";
+    internal static string LocalVersion { get; } =
+        typeof(Capabilities).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion ?? "unknown";
 
     /// <summary>Returns a copy with a different state machine version.</summary>
-    internal Abilities With(int stateMachineVersion) => new(Software, HighestEntryKind, Types, stateMachineVersion);
+    internal Capabilities With(int stateMachineVersion) => new(Software, HighestEntryKind, Types, stateMachineVersion);
 
     /// <summary>Computes the FNV-1a hash of a type name.</summary>
     internal static ulong Hash(ReadOnlySpan<byte> name)
     {
-        var hash = Offset;
+        var hash = FnvOffsetBasis;
         foreach (var octet in name)
         {
-            hash = unchecked((hash ^ octet) * Prime);
+            hash = unchecked((hash ^ octet) * FnvPrime);
         }
 
         return hash;
     }
 
-    private static ulong Mix(ulong hash, byte value) => unchecked((hash ^ value) * Prime);
+    private static ulong Mix(ulong hash, byte value) => unchecked((hash ^ value) * FnvPrime);
 
     private static ulong Mix(ulong hash, ulong value) => Hash([.. BitConverter.GetBytes(hash), .. BitConverter.GetBytes(value)]);
 }

@@ -155,13 +155,13 @@ public sealed record Shutdown : IRaftRequest
     /// Whether the request came from another process. The sender's path is no evidence, because a remote sender can name any
     /// local actor.
     /// </summary>
-    internal bool CameOverTheWire { get; init; }
+    internal bool IsRemote { get; init; }
 
     /// <summary>
     /// Whether the actor system is stopping too. Until it has stopped, requests are rejected immediately with
     /// <see cref="ShuttingDown"/>.
     /// </summary>
-    internal bool WithSystem { get; init; }
+    internal bool IsSystemShutdown { get; init; }
 }
 
 /// <summary>The successful response to a command or barrier: its entry is committed and applied.</summary>
@@ -303,7 +303,7 @@ public sealed record RaftStatus(
     /// Whether the group is quiescent and sends no heartbeats of its own (<c>raft.quiesce-after</c>). The time since the last
     /// contact is then reported as zero for each server covered by coalesced heartbeats.
     /// </summary>
-    public bool IsResting { get; init; }
+    public bool IsQuiescent { get; init; }
 
     /// <summary>The server's state machine, build and runtime; null if it does not report them.</summary>
     public ServerBuild? Build { get; init; }
@@ -346,7 +346,7 @@ public sealed record FollowerStatus(
     /// <summary>
     /// The number of types that the leader supports but the follower does not, according to its announcement.
     /// </summary>
-    public int LacksTypes { get; init; }
+    public int UnsupportedTypeCount { get; init; }
 
     /// <summary>The follower's state machine, build and runtime; null if it has not announced them in this term.</summary>
     public ServerBuild? Build { get; init; }

@@ -11,27 +11,27 @@ public sealed record DescribeServer : IRaftRequest;
 /// <param name="Address">The address that the server advertises.</param>
 /// <param name="BootstrapExpect">The server's <c>raft.discovery.bootstrap-expect</c> setting.</param>
 /// <param name="IsEmpty">
-/// Whether the server has no log and no configuration, and has at most cast a bootstrap vote (<see cref="PledgeBootstrap"/>).
+/// Whether the server has no log and no configuration, and has at most cast a bootstrap vote (<see cref="DiscoveryVoteRequest"/>).
 /// </param>
 /// <param name="Configuration">The server's current configuration.</param>
 public sealed record ServerDescription(
     ServerId ServerId, string Address, int BootstrapExpect, bool IsEmpty, Configuration Configuration) : IRaftReply
 {
     /// <summary>For an empty server, the coordinator that received its bootstrap vote; none if it has not voted.</summary>
-    public ServerId PledgedTo { get; init; }
+    public ServerId BootstrapVotedFor { get; init; }
 }
 
 /// <summary>
 /// Requests an empty server's bootstrap vote on behalf of discovery. The vote is cast in term 1, which never has a leader; it
 /// is durable, cast once and never revoked. A coordinator that has the votes of all servers in a configuration, including its
 /// own, may write it as the group's initial configuration. Two configurations that share a server therefore cannot both
-/// bootstrap. The response is <see cref="BootstrapPledged"/> once the vote is durable, or <see cref="ConfigurationRefused"/>.
+/// bootstrap. The response is <see cref="DiscoveryVoteGranted"/> once the vote is durable, or <see cref="ConfigurationRefused"/>.
 /// </summary>
 /// <param name="Coordinator">The server that will bootstrap the group.</param>
 /// <param name="Configuration">The initial configuration, which must match the receiver's.</param>
-internal sealed record PledgeBootstrap(ServerId Coordinator, Configuration Configuration) : IRaftRequest;
+internal sealed record DiscoveryVoteRequest(ServerId Coordinator, Configuration Configuration) : IRaftRequest;
 
-/// <summary>The response to <see cref="PledgeBootstrap"/>: the server's bootstrap vote is durable.</summary>
+/// <summary>The response to <see cref="DiscoveryVoteRequest"/>: the server's bootstrap vote is durable.</summary>
 /// <param name="ServerId">The server that voted.</param>
 /// <param name="Coordinator">The coordinator that received the vote.</param>
-internal sealed record BootstrapPledged(ServerId ServerId, ServerId Coordinator) : IRaftReply;
+internal sealed record DiscoveryVoteGranted(ServerId ServerId, ServerId Coordinator) : IRaftReply;

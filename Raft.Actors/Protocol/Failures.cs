@@ -198,7 +198,7 @@ public sealed record Unavailable(string Reason) : RaftFailure(Outcome.NotDone)
 /// <param name="Outcome">Not done if every attempt was rejected or none was sent; otherwise unknown.</param>
 /// <param name="Attempts">The number of times the request was sent.</param>
 /// <param name="Reason">A description of the last response received.</param>
-public sealed record DeadlinePassed(Outcome Outcome, int Attempts, string Reason) : RaftFailure(Outcome)
+public sealed record DeadlineExceeded(Outcome Outcome, int Attempts, string Reason) : RaftFailure(Outcome)
 {
     /// <inheritdoc />
     public override string Message => $"the deadline was exceeded after {Attempts} attempts: {Reason}";

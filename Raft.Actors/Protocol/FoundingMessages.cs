@@ -6,7 +6,7 @@ namespace Raft.Actors.Protocol;
 /// </summary>
 /// <param name="Header">The header, with term 1.</param>
 /// <param name="Configuration">The group's initial configuration.</param>
-internal sealed record RequestFounding(PeerHeader Header, Configuration Configuration) : IPeerMessage
+internal sealed record RequestBootstrap(PeerHeader Header, Configuration Configuration) : IPeerMessage
 {
     /// <inheritdoc />
     public IPeerMessage With(PeerHeader header) => this with { Header = header };
@@ -16,23 +16,23 @@ internal sealed record RequestFounding(PeerHeader Header, Configuration Configur
 /// The coordinator's request for an empty server's bootstrap vote. The vote is cast in term 1, which never has a leader; it
 /// is durable, cast once and never revoked. A coordinator that has the votes of all voters in a configuration may write it as
 /// the group's initial configuration. Two configurations that share a server therefore cannot both bootstrap. The response is
-/// <see cref="PledgeResponse"/>.
+/// <see cref="BootstrapVoteResponse"/>.
 /// </summary>
 /// <param name="Header">The header, with term 1.</param>
 /// <param name="Configuration">The group's initial configuration.</param>
-internal sealed record RequestPledge(PeerHeader Header, Configuration Configuration) : IPeerMessage
+internal sealed record RequestBootstrapVote(PeerHeader Header, Configuration Configuration) : IPeerMessage
 {
     /// <inheritdoc />
     public IPeerMessage With(PeerHeader header) => this with { Header = header };
 }
 
 /// <summary>
-/// The response to <see cref="RequestPledge"/>. A granted vote is durable before this is sent, and the header identifies the
+/// The response to <see cref="RequestBootstrapVote"/>. A granted vote is durable before this is sent, and the header identifies the
 /// journal that holds it.
 /// </summary>
 /// <param name="Header">The header, with the responding server's own term.</param>
 /// <param name="Refusal">The reason why the vote was refused; null if it was granted.</param>
-internal sealed record PledgeResponse(PeerHeader Header, string? Refusal) : IPeerAnswer
+internal sealed record BootstrapVoteResponse(PeerHeader Header, string? Refusal) : IPeerResponse
 {
     /// <inheritdoc />
     public IPeerMessage With(PeerHeader header) => this with { Header = header };
@@ -47,7 +47,7 @@ internal sealed record PledgeResponse(PeerHeader Header, string? Refusal) : IPee
 /// <param name="Configuration">
 /// The initial configuration, with the group's identity and the voters' journal identities.
 /// </param>
-internal sealed record BeginGroup(PeerHeader Header, Configuration Configuration) : IPeerMessage
+internal sealed record BootstrapEntryWritten(PeerHeader Header, Configuration Configuration) : IPeerMessage
 {
     /// <inheritdoc />
     public IPeerMessage With(PeerHeader header) => this with { Header = header };

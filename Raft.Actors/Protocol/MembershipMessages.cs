@@ -78,7 +78,7 @@ public sealed record ConfigurationInfo(long Index, Configuration Configuration, 
 /// <param name="ServerId">The member's id.</param>
 public sealed record MemberStatus(ServerId ServerId)
 {
-    /// <summary>The maximum number of names in <see cref="LackedTypes"/>.</summary>
+    /// <summary>The maximum number of names in <see cref="UnsupportedTypes"/>.</summary>
     public const int MaxNames = 16;
 
     /// <summary>The RaftAkka version that the member runs; null if it has not announced one yet.</summary>
@@ -96,19 +96,19 @@ public sealed record MemberStatus(ServerId ServerId)
     /// The number of types that the responding node supports but the member does not, counting their list and array types
     /// too.
     /// </summary>
-    public int LacksTypes { get; init; }
+    public int UnsupportedTypeCount { get; init; }
 
     /// <summary>
     /// The names of up to <see cref="MaxNames"/> types in the responding node's <c>raft.types</c> that the member does not
     /// support.
     /// </summary>
-    public ImmutableArray<string> LackedTypes { get; init; } = [];
+    public ImmutableArray<string> UnsupportedTypes { get; init; } = [];
 
     /// <summary>The reason why the member is not serving clients; null if it is serving or its status is unknown.</summary>
     public string? NotServing { get; init; }
 
     /// <summary>The reason why a server that has caught up is not promoted to voter yet; otherwise null.</summary>
-    public string? WaitsToVote { get; init; }
+    public string? PendingPromotionReason { get; init; }
 }
 
 /// <summary>

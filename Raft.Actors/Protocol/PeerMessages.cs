@@ -37,7 +37,7 @@ internal sealed record PeerIdentity(GroupIdentity Group, JournalIdentity Sender,
     /// <summary>The hash of the sender's state machine name; 0 if it was not sent, as by version 0.1.0.</summary>
     public ulong StateMachine { get; init; }
 
-    public bool RunsAnotherStateMachineThan(PeerIdentity? other) =>
+    public bool HasDifferentStateMachineThan(PeerIdentity? other) =>
         StateMachine != 0 && other is { StateMachine: not 0 } && other.StateMachine != StateMachine;
 }
 
@@ -65,7 +65,7 @@ internal interface IPeerMessage
 /// A response to a peer's message. A server that is still catching up and does not yet have its group's identity may send
 /// responses, but not requests.
 /// </summary>
-internal interface IPeerAnswer : IPeerMessage;
+internal interface IPeerResponse : IPeerMessage;
 
 /// <summary>
 /// A message of an unsupported protocol version, of which only the header could be read. It is rejected and logged.
@@ -94,7 +94,7 @@ internal sealed record RequestPreVote(PeerHeader Header, long LastLogIndex, long
 /// <param name="Header">The header, with the responder's own term.</param>
 /// <param name="CampaignTerm">The term in the request, used to detect stale responses.</param>
 /// <param name="Granted">Whether the responder would vote for the requester.</param>
-internal sealed record PreVoteResponse(PeerHeader Header, long CampaignTerm, bool Granted) : IPeerAnswer
+internal sealed record PreVoteResponse(PeerHeader Header, long CampaignTerm, bool Granted) : IPeerResponse
 {
     /// <inheritdoc />
     public IPeerMessage With(PeerHeader header) => this with { Header = header };
@@ -117,7 +117,7 @@ internal sealed record RequestVote(PeerHeader Header, long LastLogIndex, long La
 /// <summary>The response to <see cref="RequestVote"/>. A granted vote is durable before the response is sent.</summary>
 /// <param name="Header">The header, with the voter's term.</param>
 /// <param name="Granted">Whether the voter voted for the candidate in that term.</param>
-internal sealed record VoteResponse(PeerHeader Header, bool Granted) : IPeerAnswer
+internal sealed record VoteResponse(PeerHeader Header, bool Granted) : IPeerResponse
 {
     /// <inheritdoc />
     public IPeerMessage With(PeerHeader header) => this with { Header = header };
@@ -171,7 +171,7 @@ internal sealed record AppendEntriesResponse(
     long MatchIndex,
     long ConflictTerm,
     long ConflictIndex,
-    bool NeedsSnapshot = false) : IPeerAnswer
+    bool NeedsSnapshot = false) : IPeerResponse
 {
     /// <inheritdoc />
     public IPeerMessage With(PeerHeader header) => this with { Header = header };
@@ -187,7 +187,7 @@ internal sealed record Heartbeat(PeerHeader Header, long Sequence) : IPeerMessag
     /// <summary>
     /// The digest of the leader's copy of this follower's capabilities; 0 if it has none, null if it does not request them.
     /// </summary>
-    public ulong? KnownAbilities { get; init; }
+    public ulong? KnownCapabilities { get; init; }
 
     /// <summary>
     /// The revision of the leader's copy of this follower's integrity report; 0 if it has none, null if it does not request
@@ -207,13 +207,13 @@ internal sealed record Heartbeat(PeerHeader Header, long Sequence) : IPeerMessag
 /// The header, with the follower's term. A higher term than the leader's makes the leader step down.
 /// </param>
 /// <param name="Sequence">The sequence number of the heartbeat.</param>
-internal sealed record HeartbeatResponse(PeerHeader Header, long Sequence) : IPeerAnswer
+internal sealed record HeartbeatResponse(PeerHeader Header, long Sequence) : IPeerResponse
 {
     /// <summary>The digest of the follower's capabilities; null if the leader did not request it.</summary>
-    public ulong? AbilitiesDigest { get; init; }
+    public ulong? CapabilitiesDigest { get; init; }
 
     /// <summary>The follower's capabilities, if the leader does not have them yet; otherwise null.</summary>
-    public Abilities? Abilities { get; init; }
+    public Capabilities? Capabilities { get; init; }
 
     /// <summary>
     /// The reason why the follower cannot serve clients (for example, its state machine has no state); null if it can.
@@ -223,8 +223,8 @@ internal sealed record HeartbeatResponse(PeerHeader Header, long Sequence) : IPe
     /// <summary>The progress of the follower's state machine; null if not reported.</summary>
     public StateReport? State { get; init; }
 
-    /// <summary>Whether the follower would currently accept a <see cref="Rest"/> message.</summary>
-    public bool MayRest { get; init; }
+    /// <summary>Whether the follower would currently accept a <see cref="Quiesce"/> message.</summary>
+    public bool CanQuiesce { get; init; }
 
     /// <summary>The revision of the follower's integrity report; null if the leader did not request it.</summary>
     public ulong? ReportRevision { get; init; }

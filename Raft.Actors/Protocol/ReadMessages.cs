@@ -22,7 +22,7 @@ internal sealed record RequestReadIndex(PeerHeader Header, long Sequence) : IPee
 /// <param name="Index">
 /// The leader's commit index, which covers every entry that was committed before the request was sent.
 /// </param>
-internal sealed record ReadIndexResponse(PeerHeader Header, long Sequence, long Index) : IPeerAnswer
+internal sealed record ReadIndexResponse(PeerHeader Header, long Sequence, long Index) : IPeerResponse
 {
     /// <inheritdoc />
     public IPeerMessage With(PeerHeader header) => this with { Header = header };

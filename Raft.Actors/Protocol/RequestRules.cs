@@ -3,14 +3,14 @@ namespace Raft.Actors.Protocol;
 /// <summary>
 /// The routing, retry and size properties of a request. Clients, mailboxes, followers and leaders all look them up here.
 /// </summary>
-/// <param name="Answerer">The server that handles the request.</param>
+/// <param name="ServedBy">The server that handles the request.</param>
 /// <param name="Effect">Whether the request changes state, and whether it is idempotent.</param>
-/// <param name="Passing">How a follower forwards it to the leader when <c>raft.apply-on-follower = forward</c>.</param>
+/// <param name="Forwarding">How a follower forwards it to the leader when <c>raft.apply-on-follower = forward</c>.</param>
 /// <param name="Bytes">The payload size in bytes; 0 for a request that holds only a few numbers.</param>
-internal readonly record struct RequestRules(Answerer Answerer, Effect Effect, Passing Passing = Passing.Never, int Bytes = 0)
+internal readonly record struct RequestRules(ServedBy ServedBy, RequestEffect Effect, ForwardingMode Forwarding = ForwardingMode.Never, int Bytes = 0)
 {
     /// <summary>Whether the request is idempotent, and therefore safe to retry.</summary>
-    public bool IsRepeatable => Effect != Effect.EachCopy;
+    public bool IsIdempotent => Effect != RequestEffect.NonIdempotent;
 
     /// <summary>The number of bytes that the request counts toward size limits.</summary>
     public int Size => LogEntry.Overhead + Bytes;
@@ -19,33 +19,33 @@ internal readonly record struct RequestRules(Answerer Answerer, Effect Effect, P
     public static RequestRules Of(IRaftRequest request) => request switch
     {
         Apply apply => new(
-            Answerer.Log, apply.Session is null ? Effect.EachCopy : Effect.Once, Passing.Watched,
+            ServedBy.Log, apply.Session is null ? RequestEffect.NonIdempotent : RequestEffect.Idempotent, ForwardingMode.Tracked,
             SizeOf(apply.Command) + apply.Extensions.Length),
         Read { Consistency: ReadConsistency.Stale or ReadConsistency.Follower or ReadConsistency.Bounded } read =>
-            new(Answerer.AnyServer, Effect.None, Bytes: SizeOf(read.Query)),
-        Read read => new(Answerer.Leader, Effect.None, Passing.Watched, SizeOf(read.Query)),
-        ApplyBarrier => new(Answerer.Log, Effect.None, Passing.Watched),
-        RegisterSession or KeepSessionAlive or CloseSession => new(Answerer.Log, Effect.Once, Passing.Watched),
-        VerifyReplicas => new(Answerer.Log, Effect.Once, Passing.Watched),
-        SkipEntry => new(Answerer.Log, Effect.EachCopy, Passing.Watched),
+            new(ServedBy.AnyServer, RequestEffect.None, Bytes: SizeOf(read.Query)),
+        Read read => new(ServedBy.Leader, RequestEffect.None, ForwardingMode.Tracked, SizeOf(read.Query)),
+        ApplyBarrier => new(ServedBy.Log, RequestEffect.None, ForwardingMode.Tracked),
+        RegisterSession or KeepSessionAlive or CloseSession => new(ServedBy.Log, RequestEffect.Idempotent, ForwardingMode.Tracked),
+        VerifyReplicas => new(ServedBy.Log, RequestEffect.Idempotent, ForwardingMode.Tracked),
+        SkipEntry => new(ServedBy.Log, RequestEffect.NonIdempotent, ForwardingMode.Tracked),
 
         // The client sends a restore directly to the leader, so the snapshot is not transmitted twice. Only the last step
         // changes the state.
-        BeginRestore => new(Answerer.Log, Effect.None),
-        RestoreBlock block => new(Answerer.Log, Effect.None, Bytes: block.Bytes.Length),
-        CompleteRestore => new(Answerer.Log, Effect.Once),
+        BeginRestore => new(ServedBy.Log, RequestEffect.None),
+        RestoreBlock block => new(ServedBy.Log, RequestEffect.None, Bytes: block.Bytes.Length),
+        CompleteRestore => new(ServedBy.Log, RequestEffect.Idempotent),
 
-        VerifyLeader => new(Answerer.Leader, Effect.None),
-        MembershipRequest => new(Answerer.Leader, Effect.EachCopy, Passing.Watched),
-        TransferLeadership => new(Answerer.Leader, Effect.EachCopy, Passing.Unwatched),
+        VerifyLeader => new(ServedBy.Leader, RequestEffect.None),
+        MembershipRequest => new(ServedBy.Leader, RequestEffect.NonIdempotent, ForwardingMode.Tracked),
+        TransferLeadership => new(ServedBy.Leader, RequestEffect.NonIdempotent, ForwardingMode.Untracked),
 
-        GetLeader or GetStatus or ReadChanges => new(Answerer.AnyServer, Effect.None),
-        GetConfiguration => new(Answerer.AskedServer, Effect.None),
+        GetLeader or GetStatus or ReadChanges => new(ServedBy.AnyServer, RequestEffect.None),
+        GetConfiguration => new(ServedBy.AddressedServer, RequestEffect.None),
 
         // A retry may reach a different server, where it would have a different effect.
-        TakeSnapshot or ReadSnapshot or ReloadSettings or Shutdown or Bootstrap or PledgeBootstrap or DescribeServer
-            or UnreadableRequest => new(Answerer.AskedServer, Effect.EachCopy),
-        _ => new(Answerer.Nobody, Effect.EachCopy),
+        TakeSnapshot or ReadSnapshot or ReloadSettings or Shutdown or Bootstrap or DiscoveryVoteRequest or DescribeServer
+            or UnreadableRequest => new(ServedBy.AddressedServer, RequestEffect.NonIdempotent),
+        _ => new(ServedBy.Unknown, RequestEffect.NonIdempotent),
     };
 
     // An application object's size is unknown until it is encoded, so it counts as 0 bytes. The limit on the number of
@@ -60,16 +60,16 @@ internal readonly record struct RequestRules(Answerer Answerer, Effect Effect, P
 }
 
 /// <summary>Identifies the server that handles a request.</summary>
-internal enum Answerer
+internal enum ServedBy
 {
     /// <summary>No server: the request type is not one of the library's.</summary>
-    Nobody,
+    Unknown,
 
     /// <summary>Any server; a client may pick any.</summary>
     AnyServer,
 
     /// <summary>The addressed server, on its own behalf; a client tries the leader first.</summary>
-    AskedServer,
+    AddressedServer,
 
     /// <summary>The leader.</summary>
     Leader,
@@ -79,27 +79,27 @@ internal enum Answerer
 }
 
 /// <summary>The effect of a request on the state, which determines whether it can be retried.</summary>
-internal enum Effect
+internal enum RequestEffect
 {
     /// <summary>The request never changes the state, whether or not it completes.</summary>
     None,
 
     /// <summary>The request may change the state, but duplicates have no further effect.</summary>
-    Once,
+    Idempotent,
 
     /// <summary>Every duplicate of the request may change the state again.</summary>
-    EachCopy,
+    NonIdempotent,
 }
 
 /// <summary>The ways in which a follower forwards a request to the leader.</summary>
-internal enum Passing
+internal enum ForwardingMode
 {
     /// <summary>The request is not forwarded. The follower responds itself, possibly with <see cref="NotLeader"/>.</summary>
     Never,
 
     /// <summary>The response returns through the follower, which detects the loss of the leader.</summary>
-    Watched,
+    Tracked,
 
     /// <summary>The leader responds to the client directly, even after it has stepped down.</summary>
-    Unwatched,
+    Untracked,
 }

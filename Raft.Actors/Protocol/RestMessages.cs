@@ -9,7 +9,7 @@ namespace Raft.Actors.Protocol;
 /// <param name="Token">
 /// Identifies this quiescent period of the two servers. It is random, so no other process can renew it.
 /// </param>
-internal sealed record Rest(PeerHeader Header, ulong Token) : IPeerMessage
+internal sealed record Quiesce(PeerHeader Header, ulong Token) : IPeerMessage
 {
     /// <inheritdoc />
     public IPeerMessage With(PeerHeader header) => this with { Header = header };
@@ -21,7 +21,7 @@ internal sealed record Rest(PeerHeader Header, ulong Token) : IPeerMessage
 /// <param name="Header">The header of any one of these groups, which is checked against the sender's certificate.</param>
 /// <param name="Digest">The sum of the groups' quiescence tokens.</param>
 /// <param name="Tokens">The tokens themselves; empty while both processes are known to have the same set.</param>
-internal sealed record Pulse(PeerHeader Header, ulong Digest, ImmutableArray<ulong> Tokens) : IPeerMessage
+internal sealed record CoalescedHeartbeat(PeerHeader Header, ulong Digest, ImmutableArray<ulong> Tokens) : IPeerMessage
 {
     /// <summary>
     /// The token limit, which fills half of Akka.Remote's default frame. Additional groups shared by two processes stay

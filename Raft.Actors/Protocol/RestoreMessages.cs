@@ -29,8 +29,8 @@ public sealed record BeginRestore(long Bytes, uint Checksum) : RestoreRequest;
 /// <param name="Offset">The byte offset of the chunk within the content.</param>
 /// <param name="Bytes">The chunk: at least one byte, and at most <c>raft.admission.max-command-bytes</c>.</param>
 /// <remarks>
-/// The response is <see cref="RestoreBlockTaken"/>, even for a duplicate or out-of-order chunk. Continue from its
-/// <see cref="RestoreBlockTaken.Offset"/>.
+/// The response is <see cref="RestoreBlockAccepted"/>, even for a duplicate or out-of-order chunk. Continue from its
+/// <see cref="RestoreBlockAccepted.Offset"/>.
 /// </remarks>
 public sealed record RestoreBlock(long RestoreId, long Offset, ReadOnlyMemory<byte> Bytes) : RestoreRequest;
 
@@ -58,7 +58,7 @@ public sealed record RestoreBegun(long RestoreId, long Offset) : IRaftReply;
 /// <summary>The response to <see cref="RestoreBlock"/>, which reports the upload's progress.</summary>
 /// <param name="RestoreId">The ID of the restore.</param>
 /// <param name="Offset">The number of bytes that the group has. The next chunk must start at this offset.</param>
-public sealed record RestoreBlockTaken(long RestoreId, long Offset) : IRaftReply;
+public sealed record RestoreBlockAccepted(long RestoreId, long Offset) : IRaftReply;
 
 /// <summary>
 /// The response to a successful <see cref="CompleteRestore"/>. The state has been replaced, and subsequent reads reflect it.

@@ -16,11 +16,11 @@ public sealed record RegisterSession : IRaftRequest
 /// response is <see cref="SessionKeptAlive"/> or <see cref="SessionExpired"/>.
 /// </summary>
 /// <param name="SessionId">The ID of the session.</param>
-/// <param name="LowestUnanswered">
+/// <param name="LowestPendingSequence">
 /// The lowest sequence number (at least 1) whose result the client may still request. Commands with a lower number are no
 /// longer applied.
 /// </param>
-public sealed record KeepSessionAlive(long SessionId, long LowestUnanswered) : IRaftRequest;
+public sealed record KeepSessionAlive(long SessionId, long LowestPendingSequence) : IRaftRequest;
 
 /// <summary>
 /// Closes a session and discards its retained results. The response is <see cref="SessionClosed"/>, even if the session has
@@ -32,11 +32,11 @@ public sealed record CloseSession(long SessionId) : IRaftRequest;
 /// <summary>The response to a successful <see cref="RegisterSession"/>.</summary>
 /// <param name="SessionId">The ID of the session, which is the index of the entry that registered it.</param>
 /// <param name="Timeout">The idle time after which the session expires, measured by the leader's clock.</param>
-/// <param name="MaxAnswers">
+/// <param name="MaxResults">
 /// The number of results that the session retains (<c>raft.sessions.max-results</c>). A command's sequence number must be
 /// less than the lowest pending sequence number plus this value.
 /// </param>
-public sealed record SessionRegistered(long SessionId, TimeSpan Timeout, int MaxAnswers) : IRaftReply;
+public sealed record SessionRegistered(long SessionId, TimeSpan Timeout, int MaxResults) : IRaftReply;
 
 /// <summary>The response to a successful <see cref="KeepSessionAlive"/>. The session's idle timeout has been reset.</summary>
 /// <param name="SessionId">The ID of the session.</param>
@@ -84,7 +84,7 @@ public sealed record SessionLimitReached(string Reason) : RaftFailure(Outcome.No
 /// Done if the command was applied but its result exceeded <c>raft.sessions.max-result-bytes</c>. Unknown if the client had
 /// already released this sequence number; the command was then applied earlier or never will be.
 /// </param>
-public sealed record AnswerNotKept(long SessionId, long Sequence, Outcome Outcome) : RaftFailure(Outcome)
+public sealed record ResultNotRetained(long SessionId, long Sequence, Outcome Outcome) : RaftFailure(Outcome)
 {
     /// <inheritdoc />
     public override bool IsPermanent => true;

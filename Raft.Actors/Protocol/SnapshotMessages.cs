@@ -69,7 +69,7 @@ public enum InstallStatus : byte
 /// <param name="Offset">
 /// While receiving, the number of bytes that the follower has, which is the offset of the next chunk.
 /// </param>
-internal sealed record InstallSnapshotResponse(PeerHeader Header, long Sequence, InstallStatus Status, long Offset) : IPeerAnswer
+internal sealed record InstallSnapshotResponse(PeerHeader Header, long Sequence, InstallStatus Status, long Offset) : IPeerResponse
 {
     /// <inheritdoc />
     public IPeerMessage With(PeerHeader header) => this with { Header = header };
@@ -100,6 +100,6 @@ public sealed record SnapshotStatus(long Index, long Term, long Size)
 /// or is abandoned.
 /// </summary>
 /// <param name="RestoreId">The ID of the restore, which is the index of its first log entry.</param>
-/// <param name="BytesTaken">The number of bytes received so far.</param>
+/// <param name="BytesReceived">The number of bytes received so far.</param>
 /// <param name="Bytes">The total size in bytes.</param>
-public sealed record RestoreStatus(long RestoreId, long BytesTaken, long Bytes);
+public sealed record RestoreStatus(long RestoreId, long BytesReceived, long Bytes);

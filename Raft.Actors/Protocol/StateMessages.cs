@@ -12,8 +12,8 @@ namespace Raft.Actors.Protocol;
 /// <param name="Mark">
 /// The state machine's description of the state that it already has; empty to request the full state.
 /// </param>
-internal sealed record StateWanted(
-    PeerHeader Header, long Stream, long Offset, bool IsRepeated, Lineage Lineage, ReadOnlyMemory<byte> Mark) : IPeerAnswer
+internal sealed record StateTransferRequest(
+    PeerHeader Header, long Stream, long Offset, bool IsRepeated, Lineage Lineage, ReadOnlyMemory<byte> Mark) : IPeerResponse
 {
     /// <summary>The maximum length of <see cref="Mark"/> in bytes.</summary>
     public const int MaxMarkBytes = 1024;
@@ -31,7 +31,7 @@ internal sealed record StateWanted(
 /// The CRC-32C of the stream up to the end of this chunk. It prevents mixing chunks of two different views of the state.
 /// </param>
 /// <param name="IsLast">Whether this is the last chunk.</param>
-internal sealed record StatePiece(
+internal sealed record StateChunk(
     PeerHeader Header, long Stream, long Offset, ReadOnlyMemory<byte> Bytes, uint Checksum, bool IsLast) : IPeerMessage
 {
     /// <inheritdoc />

@@ -10,7 +10,7 @@ namespace Raft.Actors.Protocol;
 /// </param>
 /// <param name="Prefix">The key prefix to filter by; empty for all keys.</param>
 /// <remarks>
-/// The response is <see cref="ChangesRead"/>, <see cref="ChangesForgotten"/>, or <see cref="InvalidRequest"/> if the state
+/// The response is <see cref="ChangesRead"/>, <see cref="ChangesCompacted"/>, or <see cref="InvalidRequest"/> if the state
 /// machine does not publish changes. Continue from <see cref="ChangesRead.Next"/>, on this or another server, to receive
 /// every change exactly once. Changes are pulled, so a slow reader costs the server no memory.
 /// </remarks>
@@ -40,16 +40,16 @@ public sealed record ChangesRead(long Next, ImmutableArray<KeyChange> Changes) :
 /// The failure returned when the requested changes are no longer available, because they were compacted into a snapshot or
 /// exceed the server's change history. Another server may still have them.
 /// </summary>
-/// <param name="Forgotten">
+/// <param name="CompactedIndex">
 /// The highest index whose changes this server no longer has. Read the current state, then resume watching after the index
 /// that the read returns.
 /// </param>
-public sealed record ChangesForgotten(long Forgotten) : RaftFailure(Outcome.NotDone)
+public sealed record ChangesCompacted(long CompactedIndex) : RaftFailure(Outcome.NotDone)
 {
     /// <inheritdoc />
     public override bool IsPermanent => true;
 
     /// <inheritdoc />
     public override string Message =>
-        $"changes up to index {Forgotten} have been compacted; read the current state, then watch from the index after that read";
+        $"changes up to index {CompactedIndex} have been compacted; read the current state, then watch from the index after that read";
 }

@@ -15,7 +15,7 @@ internal static class FrameSizeCheck
     public const int Overhead = 4 * 1024;
 
     /// <summary>Returns the maximum frame size of an actor system in bytes; unlimited if remoting is disabled.</summary>
-    public static long LargestOf(ActorSystem system) => ((ExtendedActorSystem)system).Provider.DefaultAddress.HasLocalScope
+    public static long GetMaxFrameSize(ActorSystem system) => ((ExtendedActorSystem)system).Provider.DefaultAddress.HasLocalScope
         ? long.MaxValue
         : system.Settings.Config.GetStringList("akka.remote.enabled-transports", [])
             .Max(transport => system.Settings.Config.GetByteSize($"{transport}.maximum-frame-size", null)) ?? long.MaxValue;
@@ -28,8 +28,8 @@ internal static class FrameSizeCheck
     /// </exception>
     public static void Validate(Config systemConfig, RaftSettings settings)
     {
-        var (limit, limitName) = settings.Intake.MaxCommandBytes >= settings.Replication.MaxBytesPerMessage
-            ? (settings.Intake.MaxCommandBytes, "raft.intake.max-command-bytes")
+        var (limit, limitName) = settings.Admission.MaxCommandBytes >= settings.Replication.MaxBytesPerMessage
+            ? (settings.Admission.MaxCommandBytes, "raft.intake.max-command-bytes")
             : (settings.Replication.MaxBytesPerMessage, "raft.replication.max-bytes-per-message");
         foreach (var transport in systemConfig.GetStringList("akka.remote.enabled-transports", []))
         {

@@ -32,7 +32,7 @@ public static class RaftRemoting
     /// </example>
     public static Config Defaults { get; } =
         ConfigurationFactory.FromResource("Raft.Actors.remoting.conf", typeof(RaftRemoting).Assembly)
-            .WithFallback(GroupSections.Under("akka", RaftSettings.DefaultConfig().GetValue("akka")));
+            .WithFallback(GroupSections.WrapSection("akka", RaftSettings.DefaultConfig().GetValue("akka")));
 
     /// <summary>
     /// Loads this server's certificate and the trusted certificate authorities, to report configuration errors before
@@ -83,11 +83,11 @@ public static class RaftRemoting
         }
 
         var host = systemConfig.GetString($"{Tcp}.hostname", string.Empty);
-        return IsOfThisMachine(host) ? null
+        return IsLoopback(host) ? null
             : $"Akka.Remote listens on {(host.Length == 0 ? "all addresses" : host)} ({Tcp}.hostname) without mutual TLS";
     }
 
-    private static bool IsOfThisMachine(string host)
+    private static bool IsLoopback(string host)
     {
         try
         {
@@ -105,7 +105,7 @@ public static class RaftRemoting
     {
         if (!identity.AuthorityFiles.IsEmpty)
         {
-            _ = SocketTransport.ReadAuthorities(new GroupPolicy(identity));
+            _ = SocketTransport.ReadAuthorities(new GroupCertificatePolicy(identity));
         }
 
         if (!systemConfig.GetBoolean($"{Tcp}.ssl.certificate.use-thumbprint-over-file", false))
@@ -116,18 +116,18 @@ public static class RaftRemoting
             {
                 foreach (var group in GroupSections.Names(systemConfig))
                 {
-                    RequireOwn(
+                    RequireOwnIdentity(
                         identity, own, section.GetString("path"),
-                        GroupSections.Of(systemConfig, group).WithFallback(RaftSettings.DefaultConfig()));
+                        GroupSections.ForGroup(systemConfig, group).WithFallback(RaftSettings.DefaultConfig()));
                 }
             }
         }
     }
 
-    private static void RequireOwn(IdentitySettings identity, X509Certificate2 own, string path, Config config)
+    private static void RequireOwnIdentity(IdentitySettings identity, X509Certificate2 own, string path, Config config)
     {
-        var server = new HolderName(config.GetString("raft.group"), config.GetString("raft.server-id"));
-        var holder = CertificateHolder.Of(own, identity.Listed);
+        var server = new PrincipalName(config.GetString("raft.group"), config.GetString("raft.server-id"));
+        var holder = CertificateIdentity.Of(own, identity.ListedCertificates);
         if (server.Name.Length > 0 && !holder.Servers.Contains(server))
         {
             throw new RaftConfigurationException(

@@ -21,7 +21,7 @@ internal sealed class RaftTransport : Transport
     private const string Setting = "raft.remoting.transport";
 
     private readonly Transport _inner;
-    private readonly FrontDoor? _door;
+    private readonly InboundFilter? _filter;
 
     /// <summary>Creates the transport. Called by Akka.Remote.</summary>
     /// <param name="system">The actor system.</param>
@@ -32,14 +32,14 @@ internal sealed class RaftTransport : Transport
         ArgumentNullException.ThrowIfNull(config);
         (System, Config) = (system, config);
         var identity = IdentitySettings.Create(system.Settings.Config);
-        var door = DoorSettings.Create(system);
-        Require(identity, door, config.GetBoolean("enable-ssl", false));
-        _inner = Make(system, config, identity);
-        _door = door.Enabled
-            ? new FrontDoor(
+        var filter = InboundFilterSettings.Create(system);
+        ValidateTlsSettings(identity, filter, config.GetBoolean("enable-ssl", false));
+        _inner = Create(system, config, identity);
+        _filter = filter.Enabled
+            ? new InboundFilter(
                 system,
-                door,
-                new HolderRules(identity, _inner is SocketTransport { ChecksHosts: true }),
+                filter,
+                new IdentityRules(identity, _inner is SocketTransport { ChecksHosts: true }),
                 _inner.MaximumPayloadBytes)
             : null;
         SchemeIdentifier = _inner.SchemeIdentifier;
@@ -50,15 +50,15 @@ internal sealed class RaftTransport : Transport
     public override async Task<(Address, TaskCompletionSource<IAssociationEventListener>)> Listen()
     {
         var (address, inner) = await _inner.Listen().ConfigureAwait(false);
-        if (_door is not { } door)
+        if (_filter is not { } filter)
         {
             return (address, inner);
         }
 
-        door.ListensAt(address);
+        filter.SetLocalAddress(address);
         var listener = new TaskCompletionSource<IAssociationEventListener>();
         _ = listener.Task.ContinueWith(
-            given => inner.TrySetResult(door.Before(given.Result)),
+            given => inner.TrySetResult(filter.WrapListener(given.Result)),
             CancellationToken.None,
             TaskContinuationOptions.OnlyOnRanToCompletion | TaskContinuationOptions.ExecuteSynchronously,
             TaskScheduler.Default);
@@ -72,7 +72,7 @@ internal sealed class RaftTransport : Transport
     public override async Task<AssociationHandle> Associate(Address remoteAddress)
     {
         var connection = await _inner.Associate(remoteAddress).ConfigureAwait(false);
-        return _door?.On(connection) ?? connection;
+        return _filter?.WrapConnection(connection) ?? connection;
     }
 
     /// <inheritdoc />
@@ -82,7 +82,7 @@ internal sealed class RaftTransport : Transport
     public override Task<bool> ManagementCommand(object message) => _inner.ManagementCommand(message);
 
     /// <summary>Rejects <c>raft.tls</c> settings that would otherwise be silently ignored.</summary>
-    private static void Require(IdentitySettings identity, DoorSettings door, bool isSecure)
+    private static void ValidateTlsSettings(IdentitySettings identity, InboundFilterSettings filter, bool isSecure)
     {
         if (!identity.AuthorityFiles.IsEmpty && !isSecure)
         {
@@ -90,7 +90,7 @@ internal sealed class RaftTransport : Transport
                 "raft.tls.authority is set, but has no effect without akka.remote.dot-netty.tcp.enable-ssl = on");
         }
 
-        if (identity.Mode != IdentityMode.Off && !door.Enabled)
+        if (identity.Mode != IdentityMode.Off && !filter.Enabled)
         {
             throw new RaftConfigurationException(
                 "raft.tls.identities requires raft.inbound-filter.enabled = on, because the inbound filter enforces sender "
@@ -98,29 +98,29 @@ internal sealed class RaftTransport : Transport
         }
     }
 
-    private static Transport Make(ActorSystem system, Config config, IdentitySettings identity)
+    private static Transport Create(ActorSystem system, Config config, IdentitySettings identity)
     {
         var settings = system.Settings.Config.WithFallback(RaftSettings.DefaultConfig());
         switch (settings.GetString(Setting))
         {
             case "sockets":
-                return MakeSockets(system, config, identity);
+                return CreateSocketTransport(system, config, identity);
             case "dot-netty" when config.GetBoolean("enable-ssl", false):
                 throw new RaftConfigurationException(
                     $"{Setting} = dot-netty cannot be combined with akka.remote.dot-netty.tcp.enable-ssl = on: that transport "
                     + $"shuts down the whole process when a peer's certificate is rejected; use sockets");
             case "dot-netty":
-                return MakeAkkas(system, config);
+                return CreateDotNettyTransport(system, config);
             case var other:
                 throw new RaftConfigurationException($"{Setting} = '{other}': use sockets or dot-netty");
         }
     }
 
-    private static SocketTransport MakeSockets(ActorSystem system, Config config, IdentitySettings identity)
+    private static SocketTransport CreateSocketTransport(ActorSystem system, Config config, IdentitySettings identity)
     {
         try
         {
-            return new SocketTransport(system, config, new GroupPolicy(identity));
+            return new SocketTransport(system, config, new GroupCertificatePolicy(identity));
         }
         catch (ConfigurationException wrong)
         {
@@ -130,7 +130,7 @@ internal sealed class RaftTransport : Transport
 
     // The class is not public, so it is instantiated by name, as Akka.Remote does. Address reuse is disabled because it lets
     // several processes listen on one port; .NET lets a restarted server rebind its port immediately anyway.
-    private static Transport MakeAkkas(ActorSystem system, Config config) =>
+    private static Transport CreateDotNettyTransport(ActorSystem system, Config config) =>
         (Transport)Activator.CreateInstance(
             Type.GetType(AkkaTransport, throwOnError: true)!,
             BindingFlags.Instance | BindingFlags.Public | BindingFlags.DoNotWrapExceptions,

@@ -50,7 +50,7 @@ internal sealed class Commitment
         }
 
         _voters = voters;
-        return Recount();
+        return Recalculate();
     }
 
     /// <summary>
@@ -66,17 +66,17 @@ internal sealed class Commitment
         }
 
         _matchIndexes[server] = matchIndex;
-        return Recount();
+        return Recalculate();
     }
 
     /// <summary>Prevents entries after the given index from committing, even if a majority has them.</summary>
     public void LimitTo(long index)
     {
         _limit = index;
-        Recount();
+        Recalculate();
     }
 
-    private bool Recount()
+    private bool Recalculate()
     {
         if (_voters.IsEmpty)
         {

@@ -13,13 +13,13 @@ internal static class EntryRules
     /// <summary>
     /// The highest valid index. Reaching it at a million entries per second would take a hundred thousand years.
     /// </summary>
-    public const long HighestIndex = TermLimits.Highest;
+    public const long MaxIndex = TermLimits.MaxTerm;
 
     /// <summary>Returns the reason why the message is invalid, or null if it is valid.</summary>
-    public static string? WhyNot(AppendEntries append)
+    public static string? GetValidationError(AppendEntries append)
     {
         var (entries, term) = (append.Entries, append.PrevLogTerm);
-        if (append.PrevLogIndex < 0 || append.PrevLogIndex > HighestIndex)
+        if (append.PrevLogIndex < 0 || append.PrevLogIndex > MaxIndex)
         {
             return $"index {append.PrevLogIndex} is out of range";
         }
@@ -29,12 +29,12 @@ internal static class EntryRules
             return $"entry {append.PrevLogIndex} has term {term}, which is later than the leader's term {append.Header.Term}";
         }
 
-        for (var place = 0; place < entries.Length; place++)
+        for (var i = 0; i < entries.Length; i++)
         {
-            var entry = entries[place];
-            if (entry.Index != append.PrevLogIndex + 1 + place)
+            var entry = entries[i];
+            if (entry.Index != append.PrevLogIndex + 1 + i)
             {
-                return $"found entry {entry.Index} where entry {append.PrevLogIndex + 1 + place} was expected";
+                return $"found entry {entry.Index} where entry {append.PrevLogIndex + 1 + i} was expected";
             }
 
             if (entry.Term < term || entry.Term > append.Header.Term)
@@ -44,7 +44,7 @@ internal static class EntryRules
             }
 
             term = entry.Term;
-            if (WhyUnreadable(entry) is { } unreadable)
+            if (GetDecodeError(entry) is { } unreadable)
             {
                 return $"entry {entry.Index} cannot be decoded: {unreadable}";
             }
@@ -54,7 +54,7 @@ internal static class EntryRules
     }
 
     /// <summary>Decodes an entry whose data the library itself interprets, and returns the error or null.</summary>
-    private static string? WhyUnreadable(LogEntry entry)
+    private static string? GetDecodeError(LogEntry entry)
     {
         if (entry.Kind is not (EntryKind.Configuration or EntryKind.SkipEntry) && !IntegrityFormat.IsCheckEntry(entry))
         {

@@ -16,13 +16,13 @@ internal sealed class FollowerActors(Server server, IActorRef replicator, IActor
     /// The index from which the follower catches up after a snapshot transfer, using entries that would otherwise be
     /// compacted. Null once it has them.
     /// </summary>
-    public long? GoesOnFrom { get; set; }
+    public long? CatchUpFrom { get; set; }
 
     /// <summary>The index after which entries are retained for this follower; null if none are.</summary>
-    public long? NeedsFrom => Transfer?.Snapshot.Index ?? GoesOnFrom;
+    public long? RetainEntriesAfter => Transfer?.Snapshot.Index ?? CatchUpFrom;
 
     /// <summary>The transfer progress that was last published to observers.</summary>
-    public SnapshotTransfer? ToldTransfer { get; set; }
+    public SnapshotTransfer? PublishedTransfer { get; set; }
 
     /// <summary>The earliest time at which a failed transfer may be retried.</summary>
     public TimeSpan NoTransferBefore { get; set; }
@@ -34,7 +34,7 @@ internal sealed class FollowerActors(Server server, IActorRef replicator, IActor
     public JournalIdentity KnownJournal => Journal.IsNone ? Progress?.Journal ?? default : Journal;
 
     /// <summary>The capabilities that the follower announced in this term; null if it has announced none.</summary>
-    public Abilities? Abilities { get; private set; }
+    public Capabilities? Capabilities { get; private set; }
 
     /// <summary>
     /// The reason why the follower cannot serve clients, from its last heartbeat response; null if it reported none.
@@ -42,7 +42,7 @@ internal sealed class FollowerActors(Server server, IActorRef replicator, IActor
     public string? NotServing { get; private set; }
 
     /// <summary>The send time of the last acknowledged heartbeat. The follower's report is at least this recent.</summary>
-    public TimeSpan? AnsweredSentAt { get; private set; }
+    public TimeSpan? AcknowledgedSentAt { get; private set; }
 
     /// <summary>
     /// The progress of the follower's state machine, from its last heartbeat response; null if not reported.
@@ -55,19 +55,19 @@ internal sealed class FollowerActors(Server server, IActorRef replicator, IActor
     /// <summary>
     /// The arrival time of the last heartbeat response, regardless of journal identity; null before the first.
     /// </summary>
-    public TimeSpan? HeardAt { get; private set; }
+    public TimeSpan? LastResponseAt { get; private set; }
 
     /// <summary>Whether the follower is ready to quiesce, according to its last heartbeat response.</summary>
-    public bool MayRest { get; private set; }
+    public bool CanQuiesce { get; private set; }
 
     /// <summary>The follower's quiescence token; null while it receives regular heartbeats.</summary>
-    public ulong? RestToken { get; set; }
+    public ulong? QuiescenceToken { get; set; }
 
     /// <summary>
     /// The last time that a coalesced heartbeat renewed the follower's most recent quiescence; null if it has not quiesced in
     /// this term.
     /// </summary>
-    public TimeSpan? RestedUntil { get; set; }
+    public TimeSpan? QuiescentUntil { get; set; }
 
     /// <summary>The replicator's latest progress report.</summary>
     public FollowerProgress? Progress { get; set; }
@@ -80,16 +80,16 @@ internal sealed class FollowerActors(Server server, IActorRef replicator, IActor
     /// <summary>Records the status that the follower reported in a heartbeat response.</summary>
     public void OnHeartbeatAcknowledged(HeartbeatAcknowledged acknowledged, TimeSpan now)
     {
-        (Journal, HeardAt, AnsweredSentAt) = (acknowledged.Header.Journal, now, acknowledged.SentAt);
-        (Abilities, NotServing, State) = (acknowledged.Abilities, acknowledged.NotServing, acknowledged.State);
-        (MayRest, Report) = (acknowledged.MayRest, acknowledged.Report);
+        (Journal, LastResponseAt, AcknowledgedSentAt) = (acknowledged.Header.Journal, now, acknowledged.SentAt);
+        (Capabilities, NotServing, State) = (acknowledged.Capabilities, acknowledged.NotServing, acknowledged.State);
+        (CanQuiesce, Report) = (acknowledged.CanQuiesce, acknowledged.Report);
     }
 
     /// <summary>For a removed server, the index of the configuration that removed it.</summary>
     public long RemovedAt { get; set; }
 
     /// <summary>For a server whose removal is committed, the deadline for informing it of the removal.</summary>
-    public TimeSpan? LeavesUntil { get; set; }
+    public TimeSpan? RemovalDeadline { get; set; }
 }
 
 /// <summary>A snapshot transfer to a follower.</summary>

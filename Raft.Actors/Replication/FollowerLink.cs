@@ -28,25 +28,25 @@ internal sealed record FollowerLink(string Group, ServerId Leader, ServerId Foll
     /// the group's identity yet. A map's server that version 0.1.0 admitted to an ordinary group still replicates, but must
     /// not be counted.
     /// </summary>
-    public bool IsAnswer(PeerHeader header) =>
+    public bool IsResponseFromFollower(PeerHeader header) =>
         ProtocolVersion.IsSupported(header.Version) && header.Group == Group && header.From == Follower && header.To == Leader
         && (header.Identity is not { Kind: not GroupKind.Ordinary and var kind } || kind == Identity?.Kind)
-        && Identity?.RunsAnotherStateMachineThan(header.Identity) != true
-        && (Identity is not { Group: { IsNone: false } own }
-            || header.Identity is not { Group: { IsNone: false } theirs }
-            || own == theirs);
+        && Identity?.HasDifferentStateMachineThan(header.Identity) != true
+        && (Identity is not { Group: { IsNone: false } localGroup }
+            || header.Identity is not { Group: { IsNone: false } remoteGroup }
+            || localGroup == remoteGroup);
 
     /// <summary>
     /// Returns whether a response is from the leader's term. If its term is higher, notifies the leader's node so that it
     /// steps down.
     /// </summary>
-    public bool IsOfTerm(PeerHeader answer, IActorRef node)
+    public bool CheckTerm(PeerHeader response, IActorRef node)
     {
-        if (answer.Term > Term)
+        if (response.Term > Term)
         {
-            node.Tell(new LaterTermSeen(Follower, answer.Term));
+            node.Tell(new LaterTermSeen(Follower, response.Term));
         }
 
-        return answer.Term == Term;
+        return response.Term == Term;
     }
 }

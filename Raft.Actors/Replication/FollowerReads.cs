@@ -14,26 +14,26 @@ namespace Raft.Actors.Replication;
 internal sealed class FollowerReads<T>(long firstSequence)
 {
     // Only this many recent requests are tracked. Responses to older ones are ignored.
-    private const int Remembered = 16;
+    private const int HistorySize = 16;
 
     // The maximum number of read indexes waiting to be committed locally. Beyond it, a new one replaces the last, which only
     // overestimates staleness.
     private const int MaxConfirmed = 64;
 
-    private readonly Queue<(long Sequence, T Read)> _asking = new();
-    private readonly Queue<(long Index, T Read)> _committing = new();
+    private readonly Queue<(long Sequence, T Read)> _awaitingReadIndex = new();
+    private readonly Queue<(long Index, T Read)> _awaitingCommit = new();
     private readonly List<(long Index, TimeSpan SentAt)> _confirmed = [];
-    private readonly (long Sequence, TimeSpan SentAt)[] _sent = new (long, TimeSpan)[Remembered];
-    private long _wanted = firstSequence;
-    private long _asked = firstSequence;
-    private long _answered = firstSequence;
+    private readonly (long Sequence, TimeSpan SentAt)[] _sent = new (long, TimeSpan)[HistorySize];
+    private long _neededSequence = firstSequence;
+    private long _sentSequence = firstSequence;
+    private long _acknowledgedSequence = firstSequence;
     private bool _isLost;
 
     /// <summary>The number of pending reads.</summary>
-    public int Count => _asking.Count + _committing.Count;
+    public int Count => _awaitingReadIndex.Count + _awaitingCommit.Count;
 
     /// <summary>Whether no request is needed and no read index is waiting to be committed.</summary>
-    public bool IsIdle => _wanted <= _answered && _confirmed.Count == 0;
+    public bool IsIdle => _neededSequence <= _acknowledgedSequence && _confirmed.Count == 0;
 
     /// <summary>The latest time as of which this server has every committed entry; null if unknown.</summary>
     public TimeSpan? FreshAsOf { get; private set; }
@@ -41,41 +41,41 @@ internal sealed class FollowerReads<T>(long firstSequence)
     /// <summary>Adds a read and assigns it to the next request.</summary>
     public void Add(T read)
     {
-        Want();
-        _asking.Enqueue((_asked + 1, read));
+        ScheduleRequest();
+        _awaitingReadIndex.Enqueue((_sentSequence + 1, read));
     }
 
     /// <summary>Schedules a read index request, so that this server can determine its staleness.</summary>
-    public void Want() => _wanted = _asked + 1;
+    public void ScheduleRequest() => _neededSequence = _sentSequence + 1;
 
     /// <summary>
     /// Returns whether to send a request now: one is needed, and none is outstanding or the outstanding one is lost or has
     /// timed out.
     /// </summary>
-    public bool IsDue(TimeSpan now, TimeSpan patience) =>
-        _wanted > _answered && (_asked == _answered || _isLost || now - _sent[_asked % Remembered].SentAt >= patience);
+    public bool IsDue(TimeSpan now, TimeSpan timeout) =>
+        _neededSequence > _acknowledgedSequence && (_sentSequence == _acknowledgedSequence || _isLost || now - _sent[_sentSequence % HistorySize].SentAt >= timeout);
 
     /// <summary>Marks the outstanding requests as lost, because the leader has changed.</summary>
-    public void Lose() => _isLost = true;
+    public void MarkRequestsLost() => _isLost = true;
 
     /// <summary>Records that a request is being sent, and returns its sequence number.</summary>
-    public long Ask(TimeSpan now)
+    public long RecordRequest(TimeSpan now)
     {
-        _asked++;
-        _sent[_asked % Remembered] = (_asked, now);
+        _sentSequence++;
+        _sent[_sentSequence % HistorySize] = (_sentSequence, now);
         _isLost = false;
-        return _asked;
+        return _sentSequence;
     }
 
     /// <summary>Handles the leader's read index response. Late and duplicate responses are tolerated.</summary>
-    public void Answer(long sequence, long index)
+    public void OnResponse(long sequence, long index)
     {
-        if (sequence <= _answered || sequence > _asked || _sent[sequence % Remembered] is var sent && sent.Sequence != sequence)
+        if (sequence <= _acknowledgedSequence || sequence > _sentSequence || _sent[sequence % HistorySize] is var sent && sent.Sequence != sequence)
         {
             return;
         }
 
-        _answered = sequence;
+        _acknowledgedSequence = sequence;
         if (_confirmed.Count > 0)
         {
             // A previous leader may have returned a higher index. Waiting for that one too keeps the queue ordered, and is
@@ -89,14 +89,14 @@ internal sealed class FollowerReads<T>(long firstSequence)
         }
 
         _confirmed.Add((index, sent.SentAt));
-        while (_asking.TryPeek(out var first) && first.Sequence <= sequence)
+        while (_awaitingReadIndex.TryPeek(out var first) && first.Sequence <= sequence)
         {
-            _committing.Enqueue((index, _asking.Dequeue().Read));
+            _awaitingCommit.Enqueue((index, _awaitingReadIndex.Dequeue().Read));
         }
     }
 
     /// <summary>Removes and returns the reads that can be served at the given commit index, in arrival order.</summary>
-    public IReadOnlyList<T> Committed(long commitIndex)
+    public IReadOnlyList<T> TakeCommitted(long commitIndex)
     {
         var reached = _confirmed.Count - 1;
         while (reached >= 0 && _confirmed[reached].Index > commitIndex)
@@ -110,35 +110,35 @@ internal sealed class FollowerReads<T>(long firstSequence)
             _confirmed.RemoveRange(0, reached + 1);
         }
 
-        if (!_committing.TryPeek(out var oldest) || oldest.Index > commitIndex)
+        if (!_awaitingCommit.TryPeek(out var oldest) || oldest.Index > commitIndex)
         {
             return [];
         }
 
         var taken = new List<T>();
-        while (_committing.TryPeek(out var first) && first.Index <= commitIndex)
+        while (_awaitingCommit.TryPeek(out var first) && first.Index <= commitIndex)
         {
-            taken.Add(_committing.Dequeue().Read);
+            taken.Add(_awaitingCommit.Dequeue().Read);
         }
 
         return taken;
     }
 
     /// <summary>Removes and returns the reads that match a predicate, such as those that have timed out.</summary>
-    public IReadOnlyList<T> TakeWhere(Func<T, bool> isOver)
+    public IReadOnlyList<T> TakeWhere(Func<T, bool> isExpired)
     {
         var taken = new List<T>();
-        Sift(_committing, static waiting => waiting.Read, isOver, taken);
-        Sift(_asking, static waiting => waiting.Read, isOver, taken);
+        ExtractWhere(_awaitingCommit, static waiting => waiting.Read, isExpired, taken);
+        ExtractWhere(_awaitingReadIndex, static waiting => waiting.Read, isExpired, taken);
         return taken;
     }
 
-    private static void Sift<TWaiting>(Queue<TWaiting> queue, Func<TWaiting, T> readOf, Func<T, bool> isOver, List<T> taken)
+    private static void ExtractWhere<TWaiting>(Queue<TWaiting> queue, Func<TWaiting, T> readOf, Func<T, bool> isExpired, List<T> taken)
     {
         for (var count = queue.Count; count > 0; count--)
         {
             var waiting = queue.Dequeue();
-            if (isOver(readOf(waiting)))
+            if (isExpired(readOf(waiting)))
             {
                 taken.Add(readOf(waiting));
             }

@@ -7,27 +7,27 @@ namespace Raft.Actors.Replication;
 /// and has its own timer, so heartbeats never wait for entries or for the leader's disk.
 /// </summary>
 internal sealed class HeartbeatActor(
-    FollowerLink link, TimeSpan interval, TimeSpan silence, bool wantsReports, bool isLeaderTrusted) : UntypedActor, IWithTimers
+    FollowerLink link, TimeSpan interval, TimeSpan silenceThreshold, bool wantsReports, bool isLeaderTrusted) : UntypedActor, IWithTimers
 {
     // Only this many recent heartbeats are tracked. Responses to older ones add no information.
-    private const int Remembered = 64;
+    private const int HistorySize = 64;
 
-    private readonly (long Sequence, long Round, TimeSpan SentAt)[] _sent = new (long, long, TimeSpan)[Remembered];
-    private readonly RefusedAnswers _refused = new();
+    private readonly (long Sequence, long Round, TimeSpan SentAt)[] _sent = new (long, long, TimeSpan)[HistorySize];
+    private readonly InvalidResponseLog _invalidResponses = new();
     private long _sequence;
     private long _round;
-    private long _announcedIn;
-    private Abilities? _abilities;
+    private long _statusSequence;
+    private Capabilities? _capabilities;
     private string? _notServing;
     private StateReport? _state;
     private ReplicaReport? _report;
-    private TimeSpan _lastAnswer;
+    private TimeSpan _lastResponseAt;
 
     public ITimerScheduler Timers { get; set; } = null!;
 
     private static TimeSpan Now => Context.System.Scheduler.HighResMonotonicClock;
 
-    protected override void PreStart() => Begin();
+    protected override void PreStart() => StartHeartbeats();
 
     protected override void OnReceive(object message)
     {
@@ -40,8 +40,8 @@ internal sealed class HeartbeatActor(
                 _round = Math.Max(_round, begin.Round);
                 Send();
                 break;
-            case HeartbeatPace pace:
-                (interval, silence) = (pace.Interval, pace.Silence);
+            case HeartbeatTiming pace:
+                (interval, silenceThreshold) = (pace.Interval, pace.SilenceThreshold);
                 Timers.StartPeriodicTimer(Tick.Interval, Tick.Interval, interval);
                 Send();
                 break;
@@ -50,12 +50,12 @@ internal sealed class HeartbeatActor(
                 break;
             case Pause pause:
                 Timers.Cancel(Tick.Interval);
-                link.Peer.Tell(new Rest(link.Header, pause.Token), Self);
+                link.Peer.Tell(new Quiesce(link.Header, pause.Token), Self);
                 break;
             case Resume:
-                Begin();
+                StartHeartbeats();
                 break;
-            case HeartbeatResponse response when link.IsAnswer(response.Header):
+            case HeartbeatResponse response when link.IsResponseFromFollower(response.Header):
                 OnResponse(response);
                 break;
             default:
@@ -64,9 +64,9 @@ internal sealed class HeartbeatActor(
         }
     }
 
-    private void Begin()
+    private void StartHeartbeats()
     {
-        _lastAnswer = Now;
+        _lastResponseAt = Now;
         Timers.StartPeriodicTimer(Tick.Interval, Tick.Interval, interval);
         Send();
     }
@@ -74,10 +74,10 @@ internal sealed class HeartbeatActor(
     private void Send()
     {
         _sequence++;
-        _sent[_sequence % Remembered] = (_sequence, _round, Now);
+        _sent[_sequence % HistorySize] = (_sequence, _round, Now);
         var heartbeat = new Heartbeat(link.Header, _sequence)
         {
-            KnownAbilities = _abilities?.Digest ?? 0,
+            KnownCapabilities = _capabilities?.Digest ?? 0,
             KnownReport = wantsReports ? _report?.Revision ?? 0 : null,
             IsLeaderUntrusted = !isLeaderTrusted,
         };
@@ -88,29 +88,29 @@ internal sealed class HeartbeatActor(
     {
         if (response.Sequence <= 0 || response.Sequence > _sequence)
         {
-            _refused.Say(
+            _invalidResponses.Report(
                 Context.GetLogger(), response, $"it acknowledges heartbeat {response.Sequence}, but only {_sequence} were sent", Now);
             return;
         }
 
-        var sent = _sent[response.Sequence % Remembered];
-        if (sent.Sequence != response.Sequence || !link.IsOfTerm(response.Header, Context.Parent))
+        var sent = _sent[response.Sequence % HistorySize];
+        if (sent.Sequence != response.Sequence || !link.CheckTerm(response.Header, Context.Parent))
         {
             return;
         }
 
         var now = Now;
-        if (now - _lastAnswer > silence)
+        if (now - _lastResponseAt > silenceThreshold)
         {
-            Context.Parent.Tell(new FollowerReturned(link.Follower, link.Term, now - _lastAnswer));
+            Context.Parent.Tell(new FollowerReturned(link.Follower, link.Term, now - _lastResponseAt));
         }
 
-        _lastAnswer = now;
-        Note(response);
+        _lastResponseAt = now;
+        UpdateStatus(response);
         Context.Parent.Tell(
-            new HeartbeatAcknowledged(response.Header, link.Term, sent.Round, sent.SentAt, _abilities, _notServing, _state)
+            new HeartbeatAcknowledged(response.Header, link.Term, sent.Round, sent.SentAt, _capabilities, _notServing, _state)
             {
-                MayRest = response.MayRest,
+                CanQuiesce = response.CanQuiesce,
                 Report = _report,
             });
     }
@@ -119,24 +119,24 @@ internal sealed class HeartbeatActor(
     /// Records the follower's status from its newest response. The follower may have restarted with a different version, even
     /// an older one.
     /// </summary>
-    private void Note(HeartbeatResponse response)
+    private void UpdateStatus(HeartbeatResponse response)
     {
-        if (response.Sequence <= _announcedIn)
+        if (response.Sequence <= _statusSequence)
         {
             return;
         }
 
-        _announcedIn = response.Sequence;
+        _statusSequence = response.Sequence;
         _notServing = response.NotServing;
         _state = response.State;
         _report = response.Report ?? (response.ReportRevision == _report?.Revision ? _report : null);
-        if (response.Abilities is { } announced)
+        if (response.Capabilities is { } announced)
         {
-            _abilities = announced;
+            _capabilities = announced;
         }
-        else if (response.AbilitiesDigest != _abilities?.Digest)
+        else if (response.CapabilitiesDigest != _capabilities?.Digest)
         {
-            _abilities = null;
+            _capabilities = null;
         }
     }
 

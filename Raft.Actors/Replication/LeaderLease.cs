@@ -23,7 +23,7 @@ internal sealed class LeaderLease
     /// <summary>
     /// Records that a server responded to a message sent at the given time in this term. Responses may arrive out of order.
     /// </summary>
-    public void Contact(ServerId server, TimeSpan sentAt)
+    public void RecordContact(ServerId server, TimeSpan sentAt)
     {
         if (sentAt >= _startedAt && sentAt > _contacts.GetValueOrDefault(server, TimeSpan.MinValue))
         {
@@ -41,11 +41,11 @@ internal sealed class LeaderLease
     /// to any heartbeat.
     /// </summary>
     /// <param name="server">The server.</param>
-    /// <param name="hasConfirmed">Whether it has acknowledged entries in this term.</param>
+    /// <param name="hasAcknowledged">Whether it has acknowledged entries in this term.</param>
     /// <param name="now">The current time.</param>
     /// <param name="within">The maximum age of a recent contact.</param>
-    public bool IsHeard(ServerId server, bool hasConfirmed, TimeSpan now, TimeSpan within) =>
-        (LastContact(server) ?? (hasConfirmed ? _startedAt : null)) is { } contact && now - contact <= within;
+    public bool HasRecentContact(ServerId server, bool hasAcknowledged, TimeSpan now, TimeSpan within) =>
+        (LastContact(server) ?? (hasAcknowledged ? _startedAt : null)) is { } contact && now - contact <= within;
 
     /// <summary>
     /// Returns the latest time at which a majority of voters, including the leader if it is a voter, was known to follow this

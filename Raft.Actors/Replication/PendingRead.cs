@@ -18,10 +18,10 @@ internal sealed record PendingRead(object? Query, IActorRef Client, TimeSpan Sin
     /// <summary>
     /// Whether the request asks for the index at which a new watch starts: after all previously committed entries.
     /// </summary>
-    public bool AsksForNow { get; init; }
+    public bool IsWatchStart { get; init; }
 
     /// <summary>The read index request of a server that serves reads itself; null for a client's request.</summary>
-    public RequestReadIndex? Asked { get; init; }
+    public RequestReadIndex? ReadIndexRequest { get; init; }
 
     /// <summary>Creates a pending read for a client's query.</summary>
     /// <param name="read">The read request.</param>
@@ -30,7 +30,7 @@ internal sealed record PendingRead(object? Query, IActorRef Client, TimeSpan Sin
     /// <param name="settings">The timeout and staleness bound to use if the request specifies none.</param>
     public static PendingRead Of(Read read, IActorRef client, TimeSpan now, ReadSettings settings)
     {
-        var timeout = read.Timeout is { } asked && asked < settings.Timeout ? asked : settings.Timeout;
+        var timeout = read.Timeout is { } requested && requested < settings.Timeout ? requested : settings.Timeout;
         return new PendingRead(read.Query, client, now, now + timeout)
         {
             MaxStaleness = read.Consistency == ReadConsistency.Bounded ? read.MaxStaleness ?? settings.MaxStaleness : null,

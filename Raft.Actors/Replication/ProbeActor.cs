@@ -11,23 +11,23 @@ internal sealed class ProbeActor(FollowerLink link, TimeSpan interval, TimeSpan 
 
     protected override void PreStart()
     {
-        Timers.StartPeriodicTimer(Tick.Ask, Tick.Ask, interval);
-        Timers.StartSingleTimer(Tick.Over, Tick.Over, timeout);
-        Ask();
+        Timers.StartPeriodicTimer(Tick.Probe, Tick.Probe, interval);
+        Timers.StartSingleTimer(Tick.Timeout, Tick.Timeout, timeout);
+        SendProbe();
     }
 
     protected override void OnReceive(object message)
     {
         switch (message)
         {
-            case Tick.Ask:
-                Ask();
+            case Tick.Probe:
+                SendProbe();
                 break;
-            case Tick.Over:
-                Finish(hasAnswered: false);
+            case Tick.Timeout:
+                Finish(hasResponded: false);
                 break;
-            case PreVoteResponse response when link.IsAnswer(response.Header) && response.CampaignTerm == link.Term:
-                Finish(hasAnswered: true);
+            case PreVoteResponse response when link.IsResponseFromFollower(response.Header) && response.CampaignTerm == link.Term:
+                Finish(hasResponded: true);
                 break;
             default:
                 Unhandled(message);
@@ -38,17 +38,17 @@ internal sealed class ProbeActor(FollowerLink link, TimeSpan interval, TimeSpan 
     /// <summary>
     /// Sends a probe. Probes are repeated because messages can be lost and a starting server does not respond yet.
     /// </summary>
-    private void Ask() => link.Peer.Tell(new RequestPreVote(link.Header, 0, 0), Self);
+    private void SendProbe() => link.Peer.Tell(new RequestPreVote(link.Header, 0, 0), Self);
 
-    private void Finish(bool hasAnswered)
+    private void Finish(bool hasResponded)
     {
-        Context.Parent.Tell(new ServerProbed(link.Term, hasAnswered), Self);
+        Context.Parent.Tell(new ServerProbed(link.Term, hasResponded), Self);
         Context.Stop(Self);
     }
 
     private enum Tick
     {
-        Ask,
-        Over,
+        Probe,
+        Timeout,
     }
 }

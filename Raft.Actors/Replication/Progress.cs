@@ -45,7 +45,7 @@ internal sealed class Progress
     /// <summary>Records that a message is being sent, and returns its sequence number.</summary>
     /// <param name="lastIndex">The index of the message's last entry, or its previous index if it has no entries.</param>
     /// <param name="now">The current time.</param>
-    public long Sent(long lastIndex, TimeSpan now)
+    public long RecordSent(long lastIndex, TimeSpan now)
     {
         _sequence++;
         _lastSent = Math.Max(_lastSent, lastIndex);
@@ -64,15 +64,15 @@ internal sealed class Progress
     /// </summary>
     /// <param name="sequence">The echoed sequence number.</param>
     /// <param name="matchIndex">The acknowledged index; 0 if none.</param>
-    public string? WhyNot(long sequence, long matchIndex) =>
+    public string? GetValidationError(long sequence, long matchIndex) =>
         sequence <= 0 || sequence > _sequence ? $"it responds to message {sequence}, but only {_sequence} were sent"
         : matchIndex < 0 || matchIndex > _lastSent
             ? $"it acknowledges entries up to {matchIndex}, but only entries up to {_lastSent} were sent"
         : null;
 
-    /// <summary>Handles a successful response. Validate it with <see cref="WhyNot"/> first.</summary>
+    /// <summary>Handles a successful response. Validate it with <see cref="GetValidationError"/> first.</summary>
     /// <returns>Whether the match index advanced.</returns>
-    public bool Succeeded(long sequence, long matchIndex)
+    public bool OnSuccess(long sequence, long matchIndex)
     {
         if (sequence < _firstValid)
         {
@@ -84,7 +84,7 @@ internal sealed class Progress
             _inFlight.Dequeue();
         }
 
-        var rose = matchIndex > MatchIndex;
+        var advanced = matchIndex > MatchIndex;
         _lostProbe = null;
         MatchIndex = Math.Max(MatchIndex, matchIndex);
         NextIndex = Math.Max(NextIndex, MatchIndex + 1);
@@ -93,13 +93,13 @@ internal sealed class Progress
             State = ProgressState.Replicate;
         }
 
-        return rose;
+        return advanced;
     }
 
     /// <summary>
     /// Handles a log mismatch. Messages sent after the rejected one will also be rejected, so their responses are ignored.
     /// </summary>
-    public Rejection Rejected(long sequence, LogView log, long conflictTerm, long conflictIndex)
+    public Rejection OnRejected(long sequence, LogView log, long conflictTerm, long conflictIndex)
     {
         if (Find(sequence) is not { } message)
         {
@@ -115,12 +115,12 @@ internal sealed class Progress
         }
 
         var next = LogMatching.NextIndexAfterConflict(log, message.PrevLogIndex, conflictTerm, conflictIndex);
-        Probe(Math.Max(next, MatchIndex + 1));
+        BecomeProbe(Math.Max(next, MatchIndex + 1));
         return hasLost ? Rejection.EntriesLost : Rejection.Conflict;
     }
 
     /// <summary>Suspends replication until the follower has installed a snapshot.</summary>
-    public void NeedsSnapshot()
+    public void BecomeSnapshot()
     {
         (State, _lostProbe) = (ProgressState.Snapshot, null);
         _inFlight.Clear();
@@ -130,14 +130,14 @@ internal sealed class Progress
     /// <returns>Whether the match index advanced.</returns>
     public bool SnapshotInstalled(long index)
     {
-        var rose = index > MatchIndex;
+        var advanced = index > MatchIndex;
         MatchIndex = Math.Max(MatchIndex, index);
         if (State == ProgressState.Snapshot)
         {
-            Probe(MatchIndex + 1);
+            BecomeProbe(MatchIndex + 1);
         }
 
-        return rose;
+        return advanced;
     }
 
     /// <summary>Resumes probing after a failed snapshot transfer.</summary>
@@ -145,7 +145,7 @@ internal sealed class Progress
     {
         if (State == ProgressState.Snapshot)
         {
-            Probe(MatchIndex + 1);
+            BecomeProbe(MatchIndex + 1);
         }
     }
 
@@ -154,11 +154,11 @@ internal sealed class Progress
     /// index instead: a new leader has no match index yet, and would otherwise send a snapshot to a follower that has the
     /// whole log.
     /// </summary>
-    public void Lost()
+    public void OnTimeout()
     {
         if (State != ProgressState.Probe)
         {
-            Probe(MatchIndex + 1);
+            BecomeProbe(MatchIndex + 1);
             return;
         }
 
@@ -170,11 +170,11 @@ internal sealed class Progress
 
     /// <summary>Discards all progress, including in-flight responses, because the follower's journal was replaced.</summary>
     /// <param name="nextIndex">The index at which to start probing.</param>
-    public void Forget(long nextIndex)
+    public void Reset(long nextIndex)
     {
         MatchIndex = 0;
         _firstValid = _sequence + 1;
-        Probe(nextIndex);
+        BecomeProbe(nextIndex);
     }
 
     /// <summary>
@@ -194,7 +194,7 @@ internal sealed class Progress
         return sequence >= _lostProbe?.Sequence ? _lostProbe : null;
     }
 
-    private void Probe(long nextIndex)
+    private void BecomeProbe(long nextIndex)
     {
         (State, _lostProbe) = (ProgressState.Probe, null);
         NextIndex = nextIndex;

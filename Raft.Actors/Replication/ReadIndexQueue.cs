@@ -9,12 +9,12 @@ namespace Raft.Actors.Replication;
 internal sealed class ReadIndexQueue<T>(ServerId self)
 {
     private readonly Queue<(long Round, T Request)> _waiting = new();
-    private readonly Dictionary<ServerId, long> _answered = [];
+    private readonly Dictionary<ServerId, long> _acknowledged = [];
     private long _requested;
 
     // Caches the confirmed round until an acknowledgement, a new round or new voters invalidate it. The leader queries it
     // after every message.
-    private (ImmutableArray<ServerId> Voters, long Round, long Confirmed)? _counted;
+    private (ImmutableArray<ServerId> Voters, long Round, long Confirmed)? _cached;
 
     /// <summary>The number of pending requests.</summary>
     public int Count => _waiting.Count;
@@ -33,14 +33,14 @@ internal sealed class ReadIndexQueue<T>(ServerId self)
     }
 
     /// <summary>Starts a round and returns its number, which is attached to its heartbeats.</summary>
-    public long Begin() => ++Round;
+    public long StartRound() => ++Round;
 
     /// <summary>Records that a server acknowledged a round, and therefore all earlier rounds.</summary>
-    public void Answer(ServerId server, long round)
+    public void Acknowledge(ServerId server, long round)
     {
-        if (round > _answered.GetValueOrDefault(server))
+        if (round > _acknowledged.GetValueOrDefault(server))
         {
-            (_answered[server], _counted) = (round, null);
+            (_acknowledged[server], _cached) = (round, null);
         }
     }
 
@@ -68,13 +68,13 @@ internal sealed class ReadIndexQueue<T>(ServerId self)
     }
 
     /// <summary>Removes and returns the requests that match a predicate, such as those that have timed out.</summary>
-    public IReadOnlyList<T> TakeWhere(Func<T, bool> isOver)
+    public IReadOnlyList<T> TakeWhere(Func<T, bool> isExpired)
     {
         var taken = new List<T>();
         for (var count = _waiting.Count; count > 0; count--)
         {
             var waiting = _waiting.Dequeue();
-            if (isOver(waiting.Request))
+            if (isExpired(waiting.Request))
             {
                 taken.Add(waiting.Request);
             }
@@ -97,15 +97,15 @@ internal sealed class ReadIndexQueue<T>(ServerId self)
 
     private long ConfirmedRound(ImmutableArray<ServerId> voters)
     {
-        if (_counted is not { } counted || counted.Voters != voters || counted.Round != Round)
+        if (_cached is not { } cached || cached.Voters != voters || cached.Round != Round)
         {
-            _counted = counted = (voters, Round, CountRounds(voters));
+            _cached = cached = (voters, Round, ComputeConfirmedRound(voters));
         }
 
-        return counted.Confirmed;
+        return cached.Confirmed;
     }
 
-    private long CountRounds(ImmutableArray<ServerId> voters)
+    private long ComputeConfirmedRound(ImmutableArray<ServerId> voters)
     {
         if (voters.IsEmpty)
         {
@@ -115,7 +115,7 @@ internal sealed class ReadIndexQueue<T>(ServerId self)
         Span<long> rounds = stackalloc long[voters.Length];
         for (var i = 0; i < rounds.Length; i++)
         {
-            rounds[i] = voters[i] == self ? Round : _answered.GetValueOrDefault(voters[i]);
+            rounds[i] = voters[i] == self ? Round : _acknowledged.GetValueOrDefault(voters[i]);
         }
 
         return Quorum.ReachedBy(rounds);

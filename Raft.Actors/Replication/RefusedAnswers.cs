@@ -6,19 +6,19 @@ namespace Raft.Actors.Replication;
 /// <summary>
 /// Logs invalid follower responses at most once every 30 seconds, because a sender could flood the log with them.
 /// </summary>
-internal sealed class RefusedAnswers
+internal sealed class InvalidResponseLog
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(30);
 
-    private readonly LinePace _pace = new(Interval);
+    private readonly LogRateLimiter _limiter = new(Interval);
 
     /// <summary>Logs a rejected response, unless the rate limit suppresses it.</summary>
-    public void Say(ILoggingAdapter logger, IPeerAnswer answer, string reason, TimeSpan now)
+    public void Report(ILoggingAdapter logger, IPeerResponse response, string reason, TimeSpan now)
     {
-        if (_pace.IsTold(now, out var inSilence))
+        if (_limiter.ShouldLog(now, out var suppressed))
         {
-            var others = inSilence == 0 ? string.Empty : $" ({inSilence} more were rejected since the last warning)";
-            logger.Warning("rejected {MessageType} claiming to be from {Sender}: {Reason}{Suppressed}", answer.GetType().Name, answer.Header.From, reason, others);
+            var others = suppressed == 0 ? string.Empty : $" ({suppressed} more were rejected since the last warning)";
+            logger.Warning("rejected {MessageType} claiming to be from {Sender}: {Reason}{Suppressed}", response.GetType().Name, response.Header.From, reason, others);
         }
     }
 }

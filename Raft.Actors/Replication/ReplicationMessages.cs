@@ -33,10 +33,10 @@ internal sealed record LeaderTrust(bool IsTrusted);
 
 /// <summary>Notifies the heartbeat actors of reloaded timing settings.</summary>
 /// <param name="Interval">The heartbeat interval.</param>
-/// <param name="Silence">
+/// <param name="SilenceThreshold">
 /// The time without a response after which a follower's next response is reported as a reconnection.
 /// </param>
-internal sealed record HeartbeatPace(TimeSpan Interval, TimeSpan Silence);
+internal sealed record HeartbeatTiming(TimeSpan Interval, TimeSpan SilenceThreshold);
 
 /// <summary>
 /// Notifies a follower's replicator and heartbeat actor that the group is quiescing. The heartbeat actor informs the
@@ -55,15 +55,15 @@ internal sealed record Resume
 /// <param name="Term">The leader's term.</param>
 /// <param name="Round">The heartbeat's confirmation round.</param>
 /// <param name="SentAt">The heartbeat's send time.</param>
-/// <param name="Abilities">The follower's capabilities; null if it has announced none.</param>
+/// <param name="Capabilities">The follower's capabilities; null if it has announced none.</param>
 /// <param name="NotServing">The reason why the follower cannot serve clients; null if it can.</param>
 /// <param name="State">The progress of the follower's state machine; null if not reported.</param>
 internal sealed record HeartbeatAcknowledged(
-    PeerHeader Header, long Term, long Round, TimeSpan SentAt, Abilities? Abilities, string? NotServing, StateReport? State)
+    PeerHeader Header, long Term, long Round, TimeSpan SentAt, Capabilities? Capabilities, string? NotServing, StateReport? State)
     : IFollowerReport
 {
     /// <summary>Whether the follower is ready to quiesce.</summary>
-    public bool MayRest { get; init; }
+    public bool CanQuiesce { get; init; }
 
     /// <summary>The follower's integrity report; null if it has sent none.</summary>
     public ReplicaReport? Report { get; init; }
@@ -87,16 +87,16 @@ internal sealed record FinishAt(long Index);
 internal sealed record FollowerFinished(ServerId Follower, long Term) : IFollowerReport;
 
 /// <summary>Reports to the node whether a prospective member responded at its address.</summary>
-internal sealed record ServerProbed(long Term, bool HasAnswered) : IFollowerReport;
+internal sealed record ServerProbed(long Term, bool HasResponded) : IFollowerReport;
 
 /// <summary>
 /// Requests that the on-disk state be streamed to a follower. A checkpoint's sender sends it to the node, which forwards it
 /// to the state machine.
 /// </summary>
 /// <param name="Link">The link to the follower.</param>
-/// <param name="Wanted">The follower's request.</param>
+/// <param name="Request">The follower's request.</param>
 /// <param name="Transfer">The actor that sends the checkpoint. The stream ends when it stops.</param>
-internal sealed record SendState(FollowerLink Link, StateWanted Wanted, IActorRef Transfer) : IFollowerReport
+internal sealed record SendState(FollowerLink Link, StateTransferRequest Request, IActorRef Transfer) : IFollowerReport
 {
     /// <inheritdoc />
     public long Term => Link.Term;

@@ -14,22 +14,22 @@ namespace Raft.Actors.Replication;
 internal sealed class ReplicatorActor : UntypedActor, IWithTimers
 {
     private readonly ILoggingAdapter _logger = Context.GetLogger();
-    private readonly RefusedAnswers _refused = new();
+    private readonly InvalidResponseLog _invalidResponses = new();
     private readonly FollowerLink _link;
     private readonly ReplicationSettings _settings;
     private readonly TimeSpan _commitTimeout;
     private readonly Random _random;
     private readonly Progress _progress;
-    private readonly ByteBudget _budget;
+    private readonly ByteRateLimiter _rateLimiter;
 
     // Entries after this index are not rate-limited; otherwise a follower of a busy leader would never catch up.
-    private readonly long _budgetUpTo;
+    private readonly long _rateLimitUpTo;
     private LogView _log;
     private long _commitIndex;
     private ImmutableArray<SkippedEntry> _skips;
     private long _commitIndexSent;
     private TimeSpan _lastSentAt;
-    private int _silences;
+    private int _consecutiveFailures;
     private bool _isBackingOff;
     private bool _probeIsDue = true;
     private JournalIdentity? _journal;
@@ -44,7 +44,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
         _random = random;
         (_log, _commitIndex, _skips) = log;
         _progress = new Progress(firstIndex, settings.Replication.MaxMessagesInFlight);
-        (_budget, _budgetUpTo) = (new ByteBudget(link.CatchUpBytesPerSecond), firstIndex);
+        (_rateLimiter, _rateLimitUpTo) = (new ByteRateLimiter(link.CatchUpBytesPerSecond), firstIndex);
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
@@ -54,7 +54,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
     protected override void PreStart()
     {
         Timers.StartPeriodicTimer(Tick.Idle, Tick.Idle, _settings.ResponseTimeout);
-        SendWhatIsDue();
+        SendPending();
     }
 
     protected override void OnReceive(object message)
@@ -63,9 +63,9 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
         {
             case LogAdvanced advanced:
                 (_log, _commitIndex, _skips) = advanced;
-                SendWhatIsDue();
+                SendPending();
                 break;
-            case AppendEntriesResponse response when _link.IsAnswer(response.Header):
+            case AppendEntriesResponse response when _link.IsResponseFromFollower(response.Header):
                 OnResponse(response);
                 break;
             case FinishAt finish:
@@ -84,9 +84,9 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
 
                 break;
             case FollowerReturned:
-                EndSilence();
+                ResetBackoff();
                 _probeIsDue = true;
-                SendWhatIsDue();
+                SendPending();
                 break;
             case Pause:
                 Timers.Cancel(Tick.Idle);
@@ -101,10 +101,10 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
             case Tick.BackoffEnds:
                 _isBackingOff = false;
                 _probeIsDue = true;
-                SendWhatIsDue();
+                SendPending();
                 break;
-            case Tick.Budget:
-                SendWhatIsDue();
+            case Tick.RateLimit:
+                SendPending();
                 break;
             case Tick.CommitIndexIsDue:
                 if (_commitIndexSent < _commitIndex)
@@ -129,23 +129,23 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
 
     private void OnResponse(AppendEntriesResponse response)
     {
-        if (_progress.WhyNot(response.Sequence, response.MatchIndex) is { } impossible)
+        if (_progress.GetValidationError(response.Sequence, response.MatchIndex) is { } error)
         {
-            _refused.Say(_logger, response, impossible, Now);
+            _invalidResponses.Report(_logger, response, error, Now);
             return;
         }
 
-        if (!_link.IsOfTerm(response.Header, Context.Parent))
+        if (!_link.CheckTerm(response.Header, Context.Parent))
         {
             return;
         }
 
-        NoteJournal(response.Header.Journal);
+        CheckJournalIdentity(response.Header.Journal);
         if (response.Success)
         {
-            EndSilence();
+            ResetBackoff();
             var state = _progress.State;
-            if (_progress.Succeeded(response.Sequence, response.MatchIndex) || state != _progress.State)
+            if (_progress.OnSuccess(response.Sequence, response.MatchIndex) || state != _progress.State)
             {
                 ReportProgress();
             }
@@ -157,7 +157,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
         }
         else
         {
-            OnRejected(_progress.Rejected(response.Sequence, _log, response.ConflictTerm, response.ConflictIndex));
+            OnRejected(_progress.OnRejected(response.Sequence, _log, response.ConflictTerm, response.ConflictIndex));
         }
 
         if (response.NeedsSnapshot)
@@ -167,13 +167,13 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
             Context.Parent.Tell(new Snapshots.SnapshotNeeded(_link.Follower, _link.Term));
         }
 
-        SendWhatIsDue();
+        SendPending();
     }
 
     /// <summary>
     /// Resets the progress if the follower's journal identity has changed, because it described the lost journal.
     /// </summary>
-    private void NoteJournal(JournalIdentity journal)
+    private void CheckJournalIdentity(JournalIdentity journal)
     {
         if (_journal is { } known && known != journal)
         {
@@ -181,7 +181,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
                 "{Follower} responded with journal {Journal} instead of {PreviousJournal}: restarted its replication from "
                     + "scratch",
                 _link.Follower, journal, known);
-            _progress.Forget(_log.LastIndex + 1);
+            _progress.Reset(_log.LastIndex + 1);
             _probeIsDue = true;
         }
 
@@ -190,18 +190,18 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
 
     private void OnSnapshotInstalled(Snapshots.SnapshotInstalled installed)
     {
-        NoteJournal(installed.Journal);
-        EndSilence();
+        CheckJournalIdentity(installed.Journal);
+        ResetBackoff();
         _progress.SnapshotInstalled(installed.Index);
         _probeIsDue = true;
         ReportProgress();
-        SendWhatIsDue();
+        SendPending();
     }
 
     /// <summary>Requests a snapshot for the follower, because the entries that it needs next have been compacted.</summary>
-    private void AskForSnapshot()
+    private void RequestSnapshot()
     {
-        _progress.NeedsSnapshot();
+        _progress.BecomeSnapshot();
         ReportProgress();
         Context.Parent.Tell(new Snapshots.SnapshotNeeded(_link.Follower, _link.Term));
     }
@@ -213,7 +213,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
             case Rejection.Stale:
                 return;
             case Rejection.Conflict:
-                EndSilence();
+                ResetBackoff();
                 _probeIsDue = true;
                 break;
             case Rejection.EntriesLost:
@@ -243,7 +243,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
     /// <summary>
     /// Sends entries until the in-flight window is full, and schedules a commit index update if one is still unsent.
     /// </summary>
-    private void SendWhatIsDue()
+    private void SendPending()
     {
         if (_isBackingOff)
         {
@@ -254,13 +254,13 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
         {
             if (_progress.NextIndex <= _log.BaseIndex)
             {
-                AskForSnapshot();
+                RequestSnapshot();
                 return;
             }
 
-            if (_progress.NextIndex <= _budgetUpTo && _budget.PauseAt(Now) is { } pause)
+            if (_progress.NextIndex <= _rateLimitUpTo && _rateLimiter.GetDelay(Now) is { } pause)
             {
-                Timers.StartSingleTimer(Tick.Budget, Tick.Budget, pause);
+                Timers.StartSingleTimer(Tick.RateLimit, Tick.RateLimit, pause);
                 return;
             }
 
@@ -287,10 +287,10 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
         var previousTerm = _log.TermAt(previous)
             ?? throw new InvalidOperationException($"entry {previous} is not in the log, which starts at index {_log.FirstIndex}");
         var entries = maxEntries == 0 ? [] : _log.Slice(_progress.NextIndex, maxEntries, _settings.MaxBytesPerMessage);
-        var sequence = _progress.Sent(previous + entries.Length, Now);
-        if (previous < _budgetUpTo)
+        var sequence = _progress.RecordSent(previous + entries.Length, Now);
+        if (previous < _rateLimitUpTo)
         {
-            _budget.Spend(entries.Sum(static entry => entry.Size), Now);
+            _rateLimiter.Consume(entries.Sum(static entry => entry.Size), Now);
         }
 
         if (_commitIndex >= _finishAt && previous + entries.Length >= _finishAt)
@@ -303,9 +303,9 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
         _lastSentAt = Now;
 
         // Cap the commit index, so that a follower cannot apply a skipped entry before it has received the skip.
-        var commitIndex = SkippedEntries.Limit(_skips, previous + entries.Length, _commitIndex);
+        var commitIndex = SkippedEntries.GetApplyLimit(_skips, previous + entries.Length, _commitIndex);
         var message = new AppendEntries(_link.Header, sequence, previous, previousTerm, entries, commitIndex);
-        _link.Peer.Tell(Traces.CauseOf(entries) is { } cause ? message with { TraceParent = cause } : message, Self);
+        _link.Peer.Tell(Traces.LastTraceParent(entries) is { } cause ? message with { TraceParent = cause } : message, Self);
         if (!Timers.IsTimerActive(Tick.ResponseDeadline))
         {
             Timers.StartSingleTimer(Tick.ResponseDeadline, Tick.ResponseDeadline, _settings.ResponseTimeout);
@@ -330,22 +330,22 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
             return;
         }
 
-        _progress.Lost();
+        _progress.OnTimeout();
         BackOff();
         ReportProgress();
     }
 
     private void BackOff()
     {
-        _silences++;
+        _consecutiveFailures++;
         _isBackingOff = true;
-        var backoff = Backoff.Exponential(_settings.MinBackoff, _settings.MaxBackoff, _silences, _random);
+        var backoff = Backoff.Exponential(_settings.MinBackoff, _settings.MaxBackoff, _consecutiveFailures, _random);
         Timers.StartSingleTimer(Tick.BackoffEnds, Tick.BackoffEnds, backoff);
     }
 
-    private void EndSilence()
+    private void ResetBackoff()
     {
-        _silences = 0;
+        _consecutiveFailures = 0;
         if (_isBackingOff)
         {
             _isBackingOff = false;
@@ -360,6 +360,6 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
         BackoffEnds,
         CommitIndexIsDue,
         Idle,
-        Budget,
+        RateLimit,
     }
 }

@@ -16,7 +16,7 @@ internal sealed class SnapshotSender : UntypedActor, IWithTimers
     private static readonly TimeSpan LogInterval = TimeSpan.FromSeconds(5);
 
     private readonly ILoggingAdapter _logger = Context.GetLogger();
-    private readonly RefusedAnswers _refused = new();
+    private readonly InvalidResponseLog _invalidResponses = new();
     private readonly FollowerLink _link;
     private readonly StoredSnapshot _snapshot;
     private readonly IActorRef _store;
@@ -24,16 +24,16 @@ internal sealed class SnapshotSender : UntypedActor, IWithTimers
     private readonly ReplicationSettings _settings;
     private readonly Random _random;
     private readonly TransferWindow _window;
-    private readonly ByteBudget _budget;
+    private readonly ByteRateLimiter _rateLimiter;
     private readonly string _name;
 
     // The loaded chunk with its 1-based number, and the number of the chunk that is being loaded from the store.
     private (int Number, ReadOnlyMemory<byte> Bytes) _chunk;
     private int? _loading;
     private int _loadFailures;
-    private int _silences;
+    private int _consecutiveTimeouts;
     private long _stateBytes;
-    private TimeSpan _beganAt;
+    private TimeSpan _startedAt;
     private TimeSpan _loggedAt;
 
     public SnapshotSender(FollowerLink link, StoredSnapshot snapshot, IActorRef store, RaftSettings settings, Random random)
@@ -45,7 +45,7 @@ internal sealed class SnapshotSender : UntypedActor, IWithTimers
         _settings = settings.Replication;
         _random = random;
         _name = settings.PersistenceId;
-        _budget = new ByteBudget(link.CatchUpBytesPerSecond);
+        _rateLimiter = new ByteRateLimiter(link.CatchUpBytesPerSecond);
         _window = new TransferWindow(
             snapshot.Content.Bytes, settings.Replication.MaxBytesPerMessage, settings.Snapshots.MaxMessagesInFlight);
     }
@@ -56,24 +56,24 @@ internal sealed class SnapshotSender : UntypedActor, IWithTimers
 
     protected override void PreStart()
     {
-        _beganAt = Now;
+        _startedAt = Now;
         _loggedAt = Now;
         _logger.Info(
             "{Server} started sending {Follower} the snapshot at index {Index} ({Bytes} bytes)",
             _name, _link.Follower, _snapshot.Index, _snapshot.Content.Bytes);
-        Report();
-        SendWhatIsDue();
+        ReportProgress();
+        SendPending();
     }
 
     protected override void OnReceive(object message)
     {
         switch (message)
         {
-            case InstallSnapshotResponse response when _link.IsAnswer(response.Header):
+            case InstallSnapshotResponse response when _link.IsResponseFromFollower(response.Header):
                 OnResponse(response);
                 break;
-            case StateWanted wanted when _link.IsAnswer(wanted.Header):
-                OnStateWanted(wanted);
+            case StateTransferRequest request when _link.IsResponseFromFollower(request.Header):
+                OnStateTransferRequest(request);
                 break;
             case LoadSnapshotResult loaded:
                 OnLoaded(loaded);
@@ -85,10 +85,10 @@ internal sealed class SnapshotSender : UntypedActor, IWithTimers
                 Resume();
                 break;
             case Tick.ResponseDeadline:
-                OnSilence();
+                OnResponseTimeout();
                 break;
-            case Tick.Load or Tick.Budget:
-                SendWhatIsDue();
+            case Tick.Load or Tick.RateLimit:
+                SendPending();
                 break;
             default:
                 Unhandled(message);
@@ -98,38 +98,38 @@ internal sealed class SnapshotSender : UntypedActor, IWithTimers
 
     private void OnResponse(InstallSnapshotResponse response)
     {
-        if (_window.WhyNot(response.Sequence, response.Offset) is { } impossible)
+        if (_window.ValidateResponse(response.Sequence, response.Offset) is { } error)
         {
-            _refused.Say(_logger, response, impossible, Now);
+            _invalidResponses.Report(_logger, response, error, Now);
             return;
         }
 
-        if (!_link.IsOfTerm(response.Header, Context.Parent))
+        if (!_link.CheckTerm(response.Header, Context.Parent))
         {
             return;
         }
 
-        _silences = 0;
+        _consecutiveTimeouts = 0;
         switch (response.Status)
         {
             case InstallStatus.Installed:
-                var took = Now - _beganAt;
+                var elapsed = Now - _startedAt;
                 _logger.Info(
                     "{Server}: {Follower} installed the snapshot at index {Index} after {Elapsed} ({Throughput:F1} MiB/s)",
-                    _name, _link.Follower, _snapshot.Index, took,
-                    (_snapshot.Content.Bytes + _stateBytes) / 1048576.0 / Math.Max(took.TotalSeconds, 0.001));
-                End(null, isUnreadable: false, response.Header.Journal);
+                    _name, _link.Follower, _snapshot.Index, elapsed,
+                    (_snapshot.Content.Bytes + _stateBytes) / 1048576.0 / Math.Max(elapsed.TotalSeconds, 0.001));
+                Finish(null, isUnreadable: false, response.Header.Journal);
                 break;
             case InstallStatus.Refused:
-                End("the follower rejected it", isUnreadable: false);
+                Finish("the follower rejected it", isUnreadable: false);
                 break;
             default:
-                if (_window.Answered(response.Sequence, response.Offset))
+                if (_window.OnResponse(response.Sequence, response.Offset))
                 {
-                    Report();
+                    ReportProgress();
                 }
 
-                SendWhatIsDue();
+                SendPending();
                 break;
         }
     }
@@ -137,43 +137,43 @@ internal sealed class SnapshotSender : UntypedActor, IWithTimers
     /// <summary>
     /// Handles a follower's request for the on-disk state, which it needs before it can install a checkpoint.
     /// </summary>
-    private void OnStateWanted(StateWanted wanted)
+    private void OnStateTransferRequest(StateTransferRequest request)
     {
-        if (Checkpoint.Is(_snapshot.Content) && _link.IsOfTerm(wanted.Header, Context.Parent))
+        if (Checkpoint.Is(_snapshot.Content) && _link.CheckTerm(request.Header, Context.Parent))
         {
-            (_silences, _stateBytes) = (0, wanted.Offset);
-            Context.Parent.Tell(new SendState(_link, wanted, Self));
-            Report();
+            (_consecutiveTimeouts, _stateBytes) = (0, request.Offset);
+            Context.Parent.Tell(new SendState(_link, request, Self));
+            ReportProgress();
         }
     }
 
-    private void SendWhatIsDue()
+    private void SendPending()
     {
         while (_window.CanSend && TryGetBytes(out var bytes))
         {
-            if (_budget.PauseAt(Now) is { } pause)
+            if (_rateLimiter.GetDelay(Now) is { } pause)
             {
-                Timers.StartSingleTimer(Tick.Budget, Tick.Budget, pause);
+                Timers.StartSingleTimer(Tick.RateLimit, Tick.RateLimit, pause);
                 return;
             }
 
-            var piece = bytes[.._window.PieceOf(bytes.Length)];
-            _budget.Spend(piece.Length, Now);
-            Send(piece);
+            var chunk = bytes[.._window.NextChunkLength(bytes.Length)];
+            _rateLimiter.Consume(chunk.Length, Now);
+            Send(chunk);
         }
 
         if (_window.IsAllSent && !_window.IsWaiting && !Timers.IsTimerActive(Tick.ResponseDeadline))
         {
-            WatchForAnswer();
+            StartResponseTimer();
         }
     }
 
-    private void Send(ReadOnlyMemory<byte> piece)
+    private void Send(ReadOnlyMemory<byte> chunk)
     {
         var offset = _window.Next;
-        var sequence = _window.Sent(piece.Length);
-        _link.Peer.Tell(new InstallSnapshot(_link.Header, sequence, _snapshot.Content, offset, piece), Self);
-        WatchForAnswer();
+        var sequence = _window.RecordSent(chunk.Length);
+        _link.Peer.Tell(new InstallSnapshot(_link.Header, sequence, _snapshot.Content, offset, chunk), Self);
+        StartResponseTimer();
     }
 
     /// <summary>
@@ -214,11 +214,11 @@ internal sealed class SnapshotSender : UntypedActor, IWithTimers
         }
         catch (Serialization.MalformedMessageException missing)
         {
-            End(missing.Message, isUnreadable: true);
+            Finish(missing.Message, isUnreadable: true);
             return;
         }
 
-        SendWhatIsDue();
+        SendPending();
     }
 
     private void OnLoadFailed(LoadSnapshotFailed failed)
@@ -226,7 +226,7 @@ internal sealed class SnapshotSender : UntypedActor, IWithTimers
         _loading = null;
         if (ChunkReader.IsDamage(failed.Cause))
         {
-            End(failed.Cause.Message, isUnreadable: true);
+            Finish(failed.Cause.Message, isUnreadable: true);
             return;
         }
 
@@ -237,15 +237,15 @@ internal sealed class SnapshotSender : UntypedActor, IWithTimers
     /// <summary>
     /// Restarts the single response timer. Chunks and responses alternate, so a timeout applies to all in-flight messages.
     /// </summary>
-    private void WatchForAnswer() => Timers.StartSingleTimer(
-        Tick.ResponseDeadline, Tick.ResponseDeadline, _silences == 0
+    private void StartResponseTimer() => Timers.StartSingleTimer(
+        Tick.ResponseDeadline, Tick.ResponseDeadline, _consecutiveTimeouts == 0
             ? _settings.ResponseTimeout
             : Backoff.Exponential(
-                _settings.ResponseTimeout, _settings.ResponseTimeout + _settings.MaxBackoff, _silences, _random));
+                _settings.ResponseTimeout, _settings.ResponseTimeout + _settings.MaxBackoff, _consecutiveTimeouts, _random));
 
-    private void OnSilence()
+    private void OnResponseTimeout()
     {
-        _silences++;
+        _consecutiveTimeouts++;
         Resume();
     }
 
@@ -254,18 +254,18 @@ internal sealed class SnapshotSender : UntypedActor, IWithTimers
     /// </summary>
     private void Resume()
     {
-        _window.Lost();
+        _window.OnLoss();
         if (_window.IsAllSent)
         {
             Send(default);
         }
         else
         {
-            SendWhatIsDue();
+            SendPending();
         }
     }
 
-    private void Report()
+    private void ReportProgress()
     {
         var transfer = Checkpoint.Is(_snapshot.Content)
             ? new SnapshotTransfer(_snapshot.Index, Math.Max(_window.Acknowledged, _stateBytes), 0)
@@ -277,11 +277,11 @@ internal sealed class SnapshotSender : UntypedActor, IWithTimers
             _logger.Info(
                 "{Server}: {Follower} has received {Progress} of the snapshot at index {Index} ({Throughput:F1} MiB/s)",
                 _name, _link.Follower, transfer.Bytes > 0 ? $"{transfer.Percent} %" : $"{transfer.BytesSent >> 20} MiB",
-                _snapshot.Index, transfer.BytesSent / 1048576.0 / (Now - _beganAt).TotalSeconds);
+                _snapshot.Index, transfer.BytesSent / 1048576.0 / (Now - _startedAt).TotalSeconds);
         }
     }
 
-    private void End(string? failure, bool isUnreadable, JournalIdentity journal = default)
+    private void Finish(string? failure, bool isUnreadable, JournalIdentity journal = default)
     {
         if (failure is not null)
         {
@@ -298,6 +298,6 @@ internal sealed class SnapshotSender : UntypedActor, IWithTimers
     {
         ResponseDeadline,
         Load,
-        Budget,
+        RateLimit,
     }
 }

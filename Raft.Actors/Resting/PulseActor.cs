@@ -7,13 +7,13 @@ namespace Raft.Actors.Resting;
 /// two share (docs/architecture.md, Quiet groups). No read, vote or commit depends on it.
 /// </summary>
 /// <param name="resolve">Resolves the corresponding actor of a remote process.</param>
-internal sealed class PulseActor(Func<Address, IActorRef> resolve) : UntypedActor, IWithTimers
+internal sealed class CoalescedHeartbeatActor(Func<Address, IActorRef> resolve) : UntypedActor, IWithTimers
 {
     /// <summary>The actor's name under <c>/system</c>.</summary>
     public const string Name = "raft-pulse";
 
-    private readonly SortedDictionary<Address, (SharedRests Rests, IActorRef Pulse)> _processes = new(Address.Comparer);
-    private readonly Dictionary<IActorRef, List<BeginRest>> _byNode = [];
+    private readonly SortedDictionary<Address, (QuiescenceTokenSet Tokens, IActorRef CoalescedHeartbeat)> _processes = new(Address.Comparer);
+    private readonly Dictionary<IActorRef, List<RegisterQuiescence>> _byNode = [];
 
     // The shortest interval that any registration has requested; null while the timer is stopped.
     private TimeSpan? _interval;
@@ -24,33 +24,33 @@ internal sealed class PulseActor(Func<Address, IActorRef> resolve) : UntypedActo
     private static TimeSpan Now => Context.System.Scheduler.HighResMonotonicClock;
 
     public static Props Props(Func<Address, IActorRef> resolve, string dispatcher) =>
-        Akka.Actor.Props.Create(() => new PulseActor(resolve)).On(dispatcher);
+        Akka.Actor.Props.Create(() => new CoalescedHeartbeatActor(resolve)).On(dispatcher);
 
     /// <summary>
     /// Wakes all quiescent nodes, because a restarted actor would have no registrations and would never wake them.
     /// </summary>
-    protected override void PostStop() => WakeOverdue(Now, ownSilence: TimeSpan.MaxValue);
+    protected override void PostStop() => WakeExpired(Now, timeSinceLastSend: TimeSpan.MaxValue);
 
     protected override void OnReceive(object message)
     {
         switch (message)
         {
-            case BeginRest rest:
-                Begin(rest);
+            case RegisterQuiescence registration:
+                Register(registration);
                 break;
-            case EndRests:
-                EndRestsOf(Sender);
+            case UnregisterQuiescence:
+                UnregisterNode(Sender);
                 break;
             case Terminated terminated:
-                EndRestsOf(terminated.ActorRef);
+                UnregisterNode(terminated.ActorRef);
                 break;
-            case Pulse when Sender.Equals(Self):
+            case CoalescedHeartbeat when Sender.Equals(Self):
                 // A stale peer address resolved to this process. A process must not renew its own tokens.
                 break;
-            case Pulse pulse:
-                foreach (var (rests, _) in _processes.Values)
+            case CoalescedHeartbeat coalescedHeartbeat:
+                foreach (var (tokens, _) in _processes.Values)
                 {
-                    rests.Hear(pulse, Now);
+                    tokens.Renew(coalescedHeartbeat, Now);
                 }
 
                 break;
@@ -63,47 +63,47 @@ internal sealed class PulseActor(Func<Address, IActorRef> resolve) : UntypedActo
         }
     }
 
-    private void Begin(BeginRest rest)
+    private void Register(RegisterQuiescence registration)
     {
-        if (!_processes.TryGetValue(rest.Process, out var process))
+        if (!_processes.TryGetValue(registration.Process, out var process))
         {
-            _processes[rest.Process] = process = (new SharedRests(), resolve(rest.Process));
+            _processes[registration.Process] = process = (new QuiescenceTokenSet(), resolve(registration.Process));
         }
 
-        if (!process.Rests.TryAdd(rest, Sender, Now))
+        if (!process.Tokens.TryAdd(registration, Sender, Now))
         {
-            Sender.Tell(new RestEnded(rest.Token, Now), Self);
+            Sender.Tell(new QuiescenceExpired(registration.Token, Now), Self);
             return;
         }
 
-        if (!_byNode.TryGetValue(Sender, out var own))
+        if (!_byNode.TryGetValue(Sender, out var registrations))
         {
-            _byNode[Context.Watch(Sender)] = own = [];
+            _byNode[Context.Watch(Sender)] = registrations = [];
         }
 
-        own.Add(rest);
-        if (!(_interval <= rest.Interval))
+        registrations.Add(registration);
+        if (!(_interval <= registration.Interval))
         {
-            (_interval, _lastTick) = (rest.Interval, Now);
-            Timers.StartPeriodicTimer(Tick.Interval, Tick.Interval, rest.Interval);
+            (_interval, _lastTick) = (registration.Interval, Now);
+            Timers.StartPeriodicTimer(Tick.Interval, Tick.Interval, registration.Interval);
         }
     }
 
-    private void EndRestsOf(IActorRef node)
+    private void UnregisterNode(IActorRef node)
     {
-        if (!_byNode.Remove(node, out var own))
+        if (!_byNode.Remove(node, out var registrations))
         {
             return;
         }
 
         Context.Unwatch(node);
-        foreach (var rest in own)
+        foreach (var registration in registrations)
         {
-            var rests = _processes[rest.Process].Rests;
-            rests.Remove(rest.Token);
-            if (rests.Count == 0)
+            var tokens = _processes[registration.Process].Tokens;
+            tokens.Remove(registration.Token);
+            if (tokens.Count == 0)
             {
-                _processes.Remove(rest.Process);
+                _processes.Remove(registration.Process);
             }
         }
     }
@@ -111,11 +111,11 @@ internal sealed class PulseActor(Func<Address, IActorRef> resolve) : UntypedActo
     private void OnTick()
     {
         var now = Now;
-        WakeOverdue(now, ownSilence: now - _lastTick);
+        WakeExpired(now, timeSinceLastSend: now - _lastTick);
         _lastTick = now;
-        foreach (var (rests, pulse) in _processes.Values)
+        foreach (var (tokens, coalescedHeartbeat) in _processes.Values)
         {
-            pulse.Tell(rests.NextPulse(), Self);
+            coalescedHeartbeat.Tell(tokens.CreateHeartbeat(), Self);
         }
 
         if (_processes.Count == 0)
@@ -125,12 +125,12 @@ internal sealed class PulseActor(Func<Address, IActorRef> resolve) : UntypedActo
         }
     }
 
-    private void WakeOverdue(TimeSpan now, TimeSpan ownSilence)
+    private void WakeExpired(TimeSpan now, TimeSpan timeSinceLastSend)
     {
-        foreach (var (node, ended) in _processes.Values.SelectMany(process => process.Rests.Overdue(now, ownSilence)).ToList())
+        foreach (var (node, ended) in _processes.Values.SelectMany(process => process.Tokens.GetExpired(now, timeSinceLastSend)).ToList())
         {
             node.Tell(ended, Self);
-            EndRestsOf(node);
+            UnregisterNode(node);
         }
     }
 

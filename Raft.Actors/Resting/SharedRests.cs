@@ -5,79 +5,79 @@ namespace Raft.Actors.Resting;
 /// so lost, late or duplicate messages cannot leave only one side quiescent: a token that the other side lacks is not
 /// renewed, and expires.
 /// </summary>
-internal sealed class SharedRests
+internal sealed class QuiescenceTokenSet
 {
-    private readonly SortedDictionary<ulong, Entry> _rests = [];
+    private readonly SortedDictionary<ulong, Entry> _entries = [];
     private ulong _digest;
 
     // Whether the remote process's last coalesced heartbeat had the same digest.
-    private bool _isAgreed;
+    private bool _isInSync;
 
     /// <summary>The number of tokens.</summary>
-    public int Count => _rests.Count;
+    public int Count => _entries.Count;
 
     /// <summary>Adds a node's token. Returns false if the limit is reached or the token is already registered.</summary>
-    public bool TryAdd(BeginRest rest, IActorRef node, TimeSpan now)
+    public bool TryAdd(RegisterQuiescence registration, IActorRef node, TimeSpan now)
     {
-        if (Count >= Pulse.MaxTokens || !_rests.TryAdd(rest.Token, new Entry(rest, node) { VouchedAt = now }))
+        if (Count >= CoalescedHeartbeat.MaxTokens || !_entries.TryAdd(registration.Token, new Entry(registration, node) { RenewedAt = now }))
         {
             return false;
         }
 
-        (_digest, _isAgreed) = (_digest + rest.Token, false);
+        (_digest, _isInSync) = (_digest + registration.Token, false);
         return true;
     }
 
     /// <summary>Removes a registered token.</summary>
     public void Remove(ulong token)
     {
-        _rests.Remove(token);
-        (_digest, _isAgreed) = (_digest - token, false);
+        _entries.Remove(token);
+        (_digest, _isInSync) = (_digest - token, false);
     }
 
     /// <summary>Creates the next coalesced heartbeat for the remote process. The set must not be empty.</summary>
-    public Pulse NextPulse() => new(_rests.Values.First().Rest.Header, _digest, _isAgreed ? [] : [.. _rests.Keys]);
+    public CoalescedHeartbeat CreateHeartbeat() => new(_entries.Values.First().Registration.Header, _digest, _isInSync ? [] : [.. _entries.Keys]);
 
     /// <summary>
     /// Renews the tokens that a coalesced heartbeat covers. Only the remote process knows these tokens, so the sender need
     /// not be identified.
     /// </summary>
-    public void Hear(Pulse pulse, TimeSpan now)
+    public void Renew(CoalescedHeartbeat coalescedHeartbeat, TimeSpan now)
     {
-        if (pulse.Digest == _digest)
+        if (coalescedHeartbeat.Digest == _digest)
         {
-            _isAgreed = true;
-            foreach (var entry in _rests.Values)
+            _isInSync = true;
+            foreach (var entry in _entries.Values)
             {
-                entry.VouchedAt = now;
+                entry.RenewedAt = now;
             }
 
             return;
         }
 
-        foreach (var token in pulse.Tokens)
+        foreach (var token in coalescedHeartbeat.Tokens)
         {
-            if (_rests.TryGetValue(token, out var entry))
+            if (_entries.TryGetValue(token, out var entry))
             {
-                (entry.VouchedAt, _isAgreed) = (now, false);
+                (entry.RenewedAt, _isInSync) = (now, false);
             }
         }
     }
 
     /// <summary>Returns the tokens that either process has failed to renew in time. Their nodes must wake.</summary>
     /// <param name="now">The current time.</param>
-    /// <param name="ownSilence">
+    /// <param name="timeSinceLastSend">
     /// The time since this process last sent a coalesced heartbeat. After a pause, the heartbeats in the mailbox are stale,
     /// and the remote process may already have timed out.
     /// </param>
-    public List<(IActorRef Node, RestEnded Ended)> Overdue(TimeSpan now, TimeSpan ownSilence) =>
+    public List<(IActorRef Node, QuiescenceExpired Ended)> GetExpired(TimeSpan now, TimeSpan timeSinceLastSend) =>
     [
-        .. _rests.Values.Where(entry => now - entry.VouchedAt >= entry.Rest.Patience || ownSilence >= entry.Rest.Patience)
-            .Select(static entry => (entry.Node, new RestEnded(entry.Rest.Token, entry.VouchedAt))),
+        .. _entries.Values.Where(entry => now - entry.RenewedAt >= entry.Registration.Timeout || timeSinceLastSend >= entry.Registration.Timeout)
+            .Select(static entry => (entry.Node, new QuiescenceExpired(entry.Registration.Token, entry.RenewedAt))),
     ];
 
-    private sealed record Entry(BeginRest Rest, IActorRef Node)
+    private sealed record Entry(RegisterQuiescence Registration, IActorRef Node)
     {
-        public TimeSpan VouchedAt { get; set; }
+        public TimeSpan RenewedAt { get; set; }
     }
 }

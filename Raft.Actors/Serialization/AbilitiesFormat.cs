@@ -3,11 +3,11 @@ namespace Raft.Actors.Serialization;
 /// <summary>
 /// Serializes the optional capability and status fields that follow the identities in heartbeats and their responses.
 /// </summary>
-internal static class AbilitiesFormat
+internal static class CapabilitiesFormat
 {
     public static void Write(ref WireWriter writer, Heartbeat message)
     {
-        if (message.KnownAbilities is { } known)
+        if (message.KnownCapabilities is { } known)
         {
             writer.Hash(known);
             if (message.KnownReport is { } revision)
@@ -18,9 +18,9 @@ internal static class AbilitiesFormat
         }
     }
 
-    public static IPeerMessage ReadAsked(ref WireReader reader, IPeerMessage message)
+    public static IPeerMessage ReadHeartbeatFields(ref WireReader reader, IPeerMessage message)
     {
-        var heartbeat = (Heartbeat)message with { KnownAbilities = reader.Hash() };
+        var heartbeat = (Heartbeat)message with { KnownCapabilities = reader.Hash() };
         return reader.Remaining > 0
             ? heartbeat with { KnownReport = reader.Hash(), IsLeaderUntrusted = reader.Bool() }
             : heartbeat;
@@ -28,24 +28,24 @@ internal static class AbilitiesFormat
 
     public static void Write(ref WireWriter writer, HeartbeatResponse message)
     {
-        if (message.AbilitiesDigest is not { } digest)
+        if (message.CapabilitiesDigest is not { } digest)
         {
             return;
         }
 
         writer.Hash(digest);
-        writer.Bool(message.Abilities is not null);
-        if (message.Abilities is { } abilities)
+        writer.Bool(message.Capabilities is not null);
+        if (message.Capabilities is { } capabilities)
         {
-            writer.Text(abilities.Software);
-            writer.Byte(abilities.HighestEntryKind);
-            writer.Hashes(abilities.Types);
+            writer.Text(capabilities.Software);
+            writer.Byte(capabilities.HighestEntryKind);
+            writer.Hashes(capabilities.Types);
         }
 
         // Trailing fields are omitted when they all have their default values.
-        if (message.Abilities is { StateMachineVersion: > 0 } || message.NotServing is not null || message.State is not null)
+        if (message.Capabilities is { StateMachineVersion: > 0 } || message.NotServing is not null || message.State is not null)
         {
-            writer.Index(message.Abilities?.StateMachineVersion ?? 0);
+            writer.Index(message.Capabilities?.StateMachineVersion ?? 0);
             writer.OptionalText(message.NotServing);
         }
 
@@ -53,9 +53,9 @@ internal static class AbilitiesFormat
         {
             writer.Index(state.LastApplied);
             writer.Index(state.StoppedAt);
-            if (message.MayRest || message.ReportRevision is not null)
+            if (message.CanQuiesce || message.ReportRevision is not null)
             {
-                writer.Bool(message.MayRest);
+                writer.Bool(message.CanQuiesce);
             }
 
             if (message.ReportRevision is { } revision)
@@ -70,10 +70,10 @@ internal static class AbilitiesFormat
         }
     }
 
-    public static IPeerMessage ReadAnnounced(ref WireReader reader, IPeerMessage message)
+    public static IPeerMessage ReadResponseFields(ref WireReader reader, IPeerMessage message)
     {
-        var (digest, abilities) = (reader.Hash(), reader.Bool() ? Read(ref reader) : null);
-        var response = (HeartbeatResponse)message with { AbilitiesDigest = digest, Abilities = abilities };
+        var (digest, capabilities) = (reader.Hash(), reader.Bool() ? Read(ref reader) : null);
+        var response = (HeartbeatResponse)message with { CapabilitiesDigest = digest, Capabilities = capabilities };
         if (reader.Remaining == 0)
         {
             return response;
@@ -82,10 +82,10 @@ internal static class AbilitiesFormat
         var version = reader.Int();
         response = response with
         {
-            Abilities = version > 0 ? abilities?.With(version) : abilities,
+            Capabilities = version > 0 ? capabilities?.With(version) : capabilities,
             NotServing = reader.OptionalText(),
             State = reader.Remaining > 0 ? new StateReport(reader.Index(), reader.Index()) : null,
-            MayRest = reader.Remaining > 0 && reader.Bool(),
+            CanQuiesce = reader.Remaining > 0 && reader.Bool(),
         };
         return reader.Remaining == 0 ? response : response with
         {
@@ -94,9 +94,9 @@ internal static class AbilitiesFormat
         };
     }
 
-    private static Abilities Read(ref WireReader reader)
+    private static Capabilities Read(ref WireReader reader)
     {
         var (software, highest) = (reader.Text(), reader.Byte());
-        return new Abilities(software, highest, reader.Hashes(Abilities.MaxTypes, "types"));
+        return new Capabilities(software, highest, reader.Hashes(Capabilities.MaxTypes, "types"));
     }
 }

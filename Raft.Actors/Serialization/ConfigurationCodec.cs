@@ -95,9 +95,9 @@ internal static class ConfigurationCodec
     /// <summary>Reads a configuration written by <see cref="Write"/>.</summary>
     public static Configuration Read(ref WireReader reader)
     {
-        var isVersioned = reader.Takes(Versioned);
+        var isVersioned = reader.TryConsume(Versioned);
         var stateMachineVersion = isVersioned ? reader.Int() : 0;
-        var isIdentified = isVersioned || reader.Takes(Identified);
+        var isIdentified = isVersioned || reader.TryConsume(Identified);
         var identity = isIdentified ? reader.Group() : default;
         var servers = new Server[reader.Count(MinimumServerSize)];
         for (var i = 0; i < servers.Length; i++)

@@ -1,28 +1,28 @@
 namespace Raft.Actors.Serialization;
 
 /// <summary>Serializes the peer messages that bootstrap a group; see <see cref="PeerFormat"/>.</summary>
-internal static class FoundingFormat
+internal static class BootstrapFormat
 {
-    public static void Write(ref WireWriter writer, RequestFounding message) =>
+    public static void Write(ref WireWriter writer, RequestBootstrap message) =>
         ConfigurationCodec.Write(ref writer, message.Configuration);
 
-    public static RequestFounding ReadRequestFounding(ref WireReader reader, PeerHeader header) =>
+    public static RequestBootstrap ReadRequestBootstrap(ref WireReader reader, PeerHeader header) =>
         new(header, ConfigurationCodec.Read(ref reader));
 
-    public static void Write(ref WireWriter writer, RequestPledge message) =>
+    public static void Write(ref WireWriter writer, RequestBootstrapVote message) =>
         ConfigurationCodec.Write(ref writer, message.Configuration);
 
-    public static RequestPledge ReadRequestPledge(ref WireReader reader, PeerHeader header) =>
+    public static RequestBootstrapVote ReadRequestBootstrapVote(ref WireReader reader, PeerHeader header) =>
         new(header, ConfigurationCodec.Read(ref reader));
 
-    public static void Write(ref WireWriter writer, PledgeResponse message) => writer.OptionalText(message.Refusal);
+    public static void Write(ref WireWriter writer, BootstrapVoteResponse message) => writer.OptionalText(message.Refusal);
 
-    public static PledgeResponse ReadPledgeResponse(ref WireReader reader, PeerHeader header) =>
+    public static BootstrapVoteResponse ReadBootstrapVoteResponse(ref WireReader reader, PeerHeader header) =>
         new(header, reader.OptionalText());
 
-    public static void Write(ref WireWriter writer, BeginGroup message) =>
+    public static void Write(ref WireWriter writer, BootstrapEntryWritten message) =>
         ConfigurationCodec.Write(ref writer, message.Configuration);
 
-    public static BeginGroup ReadBeginGroup(ref WireReader reader, PeerHeader header) =>
+    public static BootstrapEntryWritten ReadBeginGroup(ref WireReader reader, PeerHeader header) =>
         new(header, ConfigurationCodec.Read(ref reader));
 }

@@ -20,7 +20,7 @@ public record CarriedType(string Name, ulong Hash)
     /// <summary>Hashes the description of a type.</summary>
     /// <param name="description">The type's name, plus anything else on which reader and writer must agree.</param>
     /// <returns>A hash that is the same in every process and release.</returns>
-    public static ulong HashOf(string description) => Abilities.Hash(Encoding.UTF8.GetBytes(description));
+    public static ulong HashOf(string description) => Capabilities.Hash(Encoding.UTF8.GetBytes(description));
 }
 
 /// <summary>The extension point through which the Raft.Hyperion package provides an object serialization format.</summary>

@@ -13,19 +13,19 @@ internal static class JournalFormat
 
     /// <summary>Rejects an unsupported format version with an error that names the remedy.</summary>
     /// <exception cref="MalformedMessageException">The version is not the supported one.</exception>
-    public static void CheckVersion(byte version, byte known, string what)
+    public static void CheckVersion(byte version, byte supported, string description)
     {
-        if (version > known)
+        if (version > supported)
         {
             throw new MalformedMessageException(
-                $"{what} in format {version} was written by a later version of RaftAkka; this version reads format {known}. "
+                $"{description} in format {version} was written by a later version of RaftAkka; this version reads format {supported}. "
                     + $"Run the version that wrote it, or a later one");
         }
 
-        if (version != known)
+        if (version != supported)
         {
             throw new MalformedMessageException(
-                $"{what} has format {version}, which no release of RaftAkka wrote; this version reads format {known}. If a "
+                $"{description} has format {version}, which no release of RaftAkka wrote; this version reads format {supported}. If a "
                 + $"build before 0.1.0 wrote it, export a snapshot with that build, and import it into a new group");
         }
     }
@@ -40,7 +40,7 @@ internal static class JournalFormat
 
     public static HardStateChanged ReadHardStateChanged(ref WireReader reader)
     {
-        var body = Body(ref reader);
+        var body = ReadBody(ref reader);
         var message = new HardStateChanged(body.Index(), body.Server());
         body.End();
         return message;
@@ -56,7 +56,7 @@ internal static class JournalFormat
 
     public static JournalIdentified ReadJournalIdentified(ref WireReader reader)
     {
-        var body = Body(ref reader);
+        var body = ReadBody(ref reader);
         var message = new JournalIdentified(body.Journal(), body.Group());
         body.End();
         return message.Journal.IsNone ? throw new MalformedMessageException("the journal identity is empty") : message;
@@ -76,7 +76,7 @@ internal static class JournalFormat
 
     public static EntriesAppended ReadEntriesAppended(ref WireReader reader)
     {
-        var body = Body(ref reader);
+        var body = ReadBody(ref reader);
         var entries = EntryFormat.Read(ref body);
         body.End();
         return entries.IsEmpty
@@ -94,7 +94,7 @@ internal static class JournalFormat
 
     public static SafetyBroken ReadSafetyBroken(ref WireReader reader)
     {
-        var body = Body(ref reader);
+        var body = ReadBody(ref reader);
         var message = new SafetyBroken(body.Index(), body.Text());
         body.End();
         return message;
@@ -108,12 +108,12 @@ internal static class JournalFormat
 
     public static SafetyRestored ReadSafetyRestored(ref WireReader reader)
     {
-        Body(ref reader).End();
+        ReadBody(ref reader).End();
         return new SafetyRestored();
     }
 
     /// <summary>Verifies an event's version and checksum, and returns a reader for the fields between them.</summary>
-    private static WireReader Body(ref WireReader reader)
+    private static WireReader ReadBody(ref WireReader reader)
     {
         CheckVersion(reader.Byte(), Version, "a journal event");
         return reader.CheckedBody();

@@ -13,7 +13,7 @@ namespace Raft.Actors.Serialization;
 /// </summary>
 internal sealed class JsonFormat : IObjectFormat
 {
-    private const byte AfterName = (byte)' ';
+    private const byte NameSeparator = (byte)' ';
     private const int MaxNameLength = 512;
 
     private readonly FrozenDictionary<Type, JsonType> _byType;
@@ -38,16 +38,16 @@ internal sealed class JsonFormat : IObjectFormat
             carried.UnionWith(contract.DiscriminatorsIn(element).Select(discriminator => Derived(name, discriminator)));
             foreach (var type in new[] { element, element.MakeArrayType(), typeof(List<>).MakeGenericType(element) })
             {
-                types.Add(new JsonType(NameOf(type), name, contract.InfoOf(type), contract.DiscriminatorsIn(element).Count > 0));
+                types.Add(new JsonType(NameOf(type), name, contract.GetTypeInfo(type), contract.DiscriminatorsIn(element).Count > 0));
             }
         }
 
         if (types.GroupBy(static type => type.Name, StringComparer.Ordinal).FirstOrDefault(static group => group.Count() > 1)
-            is { } twice)
+            is { } duplicates)
         {
             throw new NotSupportedException(
-                $"{string.Join(" and ", twice.Select(static type => type.Info.Type.AssemblyQualifiedName))} have the same "
-                + $"name, '{twice.Key}'; rename one of them with [PayloadName]");
+                $"{string.Join(" and ", duplicates.Select(static type => type.Info.Type.AssemblyQualifiedName))} have the same "
+                + $"name, '{duplicates.Key}'; rename one of them with [PayloadName]");
         }
 
         Types = [.. carried];
@@ -93,9 +93,9 @@ internal sealed class JsonFormat : IObjectFormat
         }
         catch (Exception cause) when (cause is not PayloadException)
         {
-            var place = (cause as JsonException)?.Path is { Length: > 1 } path ? type.Name + path[1..] : type.Name;
+            var location = (cause as JsonException)?.Path is { Length: > 1 } path ? type.Name + path[1..] : type.Name;
             throw new PayloadException(
-                $"{place} does not match its type in this release ({JsonContract.ReasonOf(cause)})", cause);
+                $"{location} does not match its type in this release ({JsonContract.ReasonOf(cause)})", cause);
         }
     }
 
@@ -110,7 +110,7 @@ internal sealed class JsonFormat : IObjectFormat
 
         return type.HasDerived
             ? [type.Element, .. DiscriminatorsIn(bytes[type.Prefix.Length..]).Select(found => Derived(type.Element, found))]
-            : type.JustElement;
+            : type.ElementOnly;
     }
 
     /// <summary>Returns a type's payload name. It omits the assembly, so that the type can move to another one.</summary>
@@ -139,7 +139,7 @@ internal sealed class JsonFormat : IObjectFormat
 
     private static ReadOnlySpan<byte> NameIn(ReadOnlySpan<byte> bytes)
     {
-        var end = bytes.IndexOf(AfterName);
+        var end = bytes.IndexOf(NameSeparator);
         return end is > 0 and <= MaxNameLength ? bytes[..end] : throw new PayloadException("the payload has no type name");
     }
 
@@ -175,8 +175,8 @@ internal sealed class JsonFormat : IObjectFormat
     /// <param name="HasDerived">Whether instances may contain a type discriminator.</param>
     private sealed record JsonType(string Name, CarriedType Element, JsonTypeInfo Info, bool HasDerived)
     {
-        public byte[] Prefix { get; } = [.. Encoding.UTF8.GetBytes(Name), AfterName];
+        public byte[] Prefix { get; } = [.. Encoding.UTF8.GetBytes(Name), NameSeparator];
 
-        public IReadOnlyList<CarriedType> JustElement { get; } = [Element];
+        public IReadOnlyList<CarriedType> ElementOnly { get; } = [Element];
     }
 }

@@ -11,24 +11,24 @@ internal sealed record MalformedMessage;
 /// of suppressed warnings.
 /// </summary>
 /// <param name="system">The actor system to log to; null in tests that have none.</param>
-internal sealed class MalformedMessages(ActorSystem? system)
+internal sealed class MalformedMessageLog(ActorSystem? system)
 {
     private static readonly MalformedMessage Instance = new();
 
-    private readonly LineLimit<string> _limit = new(TimeProvider.System);
+    private readonly KeyedLogRateLimiter<string> _limit = new(TimeProvider.System);
 
     /// <summary>Logs a malformed message, subject to the rate limit, and returns the placeholder.</summary>
     /// <param name="manifest">The manifest that the message claims.</param>
     /// <param name="reason">The deserialization error.</param>
-    public MalformedMessage Of(string manifest, string reason)
+    public MalformedMessage Report(string manifest, string reason)
     {
         // A sender can invent any number of unknown manifests, so they all share one rate limit key.
         var kind = MessageTable.ByManifest.ContainsKey(manifest) ? manifest : string.Empty;
-        if (system is not null && _limit.IsTold(kind, out var inSilence))
+        if (system is not null && _limit.ShouldLog(kind, out var suppressed))
         {
             Logging.GetLogger(system, "raft").Warning(
                 "dropped a malformed message '{Manifest}': {Reason}{Suppressed}",
-                LogText.Clean(manifest), LogText.Clean(reason), LinePace.Others(inSilence));
+                LogText.Sanitize(manifest), LogText.Sanitize(reason), LogRateLimiter.FormatSuppressed(suppressed));
         }
 
         return Instance;

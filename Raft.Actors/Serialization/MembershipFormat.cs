@@ -34,7 +34,7 @@ internal static class MembershipFormat
         f.Bool(m?.IsEmpty),
         f.Configuration(m?.Configuration))
     {
-        PledgedTo = f.Server(m?.PledgedTo),
+        BootstrapVotedFor = f.Server(m?.BootstrapVotedFor),
     };
 
     public static void Write(ref WireWriter writer, ConfigurationInfo message)
@@ -54,15 +54,15 @@ internal static class MembershipFormat
             writer.OptionalText(member.Software);
             writer.Byte(member.HighestEntryKind);
             writer.Index(member.StateMachineVersion);
-            writer.Index(member.LacksTypes);
-            writer.Index(member.LackedTypes.Length);
-            foreach (var name in member.LackedTypes)
+            writer.Index(member.UnsupportedTypeCount);
+            writer.Index(member.UnsupportedTypes.Length);
+            foreach (var name in member.UnsupportedTypes)
             {
                 writer.Text(name);
             }
 
             writer.OptionalText(member.NotServing);
-            writer.OptionalText(member.WaitsToVote);
+            writer.OptionalText(member.PendingPromotionReason);
         }
     }
 
@@ -82,10 +82,10 @@ internal static class MembershipFormat
                 Software = reader.OptionalText(),
                 HighestEntryKind = reader.Byte(),
                 StateMachineVersion = reader.Int(),
-                LacksTypes = reader.Int(),
-                LackedTypes = ReadNames(ref reader),
+                UnsupportedTypeCount = reader.Int(),
+                UnsupportedTypes = ReadNames(ref reader),
                 NotServing = reader.OptionalText(),
-                WaitsToVote = reader.OptionalText(),
+                PendingPromotionReason = reader.OptionalText(),
             };
         }
 

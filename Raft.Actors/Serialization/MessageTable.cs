@@ -28,14 +28,14 @@ internal static class MessageTable
     /// Returns whether a manifest, of any version, denotes a network message. Journal events and snapshot store rows use the
     /// same serializer, but must never be accepted from the network.
     /// </summary>
-    public static bool IsSent(ReadOnlySpan<char> manifest) => manifest is ['p' or 'q' or 'r' or 'f', '.', ..];
+    public static bool IsWireManifest(ReadOnlySpan<char> manifest) => manifest is ['p' or 'q' or 'r' or 'f', '.', ..];
 
-    /// <inheritdoc cref="IsSent(ReadOnlySpan{char})" />
-    public static bool IsSent(ReadOnlySpan<byte> manifest) =>
+    /// <inheritdoc cref="IsWireManifest(ReadOnlySpan{char})" />
+    public static bool IsWireManifest(ReadOnlySpan<byte> manifest) =>
         manifest is [(byte)'p' or (byte)'q' or (byte)'r' or (byte)'f', (byte)'.', ..];
 
     /// <summary>Returns whether a manifest, of any version, denotes a peer message.</summary>
-    public static bool IsOfPeers(ReadOnlySpan<byte> manifest) => manifest is [(byte)'p', (byte)'.', ..];
+    public static bool IsPeerManifest(ReadOnlySpan<byte> manifest) => manifest is [(byte)'p', (byte)'.', ..];
 
     public static readonly IReadOnlyList<MessageFormat> All =
     [
@@ -49,24 +49,24 @@ internal static class MessageTable
             static (ref reader, message) => (AppendEntries)message with { TraceParent = reader.TraceParent() },
             static message => EntryFormat.SizeHint(message.Entries) + 256),
         Peer<AppendEntriesResponse>("p.aer", PeerFormat.Write, PeerFormat.ReadAppendEntriesResponse),
-        Peer<RequestFounding>("p.rf", FoundingFormat.Write, FoundingFormat.ReadRequestFounding),
-        Peer<RequestPledge>("p.rp", FoundingFormat.Write, FoundingFormat.ReadRequestPledge),
-        Peer<PledgeResponse>("p.rpr", FoundingFormat.Write, FoundingFormat.ReadPledgeResponse),
-        Peer<BeginGroup>("p.bg", FoundingFormat.Write, FoundingFormat.ReadBeginGroup),
+        Peer<RequestBootstrap>("p.rf", BootstrapFormat.Write, BootstrapFormat.ReadRequestBootstrap),
+        Peer<RequestBootstrapVote>("p.rp", BootstrapFormat.Write, BootstrapFormat.ReadRequestBootstrapVote),
+        Peer<BootstrapVoteResponse>("p.rpr", BootstrapFormat.Write, BootstrapFormat.ReadBootstrapVoteResponse),
+        Peer<BootstrapEntryWritten>("p.bg", BootstrapFormat.Write, BootstrapFormat.ReadBeginGroup),
         PeerWithOptionalFields<Heartbeat>(
-            "p.hb", PeerFormat.Write, PeerFormat.ReadHeartbeat, AbilitiesFormat.Write, AbilitiesFormat.ReadAsked),
+            "p.hb", PeerFormat.Write, PeerFormat.ReadHeartbeat, CapabilitiesFormat.Write, CapabilitiesFormat.ReadHeartbeatFields),
         PeerWithOptionalFields<HeartbeatResponse>(
-            "p.hbr", PeerFormat.Write, PeerFormat.ReadHeartbeatResponse, AbilitiesFormat.Write, AbilitiesFormat.ReadAnnounced),
-        Peer<Rest>("p.r", PeerFormat.Write, PeerFormat.ReadRest),
-        Peer<Pulse>("p.p", PeerFormat.Write, PeerFormat.ReadPulse),
+            "p.hbr", PeerFormat.Write, PeerFormat.ReadHeartbeatResponse, CapabilitiesFormat.Write, CapabilitiesFormat.ReadResponseFields),
+        Peer<Quiesce>("p.r", PeerFormat.Write, PeerFormat.ReadRest),
+        Peer<CoalescedHeartbeat>("p.p", PeerFormat.Write, PeerFormat.ReadCoalescedHeartbeat),
         Peer<TimeoutNow>("p.tn", static (ref _, _) => { }, static (ref _, header) => new TimeoutNow(header)),
         PeerWithPayload<ForwardedRequest>("p.fw", WriteForwarded, ReadForwarded),
         Peer<InstallSnapshot>(
             "p.is", SnapshotFormat.Write, SnapshotFormat.ReadInstallSnapshot, static message => message.Bytes.Length + 1024),
         Peer<InstallSnapshotResponse>("p.isr", SnapshotFormat.Write, SnapshotFormat.ReadInstallSnapshotResponse),
-        Peer<StateWanted>("p.sw", SnapshotFormat.Write, SnapshotFormat.ReadStateWanted),
-        Peer<StatePiece>(
-            "p.sp", SnapshotFormat.Write, SnapshotFormat.ReadStatePiece, static message => message.Bytes.Length + 256),
+        Peer<StateTransferRequest>("p.sw", SnapshotFormat.Write, SnapshotFormat.ReadStateTransferRequest),
+        Peer<StateChunk>(
+            "p.sp", SnapshotFormat.Write, SnapshotFormat.ReadStateChunk, static message => message.Bytes.Length + 256),
         Peer<RequestReadIndex>("p.ri", ReadFormat.Write, ReadFormat.ReadRequestReadIndex),
         Peer<ReadIndexResponse>("p.rir", ReadFormat.Write, ReadFormat.ReadReadIndexResponse),
 
@@ -77,9 +77,9 @@ internal static class MessageTable
         Request<GetLeader>("q.l"),
         Request<GetStatus>("q.s"),
         Request<Shutdown>(
-            "q.x", static (ref _, _) => { }, static (ref _) => new Shutdown { CameOverTheWire = true }),
+            "q.x", static (ref _, _) => { }, static (ref _) => new Shutdown { IsRemote = true }),
         Request<RegisterSession>("q.sr", (ref f, m) => new() { EnqueueTimeout = f.OptionalTime(m?.EnqueueTimeout) }),
-        Request<KeepSessionAlive>("q.sk", (ref f, m) => new(f.Index(m?.SessionId), f.Index(m?.LowestUnanswered))),
+        Request<KeepSessionAlive>("q.sk", (ref f, m) => new(f.Index(m?.SessionId), f.Index(m?.LowestPendingSequence))),
         Request<CloseSession>("q.sc", (ref f, m) => new(f.Index(m?.SessionId))),
         Request<GetConfiguration>("q.c"),
         Request<TransferLeadership>("q.t", (ref f, m) => new(f.Server(m?.To))),
@@ -92,7 +92,7 @@ internal static class MessageTable
             new(f.Server(m?.Server)) { PreviousIndex = f.Index(m?.PreviousIndex), Force = f.LastFlag(m?.Force) }),
         Request<TakeSnapshot>("q.ts"),
         Request<DescribeServer>("q.ds"),
-        Request<PledgeBootstrap>("q.pb", (ref f, m) => new(f.Server(m?.Coordinator), f.Configuration(m?.Configuration))),
+        Request<DiscoveryVoteRequest>("q.pb", (ref f, m) => new(f.Server(m?.Coordinator), f.Configuration(m?.Configuration))),
         Request<ReloadSettings>("q.rs", SettingsFormat.Reload),
         Request<BeginRestore>("q.rb", RestoreFormat.Write, RestoreFormat.ReadBegin),
         Request<RestoreBlock>("q.rp", RestoreFormat.Write, RestoreFormat.ReadBlock),
@@ -108,7 +108,7 @@ internal static class MessageTable
         Reply<LeaderInfo>("r.l", (ref f, m) => new(f.Index(m?.Term), f.Server(m?.LeaderId), f.OptionalText(m?.LeaderAddress))),
         Reply<RaftStatus>("r.s", ReplyFormat.Write, ReplyFormat.ReadRaftStatus),
         Reply<ShutdownComplete>("r.x"),
-        Reply<SessionRegistered>("r.sr", (ref f, m) => new(f.Index(m?.SessionId), f.Time(m?.Timeout), f.Int(m?.MaxAnswers))),
+        Reply<SessionRegistered>("r.sr", (ref f, m) => new(f.Index(m?.SessionId), f.Time(m?.Timeout), f.Int(m?.MaxResults))),
         Reply<SessionKeptAlive>("r.sk", (ref f, m) => new(f.Index(m?.SessionId))),
         Reply<SessionClosed>("r.sc", (ref f, m) => new(f.Index(m?.SessionId))),
         Reply<LeadershipTransferred>("r.t", (ref f, m) => new(f.Server(m?.LeaderId), f.Index(m?.Term))),
@@ -116,12 +116,12 @@ internal static class MessageTable
         Reply<ConfigurationChanged>("r.cc", (ref f, m) => new(f.Index(m?.Index), f.Configuration(m?.Configuration))),
         Reply<SnapshotTaken>("r.ts", (ref f, m) => new(f.Index(m?.Index), f.Index(m?.Term), f.Index(m?.Size))),
         Reply<ServerDescription>("r.ds", MembershipFormat.Description),
-        Reply<BootstrapPledged>("r.pb", (ref f, m) => new(f.Server(m?.ServerId), f.Server(m?.Coordinator))),
+        Reply<DiscoveryVoteGranted>("r.pb", (ref f, m) => new(f.Server(m?.ServerId), f.Server(m?.Coordinator))),
         Reply<SettingsReloaded>("r.rs", (ref f, m) => new(SettingsFormat.Reload(ref f, m?.InForce))),
         Reply<RestoreBegun>("r.rb", (ref f, m) => new(f.Index(m?.RestoreId), f.Index(m?.Offset))),
-        Reply<RestoreBlockTaken>("r.rp", (ref f, m) => new(f.Index(m?.RestoreId), f.Index(m?.Offset))),
+        Reply<RestoreBlockAccepted>("r.rp", (ref f, m) => new(f.Index(m?.RestoreId), f.Index(m?.Offset))),
         Reply<SnapshotRestored>("r.rc", RestoreFormat.Write, RestoreFormat.ReadRestored),
-        Reply<SnapshotPiece>("r.rd", (ref f, m) =>
+        Reply<SnapshotChunkRead>("r.rd", (ref f, m) =>
             new(f.Index(m?.Number), f.Snapshot(m?.Content), f.Index(m?.Offset), f.Bytes(m?.Bytes))),
         Reply<ChangesRead>("r.w", WatchFormat.Write, WatchFormat.ReadChangesRead),
         Reply<EntrySkipped>("r.se", (ref f, m) => new(f.Index(m?.Index), f.Index(m?.Term), f.Index(m?.At))),
@@ -140,8 +140,8 @@ internal static class MessageTable
         Reply<Unavailable>("f.un", (ref f, m) => new(f.Text(m?.Reason))),
         Reply<SessionExpired>("f.se", (ref f, m) => new(f.Index(m?.SessionId))),
         Reply<SessionLimitReached>("f.sl", (ref f, m) => new(f.Text(m?.Reason))),
-        Reply<DeadlinePassed>("f.dp", (ref f, m) => new(f.Outcome(m?.Outcome), f.Int(m?.Attempts), f.Text(m?.Reason))),
-        Reply<AnswerNotKept>("f.an", (ref f, m) => new(f.Index(m?.SessionId), f.Index(m?.Sequence), f.Outcome(m?.Outcome))),
+        Reply<DeadlineExceeded>("f.dp", (ref f, m) => new(f.Outcome(m?.Outcome), f.Int(m?.Attempts), f.Text(m?.Reason))),
+        Reply<ResultNotRetained>("f.an", (ref f, m) => new(f.Index(m?.SessionId), f.Index(m?.Sequence), f.Outcome(m?.Outcome))),
         Reply<LeadershipTransferFailed>("f.tf", (ref f, m) => new(f.Text(m?.Reason), f.Outcome(m?.Outcome))),
         Reply<ConfigurationRefused>("f.cr", (ref f, m) => new(f.Text(m?.Reason))),
         Reply<SnapshotNotTaken>("f.ns", (ref f, m) => new(f.Text(m?.Reason))),
@@ -150,7 +150,7 @@ internal static class MessageTable
         Reply<ReadTimedOut>("f.rt", (ref f, m) => new(f.Time(m?.Waited))),
         Reply<TooStale>("f.ts", (ref f, m) => new(f.OptionalTime(m?.Staleness), f.Time(m?.MaxStaleness))),
         Reply<SnapshotNotFound>("f.nf", (ref f, m) => new(f.Text(m?.Reason))),
-        Reply<ChangesForgotten>("f.cf", (ref f, m) => new(f.Index(m?.Forgotten))),
+        Reply<ChangesCompacted>("f.cf", (ref f, m) => new(f.Index(m?.CompactedIndex))),
         Reply<SkipRefused>("f.sr", (ref f, m) => new(f.Text(m?.Reason))),
         Reply<CommandSkipped>("f.cs", (ref f, m) => new(f.Index(m?.Index))),
 
@@ -180,7 +180,7 @@ internal static class MessageTable
         new Dictionary<string, MessageFormat>(ByManifest, StringComparer.Ordinal).GetAlternateLookup<ReadOnlySpan<char>>();
 
     /// <summary>Converts an ASCII manifest to a string, without allocating if the manifest is known.</summary>
-    public static string TextOf(ReadOnlySpan<byte> manifest)
+    public static string DecodeManifest(ReadOnlySpan<byte> manifest)
     {
         Span<char> text = stackalloc char[8];
         return manifest.Length <= text.Length
@@ -196,7 +196,7 @@ internal static class MessageTable
     {
         if (!ByManifest.TryGetValue(manifest, out var format) || !typeof(IRaftRequest).IsAssignableFrom(format.Type))
         {
-            return new UnreadableRequest($"this version of RaftAkka does not support the request '{LogText.Clean(manifest)}'");
+            return new UnreadableRequest($"this version of RaftAkka does not support the request '{LogText.Sanitize(manifest)}'");
         }
 
         try
@@ -206,7 +206,7 @@ internal static class MessageTable
         }
         catch (Exception failure) when (failure is MalformedMessageException or PayloadException)
         {
-            return new UnreadableRequest($"failed to deserialize {format.Type.Name}: {LogText.Clean(failure.Message)}");
+            return new UnreadableRequest($"failed to deserialize {format.Type.Name}: {LogText.Sanitize(failure.Message)}");
         }
     }
 

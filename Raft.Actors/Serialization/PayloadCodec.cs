@@ -35,13 +35,13 @@ internal sealed class PayloadCodec
         try
         {
             PayloadFormat[] names = formats.IsEmpty ? [PayloadFormat.Json] : [.. formats];
-            _formats = [.. names.Select(name => (name, Make(name, listed)))];
+            _formats = [.. names.Select(name => (name, CreateFormat(name, listed)))];
             Types = [.. _formats.SelectMany(static format => format.Format.Types.Prepend(AnyIn(format.Name)))];
-            if (Types.Length > Abilities.MaxTypes)
+            if (Types.Length > Capabilities.MaxTypes)
             {
                 throw new NotSupportedException(
                     $"{listed.Length} types are listed, or {Types.Length} including implicit types, but a server can announce "
-                    + $"at most {Abilities.MaxTypes}");
+                    + $"at most {Capabilities.MaxTypes}");
             }
         }
         catch (Exception cause) when (cause is not RaftConfigurationException)
@@ -65,7 +65,7 @@ internal sealed class PayloadCodec
         formats: [.. config.GetStringList("raft.object-formats", []).Select(FormatOf)]);
 
     /// <summary>Returns the capabilities of a process that uses this codec and the given library version.</summary>
-    internal Abilities AbilitiesOf(string software) => new(
+    internal Capabilities GetCapabilities(string software) => new(
         software, (byte)Enum.GetValues<EntryKind>().Max(), [.. Types.Select(static type => type.Hash).Distinct().Order()]);
 
     /// <summary>
@@ -158,7 +158,7 @@ internal sealed class PayloadCodec
         _ => throw new RaftConfigurationException($"raft.object-formats = '{name}': must be a list of json and hyperion"),
     };
 
-    private static IObjectFormat Make(PayloadFormat format, ImmutableArray<Type> types) => format == PayloadFormat.Json
+    private static IObjectFormat CreateFormat(PayloadFormat format, ImmutableArray<Type> types) => format == PayloadFormat.Json
         ? new JsonFormat(types)
         : OptionalPackage.Require<IObjectFormats>(Package, "HyperionFormats", "raft.object-formats = 'hyperion'").Of(types);
 

@@ -135,16 +135,16 @@ internal static class PeerFormat
     public static HeartbeatResponse ReadHeartbeatResponse(ref WireReader reader, PeerHeader header) =>
         new(header, reader.Index());
 
-    public static void Write(ref WireWriter writer, Rest message) => writer.Hash(message.Token);
+    public static void Write(ref WireWriter writer, Quiesce message) => writer.Hash(message.Token);
 
-    public static Rest ReadRest(ref WireReader reader, PeerHeader header) => new(header, reader.Hash());
+    public static Quiesce ReadRest(ref WireReader reader, PeerHeader header) => new(header, reader.Hash());
 
-    public static void Write(ref WireWriter writer, Pulse message)
+    public static void Write(ref WireWriter writer, CoalescedHeartbeat message)
     {
         writer.Hash(message.Digest);
         writer.Hashes(message.Tokens);
     }
 
-    public static Pulse ReadPulse(ref WireReader reader, PeerHeader header) =>
-        new(header, reader.Hash(), reader.Hashes(Pulse.MaxTokens, "tokens"));
+    public static CoalescedHeartbeat ReadCoalescedHeartbeat(ref WireReader reader, PeerHeader header) =>
+        new(header, reader.Hash(), reader.Hashes(CoalescedHeartbeat.MaxTokens, "tokens"));
 }

@@ -16,7 +16,7 @@ internal static class PlainValues
 
     // A short string stores its length plus one in a single byte. A longer one stores this marker and a four-byte length.
     // Zero is reserved for null.
-    private const byte IsLongText = 255;
+    private const byte LongStringMarker = 255;
 
     /// <summary>Serializes a value; returns null if its type is not supported.</summary>
     /// <param name="value">The value.</param>
@@ -43,7 +43,7 @@ internal static class PlainValues
         var kind = bytes.IsEmpty ? default : bytes[0];
         long length = kind switch
         {
-            Text => TextBegin(bytes) + TextLength(bytes),
+            Text => StringOffset(bytes) + StringLength(bytes),
             Long => 1 + sizeof(long),
             Int => 1 + sizeof(int),
             Double => 1 + sizeof(double),
@@ -57,7 +57,7 @@ internal static class PlainValues
 
         return kind switch
         {
-            Text => Encoding.UTF8.GetString(bytes[TextBegin(bytes)..]),
+            Text => Encoding.UTF8.GetString(bytes[StringOffset(bytes)..]),
             Long => BinaryPrimitives.ReadInt64LittleEndian(bytes[1..]),
             Int => BinaryPrimitives.ReadInt32LittleEndian(bytes[1..]),
             Double => BinaryPrimitives.ReadDoubleLittleEndian(bytes[1..]),
@@ -76,38 +76,38 @@ internal static class PlainValues
     private static byte[] Write(string text, int maxBytes)
     {
         var length = Encoding.UTF8.GetByteCount(text);
-        var begin = length + 1 < IsLongText ? 2 : 2 + sizeof(int);
-        if (begin + (long)length > maxBytes)
+        var offset = length + 1 < LongStringMarker ? 2 : 2 + sizeof(int);
+        if (offset + (long)length > maxBytes)
         {
-            throw new PayloadException(begin + (long)length, maxBytes);
+            throw new PayloadException(offset + (long)length, maxBytes);
         }
 
-        var bytes = new byte[begin + length];
+        var bytes = new byte[offset + length];
         bytes[0] = Text;
-        if (begin == 2)
+        if (offset == 2)
         {
             bytes[1] = (byte)(length + 1);
         }
         else
         {
-            bytes[1] = IsLongText;
+            bytes[1] = LongStringMarker;
             BinaryPrimitives.WriteInt32LittleEndian(bytes.AsSpan(2), length);
         }
 
-        Encoding.UTF8.GetBytes(text, bytes.AsSpan(begin));
+        Encoding.UTF8.GetBytes(text, bytes.AsSpan(offset));
         return bytes;
     }
 
-    private static int TextBegin(ReadOnlySpan<byte> bytes) => bytes.Length > 1 && bytes[1] == IsLongText ? 2 + sizeof(int) : 2;
+    private static int StringOffset(ReadOnlySpan<byte> bytes) => bytes.Length > 1 && bytes[1] == LongStringMarker ? 2 + sizeof(int) : 2;
 
-    private static long TextLength(ReadOnlySpan<byte> bytes)
+    private static long StringLength(ReadOnlySpan<byte> bytes)
     {
-        if (bytes.Length < TextBegin(bytes))
+        if (bytes.Length < StringOffset(bytes))
         {
             return 0;
         }
 
-        var length = bytes[1] == IsLongText ? BinaryPrimitives.ReadInt32LittleEndian(bytes[2..]) : bytes[1] - 1L;
+        var length = bytes[1] == LongStringMarker ? BinaryPrimitives.ReadInt32LittleEndian(bytes[2..]) : bytes[1] - 1L;
         return length >= 0 ? length : throw new PayloadException($"invalid string length {length}");
     }
 }

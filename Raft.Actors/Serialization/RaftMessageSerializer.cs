@@ -10,7 +10,7 @@ namespace Raft.Actors.Serialization;
 /// </summary>
 internal sealed class RaftMessageSerializer : SerializerWithStringManifest
 {
-    private readonly MalformedMessages _malformed;
+    private readonly MalformedMessageLog _malformed;
 
     /// <summary>
     /// The serializer's Akka ID, which accompanies every message and journal row and must never change. The value is "RA" in
@@ -30,7 +30,7 @@ internal sealed class RaftMessageSerializer : SerializerWithStringManifest
     }
 
     internal RaftMessageSerializer(ExtendedActorSystem system, PayloadCodec codec)
-        : base(system) => (Codec, _malformed) = (codec, new MalformedMessages(system));
+        : base(system) => (Codec, _malformed) = (codec, new MalformedMessageLog(system));
 
     /// <inheritdoc />
     public override int Identifier => FixedIdentifier;
@@ -63,9 +63,9 @@ internal sealed class RaftMessageSerializer : SerializerWithStringManifest
             return Read(bytes, manifest);
         }
         catch (Exception unreadable) when (
-            unreadable is MalformedMessageException or PayloadException && MessageTable.IsSent(manifest.AsSpan()))
+            unreadable is MalformedMessageException or PayloadException && MessageTable.IsWireManifest(manifest.AsSpan()))
         {
-            return _malformed.Of(manifest, unreadable.Message);
+            return _malformed.Report(manifest, unreadable.Message);
         }
     }
 

@@ -34,14 +34,14 @@ internal static class RaftSerialization
                     + $"serializer");
         }
 
-        RequireNumber(system, own);
+        RequireUniqueIdentifier(system, own);
     }
 
     // Akka.NET has no API to look up a serializer by ID, so test with a round trip. Another serializer may throw any
     // exception on these bytes.
-    private static void RequireNumber(ActorSystem system, RaftMessageSerializer own)
+    private static void RequireUniqueIdentifier(ActorSystem system, RaftMessageSerializer own)
     {
-        var taken =
+        var conflictMessage =
             $"akka.actor.serializers: another serializer has the Identifier {own.Identifier}, which is reserved by the "
                 + $"library; change its Identifier";
         var sample = new GetLeader();
@@ -52,12 +52,12 @@ internal static class RaftSerialization
         }
         catch (Exception foreign)
         {
-            throw new RaftConfigurationException(taken, foreign);
+            throw new RaftConfigurationException(conflictMessage, foreign);
         }
 
         if (read is not GetLeader)
         {
-            throw new RaftConfigurationException(taken);
+            throw new RaftConfigurationException(conflictMessage);
         }
     }
 }

@@ -95,7 +95,7 @@ internal static class ReplyFormat
         if (message.Restore is { } restore)
         {
             writer.Index(restore.RestoreId);
-            writer.Index(restore.BytesTaken);
+            writer.Index(restore.BytesReceived);
             writer.Index(restore.Bytes);
         }
 
@@ -110,7 +110,7 @@ internal static class ReplyFormat
             foreach (var follower in followers)
             {
                 writer.OptionalText(follower.Software);
-                writer.Index(follower.LacksTypes);
+                writer.Index(follower.UnsupportedTypeCount);
             }
 
             if (message.Failure is { } failure)
@@ -123,15 +123,15 @@ internal static class ReplyFormat
 
         writer.EndBlock(details);
         var hasIntegrity = IntegrityFormat.HasFields(message);
-        if (message.CommandTimes is not null || message.IsResting || hasIntegrity)
+        if (message.CommandTimes is not null || message.IsQuiescent || hasIntegrity)
         {
             writer.Duration(message.CommandTimes?.Median);
             writer.Duration(message.CommandTimes?.Slowest);
         }
 
-        if (message.IsResting || hasIntegrity)
+        if (message.IsQuiescent || hasIntegrity)
         {
-            writer.Bool(message.IsResting);
+            writer.Bool(message.IsQuiescent);
         }
 
         if (hasIntegrity)
@@ -149,7 +149,7 @@ internal static class ReplyFormat
             status = status with { CommandTimes = new CommandTimes(median, slowest) };
         }
 
-        status = reader.Remaining > 0 ? status with { IsResting = reader.Bool() } : status;
+        status = reader.Remaining > 0 ? status with { IsQuiescent = reader.Bool() } : status;
         return reader.Remaining > 0 ? IntegrityFormat.ReadInto(status, ref reader) : status;
     }
 
@@ -165,7 +165,7 @@ internal static class ReplyFormat
         var (software, followers) = (details.Text(), status.Followers.ToArray());
         for (var i = 0; i < followers.Length; i++)
         {
-            followers[i] = followers[i] with { Software = details.OptionalText(), LacksTypes = details.Int() };
+            followers[i] = followers[i] with { Software = details.OptionalText(), UnsupportedTypeCount = details.Int() };
         }
 
         return status with

@@ -43,7 +43,7 @@ internal static class RequestFormat
     /// </summary>
     public static IRaftRequest ReadApply(ref WireReader reader, PayloadCodec codec)
     {
-        var minimumVersion = reader.Takes(WithMinimumVersion) ? reader.Int() : 0;
+        var minimumVersion = reader.TryConsume(WithMinimumVersion) ? reader.Int() : 0;
         if (!ReadPayload(ref reader, out var payload, out var unreadable))
         {
             return unreadable;

@@ -11,7 +11,7 @@ internal static class SessionFormat
     {
         writer.Index(session.SessionId);
         writer.Index(session.Sequence);
-        writer.Signed(session.Sequence - session.LowestUnanswered);
+        writer.Signed(session.Sequence - session.LowestPendingSequence);
     }
 
     public static CommandSession ReadSession(ref WireReader reader)

@@ -130,7 +130,7 @@ internal static class SnapshotFormat
             (InstallStatus)reader.Choice((byte)InstallStatus.Refused, "snapshot install status"),
             reader.Index());
 
-    public static void Write(ref WireWriter writer, StateWanted message)
+    public static void Write(ref WireWriter writer, StateTransferRequest message)
     {
         writer.Index(message.Stream);
         writer.Index(message.Offset);
@@ -140,10 +140,10 @@ internal static class SnapshotFormat
         writer.Bytes(message.Mark.Span);
     }
 
-    public static StateWanted ReadStateWanted(ref WireReader reader, PeerHeader header) =>
+    public static StateTransferRequest ReadStateTransferRequest(ref WireReader reader, PeerHeader header) =>
         new(header, reader.Index(), reader.Index(), reader.Bool(), new Lineage(reader.Index(), reader.Index()), reader.Bytes());
 
-    public static void Write(ref WireWriter writer, StatePiece message)
+    public static void Write(ref WireWriter writer, StateChunk message)
     {
         writer.Index(message.Stream);
         writer.Index(message.Offset);
@@ -152,7 +152,7 @@ internal static class SnapshotFormat
         writer.Bool(message.IsLast);
     }
 
-    public static StatePiece ReadStatePiece(ref WireReader reader, PeerHeader header) =>
+    public static StateChunk ReadStateChunk(ref WireReader reader, PeerHeader header) =>
         new(header, reader.Index(), reader.Index(), reader.Bytes(), ReadChecksum(ref reader), reader.Bool());
 
     public static void Write(ref WireWriter writer, SnapshotDescriptor content)

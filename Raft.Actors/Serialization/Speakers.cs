@@ -1,15 +1,15 @@
 namespace Raft.Actors.Serialization;
 
 /// <summary>The peers that are authorized to send a message type.</summary>
-internal enum Speaker
+internal enum AllowedSender
 {
     /// <summary>Only the server named in the message's header.</summary>
-    HeadersServer,
+    ServerInHeader,
 
     /// <summary>
     /// Only the server whose ID is the message's first field. Used for messages between servers before bootstrap.
     /// </summary>
-    FirstFieldsServer,
+    ServerInFirstField,
 
     /// <summary>Any server, but no client. Used for responses.</summary>
     AnyServer,
@@ -21,42 +21,42 @@ internal enum Speaker
 /// <summary>
 /// The single definition of which peers may send each message type. It is enforced through certificates (<c>raft.tls</c>).
 /// </summary>
-internal static class Speakers
+internal static class SenderRules
 {
     /// <summary>
     /// Returns the authorized sender for a manifest (<see cref="MessageTable"/>). Manifests added by later versions are
     /// classified by their first letter.
     /// </summary>
-    public static Speaker Of(ReadOnlySpan<byte> manifest) => manifest switch
+    public static AllowedSender Of(ReadOnlySpan<byte> manifest) => manifest switch
     {
         // The bootstrap vote request and response used by discovery, and a discovered server's description.
         _ when manifest.SequenceEqual("q.pb"u8) || manifest.SequenceEqual("r.pb"u8) || manifest.SequenceEqual("r.ds"u8)
-            => Speaker.FirstFieldsServer,
-        [(byte)'p', ..] => Speaker.HeadersServer,
-        [(byte)'q', ..] => Speaker.Anyone,
-        _ => Speaker.AnyServer,
+            => AllowedSender.ServerInFirstField,
+        [(byte)'p', ..] => AllowedSender.ServerInHeader,
+        [(byte)'q', ..] => AllowedSender.Anyone,
+        _ => AllowedSender.AnyServer,
     };
 
     /// <summary>
-    /// Reads the group and sender of a <see cref="Speaker.HeadersServer"/> message from the version-independent part of its
+    /// Reads the group and sender of a <see cref="AllowedSender.ServerInHeader"/> message from the version-independent part of its
     /// header.
     /// </summary>
     /// <exception cref="MalformedMessageException">The header is malformed.</exception>
     public static void ReadHeader(ReadOnlySpan<byte> message, out ReadOnlySpan<byte> group, out ReadOnlySpan<byte> from)
     {
-        var reader = WireReader.OfNames(message);
+        var reader = WireReader.FromSpan(message);
         _ = reader.Byte();
         group = reader.NameBytes();
         from = reader.NameBytes();
     }
 
     /// <summary>
-    /// Reads the sender of a <see cref="Speaker.FirstFieldsServer"/> message, which follows the format version.
+    /// Reads the sender of a <see cref="AllowedSender.ServerInFirstField"/> message, which follows the format version.
     /// </summary>
     /// <exception cref="MalformedMessageException">The sender's ID is malformed.</exception>
     public static ReadOnlySpan<byte> ReadFirstField(ReadOnlySpan<byte> message)
     {
-        var reader = WireReader.OfNames(message);
+        var reader = WireReader.FromSpan(message);
         _ = reader.Byte();
         return reader.NameBytes();
     }

@@ -46,7 +46,7 @@ internal ref struct WireReader
     /// <summary>
     /// Creates a reader over borrowed memory. It supports only numbers and names, which keep no reference to the buffer.
     /// </summary>
-    public static WireReader OfNames(ReadOnlySpan<byte> bytes) => new(bytes);
+    public static WireReader FromSpan(ReadOnlySpan<byte> bytes) => new(bytes);
 
     public byte Byte()
     {
@@ -66,21 +66,21 @@ internal ref struct WireReader
     };
 
     /// <summary>Reads a one-byte enum value. The enum's values must be contiguous from 0.</summary>
-    public byte Choice(byte highest, string what)
+    public byte Choice(byte highest, string description)
     {
         var value = Byte();
-        return value <= highest ? value : throw new MalformedMessageException($"{value} is not a valid {what}");
+        return value <= highest ? value : throw new MalformedMessageException($"{value} is not a valid {description}");
     }
 
     /// <summary>
     /// Reads an enum value like <see cref="Choice(byte, string)"/>, together with a flag bit in the same byte.
     /// </summary>
-    public byte Choice(byte highest, byte flag, string what, out bool isSet)
+    public byte Choice(byte highest, byte flag, string description, out bool isSet)
     {
         var value = Byte();
         isSet = (value & flag) != 0;
         value = (byte)(value & ~flag);
-        return value <= highest ? value : throw new MalformedMessageException($"{value} is not a valid {what}");
+        return value <= highest ? value : throw new MalformedMessageException($"{value} is not a valid {description}");
     }
 
     public long Index()
@@ -150,7 +150,7 @@ internal ref struct WireReader
     {
         var text = Bytes().Span;
         var shown = text.Length <= 4 * LogText.MaxLength ? text : text[..(4 * LogText.MaxLength)];
-        return LogText.Clean(Encoding.UTF8.GetString(shown));
+        return LogText.Sanitize(Encoding.UTF8.GetString(shown));
     }
 
     public string? OptionalText() => Bool() ? Text() : null;
@@ -159,7 +159,7 @@ internal ref struct WireReader
     /// Reads an optional trailing W3C <c>traceparent</c>. A string of the wrong length is discarded, because its memory does
     /// not count toward any size limit.
     /// </summary>
-    public string? TraceParent() => Remaining > 0 && OptionalText() is { Length: Traces.CauseLength } cause ? cause : null;
+    public string? TraceParent() => Remaining > 0 && OptionalText() is { Length: Traces.TraceParentLength } cause ? cause : null;
 
     /// <summary>Reads a server ID, which may be none.</summary>
     public ServerId Server()
@@ -178,14 +178,14 @@ internal ref struct WireReader
     public ulong Hash() => Fixed();
 
     /// <summary>
-    /// Reads a list of at most <paramref name="most"/> hashes. <paramref name="name"/> describes them in the error message.
+    /// Reads a list of at most <paramref name="maxCount"/> hashes. <paramref name="name"/> describes them in the error message.
     /// </summary>
-    public ImmutableArray<ulong> Hashes(int most, string name)
+    public ImmutableArray<ulong> Hashes(int maxCount, string name)
     {
         var count = Count(sizeof(ulong));
-        var hashes = count <= most
+        var hashes = count <= maxCount
             ? ImmutableArray.CreateBuilder<ulong>(count)
-            : throw new MalformedMessageException($"the message declares {count} {name}; the limit is {most}");
+            : throw new MalformedMessageException($"the message declares {count} {name}; the limit is {maxCount}");
         while (hashes.Count < count)
         {
             hashes.Add(Hash());
@@ -195,7 +195,7 @@ internal ref struct WireReader
     }
 
     /// <summary>Consumes the next varint if it equals the given value, and otherwise leaves it unread.</summary>
-    public bool Takes(long number)
+    public bool TryConsume(long number)
     {
         var start = _position;
         if (Varint() == (ulong)number)

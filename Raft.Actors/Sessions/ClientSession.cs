@@ -6,10 +6,10 @@ namespace Raft.Actors.Sessions;
 internal sealed class ClientSession(long id, long timeout)
 {
     // One byte each for the sequence number and the result's index, term and payload flag.
-    private const int MinimumAnswerSize = 4;
+    private const int MinimumResultSize = 4;
 
     /// <summary>The retained results by sequence number. A value is null while its command is being applied.</summary>
-    private readonly Dictionary<long, KeptAnswer?> _answers = [];
+    private readonly Dictionary<long, RetainedResult?> _results = [];
 
     /// <summary>The sequence numbers of the retained results, lowest first.</summary>
     private readonly PriorityQueue<long, long> _sequences = new();
@@ -23,46 +23,46 @@ internal sealed class ClientSession(long id, long timeout)
     public long ExpiresAt { get; set; }
 
     /// <summary>The lowest sequence number whose result the client may still request.</summary>
-    public long LowestUnanswered { get; private set; } = 1;
+    public long LowestPendingSequence { get; private set; } = 1;
 
     /// <summary>The number of commands whose results are retained or pending.</summary>
-    public int Count => _answers.Count;
+    public int Count => _results.Count;
 
     /// <summary>The total size of the retained results in bytes.</summary>
     public long Bytes { get; private set; }
 
     /// <summary>Discards the results below the client's lowest pending sequence number.</summary>
-    public void Forget(long lowestUnanswered)
+    public void DiscardResultsBelow(long lowestPendingSequence)
     {
-        if (lowestUnanswered <= LowestUnanswered)
+        if (lowestPendingSequence <= LowestPendingSequence)
         {
             return;
         }
 
-        LowestUnanswered = lowestUnanswered;
-        while (_sequences.TryPeek(out var sequence, out _) && sequence < lowestUnanswered)
+        LowestPendingSequence = lowestPendingSequence;
+        while (_sequences.TryPeek(out var sequence, out _) && sequence < lowestPendingSequence)
         {
-            _answers.Remove(_sequences.Dequeue(), out var answer);
-            Bytes -= answer?.Size ?? 0;
+            _results.Remove(_sequences.Dequeue(), out var result);
+            Bytes -= result?.Size ?? 0;
         }
     }
 
-    public bool TryGet(long sequence, out KeptAnswer? answer) => _answers.TryGetValue(sequence, out answer);
+    public bool TryGet(long sequence, out RetainedResult? result) => _results.TryGetValue(sequence, out result);
 
     /// <summary>Records that a command is about to be applied.</summary>
     public void Begin(long sequence)
     {
-        _answers.Add(sequence, null);
+        _results.Add(sequence, null);
         _sequences.Enqueue(sequence, sequence);
     }
 
     /// <summary>Retains an applied command's result, unless the client has already released its sequence number.</summary>
-    public void Complete(long sequence, KeptAnswer answer)
+    public void Complete(long sequence, RetainedResult result)
     {
-        if (_answers.TryGetValue(sequence, out var known) && known is null)
+        if (_results.TryGetValue(sequence, out var known) && known is null)
         {
-            _answers[sequence] = answer;
-            Bytes += answer.Size;
+            _results[sequence] = result;
+            Bytes += result.Size;
         }
     }
 
@@ -71,12 +71,12 @@ internal sealed class ClientSession(long id, long timeout)
         writer.Index(Id);
         writer.Index(Timeout);
         writer.Index(ExpiresAt);
-        writer.Index(LowestUnanswered);
-        writer.Index(_answers.Count);
-        foreach (var (sequence, answer) in _answers.OrderBy(static kept => kept.Key))
+        writer.Index(LowestPendingSequence);
+        writer.Index(_results.Count);
+        foreach (var (sequence, result) in _results.OrderBy(static pair => pair.Key))
         {
             writer.Index(sequence);
-            var applied = answer
+            var applied = result
                 ?? throw new InvalidOperationException($"command {sequence} of session {Id} has not been applied yet");
             applied.Write(ref writer);
         }
@@ -86,12 +86,12 @@ internal sealed class ClientSession(long id, long timeout)
     {
         writer.Index(Id);
         writer.Index(ExpiresAt);
-        writer.Index(LowestUnanswered);
-        writer.Index(_answers.Count);
-        foreach (var (sequence, answer) in _answers.OrderBy(static kept => kept.Key))
+        writer.Index(LowestPendingSequence);
+        writer.Index(_results.Count);
+        foreach (var (sequence, result) in _results.OrderBy(static pair => pair.Key))
         {
             writer.Index(sequence);
-            writer.Index(answer!.Index);
+            writer.Index(result!.Index);
         }
     }
 
@@ -100,19 +100,19 @@ internal sealed class ClientSession(long id, long timeout)
         var session = new ClientSession(reader.Index(), reader.Index())
         {
             ExpiresAt = reader.Index(),
-            LowestUnanswered = reader.Index(),
+            LowestPendingSequence = reader.Index(),
         };
-        for (var count = reader.Count(MinimumAnswerSize); count > 0; count--)
+        for (var count = reader.Count(MinimumResultSize); count > 0; count--)
         {
             var sequence = reader.Index();
-            var answer = KeptAnswer.Read(ref reader);
-            if (sequence < session.LowestUnanswered || !session._answers.TryAdd(sequence, answer))
+            var result = RetainedResult.Read(ref reader);
+            if (sequence < session.LowestPendingSequence || !session._results.TryAdd(sequence, result))
             {
                 throw new MalformedMessageException($"session {session.Id} has a duplicate or already released result for command {sequence}");
             }
 
             session._sequences.Enqueue(sequence, sequence);
-            session.Bytes += answer.Size;
+            session.Bytes += result.Size;
         }
 
         return session;

@@ -6,7 +6,7 @@ namespace Raft.Actors.Sessions;
 /// <param name="Index">The index of the entry at which the command was applied.</param>
 /// <param name="Term">The term of that entry.</param>
 /// <param name="Result">The state machine's result; null if it was too large to retain or could not be encoded.</param>
-internal sealed record KeptAnswer(long Index, long Term, EncodedPayload? Result)
+internal sealed record RetainedResult(long Index, long Term, EncodedPayload? Result)
 {
     /// <summary>
     /// Whether the command was skipped and never applied. Term 0 marks this, because no entry has that term.
@@ -15,7 +15,7 @@ internal sealed record KeptAnswer(long Index, long Term, EncodedPayload? Result)
 
     public int Size => Result?.Length ?? 0;
 
-    public static KeptAnswer OfSkipped(long index) => new(index, 0, null);
+    public static RetainedResult OfSkipped(long index) => new(index, 0, null);
 
     public void Write(ref WireWriter writer)
     {
@@ -28,6 +28,6 @@ internal sealed record KeptAnswer(long Index, long Term, EncodedPayload? Result)
         }
     }
 
-    public static KeptAnswer Read(ref WireReader reader) =>
+    public static RetainedResult Read(ref WireReader reader) =>
         new(reader.Index(), reader.Index(), reader.Bool() ? reader.Payload() : null);
 }

@@ -35,11 +35,11 @@ internal static class SessionBlocks
 
     private sealed class Restore(PayloadCodec codec, Action<SessionTable> complete) : IStateMachineRestore
     {
-        private readonly ArrayBufferWriter<byte> _gathered = new();
+        private readonly ArrayBufferWriter<byte> _buffer = new();
 
-        public void Add(ReadOnlyMemory<byte> block) => _gathered.Write(block.Span);
+        public void Add(ReadOnlyMemory<byte> block) => _buffer.Write(block.Span);
 
-        public void Complete() => complete(SessionTable.Read(_gathered.WrittenSpan, codec));
+        public void Complete() => complete(SessionTable.Read(_buffer.WrittenSpan, codec));
 
         public void Dispose()
         {

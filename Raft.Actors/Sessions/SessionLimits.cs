@@ -9,22 +9,22 @@ namespace Raft.Actors.Sessions;
 /// </summary>
 /// <param name="Timeout">The idle time after which a session expires, in milliseconds measured by log timestamps.</param>
 /// <param name="MaxSessions">The maximum number of sessions.</param>
-/// <param name="MaxAnswers">
+/// <param name="MaxResults">
 /// The maximum number of retained results per session, which also bounds its in-flight commands.
 /// </param>
-/// <param name="MaxAnswerBytes">The maximum size of a retained result in bytes. Larger results are not retained.</param>
-/// <param name="MaxKeptBytes">The maximum total size of the retained results of all sessions in bytes.</param>
+/// <param name="MaxResultBytes">The maximum size of a retained result in bytes. Larger results are not retained.</param>
+/// <param name="MaxRetainedBytes">The maximum total size of the retained results of all sessions in bytes.</param>
 internal readonly record struct SessionLimits(
-    long Timeout, int MaxSessions, int MaxAnswers, int MaxAnswerBytes, long MaxKeptBytes)
+    long Timeout, int MaxSessions, int MaxResults, int MaxResultBytes, long MaxRetainedBytes)
 {
     private const byte Version = 2;
 
     public static SessionLimits Of(SessionSettings settings) => new(
         (long)settings.Timeout.TotalMilliseconds,
         settings.MaxSessions,
-        settings.MaxAnswers,
-        settings.MaxAnswerBytes,
-        settings.MaxKeptBytes);
+        settings.MaxResults,
+        settings.MaxResultBytes,
+        settings.MaxRetainedBytes);
 
     /// <summary>Encodes the limits as the data of a session registration entry.</summary>
     public EncodedPayload Encode()
@@ -50,9 +50,9 @@ internal readonly record struct SessionLimits(
     {
         writer.Index(Timeout);
         writer.Index(MaxSessions);
-        writer.Index(MaxAnswers);
-        writer.Index(MaxAnswerBytes);
-        writer.Index(MaxKeptBytes);
+        writer.Index(MaxResults);
+        writer.Index(MaxResultBytes);
+        writer.Index(MaxRetainedBytes);
     }
 
     public static SessionLimits Read(ref WireReader reader) =>

@@ -4,16 +4,16 @@ namespace Raft.Actors.Sessions;
 
 /// <summary>The session table's decision on a log entry that belongs to a client session.</summary>
 /// <param name="Kind">The action to take.</param>
-/// <param name="Answer">
-/// For <see cref="SessionVerdictKind.Answer"/>, the response to the waiting client. A retained result is in its encoded form.
+/// <param name="Response">
+/// For <see cref="SessionVerdictKind.Response"/>, the response to the waiting client. A retained result is in its encoded form.
 /// </param>
-internal readonly record struct SessionVerdict(SessionVerdictKind Kind, IRaftReply? Answer = null)
+internal readonly record struct SessionVerdict(SessionVerdictKind Kind, IRaftReply? Response = null)
 {
     public static readonly SessionVerdict Apply = new(SessionVerdictKind.Apply);
 
     public static readonly SessionVerdict Wait = new(SessionVerdictKind.Wait);
 
-    public static SessionVerdict Reply(IRaftReply answer) => new(SessionVerdictKind.Answer, answer);
+    public static SessionVerdict Reply(IRaftReply response) => new(SessionVerdictKind.Response, response);
 }
 
 internal enum SessionVerdictKind
@@ -22,7 +22,7 @@ internal enum SessionVerdictKind
     Apply,
 
     /// <summary>Do not apply the entry; send the verdict's response to the client.</summary>
-    Answer,
+    Response,
 
     /// <summary>
     /// The table is unchanged. Call <see cref="SessionTable.Decide"/> again after the pending commands have completed.
@@ -62,7 +62,7 @@ internal sealed class SessionTable(PayloadCodec codec)
     public int Count => _sessions.Count;
 
     /// <summary>The total size of all retained results, in bytes.</summary>
-    public long KeptBytes { get; private set; }
+    public long RetainedBytes { get; private set; }
 
     /// <summary>The current log time, in milliseconds.</summary>
     public long Time => _time;
@@ -95,7 +95,7 @@ internal sealed class SessionTable(PayloadCodec codec)
         EntryKind.RegisterSession => Register(entry),
         EntryKind.KeepSessionAlive => KeepAlive(entry.Session!),
         EntryKind.CloseSession => Close(entry.Session!),
-        _ => Begin(entry.Session!),
+        _ => AdmitCommand(entry.Session!),
     };
 
     /// <summary>
@@ -106,9 +106,9 @@ internal sealed class SessionTable(PayloadCodec codec)
         _pending--;
         if (_sessions.TryGetValue(entry.Session!.SessionId, out var session))
         {
-            KeptBytes -= session.Bytes;
-            session.Complete(entry.Session.Sequence, new KeptAnswer(entry.Index, entry.Term, Keep(result)));
-            KeptBytes += session.Bytes;
+            RetainedBytes -= session.Bytes;
+            session.Complete(entry.Session.Sequence, new RetainedResult(entry.Index, entry.Term, EncodeForRetention(result)));
+            RetainedBytes += session.Bytes;
         }
     }
 
@@ -121,7 +121,7 @@ internal sealed class SessionTable(PayloadCodec codec)
         _pending--;
         if (_sessions.TryGetValue(entry.Session!.SessionId, out var session))
         {
-            session.Complete(entry.Session.Sequence, KeptAnswer.OfSkipped(entry.Index));
+            session.Complete(entry.Session.Sequence, RetainedResult.OfSkipped(entry.Index));
         }
     }
 
@@ -188,7 +188,7 @@ internal sealed class SessionTable(PayloadCodec codec)
             }
 
             table._expiry.Add((session.ExpiresAt, session.Id));
-            table.KeptBytes += session.Bytes;
+            table.RetainedBytes += session.Bytes;
         }
 
         return table;
@@ -226,77 +226,77 @@ internal sealed class SessionTable(PayloadCodec codec)
         session.ExpiresAt = _time + session.Timeout;
         _expiry.Add((session.ExpiresAt, session.Id));
         return SessionVerdict.Reply(
-            new SessionRegistered(session.Id, TimeSpan.FromMilliseconds(session.Timeout), _limits.MaxAnswers));
+            new SessionRegistered(session.Id, TimeSpan.FromMilliseconds(session.Timeout), _limits.MaxResults));
     }
 
-    private SessionVerdict KeepAlive(CommandSession asked)
+    private SessionVerdict KeepAlive(CommandSession request)
     {
-        if (!_sessions.TryGetValue(asked.SessionId, out var session))
+        if (!_sessions.TryGetValue(request.SessionId, out var session))
         {
-            return SessionVerdict.Reply(new SessionExpired(asked.SessionId));
+            return SessionVerdict.Reply(new SessionExpired(request.SessionId));
         }
 
-        Use(session, asked.LowestUnanswered);
+        Touch(session, request.LowestPendingSequence);
         return SessionVerdict.Reply(new SessionKeptAlive(session.Id));
     }
 
-    private SessionVerdict Close(CommandSession asked)
+    private SessionVerdict Close(CommandSession request)
     {
-        if (_sessions.TryGetValue(asked.SessionId, out var session))
+        if (_sessions.TryGetValue(request.SessionId, out var session))
         {
             Remove(session);
         }
 
-        return SessionVerdict.Reply(new SessionClosed(asked.SessionId));
+        return SessionVerdict.Reply(new SessionClosed(request.SessionId));
     }
 
-    private SessionVerdict Begin(CommandSession asked)
+    private SessionVerdict AdmitCommand(CommandSession request)
     {
-        if (!_sessions.TryGetValue(asked.SessionId, out var session))
+        if (!_sessions.TryGetValue(request.SessionId, out var session))
         {
-            return SessionVerdict.Reply(new SessionExpired(asked.SessionId));
+            return SessionVerdict.Reply(new SessionExpired(request.SessionId));
         }
 
-        var isKnown = session.TryGet(asked.Sequence, out var answer);
-        if (isKnown && answer is null)
+        var isKnown = session.TryGet(request.Sequence, out var retained);
+        if (isKnown && retained is null)
         {
             return SessionVerdict.Wait;
         }
 
-        if (!isKnown && asked.Sequence >= session.LowestUnanswered && IsNearItsBytes)
+        if (!isKnown && request.Sequence >= session.LowestPendingSequence && MayReachByteLimit)
         {
             return SessionVerdict.Wait;
         }
 
-        Use(session, Math.Min(asked.LowestUnanswered, asked.Sequence));
-        if (answer is not null)
+        Touch(session, Math.Min(request.LowestPendingSequence, request.Sequence));
+        if (retained is not null)
         {
-            return SessionVerdict.Reply(answer.IsSkipped ? new CommandSkipped(answer.Index)
-                : answer.Result is { } result
-                ? new Applied(answer.Index, answer.Term, result)
-                : new AnswerNotKept(asked.SessionId, asked.Sequence, Outcome.Done));
+            return SessionVerdict.Reply(retained.IsSkipped ? new CommandSkipped(retained.Index)
+                : retained.Result is { } result
+                ? new Applied(retained.Index, retained.Term, result)
+                : new ResultNotRetained(request.SessionId, request.Sequence, Outcome.Done));
         }
 
-        if (asked.Sequence < session.LowestUnanswered)
+        if (request.Sequence < session.LowestPendingSequence)
         {
-            return SessionVerdict.Reply(new AnswerNotKept(asked.SessionId, asked.Sequence, Outcome.Unknown));
+            return SessionVerdict.Reply(new ResultNotRetained(request.SessionId, request.Sequence, Outcome.Unknown));
         }
 
         // Always admit the lowest pending command: only its result lets the client advance and release retained results.
-        if (session.Count >= _limits.MaxAnswers && asked.Sequence > session.LowestUnanswered)
+        if (session.Count >= _limits.MaxResults && request.Sequence > session.LowestPendingSequence)
         {
             return SessionVerdict.Reply(new SessionLimitReached(
                 $"session {session.Id} has {session.Count} unacknowledged results starting at command "
-                + $"{session.LowestUnanswered} and has reached raft.sessions.max-results"));
+                + $"{session.LowestPendingSequence} and has reached raft.sessions.max-results"));
         }
 
-        if (KeptBytes >= _limits.MaxKeptBytes)
+        if (RetainedBytes >= _limits.MaxRetainedBytes)
         {
             return SessionVerdict.Reply(new SessionLimitReached(
-                $"the retained session results total {KeptBytes} bytes and have reached raft.sessions.max-retained-bytes"));
+                $"the retained session results total {RetainedBytes} bytes and have reached raft.sessions.max-retained-bytes"));
         }
 
-        session.Begin(asked.Sequence);
+        session.Begin(request.Sequence);
         _pending++;
         return SessionVerdict.Apply;
     }
@@ -305,13 +305,13 @@ internal sealed class SessionTable(PayloadCodec codec)
     /// Whether the results of pending commands could reach the limit on retained bytes. If so, the decision must wait for
     /// those results; otherwise it would depend on the replica's batch boundaries.
     /// </summary>
-    private bool IsNearItsBytes => _pending > 0 && KeptBytes + ((long)_pending * _limits.MaxAnswerBytes) >= _limits.MaxKeptBytes;
+    private bool MayReachByteLimit => _pending > 0 && RetainedBytes + ((long)_pending * _limits.MaxResultBytes) >= _limits.MaxRetainedBytes;
 
-    private void Use(ClientSession session, long lowestUnanswered)
+    private void Touch(ClientSession session, long lowestPendingSequence)
     {
-        KeptBytes -= session.Bytes;
-        session.Forget(lowestUnanswered);
-        KeptBytes += session.Bytes;
+        RetainedBytes -= session.Bytes;
+        session.DiscardResultsBelow(lowestPendingSequence);
+        RetainedBytes += session.Bytes;
 
         // A busy session sends many commands per millisecond, so the expiry time is often unchanged.
         if (session.ExpiresAt != _time + session.Timeout)
@@ -324,7 +324,7 @@ internal sealed class SessionTable(PayloadCodec codec)
 
     private void Remove(ClientSession session)
     {
-        KeptBytes -= session.Bytes;
+        RetainedBytes -= session.Bytes;
         _sessions.Remove(session.Id);
         _expiry.Remove((session.ExpiresAt, session.Id));
     }
@@ -333,12 +333,12 @@ internal sealed class SessionTable(PayloadCodec codec)
     /// Encodes a result for retention, or returns null if it is too large or cannot be encoded. Raw bytes are copied, because
     /// the state machine may reuse the array.
     /// </summary>
-    private EncodedPayload? Keep(object? result)
+    private EncodedPayload? EncodeForRetention(object? result)
     {
         try
         {
             var encoded = codec.Encode(result);
-            return encoded.Length > _limits.MaxAnswerBytes ? null
+            return encoded.Length > _limits.MaxResultBytes ? null
                 : encoded.Format == PayloadFormat.Bytes ? encoded with { Bytes = encoded.Bytes.ToArray() }
                 : encoded;
         }

@@ -26,14 +26,14 @@ internal static class ConfigurationKeys
     /// Sections of <c>raft</c> that may contain keys beyond those in reference.conf: Akka dispatchers and mailboxes, server
     /// certificates, and groups (which are checked separately).
     /// </summary>
-    private static readonly ImmutableArray<string> Free =
+    private static readonly ImmutableArray<string> UncheckedSections =
     [
         "raft.node-dispatcher", "raft.chained-dispatcher", "raft.state-machine-dispatcher", "raft.intake-mailbox",
         "raft.tls.servers", GroupSections.Path,
     ];
 
     /// <summary>The keys that all groups of an actor system share. A group's section cannot override them.</summary>
-    private static readonly ImmutableArray<string> Shared =
+    private static readonly ImmutableArray<string> SharedKeys =
     [
         "group", "groups", "types", "object-formats", "remoting", "door", "tls", "client-only", "persistence",
         "node-dispatcher", "chained-dispatcher", "state-machine-dispatcher", "intake-mailbox",
@@ -42,7 +42,7 @@ internal static class ConfigurationKeys
     /// <summary>
     /// The valid keys of an element of <c>raft.servers</c>. They are listed here because the list in reference.conf is empty.
     /// </summary>
-    private static readonly ImmutableArray<string> OfServer = ["id", "address", "suffrage"];
+    private static readonly ImmutableArray<string> ServerKeys = ["id", "address", "suffrage"];
 
     /// <summary>
     /// Finds the keys under <c>raft</c> that reference.conf does not define. A section with a <c>type</c>, <c>executor</c> or
@@ -50,59 +50,59 @@ internal static class ConfigurationKeys
     /// </summary>
     /// <param name="config">The configuration to check.</param>
     /// <param name="extensions">The default configuration of other packages, whose keys are also valid.</param>
-    public static ImmutableArray<UnknownKey> UnknownIn(Config config, Config? extensions = null)
+    public static ImmutableArray<UnknownKey> FindUnknown(Config config, Config? extensions = null)
     {
         var reference = (extensions ?? Config.Empty).WithFallback(RaftSettings.DefaultConfig());
         var known = reference.GetValue("raft").GetObject();
-        return Unknown(config, reference, "raft", Free)
-            .AddRange(config.HasPath("raft.servers") ? UnknownInServers(config.GetValue("raft.servers"), "raft.servers") : [])
-            .AddRange(GroupSections.Sections(config).SelectMany(group => UnknownInGroup(group.Key, group.Value, known)));
+        return FindUnknownInSection(config, reference, "raft", UncheckedSections)
+            .AddRange(config.HasPath("raft.servers") ? FindUnknownInServers(config.GetValue("raft.servers"), "raft.servers") : [])
+            .AddRange(GroupSections.Sections(config).SelectMany(group => FindUnknownInGroup(group.Key, group.Value, known)));
     }
 
-    private static IEnumerable<UnknownKey> UnknownInGroup(string group, HoconValue section, HoconObject known)
+    private static IEnumerable<UnknownKey> FindUnknownInGroup(string group, HoconValue section, HoconObject known)
     {
-        var own = new HoconObject();
-        foreach (var (name, value) in known.Items.Where(static item => !Shared.Contains(item.Key)))
+        var groupKeys = new HoconObject();
+        foreach (var (name, value) in known.Items.Where(static item => !SharedKeys.Contains(item.Key)))
         {
-            own.Items.Add(name, value);
+            groupKeys.Items.Add(name, value);
         }
 
         var (given, path) = (section.GetObject(), $"{GroupSections.Path}.{GroupSections.Quoted(group)}");
         var unknown = new List<string>();
-        Collect(given, own, path, [], unknown);
-        var candidates = Paths(own, path, []).ToArray();
+        Collect(given, groupKeys, path, [], unknown);
+        var candidates = Paths(groupKeys, path, []).ToArray();
         return unknown
             .Select(key => new UnknownKey(key, IsShared(key[(path.Length + 1)..])
                 ? $"raft{key[path.Length..]}"
                 : Nearest(key, candidates)))
-            .Concat(given.Items.TryGetValue("servers", out var servers) ? UnknownInServers(servers, $"{path}.servers") : []);
+            .Concat(given.Items.TryGetValue("servers", out var servers) ? FindUnknownInServers(servers, $"{path}.servers") : []);
     }
 
     /// <summary>Returns whether all groups of an actor system share a key, given without the <c>raft.</c> prefix.</summary>
-    public static bool IsShared(string key) => Shared.Contains(key.Split('.')[0]);
+    public static bool IsShared(string key) => SharedKeys.Contains(key.Split('.')[0]);
 
-    private static IEnumerable<UnknownKey> UnknownInServers(HoconValue servers, string path)
+    private static IEnumerable<UnknownKey> FindUnknownInServers(HoconValue servers, string path)
     {
         if (!servers.IsArray())
         {
             return [];
         }
 
-        return servers.GetArray().Select((server, place) => (Server: server, Path: $"{path}[{place}]"))
+        return servers.GetArray().Select((server, position) => (Server: server, Path: $"{path}[{position}]"))
             .Where(static element => element.Server.IsObject())
             .SelectMany(static element => element.Server.GetObject().Items.Keys
-                .Where(static key => !OfServer.Contains(key))
+                .Where(static key => !ServerKeys.Contains(key))
                 .Select(key => new UnknownKey(
                     $"{element.Path}.{key}",
-                    $"{element.Path}.{OfServer.MinBy(candidate => Edits(key, candidate))}")));
+                    $"{element.Path}.{ServerKeys.MinBy(candidate => EditDistance(key, candidate))}")));
     }
 
     /// <summary>Finds the keys of a section that the reference configuration does not define.</summary>
     /// <param name="config">The configuration to check.</param>
     /// <param name="reference">The configuration that defines all valid keys.</param>
     /// <param name="section">The name of the top-level section.</param>
-    /// <param name="free">The paths of subsections that may contain any key.</param>
-    public static ImmutableArray<UnknownKey> Unknown(Config config, Config reference, string section, ImmutableArray<string> free)
+    /// <param name="uncheckedSections">The paths of subsections that may contain any key.</param>
+    public static ImmutableArray<UnknownKey> FindUnknownInSection(Config config, Config reference, string section, ImmutableArray<string> uncheckedSections)
     {
         ArgumentNullException.ThrowIfNull(config);
         ArgumentNullException.ThrowIfNull(reference);
@@ -113,14 +113,14 @@ internal static class ConfigurationKeys
 
         var known = reference.GetValue(section).GetObject();
         var unknown = new List<string>();
-        Collect(config.GetValue(section).GetObject(), known, section, free, unknown);
+        Collect(config.GetValue(section).GetObject(), known, section, uncheckedSections, unknown);
         if (unknown.Count == 0)
         {
             return [];
         }
 
         // The candidates include sections, so a section that was assigned a plain value is its own closest match.
-        var all = Paths(known, section, free).ToArray();
+        var all = Paths(known, section, uncheckedSections).ToArray();
         return [.. unknown.Select(key => new UnknownKey(key, Nearest(key, all)))];
     }
 
@@ -128,26 +128,26 @@ internal static class ConfigurationKeys
         candidates.MinBy(candidate => (Distance(key, candidate), candidate.Length))!;
 
     private static void Collect(
-        HoconObject given, HoconObject known, string prefix, ImmutableArray<string> free, List<string> unknown)
+        HoconObject given, HoconObject known, string prefix, ImmutableArray<string> uncheckedSections, List<string> unknown)
     {
         foreach (var (name, value) in given.Items)
         {
             var path = $"{prefix}.{name}";
-            if (free.Contains(path))
+            if (uncheckedSections.Contains(path))
             {
                 continue;
             }
 
             if (!known.Items.TryGetValue(name, out var reference))
             {
-                if (!value.IsObject() || !IsOfAkka(value.GetObject()))
+                if (!value.IsObject() || !IsDispatcherOrMailbox(value.GetObject()))
                 {
                     unknown.Add(path);
                 }
             }
             else if (reference.IsObject() && value.IsObject())
             {
-                Collect(value.GetObject(), reference.GetObject(), path, free, unknown);
+                Collect(value.GetObject(), reference.GetObject(), path, uncheckedSections, unknown);
             }
             else if (reference.IsObject())
             {
@@ -156,15 +156,15 @@ internal static class ConfigurationKeys
         }
     }
 
-    private static bool IsOfAkka(HoconObject section) =>
+    private static bool IsDispatcherOrMailbox(HoconObject section) =>
         section.Items.ContainsKey("type") || section.Items.ContainsKey("executor") || section.Items.ContainsKey("mailbox-type");
 
-    private static IEnumerable<string> Paths(HoconObject section, string prefix, ImmutableArray<string> free) =>
+    private static IEnumerable<string> Paths(HoconObject section, string prefix, ImmutableArray<string> uncheckedSections) =>
         section.Items.SelectMany(item =>
         {
             var path = $"{prefix}.{item.Key}";
-            return item.Value.IsObject() && !free.Contains(path)
-                ? Paths(item.Value.GetObject(), path, free).Prepend(path)
+            return item.Value.IsObject() && !uncheckedSections.Contains(path)
+                ? Paths(item.Value.GetObject(), path, uncheckedSections).Prepend(path)
                 : [path];
         });
 
@@ -173,13 +173,13 @@ internal static class ConfigurationKeys
     /// </summary>
     private static int Distance(string key, string candidate)
     {
-        var whole = Edits(key, candidate);
-        var last = Edits(key[(key.LastIndexOf('.') + 1)..], candidate[(candidate.LastIndexOf('.') + 1)..]);
+        var whole = EditDistance(key, candidate);
+        var last = EditDistance(key[(key.LastIndexOf('.') + 1)..], candidate[(candidate.LastIndexOf('.') + 1)..]);
         return Math.Min(whole, last + 2);
     }
 
     /// <summary>Returns the Levenshtein distance between two strings.</summary>
-    public static int Edits(string from, string to)
+    public static int EditDistance(string from, string to)
     {
         var row = Enumerable.Range(0, to.Length + 1).ToArray();
         for (var i = 1; i <= from.Length; i++)

@@ -88,6 +88,6 @@ public sealed record DiscoverySettings
         RaftSettings.Check(Interval <= TimeSpan.FromHours(1), "raft.discovery.interval", Interval, "must be at most one hour");
         RaftSettings.Check(StableFor >= TimeSpan.Zero, "raft.discovery.stable-for", StableFor, "must not be negative");
         RaftSettings.Check(RemoveAfter >= TimeSpan.Zero, "raft.discovery.remove-after", RemoveAfter, "must not be negative");
-        RaftSettings.Positive(MinVoters, "raft.discovery.min-voters");
+        RaftSettings.CheckPositive(MinVoters, "raft.discovery.min-voters");
     }
 }

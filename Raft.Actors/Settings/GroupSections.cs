@@ -15,7 +15,7 @@ internal static partial class GroupSections
     public const string Path = "raft.groups";
 
     // Cached because each group reads the same configuration several times, and a process may host a thousand groups.
-    private static readonly ConditionalWeakTable<Config, ImmutableDictionary<string, HoconValue>> Known = [];
+    private static readonly ConditionalWeakTable<Config, ImmutableDictionary<string, HoconValue>> Cache = [];
 
     /// <summary>
     /// Returns the names of the configured groups, with <c>raft.group</c> first if it has a section. If there are no
@@ -24,7 +24,7 @@ internal static partial class GroupSections
     /// <exception cref="RaftConfigurationException"><c>raft.groups</c> is malformed. The message names the path.</exception>
     public static ImmutableArray<string> Names(Config config)
     {
-        var main = MainOf(config);
+        var main = ReadMainName(config);
         var sections = Sections(config);
         return sections.IsEmpty ? [main] : [.. sections.Keys.OrderBy(name => name != main).ThenBy(static name => name)];
     }
@@ -35,7 +35,7 @@ internal static partial class GroupSections
     /// </exception>
     public static string Main(Config config)
     {
-        var main = MainOf(config);
+        var main = ReadMainName(config);
         var sections = Sections(config);
         return sections.IsEmpty || sections.ContainsKey(main) ? main : throw new RaftConfigurationException(
             $"raft.group = '{main}': is not listed in {Path} ({string.Join(", ", sections.Keys.Order())}); set it to the "
@@ -44,14 +44,14 @@ internal static partial class GroupSections
 
     /// <summary>Returns a configuration whose <c>raft</c> section includes a group's overrides.</summary>
     /// <exception cref="RaftConfigurationException"><c>raft.groups</c> has sections, but none for this group.</exception>
-    public static Config Of(Config config, string group)
+    public static Config ForGroup(Config config, string group)
     {
         RaftSettings.Check(
             ServerId.IsValid(group), "raft.group", group, $"use 1 to {ServerId.MaxLength} characters from A-Z a-z 0-9 . _ -");
         var sections = Sections(config);
-        var own = ConfigurationFactory.ParseString($"raft.group = {HoconText.Quote(group)}");
-        return sections.IsEmpty ? own.WithFallback(config)
-            : sections.TryGetValue(group, out var section) ? own.WithFallback(Under("raft", section)).WithFallback(config)
+        var groupConfig = ConfigurationFactory.ParseString($"raft.group = {HoconText.Quote(group)}");
+        return sections.IsEmpty ? groupConfig.WithFallback(config)
+            : sections.TryGetValue(group, out var section) ? groupConfig.WithFallback(WrapSection("raft", section)).WithFallback(config)
             : throw new RaftConfigurationException(
                 $"{Path}: there is no group '{group}', only {string.Join(", ", sections.Keys.Order())}; "
                 + $"correct the name, or add {Path}.{Quoted(group)} {{}}");
@@ -60,20 +60,20 @@ internal static partial class GroupSections
     /// <summary>Reads a group's settings, and rewrites errors to name the path at which the invalid value was set.</summary>
     public static T Read<T>(Config config, string group, Func<Config, T> read)
     {
-        var own = Of(config, group);
+        var groupConfig = ForGroup(config, group);
         try
         {
-            return read(own);
+            return read(groupConfig);
         }
         catch (RaftConfigurationException wrong) when (
             wrong.GetType() == typeof(RaftConfigurationException) && !Sections(config).IsEmpty)
         {
-            throw new RaftConfigurationException(Locate(wrong.Message, group, Sections(config)[group]), wrong);
+            throw new RaftConfigurationException(QualifyMessage(wrong.Message, group, Sections(config)[group]), wrong);
         }
     }
 
     /// <summary>Returns the group sections, keyed by group name.</summary>
-    public static ImmutableDictionary<string, HoconValue> Sections(Config config) => Known.GetValue(config, ReadSections);
+    public static ImmutableDictionary<string, HoconValue> Sections(Config config) => Cache.GetValue(config, ReadSections);
 
     private static ImmutableDictionary<string, HoconValue> ReadSections(Config config)
     {
@@ -106,7 +106,7 @@ internal static partial class GroupSections
     public static string Quoted(string name) => name.Contains('.', StringComparison.Ordinal) ? HoconText.Quote(name) : name;
 
     /// <summary>Creates a configuration that consists of one named section.</summary>
-    public static Config Under(string name, HoconValue section)
+    public static Config WrapSection(string name, HoconValue section)
     {
         var (root, top) = (new HoconValue(), new HoconObject());
         top.Items.Add(name, section);
@@ -114,14 +114,14 @@ internal static partial class GroupSections
         return new Config(new HoconRoot(root));
     }
 
-    private static string MainOf(Config config) =>
+    private static string ReadMainName(Config config) =>
         config.WithFallback(RaftSettings.DefaultConfig()).GetString("raft.group") ?? string.Empty;
 
     /// <summary>
     /// Rewrites an error message that starts with a <c>raft.</c> path: uses the path in the group's section if the value was
     /// set there, and otherwise appends the group's name.
     /// </summary>
-    private static string Locate(string message, string group, HoconValue section)
+    private static string QualifyMessage(string message, string group, HoconValue section)
     {
         var path = SettingPath().Match(message);
         return path.Success && new Config(new HoconRoot(section)).HasPath(path.Groups[1].Value)

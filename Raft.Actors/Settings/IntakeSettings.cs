@@ -5,7 +5,7 @@ namespace Raft.Actors.Settings;
 /// A command that exceeds the limits waits up to its enqueue timeout, or is rejected with <see cref="Protocol.Overloaded"/>.
 /// For fairness, one sender may use at most eight times the capacity that remains free. Instances are immutable.
 /// </remarks>
-public sealed record IntakeSettings
+public sealed record AdmissionSettings
 {
     /// <summary>
     /// The maximum number of commands that are accepted but not yet applied (<c>max-commands-in-flight</c>). Must be
@@ -56,8 +56,8 @@ public sealed record IntakeSettings
 
     internal void Validate()
     {
-        RaftSettings.Positive(MaxCommandsInFlight, "raft.intake.max-commands-in-flight");
-        RaftSettings.Positive(MaxCommandBytes, "raft.intake.max-command-bytes");
+        RaftSettings.CheckPositive(MaxCommandsInFlight, "raft.intake.max-commands-in-flight");
+        RaftSettings.CheckPositive(MaxCommandBytes, "raft.intake.max-command-bytes");
         RaftSettings.Check(
             MaxBytesInFlight >= MaxCommandBytes, "raft.intake.max-bytes-in-flight", MaxBytesInFlight,
             $"must be at least raft.admission.max-command-bytes ({MaxCommandBytes})");
@@ -68,6 +68,6 @@ public sealed record IntakeSettings
             $"must be at least raft.admission.max-command-bytes ({MaxCommandBytes})");
         RaftSettings.Check(
             EnqueueTimeout >= TimeSpan.Zero, "raft.intake.enqueue-timeout", EnqueueTimeout, "must not be negative");
-        RaftSettings.Positive(MaxReadsWaiting, "raft.intake.max-reads-waiting");
+        RaftSettings.CheckPositive(MaxReadsWaiting, "raft.intake.max-reads-waiting");
     }
 }

@@ -43,7 +43,7 @@ public sealed record IntegritySettings
     /// </summary>
     public int MaxRepairs { get; init; } = 3;
 
-    internal bool IsScrubbingOn => ScrubInterval > TimeSpan.Zero;
+    internal bool IsScrubbingEnabled => ScrubInterval > TimeSpan.Zero;
 
     /// <summary>
     /// Returns the delay before the first scrub pass after startup. It is short because a restart often follows a disk
@@ -56,12 +56,12 @@ public sealed record IntegritySettings
     {
         const string Range = "must be between zero and 7 days";
         RaftSettings.Check(IsInRange(CheckInterval), "raft.integrity.check-interval", CheckInterval, Range);
-        RaftSettings.Positive(CheckDelay, "raft.integrity.check-delay");
+        RaftSettings.CheckPositive(CheckDelay, "raft.integrity.check-delay");
         RaftSettings.Check(IsInRange(CheckDelay), "raft.integrity.check-delay", CheckDelay, Range);
-        RaftSettings.Positive(HashBytesPerSecond, "raft.integrity.hash-bytes-per-second");
+        RaftSettings.CheckPositive(HashBytesPerSecond, "raft.integrity.hash-bytes-per-second");
         RaftSettings.Check(IsInRange(ScrubInterval), "raft.integrity.scrub-interval", ScrubInterval, Range);
-        RaftSettings.Positive(ScrubBytesPerSecond, "raft.integrity.scrub-bytes-per-second");
-        RaftSettings.Positive(MaxRepairs, "raft.integrity.max-repairs");
+        RaftSettings.CheckPositive(ScrubBytesPerSecond, "raft.integrity.scrub-bytes-per-second");
+        RaftSettings.CheckPositive(MaxRepairs, "raft.integrity.max-repairs");
     }
 
     private static bool IsInRange(TimeSpan interval) => interval >= TimeSpan.Zero && interval <= MaxInterval;

@@ -38,8 +38,8 @@ public sealed record JournalSettings
 
     internal void Validate()
     {
-        RaftSettings.Positive(MaxEntriesPerEvent, "raft.journal.max-entries-per-event");
-        RaftSettings.Positive(MaxBytesPerEvent, "raft.journal.max-bytes-per-event");
-        RaftSettings.Positive(StallTimeout, "raft.journal.stall-timeout");
+        RaftSettings.CheckPositive(MaxEntriesPerEvent, "raft.journal.max-entries-per-event");
+        RaftSettings.CheckPositive(MaxBytesPerEvent, "raft.journal.max-bytes-per-event");
+        RaftSettings.CheckPositive(StallTimeout, "raft.journal.stall-timeout");
     }
 }

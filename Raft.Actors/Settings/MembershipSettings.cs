@@ -41,13 +41,13 @@ public sealed record MembershipSettings
     /// default is 5 seconds.
     /// </summary>
     /// <remarks>If the value is too low, membership changes fail on slow links.</remarks>
-    public TimeSpan AnswerTimeout { get; init; } = TimeSpan.FromSeconds(5);
+    public TimeSpan ResponseTimeout { get; init; } = TimeSpan.FromSeconds(5);
 
     internal void Validate()
     {
-        RaftSettings.Positive(CatchUpTimeout, "raft.membership.catch-up-timeout");
+        RaftSettings.CheckPositive(CatchUpTimeout, "raft.membership.catch-up-timeout");
         RaftSettings.Check(
             CatchUpBytesPerSecond >= 0, "raft.membership.catch-up-bytes-per-second", CatchUpBytesPerSecond, "use 0 for no limit");
-        RaftSettings.Positive(AnswerTimeout, "raft.membership.answer-timeout");
+        RaftSettings.CheckPositive(ResponseTimeout, "raft.membership.answer-timeout");
     }
 }

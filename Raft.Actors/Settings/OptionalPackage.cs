@@ -11,7 +11,7 @@ internal static class OptionalPackage
     /// <param name="package">The package's name, which is also its assembly name and namespace.</param>
     /// <param name="type">The name of the class, which must have a parameterless constructor.</param>
     /// <returns>The new instance, or null if the application does not reference the package.</returns>
-    public static T? Find<T>(string package, string type)
+    public static T? TryCreate<T>(string package, string type)
         where T : class
     {
         try
@@ -27,13 +27,13 @@ internal static class OptionalPackage
     /// <summary>Creates an instance of a class from an optional package, and throws if the package is missing.</summary>
     /// <param name="package">The package's name.</param>
     /// <param name="type">The name of the class.</param>
-    /// <param name="asker">The setting (with its value) or file that requires the package, for the error message.</param>
+    /// <param name="requiredBy">The setting (with its value) or file that requires the package, for the error message.</param>
     /// <exception cref="RaftConfigurationException">The application does not reference the package.</exception>
-    public static T Require<T>(string package, string type, string asker)
+    public static T Require<T>(string package, string type, string requiredBy)
         where T : class =>
-        Find<T>(package, type) ?? throw new RaftConfigurationException($"{asker}: {Advice(package)}");
+        TryCreate<T>(package, type) ?? throw new RaftConfigurationException($"{requiredBy}: {MissingPackageMessage(package)}");
 
     /// <summary>Returns the error text that explains how to add a missing package.</summary>
-    public static string Advice(string package) =>
+    public static string MissingPackageMessage(string package) =>
         $"requires the package {package}; add it to the application (dotnet add package {package})";
 }

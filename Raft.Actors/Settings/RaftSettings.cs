@@ -104,7 +104,7 @@ public sealed record RaftSettings
     /// A quiescent group stops its own heartbeats. Instead, each pair of processes exchanges one coalesced heartbeat for all
     /// their quiescent groups. The first lease read after quiescence needs a heartbeat round.
     /// </remarks>
-    public TimeSpan RestAfter { get; init; } = TimeSpan.FromSeconds(2);
+    public TimeSpan QuiesceAfter { get; init; } = TimeSpan.FromSeconds(2);
 
     /// <summary>
     /// Whether a server checks that it could win before it starts an election (<c>raft.pre-vote</c>; dissertation 9.6). The
@@ -156,7 +156,7 @@ public sealed record RaftSettings
     public ReplicationSettings Replication { get; init; } = new();
 
     /// <summary>The settings for admission control (<c>raft.admission</c>).</summary>
-    public IntakeSettings Intake { get; init; } = new();
+    public AdmissionSettings Admission { get; init; } = new();
 
     /// <summary>The settings for persisting the log (<c>raft.journal</c>).</summary>
     public JournalSettings Journal { get; init; } = new();
@@ -179,7 +179,7 @@ public sealed record RaftSettings
     /// <summary>
     /// Whether consistency checks are enabled. They require snapshots, which are needed to repair a diverged replica.
     /// </summary>
-    internal bool AreChecksOn => Integrity.CheckInterval > TimeSpan.Zero && Snapshots.AreOn;
+    internal bool AreChecksEnabled => Integrity.CheckInterval > TimeSpan.Zero && Snapshots.IsEnabled;
 
     /// <summary>
     /// The initial delay before a node restarts after its journal or state machine failed (<c>raft.restart.min-backoff</c>).
@@ -329,40 +329,40 @@ public sealed record RaftSettings
     {
         Check(ServerId.IsValid(Group), "raft.group", Group, $"use 1 to {ServerId.MaxLength} characters from A-Z a-z 0-9 . _ -");
         Check(!ServerId.IsNone, "raft.server-id", string.Empty, "give each server a unique id");
-        Positive(HeartbeatTimeout, "raft.heartbeat-timeout");
-        Positive(ElectionTimeout, "raft.election-timeout");
-        Positive(LeaderLeaseTimeout, "raft.leader-lease-timeout");
-        Positive(CommitTimeout, "raft.commit-timeout");
+        CheckPositive(HeartbeatTimeout, "raft.heartbeat-timeout");
+        CheckPositive(ElectionTimeout, "raft.election-timeout");
+        CheckPositive(LeaderLeaseTimeout, "raft.leader-lease-timeout");
+        CheckPositive(CommitTimeout, "raft.commit-timeout");
         Check(ElectionTimeout <= TimeSpan.FromDays(1), "raft.election-timeout", ElectionTimeout, "must be at most one day");
         Check(
             HeartbeatTimeout >= TimeSpan.FromMilliseconds(10), "raft.heartbeat-timeout", HeartbeatTimeout,
             "must be at least 10 ms");
         Check(
             ElectionTimeout >= HeartbeatTimeout, "raft.election-timeout", ElectionTimeout,
-            $"must not be below raft.heartbeat-timeout ({Text(HeartbeatTimeout)})");
+            $"must not be below raft.heartbeat-timeout ({FormatDuration(HeartbeatTimeout)})");
         Check(
             LeaderLeaseTimeout <= HeartbeatTimeout, "raft.leader-lease-timeout", LeaderLeaseTimeout,
-            $"must not be above raft.heartbeat-timeout ({Text(HeartbeatTimeout)})");
+            $"must not be above raft.heartbeat-timeout ({FormatDuration(HeartbeatTimeout)})");
         Check(
             LeaderLeaseTimeout >= HeartbeatInterval * 2, "raft.leader-lease-timeout", LeaderLeaseTimeout,
-            $"must be at least two heartbeats ({Text(HeartbeatInterval * 2)}), or a healthy leader would step down");
-        Check(RestAfter >= TimeSpan.Zero, "raft.rest-after", RestAfter, "must not be negative");
-        Positive(MaxObservers, "raft.max-observers");
+            $"must be at least two heartbeats ({FormatDuration(HeartbeatInterval * 2)}), or a healthy leader would step down");
+        Check(QuiesceAfter >= TimeSpan.Zero, "raft.rest-after", QuiesceAfter, "must not be negative");
+        CheckPositive(MaxObservers, "raft.max-observers");
         Membership.Validate();
         Discovery.Validate();
         Replication.Validate();
-        Intake.Validate();
+        Admission.Validate();
         Journal.Validate();
         Reads.Validate(HeartbeatTimeout);
         Sessions.Validate();
         Snapshots.Validate();
         Watch.Validate();
         Integrity.Validate();
-        Positive(RestartMinBackoff, "raft.restart.min-backoff");
+        CheckPositive(RestartMinBackoff, "raft.restart.min-backoff");
         Check(
             RestartMaxBackoff >= RestartMinBackoff, "raft.restart.max-backoff", RestartMaxBackoff,
             "must not be below raft.restart.min-backoff");
-        Positive(StateMachineMaxBatchSize, "raft.state-machine.max-batch-size");
+        CheckPositive(StateMachineMaxBatchSize, "raft.state-machine.max-batch-size");
         Check(
             StateMachineCommitInterval > TimeSpan.Zero && StateMachineCommitInterval <= TimeSpan.FromMinutes(1),
             "raft.state-machine.commit-interval", StateMachineCommitInterval, "must be above zero and at most a minute");
@@ -372,19 +372,19 @@ public sealed record RaftSettings
         return this;
     }
 
-    internal static void Positive(TimeSpan value, string setting) =>
+    internal static void CheckPositive(TimeSpan value, string setting) =>
         Check(value > TimeSpan.Zero, setting, value, "must be above zero");
 
-    internal static void Positive(long value, string setting) => Check(value > 0, setting, value, "must be above zero");
+    internal static void CheckPositive(long value, string setting) => Check(value > 0, setting, value, "must be above zero");
 
-    internal static void Check(bool holds, string setting, object value, string rule)
+    internal static void Check(bool isValid, string setting, object value, string rule)
     {
-        if (!holds)
+        if (!isValid)
         {
-            var text = value is TimeSpan span ? Text(span) : Convert.ToString(value, CultureInfo.InvariantCulture);
+            var text = value is TimeSpan span ? FormatDuration(span) : Convert.ToString(value, CultureInfo.InvariantCulture);
             throw new RaftConfigurationException($"{setting} = '{text}': {rule}");
         }
     }
 
-    private static string Text(TimeSpan span) => $"{span.TotalMilliseconds:0.###} ms";
+    private static string FormatDuration(TimeSpan span) => $"{span.TotalMilliseconds:0.###} ms";
 }

@@ -10,7 +10,7 @@ internal static class RaftSettingsReader
     public static RaftSettings Read(Config config)
     {
         var raft = config.WithFallback(RaftSettings.DefaultConfig()).GetConfig("raft");
-        var serverId = Text(raft, "server-id");
+        var serverId = ReadString(raft, "server-id");
         foreach (var (list, elements) in new[] { ("types", "type names"), ("object-formats", "json and hyperion") })
         {
             if (!IsList(raft.GetValue(list)))
@@ -21,39 +21,39 @@ internal static class RaftSettingsReader
 
         return new RaftSettings
         {
-            Group = Text(raft, "group"),
+            Group = ReadString(raft, "group"),
             ServerId = serverId.Length == 0
                 ? throw new RaftConfigurationException("raft.server-id = '': give each server of the group a unique id")
-                : Id(serverId, "raft.server-id"),
+                : ParseServerId(serverId, "raft.server-id"),
             InitialConfiguration = Servers(raft),
-            HeartbeatTimeout = Duration(raft, "heartbeat-timeout"),
-            ElectionTimeout = Duration(raft, "election-timeout"),
-            LeaderLeaseTimeout = Duration(raft, "leader-lease-timeout"),
-            CommitTimeout = Duration(raft, "commit-timeout"),
-            RestAfter = Duration(raft, "rest-after"),
-            PreVote = Flag(raft, "pre-vote"),
-            ApplyOnFollower = Text(raft, "apply-on-follower") switch
+            HeartbeatTimeout = ReadDuration(raft, "heartbeat-timeout"),
+            ElectionTimeout = ReadDuration(raft, "election-timeout"),
+            LeaderLeaseTimeout = ReadDuration(raft, "leader-lease-timeout"),
+            CommitTimeout = ReadDuration(raft, "commit-timeout"),
+            QuiesceAfter = ReadDuration(raft, "rest-after"),
+            PreVote = ReadBoolean(raft, "pre-vote"),
+            ApplyOnFollower = ReadString(raft, "apply-on-follower") switch
             {
                 "redirect" => ApplyOnFollower.Redirect,
                 "forward" => ApplyOnFollower.Forward,
                 var other => throw new RaftConfigurationException($"raft.apply-on-follower = '{other}': use redirect or forward"),
             },
-            ShutdownOnRemove = Flag(raft, "shutdown-on-remove"),
-            AcceptRemoteShutdown = Flag(raft, "accept-remote-shutdown"),
-            MaxObservers = Number(raft, "max-observers"),
+            ShutdownOnRemove = ReadBoolean(raft, "shutdown-on-remove"),
+            AcceptRemoteShutdown = ReadBoolean(raft, "accept-remote-shutdown"),
+            MaxObservers = ReadInt(raft, "max-observers"),
             Membership = new MembershipSettings
             {
-                CatchUpTimeout = Duration(raft, "membership.catch-up-timeout"),
-                CatchUpBytesPerSecond = Bytes(raft, "membership.catch-up-bytes-per-second", long.MaxValue),
-                AnswerTimeout = Duration(raft, "membership.answer-timeout"),
-                ReplaceLostJournals = Flag(raft, "membership.replace-lost-journals"),
+                CatchUpTimeout = ReadDuration(raft, "membership.catch-up-timeout"),
+                CatchUpBytesPerSecond = ReadByteSize(raft, "membership.catch-up-bytes-per-second", long.MaxValue),
+                ResponseTimeout = ReadDuration(raft, "membership.answer-timeout"),
+                ReplaceLostJournals = ReadBoolean(raft, "membership.replace-lost-journals"),
             },
             Discovery = new DiscoverySettings
             {
-                Enabled = Flag(raft, "discovery.enabled"),
-                Role = Text(raft, "discovery.role"),
-                BootstrapExpect = Number(raft, "discovery.bootstrap-expect"),
-                JoinAs = Text(raft, "discovery.join-as") switch
+                Enabled = ReadBoolean(raft, "discovery.enabled"),
+                Role = ReadString(raft, "discovery.role"),
+                BootstrapExpect = ReadInt(raft, "discovery.bootstrap-expect"),
+                JoinAs = ReadString(raft, "discovery.join-as") switch
                 {
                     "voter" => JoinPolicy.Voter,
                     "nonvoter" => JoinPolicy.Nonvoter,
@@ -61,91 +61,91 @@ internal static class RaftSettingsReader
                     var other => throw new RaftConfigurationException(
                         $"raft.discovery.join-as = '{other}': use voter, nonvoter or none"),
                 },
-                Interval = Duration(raft, "discovery.interval"),
-                StableFor = Duration(raft, "discovery.stable-for"),
-                RemoveAfter = Duration(raft, "discovery.remove-after"),
-                MinVoters = Number(raft, "discovery.min-voters"),
+                Interval = ReadDuration(raft, "discovery.interval"),
+                StableFor = ReadDuration(raft, "discovery.stable-for"),
+                RemoveAfter = ReadDuration(raft, "discovery.remove-after"),
+                MinVoters = ReadInt(raft, "discovery.min-voters"),
             },
             Replication = new ReplicationSettings
             {
-                MaxEntriesPerMessage = Number(raft, "replication.max-entries-per-message"),
-                MaxBytesPerMessage = (int)Bytes(raft, "replication.max-bytes-per-message", int.MaxValue),
-                MaxMessagesInFlight = Number(raft, "replication.max-messages-in-flight"),
-                ResponseTimeout = Duration(raft, "replication.response-timeout"),
-                MinBackoff = Duration(raft, "replication.min-backoff"),
-                MaxBackoff = Duration(raft, "replication.max-backoff"),
+                MaxEntriesPerMessage = ReadInt(raft, "replication.max-entries-per-message"),
+                MaxBytesPerMessage = (int)ReadByteSize(raft, "replication.max-bytes-per-message", int.MaxValue),
+                MaxMessagesInFlight = ReadInt(raft, "replication.max-messages-in-flight"),
+                ResponseTimeout = ReadDuration(raft, "replication.response-timeout"),
+                MinBackoff = ReadDuration(raft, "replication.min-backoff"),
+                MaxBackoff = ReadDuration(raft, "replication.max-backoff"),
             },
-            Intake = new IntakeSettings
+            Admission = new AdmissionSettings
             {
-                MaxCommandsInFlight = Number(raft, "intake.max-commands-in-flight"),
-                MaxBytesInFlight = Bytes(raft, "intake.max-bytes-in-flight", long.MaxValue),
-                MaxCommandsWaiting = Number(raft, "intake.max-commands-waiting"),
-                MaxBytesWaiting = Bytes(raft, "intake.max-bytes-waiting", long.MaxValue),
-                EnqueueTimeout = Duration(raft, "intake.enqueue-timeout"),
-                MaxCommandBytes = (int)Bytes(raft, "intake.max-command-bytes", int.MaxValue),
-                MaxReadsWaiting = Number(raft, "intake.max-reads-waiting"),
+                MaxCommandsInFlight = ReadInt(raft, "intake.max-commands-in-flight"),
+                MaxBytesInFlight = ReadByteSize(raft, "intake.max-bytes-in-flight", long.MaxValue),
+                MaxCommandsWaiting = ReadInt(raft, "intake.max-commands-waiting"),
+                MaxBytesWaiting = ReadByteSize(raft, "intake.max-bytes-waiting", long.MaxValue),
+                EnqueueTimeout = ReadDuration(raft, "intake.enqueue-timeout"),
+                MaxCommandBytes = (int)ReadByteSize(raft, "intake.max-command-bytes", int.MaxValue),
+                MaxReadsWaiting = ReadInt(raft, "intake.max-reads-waiting"),
             },
             Journal = new JournalSettings
             {
-                Plugin = Text(raft, "journal.plugin"),
-                MaxEntriesPerEvent = Number(raft, "journal.max-entries-per-event"),
-                MaxBytesPerEvent = (int)Bytes(raft, "journal.max-bytes-per-event", int.MaxValue),
-                StallTimeout = Duration(raft, "journal.stall-timeout"),
+                Plugin = ReadString(raft, "journal.plugin"),
+                MaxEntriesPerEvent = ReadInt(raft, "journal.max-entries-per-event"),
+                MaxBytesPerEvent = (int)ReadByteSize(raft, "journal.max-bytes-per-event", int.MaxValue),
+                StallTimeout = ReadDuration(raft, "journal.stall-timeout"),
             },
             Reads = new ReadSettings
             {
-                Timeout = Duration(raft, "reads.timeout"),
-                MaxStaleness = Duration(raft, "reads.max-staleness"),
-                Lease = Flag(raft, "reads.lease"),
-                MaxClockDrift = Duration(raft, "reads.max-clock-drift"),
+                Timeout = ReadDuration(raft, "reads.timeout"),
+                MaxStaleness = ReadDuration(raft, "reads.max-staleness"),
+                Lease = ReadBoolean(raft, "reads.lease"),
+                MaxClockDrift = ReadDuration(raft, "reads.max-clock-drift"),
             },
             Sessions = new SessionSettings
             {
-                Timeout = Duration(raft, "sessions.timeout"),
-                MaxSessions = Number(raft, "sessions.max-sessions"),
-                MaxAnswers = Number(raft, "sessions.max-answers"),
-                MaxAnswerBytes = (int)Bytes(raft, "sessions.max-answer-bytes", int.MaxValue),
-                MaxKeptBytes = Bytes(raft, "sessions.max-kept-bytes", long.MaxValue),
+                Timeout = ReadDuration(raft, "sessions.timeout"),
+                MaxSessions = ReadInt(raft, "sessions.max-sessions"),
+                MaxResults = ReadInt(raft, "sessions.max-answers"),
+                MaxResultBytes = (int)ReadByteSize(raft, "sessions.max-answer-bytes", int.MaxValue),
+                MaxRetainedBytes = ReadByteSize(raft, "sessions.max-kept-bytes", long.MaxValue),
             },
             Snapshots = new SnapshotSettings
             {
-                Plugin = Text(raft, "snapshots.plugin"),
-                Interval = Duration(raft, "snapshots.interval"),
-                ThresholdEntries = Number(raft, "snapshots.threshold-entries"),
-                ThresholdBytes = Bytes(raft, "snapshots.threshold-bytes", long.MaxValue),
-                MaxAge = Duration(raft, "snapshots.max-age"),
-                Retain = Number(raft, "snapshots.retain"),
-                TrailingEntries = Number(raft, "snapshots.trailing-entries"),
-                TrailingBytes = Bytes(raft, "snapshots.trailing-bytes", long.MaxValue),
-                ChunkBytes = (int)Bytes(raft, "snapshots.chunk-bytes", int.MaxValue),
-                MaxMessagesInFlight = Number(raft, "snapshots.max-messages-in-flight"),
-                MaxEventsPerDelete = Number(raft, "snapshots.max-events-per-delete"),
-                MaxLogBytes = Bytes(raft, "snapshots.max-log-bytes", long.MaxValue),
-                MaxRestoreBytes = Bytes(raft, "snapshots.max-restore-bytes", long.MaxValue),
-                RestoreOnStart = Flag(raft, "snapshots.restore-on-start"),
+                Plugin = ReadString(raft, "snapshots.plugin"),
+                Interval = ReadDuration(raft, "snapshots.interval"),
+                ThresholdEntries = ReadInt(raft, "snapshots.threshold-entries"),
+                ThresholdBytes = ReadByteSize(raft, "snapshots.threshold-bytes", long.MaxValue),
+                MaxAge = ReadDuration(raft, "snapshots.max-age"),
+                Retain = ReadInt(raft, "snapshots.retain"),
+                TrailingEntries = ReadInt(raft, "snapshots.trailing-entries"),
+                TrailingBytes = ReadByteSize(raft, "snapshots.trailing-bytes", long.MaxValue),
+                ChunkBytes = (int)ReadByteSize(raft, "snapshots.chunk-bytes", int.MaxValue),
+                MaxMessagesInFlight = ReadInt(raft, "snapshots.max-messages-in-flight"),
+                MaxEventsPerDelete = ReadInt(raft, "snapshots.max-events-per-delete"),
+                MaxLogBytes = ReadByteSize(raft, "snapshots.max-log-bytes", long.MaxValue),
+                MaxRestoreBytes = ReadByteSize(raft, "snapshots.max-restore-bytes", long.MaxValue),
+                RestoreOnStart = ReadBoolean(raft, "snapshots.restore-on-start"),
             },
             Watch = new WatchSettings
             {
-                MaxBytes = Bytes(raft, "watch.max-bytes", long.MaxValue),
-                MaxWaiting = Number(raft, "watch.max-waiting"),
+                MaxBytes = ReadByteSize(raft, "watch.max-bytes", long.MaxValue),
+                MaxWaiting = ReadInt(raft, "watch.max-waiting"),
             },
             Integrity = new IntegritySettings
             {
-                CheckInterval = Duration(raft, "integrity.check-interval"),
-                CheckDelay = Duration(raft, "integrity.check-delay"),
-                HashBytesPerSecond = Bytes(raft, "integrity.hash-bytes-per-second", long.MaxValue),
-                ScrubInterval = Duration(raft, "integrity.scrub-interval"),
-                ScrubBytesPerSecond = Bytes(raft, "integrity.scrub-bytes-per-second", long.MaxValue),
-                MaxRepairs = Number(raft, "integrity.max-repairs"),
+                CheckInterval = ReadDuration(raft, "integrity.check-interval"),
+                CheckDelay = ReadDuration(raft, "integrity.check-delay"),
+                HashBytesPerSecond = ReadByteSize(raft, "integrity.hash-bytes-per-second", long.MaxValue),
+                ScrubInterval = ReadDuration(raft, "integrity.scrub-interval"),
+                ScrubBytesPerSecond = ReadByteSize(raft, "integrity.scrub-bytes-per-second", long.MaxValue),
+                MaxRepairs = ReadInt(raft, "integrity.max-repairs"),
             },
-            RestartMinBackoff = Duration(raft, "restart.min-backoff"),
-            RestartMaxBackoff = Duration(raft, "restart.max-backoff"),
-            Dispatcher = Text(raft, "dispatcher"),
-            StateMachineDispatcher = Text(raft, "state-machine.dispatcher"),
-            StateMachineMaxBatchSize = Number(raft, "state-machine.max-batch-size"),
-            StateMachineName = Text(raft, "state-machine.name"),
-            StateMachineCommitInterval = Duration(raft, "state-machine.commit-interval"),
-            LogTimeInterval = Duration(raft, "log-time-interval"),
+            RestartMinBackoff = ReadDuration(raft, "restart.min-backoff"),
+            RestartMaxBackoff = ReadDuration(raft, "restart.max-backoff"),
+            Dispatcher = ReadString(raft, "dispatcher"),
+            StateMachineDispatcher = ReadString(raft, "state-machine.dispatcher"),
+            StateMachineMaxBatchSize = ReadInt(raft, "state-machine.max-batch-size"),
+            StateMachineName = ReadString(raft, "state-machine.name"),
+            StateMachineCommitInterval = ReadDuration(raft, "state-machine.commit-interval"),
+            LogTimeInterval = ReadDuration(raft, "log-time-interval"),
         }.Validate();
     }
 
@@ -167,17 +167,17 @@ internal static class RaftSettingsReader
         var servers = ImmutableArray.CreateBuilder<Server>();
         foreach (var item in value.IsArray() ? value.GetArray() : [])
         {
-            var place = $"raft.servers[{servers.Count}]";
+            var elementPath = $"raft.servers[{servers.Count}]";
             if (item.GetObject() is not { } server)
             {
                 throw new RaftConfigurationException(
-                    $"{place}: must be an object such as {{ id = n1, address = \"akka.tcp://raft@10.0.0.1:4053\" }}");
+                    $"{elementPath}: must be an object such as {{ id = n1, address = \"akka.tcp://raft@10.0.0.1:4053\" }}");
             }
 
             servers.Add(new Server(
-                Id(Field(server, "id", place), $"{place}.id"),
-                Address(Field(server, "address", place), $"{place}.address"),
-                Voice(Field(server, "suffrage", place, "voter"), $"{place}.suffrage")));
+                ParseServerId(ReadField(server, "id", elementPath), $"{elementPath}.id"),
+                ValidateAddress(ReadField(server, "address", elementPath), $"{elementPath}.address"),
+                ParseSuffrage(ReadField(server, "suffrage", elementPath, "voter"), $"{elementPath}.suffrage")));
         }
 
         try
@@ -197,23 +197,23 @@ internal static class RaftSettingsReader
         && value.Values.TrueForAll(
             static part => part.IsArray() || (part.IsString() && string.IsNullOrWhiteSpace(part.GetString())));
 
-    private static string Field(Hocon.HoconObject server, string key, string place, string? fallback = null) =>
-        server.GetKey(key)?.GetString() ?? fallback ?? throw new RaftConfigurationException($"{place}: '{key}' is missing");
+    private static string ReadField(Hocon.HoconObject server, string key, string elementPath, string? fallback = null) =>
+        server.GetKey(key)?.GetString() ?? fallback ?? throw new RaftConfigurationException($"{elementPath}: '{key}' is missing");
 
-    private static string Address(string text, string setting) =>
+    private static string ValidateAddress(string text, string setting) =>
         Akka.Actor.Address.TryParse(text, out var address) && address.Host is not null && address.Port is not null
             ? text
             : throw new RaftConfigurationException(
                 $"{setting} = '{text}': must be an address such as akka.tcp://raft@10.0.0.1:4053");
 
-    private static Suffrage Voice(string text, string setting) => text switch
+    private static Suffrage ParseSuffrage(string text, string setting) => text switch
     {
         "voter" => Suffrage.Voter,
         "nonvoter" => Suffrage.Nonvoter,
         _ => throw new RaftConfigurationException($"{setting} = '{text}': use voter or nonvoter"),
     };
 
-    private static ServerId Id(string text, string setting)
+    private static ServerId ParseServerId(string text, string setting)
     {
         try
         {
@@ -225,17 +225,17 @@ internal static class RaftSettingsReader
         }
     }
 
-    public static string Text(Config raft, string key) =>
+    public static string ReadString(Config raft, string key) =>
         Get(raft, key, static (config, path) => config.GetString(path) ?? string.Empty);
 
-    public static TimeSpan Duration(Config raft, string key) =>
+    public static TimeSpan ReadDuration(Config raft, string key) =>
         Get(raft, key, static (config, path) => config.GetTimeSpan(path, allowInfinite: false));
 
-    public static int Number(Config raft, string key) => Get(raft, key, static (config, path) => config.GetInt(path));
+    public static int ReadInt(Config raft, string key) => Get(raft, key, static (config, path) => config.GetInt(path));
 
-    public static bool Flag(Config raft, string key) => Get(raft, key, static (config, path) => config.GetBoolean(path));
+    public static bool ReadBoolean(Config raft, string key) => Get(raft, key, static (config, path) => config.GetBoolean(path));
 
-    public static long Bytes(Config raft, string key, long limit)
+    public static long ReadByteSize(Config raft, string key, long limit)
     {
         var bytes = Get(raft, key, static (config, path) => config.GetByteSize(path, 0)) ?? 0;
         RaftSettings.Check(bytes <= limit, "raft." + key, bytes, $"must not be above {limit}");

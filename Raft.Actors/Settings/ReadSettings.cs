@@ -40,7 +40,7 @@ public sealed record ReadSettings
 
     internal void Validate(TimeSpan heartbeatTimeout)
     {
-        RaftSettings.Positive(Timeout, "raft.reads.timeout");
+        RaftSettings.CheckPositive(Timeout, "raft.reads.timeout");
         RaftSettings.Check(MaxStaleness >= TimeSpan.Zero, "raft.reads.max-staleness", MaxStaleness, "must not be negative");
         RaftSettings.Check(MaxClockDrift >= TimeSpan.Zero, "raft.reads.max-clock-drift", MaxClockDrift, "must not be negative");
         RaftSettings.Check(

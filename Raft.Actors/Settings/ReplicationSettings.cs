@@ -53,15 +53,15 @@ public sealed record ReplicationSettings
     public TimeSpan MaxBackoff { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary>How long a follower waits for the next chunk of a snapshot before it discards the partial snapshot.</summary>
-    internal TimeSpan TransferSilence => 10 * ResponseTimeout;
+    internal TimeSpan SnapshotIdleTimeout => 10 * ResponseTimeout;
 
     internal void Validate()
     {
-        RaftSettings.Positive(MaxEntriesPerMessage, "raft.replication.max-entries-per-message");
-        RaftSettings.Positive(MaxBytesPerMessage, "raft.replication.max-bytes-per-message");
-        RaftSettings.Positive(MaxMessagesInFlight, "raft.replication.max-messages-in-flight");
-        RaftSettings.Positive(ResponseTimeout, "raft.replication.response-timeout");
-        RaftSettings.Positive(MinBackoff, "raft.replication.min-backoff");
+        RaftSettings.CheckPositive(MaxEntriesPerMessage, "raft.replication.max-entries-per-message");
+        RaftSettings.CheckPositive(MaxBytesPerMessage, "raft.replication.max-bytes-per-message");
+        RaftSettings.CheckPositive(MaxMessagesInFlight, "raft.replication.max-messages-in-flight");
+        RaftSettings.CheckPositive(ResponseTimeout, "raft.replication.response-timeout");
+        RaftSettings.CheckPositive(MinBackoff, "raft.replication.min-backoff");
         RaftSettings.Check(
             MaxBackoff >= MinBackoff, "raft.replication.max-backoff", MaxBackoff,
             "must not be below raft.replication.min-backoff");

@@ -26,29 +26,29 @@ public sealed record SessionSettings
     /// The maximum number of results retained per session, which also limits the session's commands in flight
     /// (<c>max-results</c>). Must be positive. The default is 256.
     /// </summary>
-    public int MaxAnswers { get; init; } = 256;
+    public int MaxResults { get; init; } = 256;
 
     /// <summary>
     /// The maximum size of a retained result, in bytes (<c>max-result-bytes</c>). A larger result is returned once, and
     /// retries learn only that the command was applied. Must be positive. The default is 64 KiB.
     /// </summary>
-    public int MaxAnswerBytes { get; init; } = 64 * 1024;
+    public int MaxResultBytes { get; init; } = 64 * 1024;
 
     /// <summary>
     /// The maximum total size of the retained results of all sessions, in bytes (<c>max-retained-bytes</c>). At the limit,
-    /// further session commands are refused. Must be at least <see cref="MaxAnswerBytes"/>. The default is 64 MiB.
+    /// further session commands are refused. Must be at least <see cref="MaxResultBytes"/>. The default is 64 MiB.
     /// </summary>
     /// <remarks>Every server holds the retained results in memory, and every snapshot contains them.</remarks>
-    public long MaxKeptBytes { get; init; } = 64L * 1024 * 1024;
+    public long MaxRetainedBytes { get; init; } = 64L * 1024 * 1024;
 
     internal void Validate()
     {
         RaftSettings.Check(Timeout >= TimeSpan.FromSeconds(1), "raft.sessions.timeout", Timeout, "must be at least 1 s");
-        RaftSettings.Positive(MaxSessions, "raft.sessions.max-sessions");
-        RaftSettings.Positive(MaxAnswers, "raft.sessions.max-answers");
-        RaftSettings.Positive(MaxAnswerBytes, "raft.sessions.max-answer-bytes");
+        RaftSettings.CheckPositive(MaxSessions, "raft.sessions.max-sessions");
+        RaftSettings.CheckPositive(MaxResults, "raft.sessions.max-answers");
+        RaftSettings.CheckPositive(MaxResultBytes, "raft.sessions.max-answer-bytes");
         RaftSettings.Check(
-            MaxKeptBytes >= MaxAnswerBytes, "raft.sessions.max-kept-bytes", MaxKeptBytes,
-            $"must be at least raft.sessions.max-result-bytes ({MaxAnswerBytes})");
+            MaxRetainedBytes >= MaxResultBytes, "raft.sessions.max-kept-bytes", MaxRetainedBytes,
+            $"must be at least raft.sessions.max-result-bytes ({MaxResultBytes})");
     }
 }

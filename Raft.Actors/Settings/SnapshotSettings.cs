@@ -112,31 +112,31 @@ public sealed record SnapshotSettings
     public bool RestoreOnStart { get; init; } = true;
 
     /// <summary>Whether taking and installing snapshots is enabled.</summary>
-    internal bool AreOn => Plugin.Length > 0 && Plugin != NoPlugin;
+    internal bool IsEnabled => Plugin.Length > 0 && Plugin != NoPlugin;
 
     /// <summary>
     /// The effective size limit of the in-memory log while snapshots are enabled, in bytes. It always leaves room for normal
     /// operation: the trailing entries, the entries retained for a snapshot transfer, and those appended until the next
     /// snapshot is stored.
     /// </summary>
-    internal long LogBound => Math.Max(MaxLogBytes, ThresholdBytes > long.MaxValue / 4
+    internal long EffectiveMaxLogBytes => Math.Max(MaxLogBytes, ThresholdBytes > long.MaxValue / 4
         ? long.MaxValue
         : 2 * (ThresholdBytes + Math.Min(TrailingBytes, long.MaxValue / 4)));
 
     internal void Validate()
     {
-        RaftSettings.Positive(ThresholdEntries, "raft.snapshots.threshold-entries");
-        RaftSettings.Positive(Interval, "raft.snapshots.interval");
+        RaftSettings.CheckPositive(ThresholdEntries, "raft.snapshots.threshold-entries");
+        RaftSettings.CheckPositive(Interval, "raft.snapshots.interval");
         RaftSettings.Check(Interval <= TimeSpan.FromDays(30), "raft.snapshots.interval", Interval, "must be at most 30 days");
-        RaftSettings.Positive(ThresholdBytes, "raft.snapshots.threshold-bytes");
+        RaftSettings.CheckPositive(ThresholdBytes, "raft.snapshots.threshold-bytes");
         RaftSettings.Check(MaxAge >= TimeSpan.Zero, "raft.snapshots.max-age", MaxAge, "must not be negative");
-        RaftSettings.Positive(Retain, "raft.snapshots.retain");
+        RaftSettings.CheckPositive(Retain, "raft.snapshots.retain");
         RaftSettings.Check(TrailingEntries >= 0, "raft.snapshots.trailing-entries", TrailingEntries, "must not be negative");
         RaftSettings.Check(TrailingBytes >= 0, "raft.snapshots.trailing-bytes", TrailingBytes, "must not be negative");
-        RaftSettings.Positive(ChunkBytes, "raft.snapshots.chunk-bytes");
-        RaftSettings.Positive(MaxMessagesInFlight, "raft.snapshots.max-messages-in-flight");
-        RaftSettings.Positive(MaxEventsPerDelete, "raft.snapshots.max-events-per-delete");
-        RaftSettings.Positive(MaxLogBytes, "raft.snapshots.max-log-bytes");
-        RaftSettings.Positive(MaxRestoreBytes, "raft.snapshots.max-restore-bytes");
+        RaftSettings.CheckPositive(ChunkBytes, "raft.snapshots.chunk-bytes");
+        RaftSettings.CheckPositive(MaxMessagesInFlight, "raft.snapshots.max-messages-in-flight");
+        RaftSettings.CheckPositive(MaxEventsPerDelete, "raft.snapshots.max-events-per-delete");
+        RaftSettings.CheckPositive(MaxLogBytes, "raft.snapshots.max-log-bytes");
+        RaftSettings.CheckPositive(MaxRestoreBytes, "raft.snapshots.max-restore-bytes");
     }
 }

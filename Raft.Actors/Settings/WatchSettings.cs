@@ -21,7 +21,7 @@ public sealed record WatchSettings
 
     internal void Validate()
     {
-        RaftSettings.Positive(MaxBytes, "raft.watch.max-bytes");
-        RaftSettings.Positive(MaxWaiting, "raft.watch.max-waiting");
+        RaftSettings.CheckPositive(MaxBytes, "raft.watch.max-bytes");
+        RaftSettings.CheckPositive(MaxWaiting, "raft.watch.max-waiting");
     }
 }

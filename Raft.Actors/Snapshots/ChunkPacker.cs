@@ -21,7 +21,7 @@ internal sealed class ChunkPacker(long number, int chunkBytes)
     public bool IsFull => _length == chunkBytes;
 
     /// <summary>Whether the current chunk contains any bytes.</summary>
-    public bool HasRest => _length > 0;
+    public bool HasBufferedBytes => _length > 0;
 
     /// <summary>Adds as many bytes as fit into the current chunk, and returns their count.</summary>
     public int Add(ReadOnlySpan<byte> bytes)
@@ -44,7 +44,7 @@ internal sealed class ChunkPacker(long number, int chunkBytes)
     /// <summary>
     /// Returns the current chunk, which is full or the last one, and starts a new one. The chunk owns its buffer.
     /// </summary>
-    public SnapshotChunk Take()
+    public SnapshotChunk TakeChunk()
     {
         var chunk = new SnapshotChunk(number, ++Chunks, _buffer.AsMemory(0, _length));
         _buffer = [];

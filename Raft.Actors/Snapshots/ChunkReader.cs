@@ -18,9 +18,9 @@ internal sealed class ChunkReader(StoredSnapshot snapshot)
 
     /// <summary>Verifies the store's response for chunk <see cref="Next"/> and returns the chunk's bytes.</summary>
     /// <exception cref="MalformedMessageException">The chunk is missing, or the snapshot is corrupt.</exception>
-    public ReadOnlyMemory<byte> Take(LoadSnapshotResult answer)
+    public ReadOnlyMemory<byte> Accept(LoadSnapshotResult response)
     {
-        var bytes = BytesOf(snapshot, Next, answer);
+        var bytes = BytesOf(snapshot, Next, response);
         _bytes += bytes.Length;
         _checksum = Crc32C.Continue(_checksum, bytes.Span);
         if (Next++ == snapshot.Chunks && (_bytes != snapshot.Content.Bytes || _checksum != snapshot.Content.Checksum))
@@ -37,8 +37,8 @@ internal sealed class ChunkReader(StoredSnapshot snapshot)
     /// Returns a chunk's bytes after verifying that the response contains that chunk. If the row is missing, a store may
     /// return an older row instead.
     /// </summary>
-    public static ReadOnlyMemory<byte> BytesOf(StoredSnapshot snapshot, int chunk, LoadSnapshotResult answer) =>
-        answer.Snapshot is { } found
+    public static ReadOnlyMemory<byte> BytesOf(StoredSnapshot snapshot, int chunk, LoadSnapshotResult response) =>
+        response.Snapshot is { } found
         && found.Metadata.SequenceNr == SnapshotKeys.SequenceNr(snapshot.Number, chunk)
         && found.Snapshot is SnapshotChunk stored
         && stored.Number == snapshot.Number

@@ -10,7 +10,7 @@ internal sealed class CompactionPlanner(int maxEventsPerDelete)
     private const int MaxSlices = 4096;
 
     // When more than this many slices are deletable, each request deletes a sixteenth of them.
-    private const int ShareOfDue = 16;
+    private const int BacklogDivisor = 16;
 
     private readonly List<Slice> _slices = [];
     private int _eventsPerSlice = maxEventsPerDelete;
@@ -80,8 +80,8 @@ internal sealed class CompactionPlanner(int maxEventsPerDelete)
     /// Normally one slice is deleted per request. If deletion falls behind, the number of slices grows with the backlog;
     /// otherwise the journal could grow without bound (seed 330003659).
     /// </remarks>
-    public long? Next(long belowIndex) =>
-        CountDue(belowIndex) is > 0 and var due ? _slices[(due - 1) / ShareOfDue].LastSequenceNr : null;
+    public long? NextDeleteTo(long belowIndex) =>
+        CountDeletableSlices(belowIndex) is > 0 and var due ? _slices[(due - 1) / BacklogDivisor].LastSequenceNr : null;
 
     /// <summary>
     /// Returns the highest sequence number up to which one request may delete, keeping no trailing entries; 0 if there is none.
@@ -89,17 +89,17 @@ internal sealed class CompactionPlanner(int maxEventsPerDelete)
     /// </summary>
     public long MaxDeletable() =>
         _isLogCovered ? CompletedSequenceNr - 1
-        : CountDue(_completedIndex) is > 0 and var due ? _slices[due - 1].LastSequenceNr
+        : CountDeletableSlices(_completedIndex) is > 0 and var due ? _slices[due - 1].LastSequenceNr
         : 0;
 
     /// <summary>Records that the journal deleted the events up to a sequence number.</summary>
-    public void Deleted(long sequenceNr)
+    public void OnDeleted(long sequenceNr)
     {
         DeletedSequenceNr = Math.Max(DeletedSequenceNr, sequenceNr);
         _slices.RemoveAll(slice => slice.LastSequenceNr <= sequenceNr);
     }
 
-    private int CountDue(long belowIndex)
+    private int CountDeletableSlices(long belowIndex)
     {
         var due = 0;
         while (due < _slices.Count && _slices[due].LastIndex < belowIndex && _slices[due].LastSequenceNr < CompletedSequenceNr)

@@ -23,12 +23,12 @@ internal static class HeldEntries
             return index;
         }
 
-        var (reach, bytes) = (index, 0L);
-        while (reach > wanted[0] && (bytes += sizeOf(reach)) <= limit)
+        var (lowestRetainable, bytes) = (index, 0L);
+        while (lowestRetainable > wanted[0] && (bytes += sizeOf(lowestRetainable)) <= limit)
         {
-            reach--;
+            lowestRetainable--;
         }
 
-        return wanted.FirstOrDefault(from => from >= reach, index);
+        return wanted.FirstOrDefault(from => from >= lowestRetainable, index);
     }
 }

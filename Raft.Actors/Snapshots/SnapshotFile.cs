@@ -19,7 +19,7 @@ public sealed record SnapshotFileHead(string Group, SnapshotDescriptor Content);
 public static class SnapshotFile
 {
     private const byte Version = 1;
-    private const int MaxHeadBytes = 1024 * 1024;
+    private const int MaxHeaderBytes = 1024 * 1024;
 
     private static ReadOnlySpan<byte> Magic => "RAFTSNAP"u8;
 
@@ -43,16 +43,16 @@ public static class SnapshotFile
 
     /// <summary>Reads the header of a snapshot file, and leaves the stream positioned at the content.</summary>
     /// <param name="file">The stream, positioned at the start of the file.</param>
-    /// <param name="cancellation">A token that cancels the read.</param>
+    /// <param name="cancellationToken">A token that cancels the read.</param>
     /// <returns>The file's header.</returns>
     /// <exception cref="InvalidDataException">
     /// The stream is not a snapshot file, has an unsupported version, or has a damaged header.
     /// </exception>
-    public static async Task<SnapshotFileHead> ReadHeadAsync(Stream file, CancellationToken cancellation = default)
+    public static async Task<SnapshotFileHead> ReadHeadAsync(Stream file, CancellationToken cancellationToken = default)
     {
-        var start = await ReadAsync(file, "RAFTSNAP".Length + sizeof(int), cancellation).ConfigureAwait(false);
-        var length = CheckStart(start);
-        var body = await ReadAsync(file, length, cancellation).ConfigureAwait(false);
+        var start = await ReadAsync(file, "RAFTSNAP".Length + sizeof(int), cancellationToken).ConfigureAwait(false);
+        var length = ReadHeaderLength(start);
+        var body = await ReadAsync(file, length, cancellationToken).ConfigureAwait(false);
         try
         {
             var reader = new WireReader(body);
@@ -79,17 +79,17 @@ public static class SnapshotFile
     /// Reads a snapshot file to its end, and verifies the content's length and checksum against the header.
     /// </summary>
     /// <param name="file">The stream, positioned at the start of the file.</param>
-    /// <param name="cancellation">A token that cancels the read.</param>
+    /// <param name="cancellationToken">A token that cancels the read.</param>
     /// <returns>The file's header.</returns>
     /// <exception cref="InvalidDataException">
     /// The header is invalid, or the content does not match it. The message gives the reason.
     /// </exception>
-    public static async Task<SnapshotFileHead> VerifyAsync(Stream file, CancellationToken cancellation = default)
+    public static async Task<SnapshotFileHead> VerifyAsync(Stream file, CancellationToken cancellationToken = default)
     {
-        var head = await ReadHeadAsync(file, cancellation).ConfigureAwait(false);
+        var head = await ReadHeadAsync(file, cancellationToken).ConfigureAwait(false);
         var buffer = new byte[64 * 1024];
         var (bytes, checksum) = (0L, 0u);
-        while (await file.ReadAsync(buffer, cancellation).ConfigureAwait(false) is > 0 and var read)
+        while (await file.ReadAsync(buffer, cancellationToken).ConfigureAwait(false) is > 0 and var read)
         {
             bytes += read;
             checksum = Crc32C.Continue(checksum, buffer.AsSpan(0, read));
@@ -110,7 +110,7 @@ public static class SnapshotFile
     }
 
     /// <summary>Validates the magic and returns the header length that follows it.</summary>
-    private static int CheckStart(byte[] start)
+    private static int ReadHeaderLength(byte[] start)
     {
         if (!start.AsSpan(0, Magic.Length).SequenceEqual(Magic))
         {
@@ -119,16 +119,16 @@ public static class SnapshotFile
         }
 
         var length = BinaryPrimitives.ReadInt32LittleEndian(start.AsSpan(Magic.Length));
-        return length is > 0 and <= MaxHeadBytes
+        return length is > 0 and <= MaxHeaderBytes
             ? length
             : throw new InvalidDataException(
                 $"the header of the snapshot file is damaged: its length of {length} bytes is invalid");
     }
 
-    private static async Task<byte[]> ReadAsync(Stream file, int count, CancellationToken cancellation)
+    private static async Task<byte[]> ReadAsync(Stream file, int count, CancellationToken cancellationToken)
     {
         var bytes = new byte[count];
-        return await file.ReadAtLeastAsync(bytes, count, throwOnEndOfStream: false, cancellation).ConfigureAwait(false) == count
+        return await file.ReadAtLeastAsync(bytes, count, throwOnEndOfStream: false, cancellationToken).ConfigureAwait(false) == count
             ? bytes
             : throw new InvalidDataException("this is not a snapshot file, or it is truncated: it ends within the header");
     }

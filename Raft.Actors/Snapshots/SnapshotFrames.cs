@@ -32,7 +32,7 @@ internal enum SnapshotSection : byte
 internal static class SnapshotFrames
 {
     public const byte Version = 1;
-    public const int HeadBytes = 1 + sizeof(int);
+    public const int PrefixBytes = 1 + sizeof(int);
 
     /// <summary>
     /// Lazily enumerates the framed content of a snapshot. Each buffer is valid only until the next one is requested.
@@ -43,53 +43,53 @@ internal static class SnapshotFrames
         IEnumerable<ReadOnlyMemory<byte>> replacement,
         IEnumerable<ReadOnlyMemory<byte>> stateMachine)
     {
-        var head = new byte[HeadBytes];
-        yield return Head(head, SnapshotSection.Header, 1);
+        var prefix = new byte[PrefixBytes];
+        yield return WritePrefix(prefix, SnapshotSection.Header, 1);
         yield return new[] { Version };
         foreach (var block in library)
         {
-            yield return Head(head, SnapshotSection.Library, block.Length);
+            yield return WritePrefix(prefix, SnapshotSection.Library, block.Length);
             yield return block;
         }
 
         foreach (var block in replacement)
         {
-            yield return Head(head, SnapshotSection.Replacement, block.Length);
+            yield return WritePrefix(prefix, SnapshotSection.Replacement, block.Length);
             yield return block;
         }
 
         foreach (var block in stateMachine)
         {
-            yield return Head(head, SnapshotSection.StateMachine, block.Length);
+            yield return WritePrefix(prefix, SnapshotSection.StateMachine, block.Length);
             yield return block;
         }
     }
 
-    private static byte[] Head(byte[] head, SnapshotSection section, int length)
+    private static byte[] WritePrefix(byte[] prefix, SnapshotSection section, int length)
     {
         if (length > IStateMachineSnapshot.MaxBlockBytes)
         {
             throw new InvalidOperationException($"a snapshot block of {length} bytes exceeds the limit of {IStateMachineSnapshot.MaxBlockBytes}");
         }
 
-        head[0] = (byte)section;
-        BinaryPrimitives.WriteInt32LittleEndian(head.AsSpan(1), length);
-        return head;
+        prefix[0] = (byte)section;
+        BinaryPrimitives.WriteInt32LittleEndian(prefix.AsSpan(1), length);
+        return prefix;
     }
 }
 
 /// <summary>Incrementally parses a snapshot's content into blocks, from buffers of any size.</summary>
 internal sealed class FrameReader
 {
-    private readonly byte[] _head = new byte[SnapshotFrames.HeadBytes];
+    private readonly byte[] _prefix = new byte[SnapshotFrames.PrefixBytes];
     private byte[] _block = [];
-    private int _headLength;
+    private int _prefixLength;
     private int _blockLength;
     private int _expected;
     private bool _hasHeader;
 
     /// <summary>Whether the input so far starts with the header and ends at a block boundary.</summary>
-    public bool IsComplete => _hasHeader && _headLength == 0;
+    public bool IsComplete => _hasHeader && _prefixLength == 0;
 
     /// <summary>The section of the block that <see cref="TryRead"/> last returned.</summary>
     public SnapshotSection Section { get; private set; }
@@ -102,10 +102,10 @@ internal sealed class FrameReader
     {
         while (true)
         {
-            if (_headLength < _head.Length)
+            if (_prefixLength < _prefix.Length)
             {
-                _headLength += Take(ref bytes, _head.AsSpan(_headLength));
-                if (_headLength < _head.Length)
+                _prefixLength += Consume(ref bytes, _prefix.AsSpan(_prefixLength));
+                if (_prefixLength < _prefix.Length)
                 {
                     block = default;
                     return false;
@@ -114,14 +114,14 @@ internal sealed class FrameReader
                 BeginBlock();
             }
 
-            _blockLength += Take(ref bytes, _block.AsSpan(_blockLength, _expected - _blockLength));
+            _blockLength += Consume(ref bytes, _block.AsSpan(_blockLength, _expected - _blockLength));
             if (_blockLength < _expected)
             {
                 block = default;
                 return false;
             }
 
-            _headLength = 0;
+            _prefixLength = 0;
             block = _block.AsMemory(0, _expected);
             if (Section != SnapshotSection.Header)
             {
@@ -132,7 +132,7 @@ internal sealed class FrameReader
         }
     }
 
-    private static int Take(ref ReadOnlyMemory<byte> bytes, Span<byte> destination)
+    private static int Consume(ref ReadOnlyMemory<byte> bytes, Span<byte> destination)
     {
         var count = Math.Min(bytes.Length, destination.Length);
         bytes.Span[..count].CopyTo(destination);
@@ -142,13 +142,13 @@ internal sealed class FrameReader
 
     private void BeginBlock()
     {
-        if (_head[0] > (byte)SnapshotSection.Replacement || (_head[0] == (byte)SnapshotSection.Header) == _hasHeader)
+        if (_prefix[0] > (byte)SnapshotSection.Replacement || (_prefix[0] == (byte)SnapshotSection.Header) == _hasHeader)
         {
-            throw new MalformedMessageException($"unexpected snapshot block of section {_head[0]}");
+            throw new MalformedMessageException($"unexpected snapshot block of section {_prefix[0]}");
         }
 
-        Section = (SnapshotSection)_head[0];
-        _expected = BinaryPrimitives.ReadInt32LittleEndian(_head.AsSpan(1));
+        Section = (SnapshotSection)_prefix[0];
+        _expected = BinaryPrimitives.ReadInt32LittleEndian(_prefix.AsSpan(1));
         if (_expected is < 0 or > IStateMachineSnapshot.MaxBlockBytes)
         {
             throw new MalformedMessageException($"invalid snapshot block length of {_expected} bytes");

@@ -25,41 +25,41 @@ internal abstract class SnapshotInput(long number, int chunkBytes) : IDisposable
 }
 
 /// <summary>Reads a snapshot from the local state machine's view, at the pace of the snapshot store.</summary>
-internal sealed class ViewInput : SnapshotInput
+internal sealed class LocalSnapshotInput : SnapshotInput
 {
     private readonly WriteSnapshot _write;
-    private readonly IEnumerator<ReadOnlyMemory<byte>> _pieces;
-    private ReadOnlyMemory<byte> _piece;
+    private readonly IEnumerator<ReadOnlyMemory<byte>> _buffers;
+    private ReadOnlyMemory<byte> _remaining;
     private bool _isExhausted;
 
-    public ViewInput(WriteSnapshot write, int chunkBytes)
+    public LocalSnapshotInput(WriteSnapshot write, int chunkBytes)
         : base(write.View.Number, chunkBytes)
     {
         _write = write;
-        var pieces = write.View.View is { } view
+        var buffers = write.View.View is { } view
             ? SnapshotFrames.Write(write.View.Library, write.View.Replacement, Blocks(view))
             : [Checkpoint.Content];
-        _pieces = pieces.GetEnumerator();
+        _buffers = buffers.GetEnumerator();
     }
 
-    public override bool IsAtEnd => _isExhausted && !Packer.HasRest;
+    public override bool IsAtEnd => _isExhausted && !Packer.HasBufferedBytes;
 
     public override SnapshotChunk? Next()
     {
         while (!Packer.IsFull && !_isExhausted)
         {
-            if (_piece.IsEmpty)
+            if (_remaining.IsEmpty)
             {
-                _isExhausted = !_pieces.MoveNext();
-                _piece = _isExhausted ? default : _pieces.Current;
+                _isExhausted = !_buffers.MoveNext();
+                _remaining = _isExhausted ? default : _buffers.Current;
             }
             else
             {
-                _piece = _piece[Packer.Add(_piece.Span)..];
+                _remaining = _remaining[Packer.Add(_remaining.Span)..];
             }
         }
 
-        return Packer.HasRest ? Packer.Take() : null;
+        return Packer.HasBufferedBytes ? Packer.TakeChunk() : null;
     }
 
     public override StoredSnapshot Describe() =>
@@ -67,7 +67,7 @@ internal sealed class ViewInput : SnapshotInput
 
     public override void Dispose()
     {
-        _pieces.Dispose();
+        _buffers.Dispose();
         _write.View.View?.Dispose();
         base.Dispose();
     }
@@ -87,24 +87,24 @@ internal sealed class ViewInput : SnapshotInput
 /// Receives a snapshot from the leader. A message is acknowledged only once its bytes fit into the current chunk, so a slow
 /// store applies backpressure to the leader. Memory use is bounded by a few chunks plus the leader's send window.
 /// </summary>
-internal sealed class ReceivedInput(
+internal sealed class ReceivedSnapshotInput(
     long number, SnapshotDescriptor content, Action<InstallSnapshot, IActorRef, long> acknowledge, int chunkBytes)
     : SnapshotInput(number, chunkBytes)
 {
     private const int MaxWaiting = 64;
 
     private readonly Queue<(InstallSnapshot Message, IActorRef Sender)> _waiting = new();
-    private ReadOnlyMemory<byte> _piece;
-    private long _arrived;
+    private ReadOnlyMemory<byte> _remaining;
+    private long _receivedBytes;
 
-    public override bool IsAtEnd => Packer.Bytes == content.Bytes && !Packer.HasRest;
+    public override bool IsAtEnd => Packer.Bytes == content.Bytes && !Packer.HasBufferedBytes;
 
     /// <summary>
     /// Accepts a message if it continues the snapshot. Otherwise responds with the offset that was reached so far.
     /// </summary>
-    public void Take(InstallSnapshot message, IActorRef sender)
+    public void Accept(InstallSnapshot message, IActorRef sender)
     {
-        if (message.Offset != _arrived || message.Bytes.Length > content.Bytes - _arrived || _waiting.Count == MaxWaiting)
+        if (message.Offset != _receivedBytes || message.Bytes.Length > content.Bytes - _receivedBytes || _waiting.Count == MaxWaiting)
         {
             acknowledge(message, sender, Packer.Bytes);
             return;
@@ -112,10 +112,10 @@ internal sealed class ReceivedInput(
 
         if (_waiting.Count == 0)
         {
-            _piece = message.Bytes;
+            _remaining = message.Bytes;
         }
 
-        _arrived += message.Bytes.Length;
+        _receivedBytes += message.Bytes.Length;
         _waiting.Enqueue((message, sender));
         Fill();
     }
@@ -123,7 +123,7 @@ internal sealed class ReceivedInput(
     public override SnapshotChunk? Next()
     {
         Fill();
-        return Packer.IsFull || (Packer.HasRest && Packer.Bytes == content.Bytes) ? Packer.Take() : null;
+        return Packer.IsFull || (Packer.HasBufferedBytes && Packer.Bytes == content.Bytes) ? Packer.TakeChunk() : null;
     }
 
     public override StoredSnapshot Describe()
@@ -142,15 +142,15 @@ internal sealed class ReceivedInput(
     {
         while (_waiting.TryPeek(out var first))
         {
-            _piece = _piece[Packer.Add(_piece.Span)..];
-            if (!_piece.IsEmpty)
+            _remaining = _remaining[Packer.Add(_remaining.Span)..];
+            if (!_remaining.IsEmpty)
             {
                 return;
             }
 
             _waiting.Dequeue();
             acknowledge(first.Message, first.Sender, Packer.Bytes);
-            _piece = _waiting.TryPeek(out var next) ? next.Message.Bytes : default;
+            _remaining = _waiting.TryPeek(out var next) ? next.Message.Bytes : default;
         }
     }
 }

@@ -9,7 +9,7 @@ namespace Raft.Actors.Snapshots;
 /// Writes snapshots to the snapshot store in chunks, so that the node is not blocked, and deletes obsolete snapshots. It
 /// handles both local snapshots and those received from a leader, one at a time, with only a few chunks in memory.
 /// </summary>
-internal sealed class SnapshotKeeper : UntypedActor
+internal sealed class Snapshotter : UntypedActor
 {
     // One chunk is written while the next is filled.
     private const int MaxChunksInFlight = 2;
@@ -23,7 +23,7 @@ internal sealed class SnapshotKeeper : UntypedActor
     private int _inFlight;
     private (long Number, IActorRef Reader)? _readBack;
 
-    public SnapshotKeeper(RaftSettings settings, IActorRef store)
+    public Snapshotter(RaftSettings settings, IActorRef store)
     {
         _settings = settings;
         _store = store;
@@ -36,26 +36,26 @@ internal sealed class SnapshotKeeper : UntypedActor
         switch (message)
         {
             case WriteSnapshot write:
-                Begin(new ViewInput(write, _settings.Snapshots.ChunkBytes));
+                Begin(new LocalSnapshotInput(write, _settings.Snapshots.ChunkBytes));
                 break;
             case BeginReceive begin:
-                var received = new ReceivedInput(begin.Number, begin.First.Content, Acknowledge, _settings.Snapshots.ChunkBytes);
+                var received = new ReceivedSnapshotInput(begin.Number, begin.First.Content, Acknowledge, _settings.Snapshots.ChunkBytes);
                 Begin(received);
-                received.Take(begin.First, begin.Sender);
+                received.Accept(begin.First, begin.Sender);
                 Pump();
                 break;
-            case ReceivePiece piece when _input is ReceivedInput receiving && receiving.Number == piece.Number:
-                receiving.Take(piece.Piece, piece.Sender);
+            case ReceiveChunk chunk when _input is ReceivedSnapshotInput receiving && receiving.Number == chunk.Number:
+                receiving.Accept(chunk.Chunk, chunk.Sender);
                 Pump();
                 break;
             case AbandonSnapshot abandon when _input?.Number == abandon.Number || _readBack?.Number == abandon.Number:
-                End();
+                Reset();
                 break;
             case ReadBackEnded ended when _readBack?.Number == ended.Snapshot.Number:
                 OnReadBack(ended);
                 break;
             case SaveSnapshotSuccess saved:
-                if (Concerns(saved.Metadata))
+                if (IsCurrentSnapshot(saved.Metadata))
                 {
                     _inFlight--;
                     Pump();
@@ -63,7 +63,7 @@ internal sealed class SnapshotKeeper : UntypedActor
 
                 break;
             case SaveSnapshotFailure failed:
-                if (Concerns(failed.Metadata))
+                if (IsCurrentSnapshot(failed.Metadata))
                 {
                     Fail($"the snapshot store failed: {failed.Cause.Message}");
                 }
@@ -73,26 +73,26 @@ internal sealed class SnapshotKeeper : UntypedActor
                 _sweep.Begin(sweep);
                 break;
             case LoadSnapshotResult loaded:
-                _sweep.Found(loaded.Snapshot?.Metadata.SequenceNr);
+                _sweep.OnLoaded(loaded.Snapshot?.Metadata.SequenceNr);
                 break;
             case LoadSnapshotFailed unreadable when ChunkReader.IsDamage(unreadable.Cause):
-                _sweep.Unreadable();
+                _sweep.OnUnreadable();
                 break;
             case LoadSnapshotFailed unreachable:
-                _sweep.Unreachable();
+                _sweep.OnStoreUnavailable();
                 _logger.Debug(
                     "{Server} failed to scan for obsolete snapshot chunks: {Reason}", _settings.PersistenceId, unreachable.Cause.Message);
                 break;
             case DeleteSnapshotSuccess:
-                _sweep.Deleted();
+                _sweep.OnDeleteCompleted();
                 break;
-            case DeleteSnapshotFailure kept:
-                _sweep.Deleted();
+            case DeleteSnapshotFailure deleteFailure:
+                _sweep.OnDeleteCompleted();
                 _logger.Warning(
                     "{Server} failed to delete a chunk of an obsolete snapshot: {Reason}; it will retry after the next snapshot",
-                    _settings.PersistenceId, kept.Cause.Message);
+                    _settings.PersistenceId, deleteFailure.Cause.Message);
                 break;
-            case ReceivePiece or AbandonSnapshot or ReadBackEnded:
+            case ReceiveChunk or AbandonSnapshot or ReadBackEnded:
                 // A late message for a snapshot that has already failed or finished.
                 break;
             default:
@@ -103,17 +103,17 @@ internal sealed class SnapshotKeeper : UntypedActor
 
     protected override void PostStop() => _input?.Dispose();
 
-    private bool Concerns(SnapshotMetadata metadata) =>
+    private bool IsCurrentSnapshot(SnapshotMetadata metadata) =>
         _input is { } input && SnapshotKeys.Parse(metadata.SequenceNr).Number == input.Number;
 
     private void Begin(SnapshotInput input)
     {
-        End();
+        Reset();
         _input = input;
         Pump();
     }
 
-    private void End()
+    private void Reset()
     {
         _input?.Dispose();
         _input = null;
@@ -159,7 +159,7 @@ internal sealed class SnapshotKeeper : UntypedActor
     /// </summary>
     private void ReadBack(StoredSnapshot snapshot)
     {
-        End();
+        Reset();
         var (store, keys) = (_store, _keys);
         var props = Props.Create(() => new SnapshotReadBack(snapshot, store, keys)).On(_settings.Dispatcher);
         _readBack = (snapshot.Number, Context.ActorOf(props, $"read-back-{snapshot.Number}"));
@@ -174,16 +174,16 @@ internal sealed class SnapshotKeeper : UntypedActor
             : new SnapshotStored(ended.Snapshot));
     }
 
-    private void Acknowledge(InstallSnapshot piece, IActorRef sender, long offset)
+    private void Acknowledge(InstallSnapshot chunk, IActorRef sender, long offset)
     {
         var header = new PeerHeader(
-            ProtocolVersion.Current, _settings.Group, _settings.ServerId, piece.Header.From, piece.Header.Term);
-        sender.Tell(new InstallSnapshotResponse(header, piece.Sequence, InstallStatus.Receiving, offset), Context.Parent);
+            ProtocolVersion.Current, _settings.Group, _settings.ServerId, chunk.Header.From, chunk.Header.Term);
+        sender.Tell(new InstallSnapshotResponse(header, chunk.Sequence, InstallStatus.Receiving, offset), Context.Parent);
     }
 
     private void Fail(string reason)
     {
         Context.Parent.Tell(new SnapshotFailed(_input!.Number, reason));
-        End();
+        Reset();
     }
 }

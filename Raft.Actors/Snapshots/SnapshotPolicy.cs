@@ -9,7 +9,7 @@ internal sealed class SnapshotPolicy(SnapshotSettings settings, TimeSpan minBack
 {
     private static readonly TimeSpan ShortestTick = TimeSpan.FromMilliseconds(10);
 
-    private TimeSpan _lookedAt;
+    private TimeSpan _checkedAt;
     private TimeSpan _takenAt;
     private TimeSpan _notBefore;
     private int _failures;
@@ -37,21 +37,21 @@ internal sealed class SnapshotPolicy(SnapshotSettings settings, TimeSpan minBack
     public long SnapshotIndex { get; private set; }
 
     /// <summary>The approximate size of the entries committed since the last snapshot, in bytes.</summary>
-    public long BytesSince { get; private set; }
+    public long BytesSinceSnapshot { get; private set; }
 
     /// <summary>Returns whether the backoff after a failed snapshot is still in effect.</summary>
-    public bool IsPausing(TimeSpan now) => now < _notBefore;
+    public bool IsBackingOff(TimeSpan now) => now < _notBefore;
 
     /// <summary>Initializes the policy at node startup with the index of the recovered snapshot.</summary>
-    public void Begin(long snapshotIndex, TimeSpan now)
+    public void Initialize(long snapshotIndex, TimeSpan now)
     {
         SnapshotIndex = snapshotIndex;
-        _lookedAt = now;
+        _checkedAt = now;
         _takenAt = now;
     }
 
     /// <summary>Records the size of newly committed entries.</summary>
-    public void Committed(long bytes) => BytesSince += bytes;
+    public void OnCommitted(long bytes) => BytesSinceSnapshot += bytes;
 
     /// <summary>
     /// Returns whether a snapshot is due. As in hashicorp/raft, the entry count is checked only every
@@ -61,22 +61,22 @@ internal sealed class SnapshotPolicy(SnapshotSettings settings, TimeSpan minBack
     public bool IsDue(long lastApplied, TimeSpan now)
     {
         var entries = lastApplied - SnapshotIndex;
-        if (entries <= 0 || IsPausing(now))
+        if (entries <= 0 || IsBackingOff(now))
         {
             return false;
         }
 
-        if (BytesSince >= Settings.ThresholdBytes || (Settings.MaxAge > TimeSpan.Zero && now - _takenAt >= Settings.MaxAge))
+        if (BytesSinceSnapshot >= Settings.ThresholdBytes || (Settings.MaxAge > TimeSpan.Zero && now - _takenAt >= Settings.MaxAge))
         {
             return true;
         }
 
-        if (now - _lookedAt < Settings.Interval)
+        if (now - _checkedAt < Settings.Interval)
         {
             return false;
         }
 
-        _lookedAt = now;
+        _checkedAt = now;
         return entries >= Settings.ThresholdEntries;
     }
 
@@ -84,18 +84,18 @@ internal sealed class SnapshotPolicy(SnapshotSettings settings, TimeSpan minBack
     /// <param name="index">The snapshot's index.</param>
     /// <param name="bytesSince">The size of the later entries that were committed while the snapshot was written.</param>
     /// <param name="now">The current time.</param>
-    public void Taken(long index, long bytesSince, TimeSpan now)
+    public void OnSnapshotTaken(long index, long bytesSince, TimeSpan now)
     {
         SnapshotIndex = index;
-        BytesSince = bytesSince;
+        BytesSinceSnapshot = bytesSince;
         _takenAt = now;
-        _lookedAt = now;
+        _checkedAt = now;
         _failures = 0;
         _notBefore = TimeSpan.Zero;
     }
 
     /// <summary>Records a failed snapshot, and delays the next attempt with exponential backoff.</summary>
-    public void Failed(TimeSpan now)
+    public void OnSnapshotFailed(TimeSpan now)
     {
         var pause = minBackoff.Ticks << Math.Min(_failures++, 20);
         _notBefore = now + (pause > 0 && pause < maxBackoff.Ticks ? TimeSpan.FromTicks(pause) : maxBackoff);

@@ -47,7 +47,7 @@ internal sealed class SnapshotReadBack : UntypedActor
     {
         try
         {
-            _reader.Take(loaded);
+            _reader.Accept(loaded);
         }
         catch (MalformedMessageException wrong)
         {

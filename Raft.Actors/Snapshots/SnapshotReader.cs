@@ -12,21 +12,21 @@ internal sealed record ReadingEnded(long Number);
 internal sealed class SnapshotReader : UntypedActor
 {
     /// <summary>How long the reader waits for the next request before it releases the snapshot and stops.</summary>
-    public static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
+    public static readonly TimeSpan IdleTimeout = TimeSpan.FromMinutes(1);
 
     private const int MaxWaiting = 64;
 
     private readonly StoredSnapshot _snapshot;
     private readonly IActorRef _store;
     private readonly SnapshotKeys _keys;
-    private readonly int _maxPiece;
+    private readonly int _maxResponseBytes;
     private readonly Queue<(long Offset, IActorRef Client)> _waiting = new();
     private (int Number, ReadOnlyMemory<byte> Bytes) _chunk;
 
-    public SnapshotReader(StoredSnapshot snapshot, IActorRef store, SnapshotKeys keys, int maxPiece)
+    public SnapshotReader(StoredSnapshot snapshot, IActorRef store, SnapshotKeys keys, int maxResponseBytes)
     {
-        (_snapshot, _store, _keys, _maxPiece) = (snapshot, store, keys, maxPiece);
-        SetReceiveTimeout(Patience);
+        (_snapshot, _store, _keys, _maxResponseBytes) = (snapshot, store, keys, maxResponseBytes);
+        SetReceiveTimeout(IdleTimeout);
     }
 
     protected override void OnReceive(object message)
@@ -43,7 +43,7 @@ internal sealed class SnapshotReader : UntypedActor
                 _waiting.Enqueue((read.Offset, Sender));
                 if (_waiting.Count == 1)
                 {
-                    AnswerOrLoad();
+                    RespondOrLoad();
                 }
 
                 break;
@@ -51,7 +51,7 @@ internal sealed class SnapshotReader : UntypedActor
                 OnLoaded(loaded);
                 break;
             case LoadSnapshotFailed failed:
-                Refuse(failed.Cause.Message);
+                FailWaiting(failed.Cause.Message);
                 break;
             case ReceiveTimeout when _waiting.Count == 0:
                 Context.Parent.Tell(new ReadingEnded(_snapshot.Number));
@@ -60,7 +60,7 @@ internal sealed class SnapshotReader : UntypedActor
         }
     }
 
-    private void AnswerOrLoad()
+    private void RespondOrLoad()
     {
         while (_waiting.TryPeek(out var first))
         {
@@ -73,11 +73,11 @@ internal sealed class SnapshotReader : UntypedActor
             }
 
             _waiting.Dequeue();
-            var rest = first.Offset < _snapshot.Content.Bytes
+            var remaining = first.Offset < _snapshot.Content.Bytes
                 ? _chunk.Bytes[(int)(first.Offset % _snapshot.ChunkBytes)..]
                 : default;
-            var piece = rest[..Math.Min(rest.Length, _maxPiece)];
-            first.Client.Tell(new SnapshotPiece(_snapshot.Number, _snapshot.Content, first.Offset, piece));
+            var bytes = remaining[..Math.Min(remaining.Length, _maxResponseBytes)];
+            first.Client.Tell(new SnapshotChunkRead(_snapshot.Number, _snapshot.Content, first.Offset, bytes));
         }
     }
 
@@ -90,15 +90,15 @@ internal sealed class SnapshotReader : UntypedActor
         }
         catch (Serialization.MalformedMessageException missing)
         {
-            Refuse(missing.Message);
+            FailWaiting(missing.Message);
             return;
         }
 
-        AnswerOrLoad();
+        RespondOrLoad();
     }
 
     /// <summary>Fails all waiting requests. Clients may retry, because the store failure may be transient.</summary>
-    private void Refuse(string reason)
+    private void FailWaiting(string reason)
     {
         _chunk = default;
         while (_waiting.TryDequeue(out var waiting))

@@ -22,9 +22,9 @@ internal sealed record CheckReplacement(long RestoreId);
 
 /// <summary>Reports the result of <see cref="CheckReplacement"/> to the node.</summary>
 /// <param name="RestoreId">The id of the manual restore.</param>
-/// <param name="Answer">The failure to send to the client, or null if the completion step must be proposed.</param>
-/// <param name="IsWhole">Whether the content was complete and passed validation.</param>
-internal sealed record ReplacementChecked(long RestoreId, RaftFailure? Answer, bool IsWhole);
+/// <param name="Response">The failure to send to the client, or null if the completion step must be proposed.</param>
+/// <param name="IsValidated">Whether the content was complete and passed validation.</param>
+internal sealed record ReplacementChecked(long RestoreId, RaftFailure? Response, bool IsValidated);
 
 /// <summary>Instructs the state machine actor to replace its state with a stored snapshot.</summary>
 /// <param name="Snapshot">The snapshot to restore.</param>
@@ -47,7 +47,7 @@ internal sealed record WriteSnapshot(ViewTaken View, Configuration Configuration
 internal sealed record BeginReceive(long Number, InstallSnapshot First, IActorRef Sender);
 
 /// <summary>Forwards a further chunk of the snapshot that is being received to the snapshotter.</summary>
-internal sealed record ReceivePiece(long Number, InstallSnapshot Piece, IActorRef Sender);
+internal sealed record ReceiveChunk(long Number, InstallSnapshot Chunk, IActorRef Sender);
 
 /// <summary>Instructs the snapshotter to abandon the snapshot that it is writing or receiving.</summary>
 internal sealed record AbandonSnapshot(long Number);
@@ -61,11 +61,11 @@ internal sealed record SnapshotStored(StoredSnapshot Snapshot);
 internal sealed record SnapshotFailed(long Number, string Reason);
 
 /// <summary>Instructs the snapshotter to delete all chunks that belong to no retained snapshot.</summary>
-/// <param name="Kept">The numbers of the retained snapshots.</param>
+/// <param name="Retained">The numbers of the retained snapshots.</param>
 /// <param name="Highest">
 /// The highest snapshot number so far. A snapshot that starts during the sweep has a higher number and is not affected.
 /// </param>
-internal sealed record SweepSnapshots(ImmutableArray<long> Kept, long Highest);
+internal sealed record SweepSnapshots(ImmutableArray<long> Retained, long Highest);
 
 /// <summary>Sent by a replicator to the node when the follower needs compacted entries or has requested a snapshot.</summary>
 internal sealed record SnapshotNeeded(ServerId Follower, long Term) : IFollowerReport;

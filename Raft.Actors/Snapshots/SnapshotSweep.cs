@@ -4,30 +4,30 @@ namespace Raft.Actors.Snapshots;
 /// Deletes the chunks of obsolete and interrupted snapshots from the snapshot store. Scans downwards from the highest key,
 /// and deletes chunk by chunk with one request in flight.
 /// </summary>
-internal sealed class SnapshotSweep(SnapshotKeys keys, Action<object> tellStore)
+internal sealed class SnapshotSweep(SnapshotKeys keys, Action<object> sendToStore)
 {
-    private SweepSnapshots _order = new([], 0);
+    private SweepSnapshots _request = new([], 0);
     private SweepSnapshots? _next;
     private long _below;
     private (long Number, int Chunk)? _deleting;
-    private bool _isUnderWay;
+    private bool _isRunning;
 
     /// <summary>Starts a sweep, or queues it if one is in progress.</summary>
-    public void Begin(SweepSnapshots order)
+    public void Begin(SweepSnapshots request)
     {
-        if (_isUnderWay)
+        if (_isRunning)
         {
-            _next = order;
+            _next = request;
             return;
         }
 
-        _isUnderWay = true;
-        _order = order;
-        LookBelow(SnapshotKeys.SequenceNr(order.Highest, int.MaxValue));
+        _isRunning = true;
+        _request = request;
+        LoadAtOrBelow(SnapshotKeys.SequenceNr(request.Highest, int.MaxValue));
     }
 
     /// <summary>Handles the result of a lookup: the highest remaining row, or null if there is none.</summary>
-    public void Found(long? sequenceNr)
+    public void OnLoaded(long? sequenceNr)
     {
         if (sequenceNr is not { } found || found > _below)
         {
@@ -36,23 +36,23 @@ internal sealed class SnapshotSweep(SnapshotKeys keys, Action<object> tellStore)
         }
 
         var (number, chunk) = SnapshotKeys.Parse(found);
-        if (_order.Kept.Contains(number))
+        if (_request.Retained.Contains(number))
         {
-            LookBelow(SnapshotKeys.SequenceNr(number, 0) - 1);
+            LoadAtOrBelow(SnapshotKeys.SequenceNr(number, 0) - 1);
             return;
         }
 
         _deleting = (number, chunk);
-        tellStore(keys.Delete(number, chunk));
+        sendToStore(keys.Delete(number, chunk));
     }
 
     /// <summary>Skips the current snapshot because one of its rows is unreadable.</summary>
-    public void Unreadable()
+    public void OnUnreadable()
     {
         var number = SnapshotKeys.Parse(_below).Number;
         if (number > 0)
         {
-            LookBelow(SnapshotKeys.SequenceNr(number, 0) - 1);
+            LoadAtOrBelow(SnapshotKeys.SequenceNr(number, 0) - 1);
         }
         else
         {
@@ -61,10 +61,10 @@ internal sealed class SnapshotSweep(SnapshotKeys keys, Action<object> tellStore)
     }
 
     /// <summary>Ends the sweep because the store is unavailable. The next sweep retries.</summary>
-    public void Unreachable() => End();
+    public void OnStoreUnavailable() => End();
 
     /// <summary>Continues with the previous chunk after a deletion has succeeded or failed.</summary>
-    public void Deleted()
+    public void OnDeleteCompleted()
     {
         if (_deleting is not var (number, chunk))
         {
@@ -74,28 +74,28 @@ internal sealed class SnapshotSweep(SnapshotKeys keys, Action<object> tellStore)
         if (chunk > 1)
         {
             _deleting = (number, chunk - 1);
-            tellStore(keys.Delete(number, chunk - 1));
+            sendToStore(keys.Delete(number, chunk - 1));
             return;
         }
 
         _deleting = null;
-        LookBelow(SnapshotKeys.SequenceNr(number, 0) - 1);
+        LoadAtOrBelow(SnapshotKeys.SequenceNr(number, 0) - 1);
     }
 
-    private void LookBelow(long sequenceNr)
+    private void LoadAtOrBelow(long sequenceNr)
     {
-        while (_order.Kept.Contains(SnapshotKeys.Parse(sequenceNr).Number))
+        while (_request.Retained.Contains(SnapshotKeys.Parse(sequenceNr).Number))
         {
             sequenceNr = SnapshotKeys.SequenceNr(SnapshotKeys.Parse(sequenceNr).Number, 0) - 1;
         }
 
         _below = sequenceNr;
-        tellStore(keys.LoadAtOrBelow(sequenceNr));
+        sendToStore(keys.LoadAtOrBelow(sequenceNr));
     }
 
     private void End()
     {
-        _isUnderWay = false;
+        _isRunning = false;
         _deleting = null;
         if (_next is { } next)
         {

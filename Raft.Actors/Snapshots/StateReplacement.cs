@@ -15,16 +15,16 @@ namespace Raft.Actors.Snapshots;
 internal sealed class StateReplacement
 {
     /// <summary>The reason given when a manual restore is refused for a durable state machine.</summary>
-    public const string NotOnDisk =
+    public const string DurableStateUnsupported =
         "a durable state machine does not support a manual restore, which buffers the state in memory; import the data with "
             + "commands instead";
 
     /// <summary>The log time, in milliseconds, after which a restore without progress is abandoned.</summary>
-    public const long IdleTime = 60_000;
+    public const long IdleTimeoutMilliseconds = 60_000;
 
     private const byte Version = 1;
 
-    private readonly List<ReadOnlyMemory<byte>> _pieces = [];
+    private readonly List<ReadOnlyMemory<byte>> _chunks = [];
     private BeginRestore? _target;
     private long _id;
     private long _length;
@@ -32,8 +32,8 @@ internal sealed class StateReplacement
     private long _touchedAt;
 
     // The last completed restore, retained so that a retry receives the same response.
-    private long _doneId;
-    private SnapshotRestored? _done;
+    private long _completedId;
+    private SnapshotRestored? _completed;
 
     /// <summary>The number of buffered bytes.</summary>
     public long Bytes => _length;
@@ -45,9 +45,9 @@ internal sealed class StateReplacement
     /// <param name="time">The current log time, in milliseconds.</param>
     public void Advance(long time)
     {
-        if (_target is not null && time - _touchedAt > IdleTime)
+        if (_target is not null && time - _touchedAt > IdleTimeoutMilliseconds)
         {
-            Drop();
+            Reset();
         }
     }
 
@@ -56,7 +56,7 @@ internal sealed class StateReplacement
     /// </summary>
     /// <param name="entry">The committed entry.</param>
     /// <param name="time">The current log time, in milliseconds.</param>
-    public IRaftReply Take(LogEntry entry, long time) => RestoreFormat.Decode(entry.Kind, entry.Data) switch
+    public IRaftReply ApplyStep(LogEntry entry, long time) => RestoreFormat.Decode(entry.Kind, entry.Data) switch
     {
         BeginRestore begin => Begin(entry.Index, begin, time),
         RestoreBlock block => Add(block, time),
@@ -70,19 +70,19 @@ internal sealed class StateReplacement
     /// </summary>
     /// <param name="id">The id of the restore.</param>
     /// <param name="begin">Starts a trial restore in the state machine, which is then discarded.</param>
-    /// <param name="isWhole">
+    /// <param name="isValidated">
     /// Whether the content was complete and passed validation. If not, the log entry determines the response.
     /// </param>
     /// <returns>The failure to send to the client, or null if the completion step must be proposed.</returns>
-    public RaftFailure? Check(long id, Func<IStateMachineRestore> begin, out bool isWhole)
+    public RaftFailure? Check(long id, Func<IStateMachineRestore> begin, out bool isValidated)
     {
-        isWhole = false;
+        isValidated = false;
         if (_target is not null && id == _id && _length < _target.Bytes)
         {
             return new Unavailable("this server is missing chunks of the snapshot; they may still be in flight");
         }
 
-        if (Refusal(id) is not null)
+        if (GetEarlyResponse(id) is not null)
         {
             return null;
         }
@@ -92,7 +92,7 @@ internal sealed class StateReplacement
             using var restore = begin();
             Read(restore.Add);
             restore.Check();
-            isWhole = true;
+            isValidated = true;
             return null;
         }
         catch (Exception thrown)
@@ -111,7 +111,7 @@ internal sealed class StateReplacement
     public IRaftReply Complete(LogEntry entry, Func<IStateMachineRestore> begin)
     {
         var step = (CompleteRestore)RestoreFormat.Decode(entry.Kind, entry.Data);
-        if (Refusal(step.RestoreId) is { } refusal)
+        if (GetEarlyResponse(step.RestoreId) is { } refusal)
         {
             return refusal;
         }
@@ -123,13 +123,13 @@ internal sealed class StateReplacement
 
         using (var restore = begin())
         {
-            Read(restore.Add, letGo: true);
+            Read(restore.Add, releaseChunks: true);
             restore.Complete();
         }
 
-        (_doneId, _done) = (_id, new SnapshotRestored(entry.Index, entry.Term, _length));
-        Drop();
-        return _done;
+        (_completedId, _completed) = (_id, new SnapshotRestored(entry.Index, entry.Term, _length));
+        Reset();
+        return _completed;
     }
 
     /// <summary>
@@ -138,19 +138,19 @@ internal sealed class StateReplacement
     /// </summary>
     public ImmutableArray<ReadOnlyMemory<byte>> Write()
     {
-        if (_target is null && _done is null)
+        if (_target is null && _completed is null)
         {
             return [];
         }
 
         var writer = new WireWriter(64);
         writer.Byte(Version);
-        writer.Index(_doneId);
-        RestoreFormat.Write(ref writer, _done ?? new SnapshotRestored(0, 0, 0));
+        writer.Index(_completedId);
+        RestoreFormat.Write(ref writer, _completed ?? new SnapshotRestored(0, 0, 0));
         writer.Index(_id);
         RestoreFormat.Write(ref writer, _target ?? new BeginRestore(0, 0));
         writer.Index(_touchedAt);
-        return [writer.ToArray(), .. _pieces];
+        return [writer.ToArray(), .. _chunks];
     }
 
     /// <summary>Reads the next block produced by <see cref="Write"/>. The caller may reuse the buffer afterwards.</summary>
@@ -165,9 +165,9 @@ internal sealed class StateReplacement
 
         var reader = new WireReader(block);
         JournalFormat.CheckVersion(reader.Byte(), Version, "a restore");
-        _doneId = reader.Index();
-        _done = RestoreFormat.ReadRestored(ref reader);
-        _done = _doneId == 0 ? null : _done;
+        _completedId = reader.Index();
+        _completed = RestoreFormat.ReadRestored(ref reader);
+        _completed = _completedId == 0 ? null : _completed;
         _id = reader.Index();
         _target = RestoreFormat.ReadBegin(ref reader);
         _target = _id == 0 ? null : _target;
@@ -186,7 +186,7 @@ internal sealed class StateReplacement
         if (_target is not null)
         {
             return new RestoreRefused(
-                $"restore {_id} is already in progress; it is abandoned after {IdleTime / 1000} s without progress",
+                $"restore {_id} is already in progress; it is abandoned after {IdleTimeoutMilliseconds / 1000} s without progress",
                 Outcome.NotDone);
         }
 
@@ -198,7 +198,7 @@ internal sealed class StateReplacement
     {
         if (_target is not { } target || block.RestoreId != _id)
         {
-            return NotUnderWay(block.RestoreId);
+            return NotInProgress(block.RestoreId);
         }
 
         _touchedAt = time;
@@ -207,30 +207,30 @@ internal sealed class StateReplacement
             Append(block.Bytes);
         }
 
-        return new RestoreBlockTaken(_id, _length);
+        return new RestoreBlockAccepted(_id, _length);
     }
 
-    private void Append(ReadOnlyMemory<byte> piece)
+    private void Append(ReadOnlyMemory<byte> chunk)
     {
-        _pieces.Add(piece);
-        _length += piece.Length;
-        _checksum = Crc32C.Continue(_checksum, piece.Span);
+        _chunks.Add(chunk);
+        _length += chunk.Length;
+        _checksum = Crc32C.Continue(_checksum, chunk.Span);
     }
 
     /// <summary>
     /// Returns the response for a restore that cannot be completed or is already complete, or null if completion should
     /// proceed. The result is the same on every server.
     /// </summary>
-    private IRaftReply? Refusal(long id)
+    private IRaftReply? GetEarlyResponse(long id)
     {
-        if (_done is not null && id == _doneId)
+        if (_completed is not null && id == _completedId)
         {
-            return _done;
+            return _completed;
         }
 
         if (_target is not { } target || id != _id)
         {
-            return NotUnderWay(id);
+            return NotInProgress(id);
         }
 
         if (_length < target.Bytes)
@@ -254,19 +254,19 @@ internal sealed class StateReplacement
         }
     }
 
-    private RestoreRefused NotUnderWay(long id) =>
-        new($"restore {id} is not in progress", id < _doneId ? Outcome.Unknown : Outcome.NotDone);
+    private RestoreRefused NotInProgress(long id) =>
+        new($"restore {id} is not in progress", id < _completedId ? Outcome.Unknown : Outcome.NotDone);
 
     /// <summary>
     /// Passes the state machine's blocks to a callback. The library's blocks are skipped, because they belong to the group
     /// that took the snapshot.
     /// </summary>
-    private void Read(Action<ReadOnlyMemory<byte>> add, bool letGo = false)
+    private void Read(Action<ReadOnlyMemory<byte>> add, bool releaseChunks = false)
     {
         var frames = new FrameReader();
-        for (var i = 0; i < _pieces.Count; i++)
+        for (var i = 0; i < _chunks.Count; i++)
         {
-            var bytes = _pieces[i];
+            var bytes = _chunks[i];
             while (frames.TryRead(ref bytes, out var block))
             {
                 if (frames.Section == SnapshotSection.StateMachine)
@@ -275,9 +275,9 @@ internal sealed class StateReplacement
                 }
             }
 
-            if (letGo)
+            if (releaseChunks)
             {
-                _pieces[i] = default;
+                _chunks[i] = default;
             }
         }
 
@@ -287,10 +287,10 @@ internal sealed class StateReplacement
         }
     }
 
-    private void Drop()
+    private void Reset()
     {
-        _pieces.Clear();
-        _pieces.TrimExcess();
+        _chunks.Clear();
+        _chunks.TrimExcess();
         (_target, _id, _length, _checksum) = (null, 0, 0, 0);
     }
 }

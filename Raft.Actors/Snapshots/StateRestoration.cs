@@ -8,20 +8,20 @@ namespace Raft.Actors.Snapshots;
 /// Restores a stored snapshot chunk by chunk, passing its blocks first to the library and then to the state machine. The
 /// current state is replaced only after the whole snapshot has been verified.
 /// </summary>
-/// <param name="order">The request that names the snapshot.</param>
+/// <param name="request">The request that names the snapshot.</param>
 /// <param name="library">Receives the library's own blocks.</param>
 /// <param name="stateMachine">Starts a restore in the application's state machine.</param>
-internal sealed class StateRestoration(RestoreState order, IStateMachineRestore library, Func<IStateMachineRestore> stateMachine)
+internal sealed class StateRestoration(RestoreState request, IStateMachineRestore library, Func<IStateMachineRestore> stateMachine)
 {
-    private readonly ChunkReader _chunks = new(order.Snapshot);
+    private readonly ChunkReader _chunks = new(request.Snapshot);
     private readonly FrameReader _frames = new();
     private IStateMachineRestore? _restore;
-    private bool _hasAllOfLibrary;
+    private bool _isLibraryComplete;
 
-    public StoredSnapshot Snapshot => order.Snapshot;
+    public StoredSnapshot Snapshot => request.Snapshot;
 
     /// <summary>Whether only the library's blocks are restored, because the state machine persists its own state.</summary>
-    public bool IsLibraryOnly => order.LibraryOnly;
+    public bool IsLibraryOnly => request.LibraryOnly;
 
     /// <summary>The manual restore state that the snapshot contains.</summary>
     public StateReplacement Replacement { get; } = new();
@@ -34,11 +34,11 @@ internal sealed class StateRestoration(RestoreState order, IStateMachineRestore 
 
     /// <summary>Processes a loaded chunk.</summary>
     /// <returns>Whether the restore is complete.</returns>
-    public bool Take(LoadSnapshotResult answer)
+    public bool AddChunk(LoadSnapshotResult response)
     {
         LoadFailures = 0;
-        var bytes = _chunks.Take(answer);
-        while (!_hasAllOfLibrary && _frames.TryRead(ref bytes, out var block))
+        var bytes = _chunks.Accept(response);
+        while (!_isLibraryComplete && _frames.TryRead(ref bytes, out var block))
         {
             if (_frames.Section == SnapshotSection.Library)
             {
@@ -48,9 +48,9 @@ internal sealed class StateRestoration(RestoreState order, IStateMachineRestore 
             {
                 Replacement.Read(block);
             }
-            else if (order.LibraryOnly)
+            else if (request.LibraryOnly)
             {
-                _hasAllOfLibrary = true;
+                _isLibraryComplete = true;
             }
             else
             {
@@ -58,17 +58,17 @@ internal sealed class StateRestoration(RestoreState order, IStateMachineRestore 
             }
         }
 
-        if (!_hasAllOfLibrary && !_chunks.IsAtEnd)
+        if (!_isLibraryComplete && !_chunks.IsAtEnd)
         {
             return false;
         }
 
-        if (!_hasAllOfLibrary && !_frames.IsComplete)
+        if (!_isLibraryComplete && !_frames.IsComplete)
         {
-            throw new MalformedMessageException($"snapshot {order.Snapshot.Number} ends in the middle of a block");
+            throw new MalformedMessageException($"snapshot {request.Snapshot.Number} ends in the middle of a block");
         }
 
-        if (!order.LibraryOnly)
+        if (!request.LibraryOnly)
         {
             (_restore ??= stateMachine()).Complete();
         }

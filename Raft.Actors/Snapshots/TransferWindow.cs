@@ -5,13 +5,13 @@ namespace Raft.Actors.Snapshots;
 /// after a loss, and pipelines messages otherwise. Responses may be delayed, duplicated, reordered or lost.
 /// </summary>
 /// <param name="total">The size of the snapshot, in bytes.</param>
-/// <param name="maxPiece">The maximum number of bytes per message.</param>
+/// <param name="maxChunkBytes">The maximum number of bytes per message.</param>
 /// <param name="maxInFlight">The maximum number of unacknowledged messages.</param>
-internal sealed class TransferWindow(long total, int maxPiece, int maxInFlight)
+internal sealed class TransferWindow(long total, int maxChunkBytes, int maxInFlight)
 {
     private readonly Queue<(long Sequence, long Offset)> _inFlight = new();
     private long _sequence;
-    private long _raisedAt;
+    private long _sequenceAtLastAdvance;
     private bool _isProbing = true;
 
     /// <summary>The offset up to which the follower has acknowledged the snapshot.</summary>
@@ -32,10 +32,10 @@ internal sealed class TransferWindow(long total, int maxPiece, int maxInFlight)
     /// <summary>
     /// Returns the length of the next chunk, given the number of bytes that are available from <see cref="Next"/> on.
     /// </summary>
-    public int PieceOf(int atHand) => (int)Math.Min(Math.Min(atHand, maxPiece), total - Next);
+    public int NextChunkLength(int available) => (int)Math.Min(Math.Min(available, maxChunkBytes), total - Next);
 
     /// <summary>Records a sent chunk and returns its sequence number.</summary>
-    public long Sent(int length)
+    public long RecordSent(int length)
     {
         _inFlight.Enqueue((++_sequence, Next));
         Next += length;
@@ -45,16 +45,16 @@ internal sealed class TransferWindow(long total, int maxPiece, int maxInFlight)
     /// <summary>Returns the reason why a response is invalid, or null if it is plausible.</summary>
     /// <param name="sequence">The sequence number that the response echoes.</param>
     /// <param name="offset">The offset that the follower acknowledges.</param>
-    public string? WhyNot(long sequence, long offset) =>
+    public string? ValidateResponse(long sequence, long offset) =>
         sequence <= 0 || sequence > _sequence ? $"it acknowledges chunk {sequence}, but only {_sequence} were sent"
         : offset < 0 || offset > total ? $"it acknowledges {offset} bytes, but the snapshot has {total}"
         : null;
 
     /// <summary>Processes the offset that the follower acknowledged.</summary>
     /// <returns>Whether there is something to send, because the follower made progress or needs a retransmission.</returns>
-    public bool Answered(long sequence, long offset)
+    public bool OnResponse(long sequence, long offset)
     {
-        if (WhyNot(sequence, offset) is not null)
+        if (ValidateResponse(sequence, offset) is not null)
         {
             return false;
         }
@@ -63,45 +63,45 @@ internal sealed class TransferWindow(long total, int maxPiece, int maxInFlight)
         {
             // A lower offset is stale if its message was sent before the acknowledged offset last changed. In response to a
             // later message, it means that the follower has started over.
-            if (sequence <= _raisedAt)
+            if (sequence <= _sequenceAtLastAdvance)
             {
                 return false;
             }
 
             Acknowledged = offset;
-            _raisedAt = _sequence;
+            _sequenceAtLastAdvance = _sequence;
             Restart();
             return true;
         }
 
-        var sentAt = -1L;
+        var sentOffset = -1L;
         while (_inFlight.TryPeek(out var oldest) && oldest.Sequence <= sequence)
         {
-            sentAt = oldest.Offset;
+            sentOffset = oldest.Offset;
             _inFlight.Dequeue();
         }
 
-        var rose = offset > Acknowledged;
-        if (rose)
+        var hasAdvanced = offset > Acknowledged;
+        if (hasAdvanced)
         {
             Acknowledged = offset;
             Next = Math.Max(Next, offset);
-            _raisedAt = _sequence;
+            _sequenceAtLastAdvance = _sequence;
         }
 
-        if (sentAt > offset)
+        if (sentOffset > offset)
         {
             // The follower is missing an earlier chunk, so retransmit from the acknowledged offset.
             Restart();
             return true;
         }
 
-        _isProbing = _isProbing && !rose;
-        return rose;
+        _isProbing = _isProbing && !hasAdvanced;
+        return hasAdvanced;
     }
 
     /// <summary>Treats all messages in flight as lost, and resumes from the acknowledged offset.</summary>
-    public void Lost() => Restart();
+    public void OnLoss() => Restart();
 
     private void Restart()
     {

@@ -8,5 +8,5 @@ internal interface ICommandFilter
     /// client of a rejected command receives <see cref="Protocol.InvalidRequest"/>. The command is still applied, so that
     /// sessions advance as they do on a server of version 0.1.0.
     /// </summary>
-    string? WhyNot(EncodedPayload command);
+    string? GetRejectionReason(EncodedPayload command);
 }

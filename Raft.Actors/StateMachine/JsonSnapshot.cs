@@ -29,23 +29,23 @@ public static class JsonSnapshot
     /// </exception>
     public static IStateMachineSnapshot Of<TState>(TState state)
         where TState : notnull =>
-        new View<TState>(new StreamSnapshot(stream => JsonSerializer.Serialize(stream, state, JsonContract.InfoOf<TState>())));
+        new View<TState>(new StreamSnapshot(stream => JsonSerializer.Serialize(stream, state, JsonContract.GetTypeInfo<TState>())));
 
     /// <summary>Creates a restore that deserializes the state from JSON.</summary>
     /// <typeparam name="TState">The type of the state.</typeparam>
-    /// <param name="take">A callback that installs the deserialized state in the state machine.</param>
+    /// <param name="install">A callback that installs the deserialized state in the state machine.</param>
     /// <returns>The object to return from <see cref="IStateMachine.BeginRestore"/>.</returns>
     /// <exception cref="NotSupportedException">
     /// The type does not round-trip through JSON. The message names the part that would be lost.
     /// </exception>
-    public static IStateMachineRestore Restore<TState>(Action<TState> take)
+    public static IStateMachineRestore Restore<TState>(Action<TState> install)
         where TState : notnull
     {
-        var info = JsonContract.InfoOf<TState>();
+        var info = JsonContract.GetTypeInfo<TState>();
         return new StreamRestore(stream =>
         {
             var state = (TState?)JsonSerializer.Deserialize(stream, info) ?? throw new JsonException("the state is null");
-            return () => take(state);
+            return () => install(state);
         });
     }
 

@@ -68,7 +68,7 @@ public sealed class StreamSnapshot : IStateMachineSnapshot
 /// </summary>
 public sealed class StreamRestore : IStateMachineRestore
 {
-    private readonly MemoryStream _gathered = new();
+    private readonly MemoryStream _buffer = new();
     private readonly Func<Stream, Action> _read;
     private readonly bool _mayCheck;
 
@@ -90,7 +90,7 @@ public sealed class StreamRestore : IStateMachineRestore
     public StreamRestore(Func<Stream, Action> read) => (_read, _mayCheck) = (read, true);
 
     /// <inheritdoc />
-    public void Add(ReadOnlyMemory<byte> block) => _gathered.Write(block.Span);
+    public void Add(ReadOnlyMemory<byte> block) => _buffer.Write(block.Span);
 
     /// <inheritdoc />
     public void Check()
@@ -105,11 +105,11 @@ public sealed class StreamRestore : IStateMachineRestore
     public void Complete() => Read()();
 
     /// <inheritdoc />
-    public void Dispose() => _gathered.Dispose();
+    public void Dispose() => _buffer.Dispose();
 
     private Action Read()
     {
-        _gathered.Position = 0;
-        return _read(_gathered);
+        _buffer.Position = 0;
+        return _read(_buffer);
     }
 }

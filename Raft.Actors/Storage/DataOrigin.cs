@@ -19,7 +19,7 @@ internal sealed class DataOrigin(string directory, string journalFile)
     private const string Unknown = "unknown";
 
     /// <summary>Reads a file's creation time. Tests replace it to simulate another file system.</summary>
-    public Func<string, string?> CreationTimeOf { get; init; } = FileBirth.Of;
+    public Func<string, string?> CreationTimeOf { get; init; } = FileCreationTime.Of;
 
     /// <summary>Whether a renamed file may inherit the creation time of an earlier file with its new name, as on NTFS.</summary>
     public bool HasTunnelling { get; init; } = OperatingSystem.IsWindows();
@@ -39,15 +39,15 @@ internal sealed class DataOrigin(string directory, string journalFile)
 
         foreach (var line in File.ReadAllLines(Path))
         {
-            var words = line.Split(' ');
-            if (words.Length == 2
-                && CreationTimeOf(System.IO.Path.Combine(directory, words[0])) is { } birth
-                && words[1] != Unknown
-                && birth != words[1])
+            var fields = line.Split(' ');
+            if (fields.Length == 2
+                && CreationTimeOf(System.IO.Path.Combine(directory, fields[0])) is { } creationTime
+                && fields[1] != Unknown
+                && creationTime != fields[1])
             {
                 throw new RaftConfigurationException(
-                    $"{directory} is a copy: {words[0]} was created at {birth}, but this server's original was created at "
-                    + $"{words[1]}. A copy may lack entries that this server has since acknowledged, and the group could lose "
+                    $"{directory} is a copy: {fields[0]} was created at {creationTime}, but this server's original was created at "
+                    + $"{fields[1]}. A copy may lack entries that this server has since acknowledged, and the group could lose "
                     + $"them. Start the server with an empty directory and let it catch up from the group; or, if the server "
                     + $"was stopped before it was copied and has not run elsewhere since, remove {Path}");
             }
@@ -70,7 +70,7 @@ internal sealed class DataOrigin(string directory, string journalFile)
         }
         else
         {
-            NewFile.Replace(Path, made => Encoding.UTF8.GetBytes(Content(FileName, made, journal)), isDurable: true);
+            AtomicFile.Replace(Path, tempPath => Encoding.UTF8.GetBytes(Content(FileName, tempPath, journal)), isDurable: true);
         }
     }
 
@@ -83,7 +83,7 @@ internal sealed class DataOrigin(string directory, string journalFile)
         // Pad with empty lines, so that the in-place write below stays within the file and within one sector.
         var provisional = Content(DirectoryLock.FileName, System.IO.Path.Combine(directory, DirectoryLock.FileName), journal)
             + new string('\n', FileName.Length);
-        NewFile.Replace(Path, _ => Encoding.UTF8.GetBytes(provisional), isDurable: true);
+        AtomicFile.Replace(Path, _ => Encoding.UTF8.GetBytes(provisional), isDurable: true);
 
         // An inherited time would also match the `origin` of an older backup that is restored into this directory.
         File.SetCreationTimeUtc(Path, File.GetLastWriteTimeUtc(Path));

@@ -16,7 +16,7 @@ internal sealed class DirectoryLock : IDisposable
     public const string FileName = "lock";
 
     // The error codes for opening a locked file: EWOULDBLOCK on Linux and on macOS, and a sharing violation on Windows.
-    private static readonly int[] Locked = [11, 35, unchecked((int)0x80070020)];
+    private static readonly int[] LockedErrorCodes = [11, 35, unchecked((int)0x80070020)];
 
     private readonly FileStream _file;
 
@@ -28,7 +28,7 @@ internal sealed class DirectoryLock : IDisposable
     public static DirectoryLock Acquire(string directory, string group, ServerId server)
     {
         var path = Path.Combine(directory, FileName);
-        NewFile.RefuseLink(path);
+        AtomicFile.RefuseLink(path);
         if (!TryLock(path, out var file))
         {
             throw InUse(directory, group, server);
@@ -62,7 +62,7 @@ internal sealed class DirectoryLock : IDisposable
     /// missing or cannot be locked, returns null and sets <paramref name="note"/> to a warning.
     /// </summary>
     /// <exception cref="JournalInUseException">The server is running.</exception>
-    public static DirectoryLock? Share(string directory, string group, ServerId server, out string? note)
+    public static DirectoryLock? AcquireShared(string directory, string group, ServerId server, out string? note)
     {
         var path = Path.Combine(directory, FileName);
         try
@@ -70,7 +70,7 @@ internal sealed class DirectoryLock : IDisposable
             note = null;
             return new DirectoryLock(new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.Read));
         }
-        catch (IOException held) when (Locked.Contains(held.HResult))
+        catch (IOException held) when (LockedErrorCodes.Contains(held.HResult))
         {
             throw InUse(directory, group, server);
         }
@@ -85,7 +85,7 @@ internal sealed class DirectoryLock : IDisposable
     public void Dispose() => _file.Dispose();
 
     private static JournalInUseException InUse(string directory, string group, ServerId server) => new(
-        $"{Owner(directory)} is running server {server} of group {group} in {directory}; stop it first, or give this server "
+        $"{DescribeOwner(directory)} is running server {server} of group {group} in {directory}; stop it first, or give this server "
         + $"its own directory (raft.storage.directory)");
 
     private static bool TryLock(string path, out FileStream? file)
@@ -95,7 +95,7 @@ internal sealed class DirectoryLock : IDisposable
             file = new FileStream(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None);
             return true;
         }
-        catch (IOException held) when (Locked.Contains(held.HResult))
+        catch (IOException held) when (LockedErrorCodes.Contains(held.HResult))
         {
             file = null;
             return false;
@@ -108,10 +108,10 @@ internal sealed class DirectoryLock : IDisposable
         var text = string.Create(
             CultureInfo.InvariantCulture,
             $"pid {process.Id}, started {process.StartTime.ToUniversalTime():yyyy-MM-dd HH:mm:ss}Z");
-        NewFile.Replace(Path.Combine(directory, "owner"), _ => Encoding.UTF8.GetBytes(text), isDurable: false);
+        AtomicFile.Replace(Path.Combine(directory, "owner"), _ => Encoding.UTF8.GetBytes(text), isDurable: false);
     }
 
-    private static string Owner(string directory)
+    private static string DescribeOwner(string directory)
     {
         try
         {

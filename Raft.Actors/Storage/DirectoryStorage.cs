@@ -22,7 +22,7 @@ internal sealed class DirectoryStorage : GroupStorage
     private readonly IJournalFiles _journal;
     private readonly ISnapshotFiles _snapshots;
 
-    private FilesMade? _made;
+    private CreatedFileTracker? _createdFiles;
 
     private DirectoryStorage(
         RaftStorageSettings settings,
@@ -35,23 +35,23 @@ internal sealed class DirectoryStorage : GroupStorage
         : base(group, server)
     {
         (_settings, _databases, _directory, _lock) = (settings, databases, directory, directoryLock);
-        _kind = KeptJournal.Choose(directory, settings.Journal);
-        _journal = JournalIn(directory, _kind, isReadOnly);
-        _snapshots = SnapshotsIn(directory, isReadOnly);
+        _kind = JournalDirectory.Choose(directory, settings.Journal);
+        _journal = OpenJournal(directory, _kind, isReadOnly);
+        _snapshots = OpenSnapshots(directory, isReadOnly);
     }
 
     /// <inheritdoc />
-    public override string Place => _journal.Place;
+    public override string Location => _journal.Location;
 
     /// <inheritdoc />
-    public override void AcceptCopy() => new DataOrigin(_directory, KeptJournal.Database).Record();
+    public override void AcceptCopy() => new DataOrigin(_directory, JournalDirectory.DatabaseFileName).Record();
 
     public static DirectoryStorage Open(RaftStorageSettings settings, Databases databases, string group, ServerId server) =>
-        Guard(settings, group, server, () =>
+        OpenChecked(settings, group, server, () =>
         {
             var directory = DurableDirectory.Create(Root(settings), group, server.Value);
-            var origin = new DataOrigin(directory, KeptJournal.Database);
-            var storage = Opened(
+            var origin = new DataOrigin(directory, JournalDirectory.DatabaseFileName);
+            var storage = CreateWithLock(
                 settings, databases, group, server, directory, DirectoryLock.Acquire(directory, group, server), prepare: () =>
                 {
                     origin.Check();
@@ -60,13 +60,13 @@ internal sealed class DirectoryStorage : GroupStorage
             try
             {
                 storage._snapshots.Check();
-                if (storage.Damage() is { } damage)
+                if (storage.FindDamage() is { } damage)
                 {
                     throw new RaftConfigurationException(damage);
                 }
 
-                storage._journal.Begin();
-                storage._snapshots.Begin();
+                storage._journal.PrepareForWriting();
+                storage._snapshots.PrepareForWriting();
                 origin.Record();
                 return storage;
             }
@@ -87,33 +87,33 @@ internal sealed class DirectoryStorage : GroupStorage
     /// </param>
     public static DirectoryStorage OpenExisting(
         RaftStorageSettings settings, Databases databases, string group, ServerId server, bool isReadOnly) =>
-        Guard(settings, group, server, () =>
+        OpenChecked(settings, group, server, () =>
         {
             var directory = Path.Combine(Root(settings), group, server.Value);
             if (!Directory.Exists(directory)
-                || !(KeptJournal.Has(directory, JournalKind.Sql)
-                    || KeptJournal.Has(directory, JournalKind.Segments)
-                    || JournalConversion.IsToBeCompleted(directory)))
+                || !(JournalDirectory.Has(directory, JournalKind.Sql)
+                    || JournalDirectory.Has(directory, JournalKind.Segments)
+                    || JournalConversion.NeedsCompletion(directory)))
             {
                 throw new RaftConfigurationException(
                     $"raft.storage.directory = '{settings.Directory}': server {server} of group {group} has no journal there "
-                    + $"(neither {Path.Combine(directory, KeptJournal.Database)} nor {Segment.NameOf(1)})");
+                    + $"(neither {Path.Combine(directory, JournalDirectory.DatabaseFileName)} nor {Segment.NameOf(1)})");
             }
 
             if (!isReadOnly)
             {
-                var made = new FilesMade(directory, KeptJournal.OwnerIn(directory));
-                var storage = Opened(
+                var createdFiles = new CreatedFileTracker(directory, JournalDirectory.OwnerIn(directory));
+                var storage = CreateWithLock(
                     settings, databases, group, server, directory, DirectoryLock.Acquire(directory, group, server),
                     prepare: () => JournalConversion.Complete(directory));
-                storage._made = made;
+                storage._createdFiles = createdFiles;
                 return storage;
             }
 
-            var shared = DirectoryLock.Share(directory, group, server, out var note);
-            return Opened(settings, databases, group, server, directory, shared, prepare: () =>
+            var shared = DirectoryLock.AcquireShared(directory, group, server, out var note);
+            return CreateWithLock(settings, databases, group, server, directory, shared, prepare: () =>
             {
-                if (JournalConversion.IsToBeCompleted(directory))
+                if (JournalConversion.NeedsCompletion(directory))
                 {
                     throw new RaftConfigurationException(
                         $"{directory}: the journal conversion was interrupted; start the server or run convert again to "
@@ -122,7 +122,7 @@ internal sealed class DirectoryStorage : GroupStorage
             }, isReadOnly, note);
         });
 
-    private static DirectoryStorage Opened(
+    private static DirectoryStorage CreateWithLock(
         RaftStorageSettings settings,
         Databases databases,
         string group,
@@ -148,7 +148,7 @@ internal sealed class DirectoryStorage : GroupStorage
     private static string Root(RaftStorageSettings settings) =>
         Path.TrimEndingDirectorySeparator(Path.GetFullPath(settings.Directory));
 
-    private static DirectoryStorage Guard(
+    private static DirectoryStorage OpenChecked(
         RaftStorageSettings settings, string group, ServerId server, Func<DirectoryStorage> open)
     {
         RaftSettings.Check(
@@ -173,7 +173,7 @@ internal sealed class DirectoryStorage : GroupStorage
     {
         _journal.Dispose();
         _snapshots.Dispose();
-        _made?.GiveAway();
+        _createdFiles?.ApplyOwner();
         _lock?.Dispose();
     }
 
@@ -181,12 +181,12 @@ internal sealed class DirectoryStorage : GroupStorage
     public override IEnumerable<JournalRow> ReadJournal() => _journal.Read();
 
     /// <inheritdoc />
-    public override string? Damage() => _journal.Damage();
+    public override string? FindDamage() => _journal.FindDamage();
 
     /// <inheritdoc />
-    public override IEnumerable<string> Refusals()
+    public override IEnumerable<string> GetStartupErrors()
     {
-        foreach (var check in (Action[])[new DataOrigin(_directory, KeptJournal.Database).Check, _snapshots.Check])
+        foreach (var check in (Action[])[new DataOrigin(_directory, JournalDirectory.DatabaseFileName).Check, _snapshots.Check])
         {
             string? refusal = null;
             try
@@ -215,14 +215,14 @@ internal sealed class DirectoryStorage : GroupStorage
 
         try
         {
-            JournalConversion.Run(_directory, kind, _journal, next => JournalIn(next, kind, isReadOnly: true));
+            JournalConversion.Run(_directory, kind, _journal, next => OpenJournal(next, kind, isReadOnly: true));
             return true;
         }
         catch (Exception failed)
             when (failed is IOException or UnauthorizedAccessException or DbException or InvalidDataException)
         {
             throw new RaftConfigurationException(
-                $"{Place} could not be converted ({failed.Message.TrimEnd('.')}); no data was lost: run the command again, or "
+                $"{Location} could not be converted ({failed.Message.TrimEnd('.')}); no data was lost: run the command again, or "
                 + $"start the server",
                 failed);
         }
@@ -234,16 +234,16 @@ internal sealed class DirectoryStorage : GroupStorage
     /// <inheritdoc />
     protected override string SetUpSnapshots(string pluginId, bool sharesThreads) => _snapshots.SetUp(pluginId, sharesThreads);
 
-    private IJournalFiles JournalIn(string directory, JournalKind kind, bool isReadOnly) => kind == JournalKind.Segments
+    private IJournalFiles OpenJournal(string directory, JournalKind kind, bool isReadOnly) => kind == JournalKind.Segments
         ? new SegmentFiles(directory, PersistenceId, _settings.SegmentSize)
-        : _databases.For(Path.Combine(directory, KeptJournal.Database)).Journal(directory, PersistenceId, isReadOnly);
+        : _databases.Require(Path.Combine(directory, JournalDirectory.DatabaseFileName)).Journal(directory, PersistenceId, isReadOnly);
 
-    private ISnapshotFiles SnapshotsIn(string directory, bool isReadOnly)
+    private ISnapshotFiles OpenSnapshots(string directory, bool isReadOnly)
     {
         var database = Path.Combine(directory, SnapshotDatabase);
-        var isForDatabase = _settings.Provider == StorageProvider.Sqlite || _kind == JournalKind.Sql;
-        return File.Exists(database) || (isForDatabase && !ChunkFiles.AreIn(directory))
-            ? _databases.For(database).Snapshots(database, isReadOnly)
+        var prefersDatabase = _settings.Provider == StorageProvider.Sqlite || _kind == JournalKind.Sql;
+        return File.Exists(database) || (prefersDatabase && !ChunkFiles.ExistIn(directory))
+            ? _databases.Require(database).Snapshots(database, isReadOnly)
             : new ChunkFiles(directory, PersistenceId);
     }
 }

@@ -7,7 +7,7 @@ namespace Raft.Actors.Storage;
 /// <summary>
 /// Reads a file's creation (birth) time from the file system. Writing or renaming a file preserves it, but copying does not.
 /// </summary>
-internal static class FileBirth
+internal static class FileCreationTime
 {
     private const int CurrentDirectory = -100; // AT_FDCWD
     private const uint BirthTime = 0x800; // STATX_BTIME

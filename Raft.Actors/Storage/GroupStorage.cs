@@ -17,7 +17,7 @@ internal abstract class GroupStorage(string group, ServerId server) : IDisposabl
     public ServerId Server => server;
 
     /// <summary>A human-readable location of the journal. It never contains a password.</summary>
-    public abstract string Place { get; }
+    public abstract string Location { get; }
 
     /// <summary>The prefix of this server's persistence ids; two processes must not share it.</summary>
     public string PersistenceId => PersistenceIdOf(group, server);
@@ -50,10 +50,10 @@ internal abstract class GroupStorage(string group, ServerId server) : IDisposabl
     public string? Note { get; protected init; }
 
     /// <summary>Returns a description of journal damage that would prevent startup, or null if none was found.</summary>
-    public virtual string? Damage() => null;
+    public virtual string? FindDamage() => null;
 
     /// <summary>Returns the reasons, other than journal damage, for which startup would reject the data.</summary>
-    public virtual IEnumerable<string> Refusals() => [];
+    public virtual IEnumerable<string> GetStartupErrors() => [];
 
     /// <summary>
     /// Marks the data as the original even if it is a copy, because an operator has made it the group's data.
@@ -68,7 +68,7 @@ internal abstract class GroupStorage(string group, ServerId server) : IDisposabl
     /// The storage does not support conversion, or an I/O error occurred.
     /// </exception>
     public virtual bool ConvertTo(JournalKind kind) => throw new RaftConfigurationException(
-        $"{Place}: only a journal in a server's directory can be converted, not one in PostgreSQL");
+        $"{Location}: only a journal in a server's directory can be converted, not one in PostgreSQL");
 
     /// <inheritdoc />
     public abstract void Dispose();

@@ -31,8 +31,8 @@ internal interface IDatabaseStorage
     /// <param name="settings">The storage settings.</param>
     /// <param name="group">The group's name.</param>
     /// <param name="server">The server's id.</param>
-    /// <param name="isToExist">Whether the storage must already exist, so that nothing is created.</param>
-    GroupStorage OpenPostgres(RaftStorageSettings settings, string group, ServerId server, bool isToExist);
+    /// <param name="mustExist">Whether the storage must already exist, so that nothing is created.</param>
+    GroupStorage OpenPostgres(RaftStorageSettings settings, string group, ServerId server, bool mustExist);
 }
 
 /// <summary>Loads Raft.Sql when the first group needs it.</summary>
@@ -44,10 +44,10 @@ internal sealed class Databases
     public Setup Setup => _loaded?.Setup ?? new NoSetup();
 
     /// <summary>Returns the database storage, loading Raft.Sql on first use.</summary>
-    /// <param name="asker">The setting (with its value) or file that requires the package, for the error message.</param>
+    /// <param name="requiredBy">The setting (with its value) or file that requires the package, for the error message.</param>
     /// <exception cref="Settings.RaftConfigurationException">The application does not reference the package.</exception>
-    public IDatabaseStorage For(string asker) =>
-        _loaded ??= OptionalPackage.Require<IDatabaseStorage>("Raft.Sql", "SqlStorage", asker);
+    public IDatabaseStorage Require(string requiredBy) =>
+        _loaded ??= OptionalPackage.Require<IDatabaseStorage>("Raft.Sql", "SqlStorage", requiredBy);
 
     /// <inheritdoc cref="IDatabaseStorage.AddTo(ActorSystemSetup)"/>
     public ActorSystemSetup AddTo(ActorSystemSetup setup) => _loaded?.AddTo(setup) ?? setup;

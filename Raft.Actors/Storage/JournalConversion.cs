@@ -31,18 +31,18 @@ internal static class JournalConversion
         Remove(next);
         Directory.CreateDirectory(next);
         var deletedTo = old.Read().FirstOrDefault() is { } first ? first.SequenceNr - 1 : old.LastSequenceNr();
-        using (var made = open(next))
+        using (var target = open(next))
         {
-            made.Write(deletedTo, old.Read());
+            target.Write(deletedTo, old.Read());
         }
 
         // Whichever user runs this command, the server must be able to write the files and to complete an interrupted
         // conversion.
-        var owner = KeptJournal.OwnerIn(directory);
-        owner?.GiveTo(next);
+        var owner = JournalDirectory.OwnerIn(directory);
+        owner?.ApplyTo(next);
         foreach (var file in Directory.GetFiles(next))
         {
-            owner?.GiveTo(file);
+            owner?.ApplyTo(file);
             using var written = File.OpenHandle(file, FileMode.Open, FileAccess.ReadWrite);
             DurableFile.Sync(written, file);
         }
@@ -54,14 +54,14 @@ internal static class JournalConversion
         }
 
         // The new database file will not have the creation time that `origin` records.
-        new DataOrigin(directory, KeptJournal.Database).RecordWithoutJournal();
+        new DataOrigin(directory, JournalDirectory.DatabaseFileName).RecordWithoutJournal();
         Directory.Move(next, PathOf(directory, kind));
         DurableDirectory.Sync(directory);
         Complete(directory);
     }
 
     /// <summary>Returns whether a conversion was interrupted after its commit point.</summary>
-    public static bool IsToBeCompleted(string directory) => Kinds.Any(kind => Directory.Exists(PathOf(directory, kind)));
+    public static bool NeedsCompletion(string directory) => Kinds.Any(kind => Directory.Exists(PathOf(directory, kind)));
 
     /// <summary>
     /// Completes a conversion that passed its commit point, or deletes the files of one that did not. The directory must be
@@ -79,7 +79,7 @@ internal static class JournalConversion
             }
 
             var old = kind == JournalKind.Sql ? JournalKind.Segments : JournalKind.Sql;
-            foreach (var file in KeptJournal.FilesOf(directory, old))
+            foreach (var file in JournalDirectory.FilesOf(directory, old))
             {
                 File.Delete(file);
             }
@@ -97,7 +97,7 @@ internal static class JournalConversion
     }
 
     private static string PathOf(string directory, JournalKind kind) =>
-        Path.Combine(directory, Finished + KeptJournal.NameOf(kind));
+        Path.Combine(directory, Finished + JournalDirectory.NameOf(kind));
 
     private static void Remove(string directory)
     {
@@ -107,20 +107,20 @@ internal static class JournalConversion
         }
     }
 
-    private static void Compare(string place, IEnumerable<JournalRow> wanted, IEnumerable<JournalRow> found)
+    private static void Compare(string location, IEnumerable<JournalRow> expected, IEnumerable<JournalRow> actual)
     {
-        using var written = found.GetEnumerator();
-        foreach (var row in wanted)
+        using var written = actual.GetEnumerator();
+        foreach (var row in expected)
         {
             if (!written.MoveNext() || !written.Current.IsSameAs(row))
             {
-                throw new InvalidDataException($"{place} does not contain an identical copy of event {row.SequenceNr}: check the disk");
+                throw new InvalidDataException($"{location} does not contain an identical copy of event {row.SequenceNr}: check the disk");
             }
         }
 
         if (written.MoveNext())
         {
-            throw new InvalidDataException($"{place} contains event {written.Current.SequenceNr}, which is not in the original journal");
+            throw new InvalidDataException($"{location} contains event {written.Current.SequenceNr}, which is not in the original journal");
         }
     }
 }

@@ -5,37 +5,37 @@ using Raft.Actors.Storage.Segments;
 namespace Raft.Actors.Storage;
 
 /// <summary>Detects the kind of journal in a server's directory, and selects the kind to use.</summary>
-internal static class KeptJournal
+internal static class JournalDirectory
 {
     /// <summary>The file name of a SQLite journal.</summary>
-    public const string Database = "journal.db";
+    public const string DatabaseFileName = "journal.db";
 
     /// <summary>
     /// Selects the journal kind. A server with a journal of one kind must not start an empty journal of another, because it
     /// would lose its votes and entries.
     /// </summary>
     /// <param name="directory">The server's directory.</param>
-    /// <param name="wanted">The configured kind.</param>
+    /// <param name="configured">The configured kind.</param>
     /// <exception cref="RaftConfigurationException">
     /// The directory contains a journal of another kind, or of both kinds.
     /// </exception>
-    public static JournalKind Choose(string directory, JournalKind wanted)
+    public static JournalKind Choose(string directory, JournalKind configured)
     {
         var (hasSql, hasSegments) = (Has(directory, JournalKind.Sql), Has(directory, JournalKind.Segments));
         if (hasSql && hasSegments)
         {
             throw new RaftConfigurationException(
-                $"{directory} contains two journals, {Database} and {Segment.Pattern}, and only the one that this server "
+                $"{directory} contains two journals, {DatabaseFileName} and {Segment.Pattern}, and only the one that this server "
                 + $"wrote last has everything it acknowledged: remove the other one; if you do not know which, empty the "
                 + $"directory and let the server catch up from the group");
         }
 
-        var kept = hasSql ? JournalKind.Sql : hasSegments ? JournalKind.Segments : JournalKind.Auto;
+        var existing = hasSql ? JournalKind.Sql : hasSegments ? JournalKind.Segments : JournalKind.Auto;
         RaftSettings.Check(
-            wanted == JournalKind.Auto || kept == JournalKind.Auto || kept == wanted, "raft.storage.journal", NameOf(wanted),
+            configured == JournalKind.Auto || existing == JournalKind.Auto || existing == configured, "raft.storage.journal", NameOf(configured),
             $"{directory} contains a journal of the other kind, which the server would ignore; set it to auto or "
-            + $"{NameOf(kept)}, or convert the journal first (Raft.Host convert --to {NameOf(wanted)})");
-        return wanted != JournalKind.Auto ? wanted : kept != JournalKind.Auto ? kept : JournalKind.Segments;
+            + $"{NameOf(existing)}, or convert the journal first (Raft.Host convert --to {NameOf(configured)})");
+        return configured != JournalKind.Auto ? configured : existing != JournalKind.Auto ? existing : JournalKind.Segments;
     }
 
     /// <summary>Returns whether the directory contains a journal of the given kind, or the remains of one.</summary>
@@ -45,7 +45,7 @@ internal static class KeptJournal
     /// <summary>Returns the paths of all files of a journal of the given kind.</summary>
     public static IEnumerable<string> FilesOf(string directory, JournalKind kind) => kind == JournalKind.Segments
         ? Directory.GetFiles(directory, Segment.Pattern)
-        : new[] { Database, Database + "-wal", Database + "-shm" }
+        : new[] { DatabaseFileName, DatabaseFileName + "-wal", DatabaseFileName + "-shm" }
             .Select(name => Path.Combine(directory, name))
             .Where(File.Exists);
 

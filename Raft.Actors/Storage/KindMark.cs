@@ -3,17 +3,17 @@ using Raft.Actors.Settings;
 namespace Raft.Actors.Storage;
 
 /// <summary>An empty marker file that identifies a server's directory as holding a partition map.</summary>
-internal static class KindMark
+internal static class GroupKindMarker
 {
     /// <summary>Returns the name of the marker file for a kind of map. An ordinary group has no marker.</summary>
     public static string NameOf(GroupKind map) => map == GroupKind.FixedMap ? "map-of-fixed-partitions" : "map-of-partitions";
 
     /// <summary>Returns the kind of group stored in a directory, or null if it has neither a journal nor a marker.</summary>
-    public static GroupKind? In(string directory) =>
+    public static GroupKind? Detect(string directory) =>
         !Directory.Exists(directory) ? null
         : File.Exists(Path.Combine(directory, NameOf(GroupKind.Map))) ? GroupKind.Map
         : File.Exists(Path.Combine(directory, NameOf(GroupKind.FixedMap))) ? GroupKind.FixedMap
-        : KeptJournal.Has(directory, JournalKind.Segments) || KeptJournal.Has(directory, JournalKind.Sql) ? GroupKind.Ordinary
+        : JournalDirectory.Has(directory, JournalKind.Segments) || JournalDirectory.Has(directory, JournalKind.Sql) ? GroupKind.Ordinary
         : null;
 
     /// <summary>
@@ -23,11 +23,11 @@ internal static class KindMark
     /// <exception cref="RaftConfigurationException">The directory holds another kind of group.</exception>
     public static void Require(string root, RaftSettings server)
     {
-        if (In(Path.Combine(root, server.Group, server.ServerId.Value)) is { } kept && kept != server.Kind)
+        if (Detect(Path.Combine(root, server.Group, server.ServerId.Value)) is { } stored && stored != server.Kind)
         {
             throw new RaftConfigurationException(
-                $"raft.storage.directory = '{root}': the stored group '{server.Group}' is {kept.InWords()}, but this server "
-                + $"runs {server.Kind.InWords()}; give this group another name and copy the data. Move the directory away "
+                $"raft.storage.directory = '{root}': the stored group '{server.Group}' is {stored.Describe()}, but this server "
+                + $"runs {server.Kind.Describe()}; give this group another name and copy the data. Move the directory away "
                 + $"only if it was created by mistake");
         }
     }

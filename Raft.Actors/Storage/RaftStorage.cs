@@ -28,7 +28,7 @@ public sealed class RaftStorage : IDisposable
     private const string Postgres = "raft.storage.provider = 'postgres'";
 
     // With two dedicated threads, a group never waits for another group's I/O. That does not scale to a thousand groups.
-    private const int MostGroupsWithOwnThreads = 16;
+    private const int MaxGroupsWithDedicatedThreads = 16;
 
     private static readonly ConditionalWeakTable<ActorSystem, ConcurrentQueue<RaftStorage>> BySystem = [];
 
@@ -38,7 +38,7 @@ public sealed class RaftStorage : IDisposable
     private RaftStorage(IReadOnlyList<GroupStorage> groups, Databases databases)
     {
         (_groups, _databases) = (groups, databases);
-        var sharesThreads = groups.Count > MostGroupsWithOwnThreads;
+        var sharesThreads = groups.Count > MaxGroupsWithDedicatedThreads;
         Config = ConfigurationFactory.ParseString(string.Join('\n', groups.Select(group => group.SetUpPlugins(sharesThreads))));
         Setup = databases.Setup;
     }
@@ -96,13 +96,13 @@ public sealed class RaftStorage : IDisposable
     {
         ArgumentNullException.ThrowIfNull(config);
         ArgumentNullException.ThrowIfNull(groups);
-        return OpenAll(groups, (databases, group) => GroupSections.Read(config, group, own =>
+        return OpenAll(groups, (databases, group) => GroupSections.Read(config, group, groupConfig =>
         {
-            var server = own.WithFallback(RaftSettings.DefaultConfig()).GetString("raft.server-id") ?? string.Empty;
+            var server = groupConfig.WithFallback(RaftSettings.DefaultConfig()).GetString("raft.server-id") ?? string.Empty;
             RaftSettings.Check(
                 ServerId.IsValid(server), "raft.server-id", server,
                 $"give each server of the group a unique id of 1 to {ServerId.MaxLength} characters from A-Z a-z 0-9 . _ -");
-            var settings = RaftStorageSettings.Read(own);
+            var settings = RaftStorageSettings.Read(groupConfig);
             return Open(settings, databases, group, new ServerId(server));
         }));
     }
@@ -143,7 +143,7 @@ public sealed class RaftStorage : IDisposable
             ServerId.IsValid(group), "raft.group", group, $"use 1 to {ServerId.MaxLength} characters from A-Z a-z 0-9 . _ -");
         var databases = new Databases();
         opened = settings.Provider == StorageProvider.Postgres
-            ? databases.For(Postgres).OpenPostgres(settings, group, server, isToExist: true)
+            ? databases.Require(Postgres).OpenPostgres(settings, group, server, mustExist: true)
             : DirectoryStorage.OpenExisting(settings, databases, group, server, isReadOnly);
         return new RaftStorage([opened], databases);
     }
@@ -259,7 +259,7 @@ public sealed class RaftStorage : IDisposable
     {
         if (system.GetString(PluginId(server.Group, GroupStorage.StateRootKey), null) is { } root)
         {
-            KindMark.Require(root, server);
+            GroupKindMarker.Require(root, server);
         }
     }
 
@@ -291,7 +291,7 @@ public sealed class RaftStorage : IDisposable
     private static GroupStorage Open(RaftStorageSettings settings, Databases databases, string group, ServerId server)
     {
         var storage = settings.Provider == StorageProvider.Postgres
-            ? databases.For(Postgres).OpenPostgres(settings, group, server, isToExist: false)
+            ? databases.Require(Postgres).OpenPostgres(settings, group, server, mustExist: false)
             : DirectoryStorage.Open(settings, databases, group, server);
         storage.StateRoot = settings.Directory;
         return storage;

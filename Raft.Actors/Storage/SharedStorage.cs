@@ -20,7 +20,7 @@ internal sealed class SharedStorage(ExtendedActorSystem system) : IExtension
     private const string Section = "raft-shared-storage";
 
     private readonly ConcurrentDictionary<string, IActorRef> _stores = new(StringComparer.Ordinal);
-    private int _lastName;
+    private int _actorCounter;
 
     public static SharedStorage Of(ActorSystem system) => system.WithExtension<SharedStorage, SharedStorageProvider>();
 
@@ -43,7 +43,7 @@ internal sealed class SharedStorage(ExtendedActorSystem system) : IExtension
     public IActorRef? Find(string persistenceId) => _stores.GetValueOrDefault(persistenceId);
 
     private IActorRef Start(Props props, string kind) => system.SystemActorOf(
-        props.WithDispatcher($"{Section}.{kind}-dispatcher"), $"raft-{kind}-{Interlocked.Increment(ref _lastName)}");
+        props.WithDispatcher($"{Section}.{kind}-dispatcher"), $"raft-{kind}-{Interlocked.Increment(ref _actorCounter)}");
 
     private async Task StopAsync(string persistenceId)
     {

@@ -11,7 +11,7 @@ internal static class Instruments
     private static readonly Meter Meter = new(RaftTelemetry.MeterName, RaftTelemetry.Version);
 
     // The buckets range from an fsync on a fast disk to latencies that indicate a fault, and include the alert thresholds.
-    private static readonly InstrumentAdvice<double> Moments = new()
+    private static readonly InstrumentAdvice<double> LatencyBuckets = new()
     {
         HistogramBucketBoundaries =
         [
@@ -19,12 +19,12 @@ internal static class Instruments
         ],
     };
 
-    private static readonly InstrumentAdvice<double> LongWork = new()
+    private static readonly InstrumentAdvice<double> LongDurationBuckets = new()
     {
         HistogramBucketBoundaries = [0.01, 0.05, 0.1, 0.5, 1, 5, 10, 30, 60, 300, 900, 3600],
     };
 
-    private static readonly InstrumentAdvice<int> Batches = new()
+    private static readonly InstrumentAdvice<int> BatchSizeBuckets = new()
     {
         HistogramBucketBoundaries = [1, 2, 4, 8, 16, 32, 64, 128, 256, 512, 1024, 4096],
     };
@@ -51,27 +51,27 @@ internal static class Instruments
 
     public static Histogram<double> CommitDuration { get; } = Meter.CreateHistogram(
         "raft.commit.duration", "s", "The time from appending a proposal to committing it, for the oldest proposal of each batch.",
-        advice: Moments);
+        advice: LatencyBuckets);
 
     public static Histogram<double> JournalWriteDuration { get; } = Meter.CreateHistogram(
-        "raft.journal.write.duration", "s", "The time that the journal takes to make a write durable.", advice: Moments);
+        "raft.journal.write.duration", "s", "The time that the journal takes to make a write durable.", advice: LatencyBuckets);
 
     public static Histogram<int> JournalWriteBatch { get; } = Meter.CreateHistogram(
-        "raft.journal.write.batch", "{entry}", "The number of log entries per journal write.", advice: Batches);
+        "raft.journal.write.batch", "{entry}", "The number of log entries per journal write.", advice: BatchSizeBuckets);
 
     public static Histogram<double> ApplyDuration { get; } = Meter.CreateHistogram(
-        "raft.apply.duration", "s", "The time that the state machine takes to apply a batch of commands.", advice: Moments);
+        "raft.apply.duration", "s", "The time that the state machine takes to apply a batch of commands.", advice: LatencyBuckets);
 
     public static Histogram<int> ApplyBatch { get; } = Meter.CreateHistogram(
-        "raft.apply.batch", "{command}", "The number of commands per batch applied to the state machine.", advice: Batches);
+        "raft.apply.batch", "{command}", "The number of commands per batch applied to the state machine.", advice: BatchSizeBuckets);
 
     public static Histogram<double> RoundTrip { get; } = Meter.CreateHistogram(
         "raft.replication.rtt", "s", "The time from sending a heartbeat to a follower until the leader handles the response.",
-        advice: Moments);
+        advice: LatencyBuckets);
 
     public static Histogram<double> SnapshotDuration { get; } = Meter.CreateHistogram(
         "raft.snapshot.duration", "s", "The time to take a snapshot or to install one from the leader, by activity.",
-        advice: LongWork);
+        advice: LongDurationBuckets);
 
     public static Counter<long> SnapshotFailures { get; } = Meter.CreateCounter<long>(
         "raft.snapshot.failures", "{snapshot}", "The number of snapshots that could not be taken, sent or received. They are retried.");

@@ -8,17 +8,17 @@ internal static class MeasuredServers
     public static ImmutableList<ServerMetrics> All => Volatile.Read(ref _all);
 
     public static void Add(ServerMetrics server) =>
-        ImmutableInterlocked.Update(ref _all, static (all, one) => all.Add(one), server);
+        ImmutableInterlocked.Update(ref _all, static (all, candidate) => all.Add(candidate), server);
 
     public static void Remove(ServerMetrics server) =>
-        ImmutableInterlocked.Update(ref _all, static (all, one) => all.Remove(one), server);
+        ImmutableInterlocked.Update(ref _all, static (all, candidate) => all.Remove(candidate), server);
 
     /// <summary>
     /// Returns the age of a server's newest snapshot, or null if it has none or is not running in this process.
     /// </summary>
     public static TimeSpan? AgeOfSnapshot(string group, ServerId server)
     {
-        var metrics = All.FirstOrDefault(one => one.State.Group == group && one.State.ServerId == server);
+        var metrics = All.FirstOrDefault(candidate => candidate.State.Group == group && candidate.State.ServerId == server);
         return metrics?.AgeOf(metrics.Snapshot?.At) is { } seconds ? TimeSpan.FromSeconds(seconds) : null;
     }
 }

@@ -24,8 +24,8 @@ internal sealed class ServerMetrics(string group, ServerId server)
     private ITimeProvider? _clock;
     private Func<int>? _mailboxLength;
     private (ServerId Id, long Term) _lastLeader;
-    private TimeSpan _snapshotBegunAt;
-    private FollowersSeen _followers = new(0, []);
+    private TimeSpan _snapshotStartedAt;
+    private FollowerSamples _followers = new(0, []);
 
     // Measurements for the message that the node is handling, buffered until it has been handled.
     private (TimeSpan Took, int Count)? _committed;
@@ -52,17 +52,17 @@ internal sealed class ServerMetrics(string group, ServerId server)
     public int MailboxLength => _mailboxLength?.Invoke() ?? 0;
 
     /// <summary>The size and time of the newest snapshot, or null if there is none.</summary>
-    public SnapshotSeen? Snapshot { get; private set; }
+    public SnapshotSample? Snapshot { get; private set; }
 
     /// <summary>The last consistency check, and any damage or divergence.</summary>
     public IntegrityStatus Integrity { get; private set; } = new();
 
     /// <summary>The followers' replication progress. Empty unless this server is the leader.</summary>
-    public ImmutableArray<FollowerSeen> Followers =>
-        _followers is var seen && IsLeader && seen.Term == State.Term ? seen.All : [];
+    public ImmutableArray<FollowerSample> Followers =>
+        _followers is var samples && IsLeader && samples.Term == State.Term ? samples.All : [];
 
     /// <summary>Whether a listener is subscribed to any of the per-follower gauges.</summary>
-    public static bool AreFollowersWatched => Instruments.FollowerLag.Enabled || Instruments.LastContact.Enabled;
+    public static bool AreFollowerGaugesEnabled => Instruments.FollowerLag.Enabled || Instruments.LastContact.Enabled;
 
     private TimeSpan Now => _clock?.HighResMonotonicClock ?? TimeSpan.Zero;
 
@@ -107,9 +107,9 @@ internal sealed class ServerMetrics(string group, ServerId server)
     public double? AgeOf(TimeSpan? time) => time is { } known ? Math.Max(0, (Now - known).TotalSeconds) : null;
 
     /// <summary>Updates the metrics from an event that is published to observers.</summary>
-    /// <param name="what">The event.</param>
+    /// <param name="observation">The event.</param>
     /// <param name="state">The server's state after the event.</param>
-    public void Note(RaftObservation what, ObservedState state)
+    public void RecordObservation(RaftObservation observation, ObservedState state)
     {
         var before = State;
         State = state;
@@ -124,52 +124,52 @@ internal sealed class ServerMetrics(string group, ServerId server)
             Instruments.Elections.Add(1, TagsWith("result", state.Role == RaftRole.Leader ? ElectionWon : ElectionLost));
         }
 
-        if (what is SnapshotProgress progress)
+        if (observation is SnapshotProgress progress)
         {
-            Note(progress);
+            RecordObservation(progress);
         }
     }
 
     /// <summary>Counts a restart of the node after a failure.</summary>
-    public void NodeRestarts() => Instruments.NodeRestarts.Add(1, _tags);
+    public void RecordRestart() => Instruments.NodeRestarts.Add(1, _tags);
 
     /// <summary>Counts a repair of the state.</summary>
-    public void Repaired() => Instruments.Repairs.Add(1, _tags);
+    public void RecordRepair() => Instruments.Repairs.Add(1, _tags);
 
     /// <summary>Sets the integrity status that the gauges report.</summary>
-    public void Show(IntegrityStatus integrity) => Integrity = integrity;
+    public void SetStatus(IntegrityStatus integrity) => Integrity = integrity;
 
     /// <summary>Sets the callback that reads the length of the node's current mailbox.</summary>
-    public void Measure(Func<int> mailboxLength) => _mailboxLength = mailboxLength;
+    public void SetMailboxLengthSource(Func<int> mailboxLength) => _mailboxLength = mailboxLength;
 
     /// <summary>Records the size and time of a new snapshot.</summary>
-    public void HasSnapshot(long bytes) => Snapshot = new SnapshotSeen(bytes, Now);
+    public void RecordSnapshot(long bytes) => Snapshot = new SnapshotSample(bytes, Now);
 
     /// <summary>Sets the followers' replication progress for a term in which this server is the leader.</summary>
-    public void Show(long term, ImmutableArray<FollowerSeen> followers) => _followers = new FollowersSeen(term, followers);
+    public void SetStatus(long term, ImmutableArray<FollowerSample> followers) => _followers = new FollowerSamples(term, followers);
 
-    /// <summary>Buffers the count and latency of committed proposals until <see cref="Handled"/> is called.</summary>
+    /// <summary>Buffers the count and latency of committed proposals until <see cref="OnMessageHandled"/> is called.</summary>
     /// <param name="count">The number of proposals.</param>
     /// <param name="since">The time at which the oldest of them was appended.</param>
-    public void Committed(int count, TimeSpan since)
+    public void RecordCommitted(int count, TimeSpan since)
     {
-        var took = Now - since;
+        var elapsed = Now - since;
         _committed = _committed is { } before
-            ? (took > before.Took ? took : before.Took, before.Count + count)
-            : (took, count);
+            ? (elapsed > before.Took ? elapsed : before.Took, before.Count + count)
+            : (elapsed, count);
     }
 
     /// <summary>Counts proposals that were refused, and so were definitely not applied.</summary>
-    public void Refused(RaftFailure reason, int count = 1)
+    public void RecordRefused(RaftFailure reason, int count = 1)
     {
         if (count > 0 && Instruments.ProposalsRefused.Enabled)
         {
-            Instruments.ProposalsRefused.Add(count, TagsWith("reason", InWord(reason)));
+            Instruments.ProposalsRefused.Add(count, TagsWith("reason", ToReasonTag(reason)));
         }
     }
 
     /// <summary>Counts proposals whose outcome is unknown.</summary>
-    public void Lost(int count)
+    public void RecordLost(int count)
     {
         if (count > 0)
         {
@@ -177,16 +177,16 @@ internal sealed class ServerMetrics(string group, ServerId server)
         }
     }
 
-    /// <summary>Buffers the latency and size of a durable journal write until <see cref="Handled"/> is called.</summary>
+    /// <summary>Buffers the latency and size of a durable journal write until <see cref="OnMessageHandled"/> is called.</summary>
     /// <param name="since">The time at which the write started.</param>
     /// <param name="entries">The number of log entries in the write.</param>
-    public void Wrote(TimeSpan since, int entries) => _written = (Now - since, entries);
+    public void RecordJournalWrite(TimeSpan since, int entries) => _written = (Now - since, entries);
 
     /// <summary>
     /// Records the buffered measurements. Called after the node has handled a message and sent all resulting messages.
     /// </summary>
     /// <param name="commitIndex">The node's commit index.</param>
-    public void Handled(long commitIndex)
+    public void OnMessageHandled(long commitIndex)
     {
         CommitIndex = commitIndex;
         if (_committed is { } commit)
@@ -212,18 +212,18 @@ internal sealed class ServerMetrics(string group, ServerId server)
     public TimeSpan? BeginApply() => Instruments.ApplyDuration.Enabled ? Now : null;
 
     /// <summary>Stops timing a batch of commands.</summary>
-    /// <param name="begunAt">The value that <see cref="BeginApply"/> returned.</param>
+    /// <param name="startedAt">The value that <see cref="BeginApply"/> returned.</param>
     /// <returns>The elapsed time, or null if there is no listener.</returns>
-    public TimeSpan? EndApply(TimeSpan? begunAt) => begunAt is { } since ? Now - since : null;
+    public TimeSpan? EndApply(TimeSpan? startedAt) => startedAt is { } since ? Now - since : null;
 
     /// <summary>
     /// Records the duration and size of an applied batch. Called after the responses were sent to the clients.
     /// </summary>
-    /// <param name="took">The value that <see cref="EndApply"/> returned.</param>
+    /// <param name="elapsed">The value that <see cref="EndApply"/> returned.</param>
     /// <param name="commands">The number of commands in the batch.</param>
-    public void Applied(TimeSpan? took, int commands)
+    public void RecordApplied(TimeSpan? elapsed, int commands)
     {
-        if (commands > 0 && took is { } duration)
+        if (commands > 0 && elapsed is { } duration)
         {
             Instruments.ApplyDuration.Record(duration.TotalSeconds, _tags);
             Instruments.ApplyBatch.Record(commands, _tags);
@@ -233,7 +233,7 @@ internal sealed class ServerMetrics(string group, ServerId server)
     /// <summary>Records the round-trip time of a heartbeat.</summary>
     /// <param name="follower">The follower that responded.</param>
     /// <param name="sentAt">The time at which the heartbeat was sent.</param>
-    public void Answered(ServerId follower, TimeSpan sentAt)
+    public void RecordRoundTrip(ServerId follower, TimeSpan sentAt)
     {
         if (Instruments.RoundTrip.Enabled)
         {
@@ -243,13 +243,13 @@ internal sealed class ServerMetrics(string group, ServerId server)
 
     /// <summary>Emits a span for a completed processing step of a command, if the command is traced.</summary>
     /// <param name="step">The span's name.</param>
-    /// <param name="cause">The command's <c>traceparent</c>, or null if it is not traced.</param>
+    /// <param name="traceParent">The command's <c>traceparent</c>, or null if it is not traced.</param>
     /// <param name="since">The time at which the step started.</param>
     /// <returns>The start time of the next step if the command is traced; otherwise <paramref name="since"/>.</returns>
-    public TimeSpan Trace(string step, string? cause, TimeSpan since)
+    public TimeSpan Trace(string step, string? traceParent, TimeSpan since)
     {
-        if (cause is not null && Traces.Source.HasListeners()
-            && ActivityContext.TryParse(cause, traceState: null, isRemote: true, out var parent))
+        if (traceParent is not null && Traces.Source.HasListeners()
+            && ActivityContext.TryParse(traceParent, traceState: null, isRemote: true, out var parent))
         {
             var end = _clock!.Now;
             var now = Now;
@@ -262,7 +262,7 @@ internal sealed class ServerMetrics(string group, ServerId server)
         return since;
     }
 
-    private static string InWord(RaftFailure reason) => reason switch
+    private static string ToReasonTag(RaftFailure reason) => reason switch
     {
         Overloaded => "overloaded",
         EnqueueTimedOut => "timeout",
@@ -271,16 +271,16 @@ internal sealed class ServerMetrics(string group, ServerId server)
         _ => "unavailable",
     };
 
-    private void Note(SnapshotProgress progress)
+    private void RecordObservation(SnapshotProgress progress)
     {
         switch (progress.Activity)
         {
             case SnapshotActivity.Taking or SnapshotActivity.Receiving when progress.BytesDone == 0:
-                _snapshotBegunAt = Now;
+                _snapshotStartedAt = Now;
                 break;
             case SnapshotActivity.Taken or SnapshotActivity.Installed when Instruments.SnapshotDuration.Enabled:
                 var activity = progress.Activity == SnapshotActivity.Taken ? "take" : "install";
-                Instruments.SnapshotDuration.Record((Now - _snapshotBegunAt).TotalSeconds, TagsWith("activity", activity));
+                Instruments.SnapshotDuration.Record((Now - _snapshotStartedAt).TotalSeconds, TagsWith("activity", activity));
                 break;
             case SnapshotActivity.Failed:
                 Instruments.SnapshotFailures.Add(1, _tags);
@@ -288,7 +288,7 @@ internal sealed class ServerMetrics(string group, ServerId server)
         }
     }
 
-    private sealed record FollowersSeen(long Term, ImmutableArray<FollowerSeen> All);
+    private sealed record FollowerSamples(long Term, ImmutableArray<FollowerSample> All);
 }
 
 /// <summary>A follower's replication progress, as last sampled by the leader.</summary>
@@ -297,9 +297,9 @@ internal sealed class ServerMetrics(string group, ServerId server)
 /// <param name="LastContact">
 /// The send time of the last heartbeat that the follower acknowledged, or null while it is quiescent.
 /// </param>
-internal readonly record struct FollowerSeen(ServerId Id, long Lag, TimeSpan? LastContact);
+internal readonly record struct FollowerSample(ServerId Id, long Lag, TimeSpan? LastContact);
 
 /// <summary>The gauge values for a server's newest snapshot.</summary>
 /// <param name="Bytes">The snapshot's size, in bytes.</param>
 /// <param name="At">The time at which the snapshot was completed or recovered.</param>
-internal sealed record SnapshotSeen(long Bytes, TimeSpan At);
+internal sealed record SnapshotSample(long Bytes, TimeSpan At);

@@ -9,7 +9,7 @@ namespace Raft.Actors.Telemetry;
 internal static class Traces
 {
     /// <summary>The length of a <c>traceparent</c>: 00-{32 digits}-{16 digits}-{2 digits}.</summary>
-    public const int CauseLength = 55;
+    public const int TraceParentLength = 55;
 
     public static ActivitySource Source { get; } = new(RaftTelemetry.ActivitySourceName, RaftTelemetry.Version);
 
@@ -21,20 +21,20 @@ internal static class Traces
     /// Returns the <c>traceparent</c> to keep on a command's in-memory entry, or null if there is no listener or its length
     /// is invalid. The length is checked because messages to followers have no room for an arbitrary string from a client.
     /// </summary>
-    public static string? Kept(string? cause) => cause is { Length: CauseLength } && Source.HasListeners() ? cause : null;
+    public static string? FilterTraceParent(string? traceParent) => traceParent is { Length: TraceParentLength } && Source.HasListeners() ? traceParent : null;
 
     /// <summary>
     /// Returns the <c>traceparent</c> of the last traced entry, or null if no entry is traced or there is no listener.
     /// </summary>
-    public static string? CauseOf(ImmutableArray<LogEntry> entries)
+    public static string? LastTraceParent(ImmutableArray<LogEntry> entries)
     {
         if (Source.HasListeners())
         {
-            for (var place = entries.Length - 1; place >= 0; place--)
+            for (var position = entries.Length - 1; position >= 0; position--)
             {
-                if (entries[place].TraceParent is { } cause)
+                if (entries[position].TraceParent is { } traceParent)
                 {
-                    return cause;
+                    return traceParent;
                 }
             }
         }

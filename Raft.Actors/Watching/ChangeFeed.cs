@@ -7,7 +7,7 @@ public enum FeedState
     Current,
 
     /// <summary>The requested changes were compacted, or this server never saw them because it restored a snapshot.</summary>
-    Forgotten,
+    Compacted,
 }
 
 /// <summary>
@@ -25,26 +25,26 @@ public enum FeedState
 /// </remarks>
 public sealed class ChangeFeed(long maxBytes)
 {
-    private const int MaxTaken = 100;
-    private const int MaxLookedAt = 10_000;
+    private const int MaxChangesPerRead = 100;
+    private const int MaxScannedPerRead = 10_000;
 
     private readonly Lock _lock = new();
     private readonly List<KeyChange> _changes = [];
     private int _first;
     private long _bytes;
-    private long _forgotten;
+    private long _compactedIndex;
     private long _last;
     private TaskCompletionSource _more = NewSource();
     private Action? _onMore;
 
     /// <summary>The highest log index whose changes are no longer available. All later changes are retained.</summary>
-    public long Forgotten
+    public long CompactedIndex
     {
         get
         {
             lock (_lock)
             {
-                return _forgotten;
+                return _compactedIndex;
             }
         }
     }
@@ -101,7 +101,7 @@ public sealed class ChangeFeed(long maxBytes)
 
             while (_bytes > maxBytes && _first < _changes.Count)
             {
-                Forget();
+                EvictOldest();
             }
 
             Wake();
@@ -123,7 +123,7 @@ public sealed class ChangeFeed(long maxBytes)
             }
 
             _changes.Clear();
-            (_first, _bytes, _last, _forgotten) = (0, 0, index, index);
+            (_first, _bytes, _last, _compactedIndex) = (0, 0, index, index);
             Wake();
         }
     }
@@ -143,7 +143,7 @@ public sealed class ChangeFeed(long maxBytes)
     /// </param>
     /// <param name="next">The index at which to continue reading.</param>
     /// <returns>
-    /// <see cref="FeedState.Forgotten"/> if <paramref name="from"/> is no longer in the history; otherwise
+    /// <see cref="FeedState.Compacted"/> if <paramref name="from"/> is no longer in the history; otherwise
     /// <see cref="FeedState.Current"/>.
     /// </returns>
     public FeedState Take(long from, ReadOnlySpan<byte> prefix, int maxBytes, List<KeyChange> taken, out Task more, out long next)
@@ -152,26 +152,26 @@ public sealed class ChangeFeed(long maxBytes)
         {
             more = _more.Task;
             next = from;
-            if (from <= _forgotten)
+            if (from <= _compactedIndex)
             {
-                return FeedState.Forgotten;
+                return FeedState.Compacted;
             }
 
             var first = Find(from);
             var bytes = 0;
-            for (var place = first; place < _changes.Count;)
+            for (var position = first; position < _changes.Count;)
             {
-                var (index, before, lookedAt) = (_changes[place].Index, taken.Count, place - first);
-                for (; place < _changes.Count && _changes[place].Index == index; place++)
+                var (index, before, scanned) = (_changes[position].Index, taken.Count, position - first);
+                for (; position < _changes.Count && _changes[position].Index == index; position++)
                 {
-                    if (_changes[place].Key.Span.StartsWith(prefix))
+                    if (_changes[position].Key.Span.StartsWith(prefix))
                     {
-                        taken.Add(_changes[place]);
-                        bytes += _changes[place].Size;
+                        taken.Add(_changes[position]);
+                        bytes += _changes[position].Size;
                     }
                 }
 
-                if (lookedAt >= MaxLookedAt || before >= MaxTaken || (before > 0 && taken.Count > before && bytes > maxBytes))
+                if (scanned >= MaxScannedPerRead || before >= MaxChangesPerRead || (before > 0 && taken.Count > before && bytes > maxBytes))
                 {
                     taken.RemoveRange(before, taken.Count - before);
                     more = Task.CompletedTask;
@@ -218,10 +218,10 @@ public sealed class ChangeFeed(long maxBytes)
         return low;
     }
 
-    private void Forget()
+    private void EvictOldest()
     {
         _bytes -= _changes[_first].Size;
-        _forgotten = _changes[_first].Index;
+        _compactedIndex = _changes[_first].Index;
         _changes[_first++] = null!;
         if (_first > 1024 && _first > _changes.Count / 2)
         {

@@ -14,14 +14,14 @@ internal sealed class ChangesActor(ChangeFeed feed, WatchSettings settings) : Un
 
     // The same limit as for other messages that must not block the connection, and far below Akka.Remote's
     // maximum-frame-size.
-    private const int MaxBytesPerAnswer = 64 * 1024;
+    private const int MaxBytesPerResponse = 64 * 1024;
 
     private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(1);
 
-    private readonly LinkedList<Waiting> _waiting = new();
-    private readonly List<KeyChange> _taken = [];
-    private bool _isArmed;
-    private bool _asksForEnd;
+    private readonly LinkedList<PendingRead> _pendingReads = new();
+    private readonly List<KeyChange> _batch = [];
+    private bool _isSubscribed;
+    private bool _isRequestingLogEnd;
 
     /// <inheritdoc />
     public ITimerScheduler Timers { get; set; } = null!;
@@ -41,19 +41,19 @@ internal sealed class ChangesActor(ChangeFeed feed, WatchSettings settings) : Un
                 OnRead(leaderless.Read, hasLeader: false);
                 break;
             case MoreChanges:
-                OnMore();
+                OnMoreChanges();
                 break;
             case ChangesRead end:
-                _asksForEnd = false;
-                RefuseBeyond(Math.Max(end.Next, feed.Last + 1));
+                _isRequestingLogEnd = false;
+                FailReadsBeyond(Math.Max(end.Next, feed.Last + 1));
                 break;
             case RaftFailure:
                 // The end of the log cannot be determined now. The next reader triggers another request.
-                _asksForEnd = false;
+                _isRequestingLogEnd = false;
                 break;
-            case Patience over:
-                over.Place.List?.Remove(over.Place);
-                over.Place.Value.Client.Tell(new ChangesRead(over.Place.Value.From, []), Self);
+            case ReadTimedOut timedOut:
+                timedOut.Node.List?.Remove(timedOut.Node);
+                timedOut.Node.Value.Client.Tell(new ChangesRead(timedOut.Node.Value.From, []), Self);
                 break;
             default:
                 Unhandled(message);
@@ -64,9 +64,9 @@ internal sealed class ChangesActor(ChangeFeed feed, WatchSettings settings) : Un
     /// <summary>Fails the pending reads, so that their clients retry on another server.</summary>
     protected override void PostStop()
     {
-        foreach (var waiting in _waiting)
+        foreach (var pending in _pendingReads)
         {
-            waiting.Client.Tell(new ShuttingDown(Outcome.NotDone), Self);
+            pending.Client.Tell(new ShuttingDown(Outcome.NotDone), Self);
         }
     }
 
@@ -78,34 +78,34 @@ internal sealed class ChangesActor(ChangeFeed feed, WatchSettings settings) : Un
             return;
         }
 
-        var waiting = new Waiting(Sender, read.Prefix) { From = read.From };
-        if (TryAnswer(waiting, out var more))
+        var pending = new PendingRead(Sender, read.Prefix) { From = read.From };
+        if (TryRespond(pending, out var more))
         {
             return;
         }
 
         if (read.Wait <= TimeSpan.Zero)
         {
-            Sender.Tell(new ChangesRead(waiting.From, []), Self);
+            Sender.Tell(new ChangesRead(pending.From, []), Self);
         }
         else if (!hasLeader)
         {
             // An empty response would keep the watch silent for as long as this server is cut off or removed.
             Sender.Tell(new Unavailable("it has no leader, so it may be missing changes"), Self);
         }
-        else if (_waiting.Count >= settings.MaxWaiting)
+        else if (_pendingReads.Count >= settings.MaxWaiting)
         {
-            Sender.Tell(new Overloaded(_waiting.Count, RetryAfter), Self);
+            Sender.Tell(new Overloaded(_pendingReads.Count, RetryAfter), Self);
         }
         else
         {
-            var place = _waiting.AddLast(waiting);
+            var node = _pendingReads.AddLast(pending);
             var wait = read.Wait < ReadChanges.MaxWait ? read.Wait : ReadChanges.MaxWait;
-            Timers.StartSingleTimer(waiting, new Patience(place), wait);
-            Arm(more);
-            if (waiting.From > feed.Last + 1 && !_asksForEnd)
+            Timers.StartSingleTimer(pending, new ReadTimedOut(node), wait);
+            SubscribeToFeed(more);
+            if (pending.From > feed.Last + 1 && !_isRequestingLogEnd)
             {
-                AskForEnd();
+                RequestLogEnd();
             }
         }
     }
@@ -114,12 +114,12 @@ internal sealed class ChangesActor(ChangeFeed feed, WatchSettings settings) : Un
     /// Requests the end of the group's log. The response applies only to reads that are already pending, because the log may
     /// have grown before a later read arrives.
     /// </summary>
-    private void AskForEnd()
+    private void RequestLogEnd()
     {
-        _asksForEnd = true;
-        foreach (var waiting in _waiting)
+        _isRequestingLogEnd = true;
+        foreach (var pending in _pendingReads)
         {
-            waiting.CameBeforeQuestion = true;
+            pending.PrecedesLogEndRequest = true;
         }
 
         Context.Parent.Tell(new ReadChanges(0, default));
@@ -130,86 +130,86 @@ internal sealed class ChangesActor(ChangeFeed feed, WatchSettings settings) : Un
     /// lost and bootstrapped again, so they would miss every change until the new log reaches that index. A server that
     /// merely lags behind the leader does not cause this.
     /// </summary>
-    private void RefuseBeyond(long end)
+    private void FailReadsBeyond(long end)
     {
-        for (var place = _waiting.First; place is not null;)
+        for (var node = _pendingReads.First; node is not null;)
         {
-            var next = place.Next;
-            if (place.Value.CameBeforeQuestion && place.Value.From > end)
+            var next = node.Next;
+            if (node.Value.PrecedesLogEndRequest && node.Value.From > end)
             {
-                Timers.Cancel(place.Value);
-                _waiting.Remove(place);
-                place.Value.Client.Tell(new ChangesForgotten(feed.Last), Self);
+                Timers.Cancel(node.Value);
+                _pendingReads.Remove(node);
+                node.Value.Client.Tell(new ChangesCompacted(feed.Last), Self);
             }
 
-            place = next;
+            node = next;
         }
 
-        if (_waiting.Any(waiting => waiting.From > end))
+        if (_pendingReads.Any(pending => pending.From > end))
         {
-            AskForEnd();
+            RequestLogEnd();
         }
     }
 
-    private void OnMore()
+    private void OnMoreChanges()
     {
-        _isArmed = false;
-        for (var place = _waiting.First; place is not null;)
+        _isSubscribed = false;
+        for (var node = _pendingReads.First; node is not null;)
         {
-            var next = place.Next;
-            if (TryAnswer(place.Value, out var more))
+            var next = node.Next;
+            if (TryRespond(node.Value, out var more))
             {
-                Timers.Cancel(place.Value);
-                _waiting.Remove(place);
+                Timers.Cancel(node.Value);
+                _pendingReads.Remove(node);
             }
             else
             {
                 // Subscribing to the first task is enough, because it is also the first to complete.
-                Arm(more);
+                SubscribeToFeed(more);
             }
 
-            place = next;
+            node = next;
         }
     }
 
-    private bool TryAnswer(Waiting waiting, out Task more)
+    private bool TryRespond(PendingRead pending, out Task more)
     {
-        _taken.Clear();
+        _batch.Clear();
         do
         {
-            var state = feed.Take(waiting.From, waiting.Prefix.Span, MaxBytesPerAnswer, _taken, out more, out var next);
-            if (state == FeedState.Forgotten)
+            var state = feed.Take(pending.From, pending.Prefix.Span, MaxBytesPerResponse, _batch, out more, out var next);
+            if (state == FeedState.Compacted)
             {
-                waiting.Client.Tell(new ChangesForgotten(feed.Forgotten), Self);
+                pending.Client.Tell(new ChangesCompacted(feed.CompactedIndex), Self);
                 return true;
             }
 
-            waiting.From = next;
+            pending.From = next;
         }
-        while (_taken.Count == 0 && more.IsCompleted);
+        while (_batch.Count == 0 && more.IsCompleted);
 
-        if (_taken.Count > 0)
+        if (_batch.Count > 0)
         {
-            waiting.Client.Tell(new ChangesRead(waiting.From, [.. _taken]), Self);
+            pending.Client.Tell(new ChangesRead(pending.From, [.. _batch]), Self);
         }
 
-        return _taken.Count > 0;
+        return _batch.Count > 0;
     }
 
     /// <summary>
     /// Subscribes once to the feed, so that this actor receives <see cref="MoreChanges"/> when the feed grows.
     /// </summary>
-    private void Arm(Task more)
+    private void SubscribeToFeed(Task more)
     {
-        if (!_isArmed)
+        if (!_isSubscribed)
         {
-            _isArmed = true;
+            _isSubscribed = true;
             var self = Self;
             feed.WhenMore(more, () => self.Tell(MoreChanges.Instance, ActorRefs.NoSender));
         }
     }
 
-    private sealed class Waiting(IActorRef client, ReadOnlyMemory<byte> prefix)
+    private sealed class PendingRead(IActorRef client, ReadOnlyMemory<byte> prefix)
     {
         public IActorRef Client => client;
 
@@ -217,7 +217,7 @@ internal sealed class ChangesActor(ChangeFeed feed, WatchSettings settings) : Un
 
         public long From { get; set; }
 
-        public bool CameBeforeQuestion { get; set; }
+        public bool PrecedesLogEndRequest { get; set; }
     }
 
     private sealed record MoreChanges
@@ -225,7 +225,7 @@ internal sealed class ChangesActor(ChangeFeed feed, WatchSettings settings) : Un
         public static readonly MoreChanges Instance = new();
     }
 
-    private sealed record Patience(LinkedListNode<Waiting> Place);
+    private sealed record ReadTimedOut(LinkedListNode<PendingRead> Node);
 }
 
 /// <summary>A request for changes that arrived while the server had no known leader.</summary>

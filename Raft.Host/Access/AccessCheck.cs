@@ -9,16 +9,16 @@ internal sealed class AccessCheck(UserList users)
     private const string Scheme = "Bearer ";
 
     /// <summary>The reason why a request was denied.</summary>
-    /// <param name="IsKnown">Whether the user was authenticated but lacks the required role.</param>
+    /// <param name="IsAuthenticated">Whether the user was authenticated but lacks the required role.</param>
     /// <param name="Reason">The error message, including the remedy.</param>
-    public sealed record Refusal(bool IsKnown, string Reason);
+    public sealed record Refusal(bool IsAuthenticated, string Reason);
 
     /// <summary>Checks a request's credentials against a required role.</summary>
     /// <param name="needed">The role that the request requires.</param>
     /// <param name="authorization">The Authorization header, or an empty string if there is none.</param>
     /// <param name="certificate">The client certificate, or null if none was presented.</param>
     /// <returns>The reason for denying the request, or null if it is allowed.</returns>
-    public Refusal? Of(Role needed, string authorization, X509Certificate2? certificate)
+    public Refusal? Check(Role needed, string authorization, X509Certificate2? certificate)
     {
         if (needed == Role.None || users.IsOpen)
         {
@@ -26,20 +26,20 @@ internal sealed class AccessCheck(UserList users)
         }
 
         var hasToken = authorization.StartsWith(Scheme, StringComparison.OrdinalIgnoreCase);
-        var user = hasToken ? users.ByToken(authorization[Scheme.Length..].Trim())
-            : certificate is not null ? users.ByCertificate(certificate)
+        var user = hasToken ? users.FindByToken(authorization[Scheme.Length..].Trim())
+            : certificate is not null ? users.FindByCertificate(certificate)
             : null;
         return user is null
-            ? new Refusal(IsKnown: false, hasToken
+            ? new Refusal(IsAuthenticated: false, hasToken
                 ? "the token does not match any user (host.http.users)"
                 : "authentication required: send Authorization: Bearer TOKEN, or a client certificate (host.http.users)")
             : user.Role < needed
                 ? new Refusal(
-                    IsKnown: true,
-                    $"'{user.Name}' has the role {Word(user.Role)} (host.http.users.{user.Name}.role), but this request "
-                        + $"requires {Word(needed)}")
+                    IsAuthenticated: true,
+                    $"'{user.Name}' has the role {RoleName(user.Role)} (host.http.users.{user.Name}.role), but this request "
+                        + $"requires {RoleName(needed)}")
                 : null;
     }
 
-    private static string Word(Role role) => role.ToString().ToLowerInvariant();
+    private static string RoleName(Role role) => role.ToString().ToLowerInvariant();
 }

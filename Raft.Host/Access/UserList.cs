@@ -18,16 +18,16 @@ internal sealed class UserList(ImmutableArray<User> users)
 {
     private const string Section = "host.http.users";
     private const string HashPrefix = "sha256:";
-    private const int ShortestToken = 16;
+    private const int MinTokenLength = 16;
 
     // Caches the lookup, because a connection presents one certificate for many requests.
-    private readonly ConditionalWeakTable<X509Certificate2, StrongBox<User?>> _holders = [];
+    private readonly ConditionalWeakTable<X509Certificate2, StrongBox<User?>> _usersByCertificate = [];
 
     /// <summary>Whether authentication is disabled because no users are configured.</summary>
     public bool IsOpen => users.IsEmpty;
 
     /// <summary>Whether any user authenticates with a client certificate.</summary>
-    public bool TakesCertificates => users.Any(static user => user.TokenHash.IsEmpty);
+    public bool AcceptsCertificates => users.Any(static user => user.TokenHash.IsEmpty);
 
     /// <summary>Reads the users from the configuration.</summary>
     /// <exception cref="RaftConfigurationException">A user entry is invalid; the message names it.</exception>
@@ -38,7 +38,7 @@ internal sealed class UserList(ImmutableArray<User> users)
     }
 
     /// <summary>Returns the user that owns a token, or null.</summary>
-    public User? ByToken(string token)
+    public User? FindByToken(string token)
     {
         var hash = Hash(token);
         return users.FirstOrDefault(user => CryptographicOperations.FixedTimeEquals(user.TokenHash.AsSpan(), hash.AsSpan()));
@@ -47,12 +47,12 @@ internal sealed class UserList(ImmutableArray<User> users)
     /// <summary>
     /// Returns the user named in a client certificate, or null. The certificate's chain must already have been validated.
     /// </summary>
-    public User? ByCertificate(X509Certificate2 certificate) =>
-        _holders.GetValue(certificate, shown => new StrongBox<User?>(HolderOf(shown))).Value;
+    public User? FindByCertificate(X509Certificate2 certificate) =>
+        _usersByCertificate.GetValue(certificate, presented => new StrongBox<User?>(ResolveUser(presented))).Value;
 
-    private User? HolderOf(X509Certificate2 certificate)
+    private User? ResolveUser(X509Certificate2 certificate)
     {
-        var names = CertificateHolder.Of(certificate, listed: []).Clients.Select(static client => client.Name).ToArray();
+        var names = CertificateIdentity.Of(certificate, listed: []).Clients.Select(static client => client.Name).ToArray();
         return users.FirstOrDefault(user => user.TokenHash.IsEmpty && names.Contains(user.Name));
     }
 
@@ -116,10 +116,10 @@ internal sealed class UserList(ImmutableArray<User> users)
                         $"{Section}.{name}: '{HashPrefix}' must be followed by 64 hexadecimal digits, as printed by sha256sum");
         }
 
-        return token.Length >= ShortestToken
+        return token.Length >= MinTokenLength
             ? Hash(token)
             : throw new RaftConfigurationException(
-                $"{Section}.{name}: the token has {token.Length} characters; use at least {ShortestToken} random characters, "
+                $"{Section}.{name}: the token has {token.Length} characters; use at least {MinTokenLength} random characters, "
                 + $"for example from: openssl rand -hex 32");
     }
 

@@ -13,8 +13,8 @@ namespace Raft.Host.Certificates;
 /// <param name="authorityDirectory">The directory that holds the CA's private key.</param>
 internal sealed class CertificateDirectory(string directory, string authorityDirectory)
 {
-    private const UnixFileMode OwnersFile = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-    private const UnixFileMode OwnersDirectory = OwnersFile | UnixFileMode.UserExecute;
+    private const UnixFileMode OwnerOnlyFile = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+    private const UnixFileMode OwnerOnlyDirectory = OwnerOnlyFile | UnixFileMode.UserExecute;
 
     /// <summary>The path of the CA certificate that is distributed to all servers and clients.</summary>
     public string AuthorityFile { get; } = Path.Combine(directory, "authority.pem");
@@ -24,12 +24,12 @@ internal sealed class CertificateDirectory(string directory, string authorityDir
     private string AuthorityKey { get; } = Path.Combine(authorityDirectory, "authority.key");
 
     /// <summary>Loads the CA, or creates it if it does not exist.</summary>
-    /// <param name="make">Creates a new CA.</param>
+    /// <param name="create">Creates a new CA.</param>
     /// <param name="isNew">Whether the CA was created by this call.</param>
     /// <exception cref="HostStartException">
     /// The CA's key or certificate is missing, or the output directory belongs to a different CA; the message names the file.
     /// </exception>
-    public X509Certificate2 Authority(Func<X509Certificate2> make, out bool isNew)
+    public X509Certificate2 LoadOrCreateAuthority(Func<X509Certificate2> create, out bool isNew)
     {
         var (hasKey, hasCertificate) = (File.Exists(AuthorityKey), File.Exists(AuthorityCertificate));
         isNew = !hasKey && !hasCertificate;
@@ -51,8 +51,8 @@ internal sealed class CertificateDirectory(string directory, string authorityDir
         X509Certificate2 authority;
         if (isNew)
         {
-            authority = make();
-            MakeDirectory(authorityDirectory);
+            authority = create();
+            CreateDirectory(authorityDirectory);
             Write(AuthorityKey, authority.GetECDsaPrivateKey()!.ExportPkcs8PrivateKeyPem(), isSecret: true);
             Write(AuthorityCertificate, authority.ExportCertificatePem(), isSecret: false);
         }
@@ -78,22 +78,22 @@ internal sealed class CertificateDirectory(string directory, string authorityDir
     }
 
     /// <summary>Returns the path of the .pfx file with an owner's certificate and private key.</summary>
-    public string Pfx(CertificateOwner owner) => Path.Combine(directory, owner.Name, owner.Name + ".pfx");
+    public string PfxPath(CertificateOwner owner) => Path.Combine(directory, owner.Name, owner.Name + ".pfx");
 
     /// <summary>Returns whether a certificate has been issued to the owner.</summary>
-    public bool Has(CertificateOwner owner) => File.Exists(Pfx(owner));
+    public bool HasCertificate(CertificateOwner owner) => File.Exists(PfxPath(owner));
 
     /// <summary>Writes a certificate and its private key in .pfx and PEM format. Each file is replaced atomically.</summary>
     public void Write(CertificateOwner owner, X509Certificate2 certificate)
     {
-        var place = Path.Combine(directory, owner.Name);
-        MakeDirectory(place);
+        var ownerDirectory = Path.Combine(directory, owner.Name);
+        CreateDirectory(ownerDirectory);
         var key = certificate.GetECDsaPrivateKey()!.ExportPkcs8PrivateKeyPem();
-        Write(Path.Combine(place, owner.Name + ".key"), key, isSecret: true);
-        Write(Path.Combine(place, owner.Name + ".pem"), certificate.ExportCertificatePem(), isSecret: false);
+        Write(Path.Combine(ownerDirectory, owner.Name + ".key"), key, isSecret: true);
+        Write(Path.Combine(ownerDirectory, owner.Name + ".pem"), certificate.ExportCertificatePem(), isSecret: false);
 
         // The .pfx file is written last, because its existence marks the certificate as issued and a running host watches it.
-        Write(Pfx(owner), certificate.ExportPkcs12(Pkcs12ExportPbeParameters.Pbes2Aes256Sha256, password: null), isSecret: true);
+        Write(PfxPath(owner), certificate.ExportPkcs12(Pkcs12ExportPbeParameters.Pbes2Aes256Sha256, password: null), isSecret: true);
     }
 
     private X509Certificate2 ReadAuthority()
@@ -115,9 +115,9 @@ internal sealed class CertificateDirectory(string directory, string authorityDir
         Write(path, System.Text.Encoding.ASCII.GetBytes(text.EndsWith('\n') ? text : text + "\n"), isSecret);
 
     private static void Write(string path, byte[] bytes, bool isSecret) =>
-        NewFile.Replace(path, _ => bytes, isDurable: true, isSecret ? OwnersFile : null);
+        AtomicFile.Replace(path, _ => bytes, isDurable: true, isSecret ? OwnerOnlyFile : null);
 
-    private static void MakeDirectory(string path)
+    private static void CreateDirectory(string path)
     {
         if (OperatingSystem.IsWindows())
         {
@@ -125,7 +125,7 @@ internal sealed class CertificateDirectory(string directory, string authorityDir
         }
         else
         {
-            Directory.CreateDirectory(path, OwnersDirectory);
+            Directory.CreateDirectory(path, OwnerOnlyDirectory);
         }
     }
 }

@@ -7,7 +7,7 @@ using System.Security.Cryptography.X509Certificates;
 namespace Raft.Host.Certificates;
 
 /// <summary>Creates a group's certificate authority (CA) and issues certificates from it, using ECDSA on P-256.</summary>
-internal static class CertificateMaker
+internal static class CertificateIssuer
 {
     private const int AuthorityDays = 3650;
     private const string AlternativeNames = "2.5.29.17";
@@ -15,10 +15,10 @@ internal static class CertificateMaker
     private static readonly Oid ClientAuthentication = new("1.3.6.1.5.5.7.3.2");
 
     // Certificates are backdated, because a machine whose clock is behind would otherwise reject them as not yet valid.
-    private static readonly TimeSpan Lead = TimeSpan.FromHours(1);
+    private static readonly TimeSpan ClockSkewAllowance = TimeSpan.FromHours(1);
 
     /// <summary>Creates a CA that can sign server and client certificates, but not intermediate CAs.</summary>
-    public static X509Certificate2 Authority(string group, DateTimeOffset now)
+    public static X509Certificate2 CreateAuthority(string group, DateTimeOffset now)
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var request = new CertificateRequest($"CN=authority of Raft group {group}", key, HashAlgorithmName.SHA256);
@@ -26,7 +26,7 @@ internal static class CertificateMaker
         request.CertificateExtensions.Add(
             new X509KeyUsageExtension(X509KeyUsageFlags.KeyCertSign | X509KeyUsageFlags.CrlSign, critical: true));
         request.CertificateExtensions.Add(new X509SubjectKeyIdentifierExtension(request.PublicKey, critical: false));
-        return request.CreateSelfSigned(now - Lead, now.AddDays(AuthorityDays));
+        return request.CreateSelfSigned(now - ClockSkewAllowance, now.AddDays(AuthorityDays));
     }
 
     /// <summary>Issues a certificate with a new key. It expires no later than the CA certificate.</summary>
@@ -44,9 +44,9 @@ internal static class CertificateMaker
         // Akka.Remote connects in both directions, even to clients, so every certificate needs both usages.
         request.CertificateExtensions.Add(
             new X509EnhancedKeyUsageExtension([ServerAuthentication, ClientAuthentication], critical: false));
-        request.CertificateExtensions.Add(new X509Extension(AlternativeNames, Names(owner, groups), critical: false));
+        request.CertificateExtensions.Add(new X509Extension(AlternativeNames, EncodeAlternativeNames(owner, groups), critical: false));
         var (end, last) = (now.AddDays(days), new DateTimeOffset(authority.NotAfter.ToUniversalTime()));
-        using var signed = request.Create(authority, now - Lead, end < last ? end : last, RandomNumberGenerator.GetBytes(16));
+        using var signed = request.Create(authority, now - ClockSkewAllowance, end < last ? end : last, RandomNumberGenerator.GetBytes(16));
         return signed.CopyWithPrivateKey(key);
     }
 
@@ -54,7 +54,7 @@ internal static class CertificateMaker
     /// Encodes the subject alternative names by hand. .NET's builder converts the group name in a URI to lowercase, but group
     /// names are case-sensitive.
     /// </summary>
-    private static byte[] Names(CertificateOwner owner, ImmutableArray<string> groups)
+    private static byte[] EncodeAlternativeNames(CertificateOwner owner, ImmutableArray<string> groups)
     {
         var writer = new AsnWriter(AsnEncodingRules.DER);
         using (writer.PushSequence())

@@ -10,32 +10,32 @@ namespace Raft.Host.CommandLine;
 /// succeeds.
 /// </summary>
 /// <param name="urls">The URLs of servers that host the groups.</param>
-/// <param name="patience">The timeout for each group.</param>
-internal sealed class AllGroups(ImmutableArray<Uri> urls, TimeSpan patience) : IDisposable
+/// <param name="timeout">The timeout for each group.</param>
+internal sealed class AllGroupsMembershipChange(ImmutableArray<Uri> urls, TimeSpan timeout) : IDisposable
 {
     private const string NoMember = "wasNoMember";
 
     // Limits how many groups replicate their state to a new server at the same time.
-    private const int SideBySide = 4;
+    private const int MaxConcurrentGroups = 4;
 
-    private readonly Servers _servers = new(urls, patience);
+    private readonly FailoverHttpClient _servers = new(urls, timeout);
 
     /// <summary>Sends a request to each group, and prints one line per group.</summary>
     /// <param name="parsed">The parsed command line, which provides the output writers.</param>
     /// <param name="request">The request, with a path relative to a group.</param>
     /// <param name="isNoMember">Tests whether a leader's error means that the server to remove is not a member.</param>
     /// <param name="asJson">Whether to print a single JSON object at the end instead of one line per group.</param>
-    /// <param name="cancellation">Cancels the requests.</param>
+    /// <param name="cancellationToken">Cancels the requests.</param>
     public async Task<int> ChangeAsync(
         ParseResult parsed, (HttpMethod Method, string Path) request, Func<string, bool> isNoMember, bool asJson,
-        CancellationToken cancellation)
+        CancellationToken cancellationToken)
     {
-        var groups = await GroupsAsync(cancellation);
+        var groups = await GroupsAsync(cancellationToken);
         var outcomes = new JsonObject();
-        foreach (var some in groups.Chunk(SideBySide))
+        foreach (var batch in groups.Chunk(MaxConcurrentGroups))
         {
-            var results = await Task.WhenAll(some.Select(ChangeOneAsync));
-            foreach (var (group, (outcome, error)) in some.Zip(results))
+            var results = await Task.WhenAll(batch.Select(ChangeOneAsync));
+            foreach (var (group, (outcome, error)) in batch.Zip(results))
             {
                 outcomes[group] = new JsonObject { ["outcome"] = outcome, ["error"] = error };
                 if (!asJson)
@@ -50,10 +50,10 @@ internal sealed class AllGroups(ImmutableArray<Uri> urls, TimeSpan patience) : I
             await parsed.Output().WriteLineAsync(outcomes.ToString());
         }
 
-        var open = outcomes.Count(static group => group.Value!["error"] is not null);
-        if (open > 0)
+        var failures = outcomes.Count(static group => group.Value!["error"] is not null);
+        if (failures > 0)
         {
-            await parsed.Error().WriteLineAsync($"the change is incomplete in {open} of {groups.Length} groups; repeat the command");
+            await parsed.Error().WriteLineAsync($"the change is incomplete in {failures} of {groups.Length} groups; repeat the command");
         }
 
         if (outcomes.All(static group => (string?)group.Value!["outcome"] == NoMember))
@@ -61,13 +61,13 @@ internal sealed class AllGroups(ImmutableArray<Uri> urls, TimeSpan patience) : I
             await parsed.Error().WriteLineAsync("the server is not a member of any group; unless it was removed earlier, check its id");
         }
 
-        return open > 0 ? ExitCode.Failure : ExitCode.Success;
+        return failures > 0 ? ExitCode.Failure : ExitCode.Success;
 
         async Task<(string Outcome, string? Error)> ChangeOneAsync(string group)
         {
             try
             {
-                var (isSuccess, body) = await AskAsync(request.Method, $"/groups/{group}/{request.Path}", cancellation);
+                var (isSuccess, body) = await RequestAsync(request.Method, $"/groups/{group}/{request.Path}", cancellationToken);
                 var error = (string?)body["error"] ?? body.ToJsonString();
                 return isSuccess ? ("done", null)
                     : isNoMember(error) ? (NoMember, null)
@@ -82,20 +82,20 @@ internal sealed class AllGroups(ImmutableArray<Uri> urls, TimeSpan patience) : I
 
     public void Dispose() => _servers.Dispose();
 
-    private async Task<string[]> GroupsAsync(CancellationToken cancellation)
+    private async Task<string[]> GroupsAsync(CancellationToken cancellationToken)
     {
-        var (isSuccess, status) = await AskAsync(HttpMethod.Get, "status", cancellation);
+        var (isSuccess, status) = await RequestAsync(HttpMethod.Get, "status", cancellationToken);
         return !isSuccess ? throw new HttpRequestException($"the server failed to list its groups: {status["error"]}")
             : status["groups"] is JsonArray several ? [.. several.GetValues<string>()]
             : [(string)status["group"]!];
     }
 
-    private async Task<(bool IsSuccess, JsonNode Body)> AskAsync(HttpMethod method, string path, CancellationToken cancellation)
+    private async Task<(bool IsSuccess, JsonNode Body)> RequestAsync(HttpMethod method, string path, CancellationToken cancellationToken)
     {
-        using var answer = await _servers.SendAsync(method, path, cancellation: cancellation);
-        var text = await answer.Content.ReadAsStringAsync(cancellation);
-        return answer.Content.Headers.ContentType?.MediaType == "application/json" && JsonNode.Parse(text) is JsonObject body
-            ? (answer.IsSuccessStatusCode, body)
-            : throw new HttpRequestException($"{answer.RequestMessage?.RequestUri} returned {(int)answer.StatusCode}: {text}");
+        using var response = await _servers.SendAsync(method, path, cancellationToken: cancellationToken);
+        var text = await response.Content.ReadAsStringAsync(cancellationToken);
+        return response.Content.Headers.ContentType?.MediaType == "application/json" && JsonNode.Parse(text) is JsonObject body
+            ? (response.IsSuccessStatusCode, body)
+            : throw new HttpRequestException($"{response.RequestMessage?.RequestUri} returned {(int)response.StatusCode}: {text}");
     }
 }

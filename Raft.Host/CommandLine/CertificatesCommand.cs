@@ -19,21 +19,21 @@ internal static class CertificatesCommand
 
     public static Command Create()
     {
-        var into = CommandParts.Filled<string>("--out", "The output directory");
-        var authority = CommandParts.Filled<string>("--authority", "Store the certificate authority's private key in this separate directory");
-        var servers = CommandParts.Filled<string[]>("--servers", "n1=HOST,n2=HOST+ADDRESS,...");
-        var clients = CommandParts.Filled<string[]>("--clients", "app=HOST,...");
-        var groups = CommandParts.Filled<string[]>("--group", "The groups that they belong to: kv,locks,... Default: kv");
-        var days = CommandParts.Number("--days", $"Validity period in days. Default: {DefaultDays}", 1, 3650);
+        var outputDirectory = CommandHelpers.NonEmpty<string>("--out", "The output directory");
+        var authority = CommandHelpers.NonEmpty<string>("--authority", "Store the certificate authority's private key in this separate directory");
+        var servers = CommandHelpers.NonEmpty<string[]>("--servers", "n1=HOST,n2=HOST+ADDRESS,...");
+        var clients = CommandHelpers.NonEmpty<string[]>("--clients", "app=HOST,...");
+        var groups = CommandHelpers.NonEmpty<string[]>("--group", "The groups that they belong to: kv,locks,... Default: kv");
+        var days = CommandHelpers.Number("--days", $"Validity period in days. Default: {DefaultDays}", 1, 3650);
         var renew = new Option<bool>("--renew") { Description = "Replace the existing certificates of the named servers and clients" };
         var command = new Command("certificates", "Create the group's certificate authority and any missing certificates")
         {
-            into, authority, servers, clients, groups, days, renew,
+            outputDirectory, authority, servers, clients, groups, days, renew,
         };
-        return command.Does(parsed =>
+        return command.WithAction(parsed =>
         {
             var owners = Owners(parsed.All(servers), parsed.All(clients));
-            if (parsed.GetValue(into) is not { } directory || owners.IsEmpty)
+            if (parsed.GetValue(outputDirectory) is not { } directory || owners.IsEmpty)
             {
                 throw new UsageException(
                     "certificates needs --out DIR, and --servers n1=host1,n2=host2,… or --clients app=host,…; each host is a "
@@ -85,7 +85,7 @@ internal static class CertificatesCommand
         {
             var now = DateTimeOffset.UtcNow;
             var directory = new CertificateDirectory(arguments.Directory, arguments.AuthorityDirectory);
-            using var authority = directory.Authority(() => CertificateMaker.Authority(arguments.Groups[0], now), out var isNew);
+            using var authority = directory.LoadOrCreateAuthority(() => CertificateIssuer.CreateAuthority(arguments.Groups[0], now), out var isNew);
             if (isNew)
             {
                 await output.WriteLineAsync(
@@ -95,21 +95,21 @@ internal static class CertificatesCommand
 
             foreach (var owner in arguments.Owners)
             {
-                if (directory.Has(owner) && !arguments.Renew)
+                if (directory.HasCertificate(owner) && !arguments.Renew)
                 {
-                    var missing = string.Join(", ", arguments.Groups.Where(group => !Names(directory.Pfx(owner), group, owner)));
+                    var missing = string.Join(", ", arguments.Groups.Where(group => !IsValidForGroup(directory.PfxPath(owner), group, owner)));
                     await output.WriteLineAsync(
-                        $"{owner.Name} already has a certificate ({directory.Pfx(owner)}), which was kept"
+                        $"{owner.Name} already has a certificate ({directory.PfxPath(owner)}), which was kept"
                         + (missing.Length > 0 ? $" and is not valid for {missing}" : "")
                         + "; --renew replaces it");
                     continue;
                 }
 
-                using var certificate = CertificateMaker.Sign(authority, arguments.Groups, owner, arguments.Days, now);
+                using var certificate = CertificateIssuer.Sign(authority, arguments.Groups, owner, arguments.Days, now);
                 directory.Write(owner, certificate);
                 await output.WriteLineAsync(string.Create(
                     CultureInfo.InvariantCulture,
-                    $"created {directory.Pfx(owner)}: {string.Join(", ", arguments.Groups.Select(owner.Uri))}, for "
+                    $"created {directory.PfxPath(owner)}: {string.Join(", ", arguments.Groups.Select(owner.Uri))}, for "
                     + $"{string.Join(", ", owner.Hosts)}, valid until {certificate.NotAfter.ToUniversalTime():yyyy-MM-dd}"));
             }
 
@@ -125,11 +125,11 @@ internal static class CertificatesCommand
         }
     }
 
-    private static bool Names(string file, string group, CertificateOwner owner)
+    private static bool IsValidForGroup(string file, string group, CertificateOwner owner)
     {
         using var certificate = X509CertificateLoader.LoadPkcs12FromFile(file, password: null);
-        var holder = CertificateHolder.Of(certificate, []);
-        return (owner.IsServer ? holder.Servers : holder.Clients).Contains(new HolderName(group, owner.Name));
+        var holder = CertificateIdentity.Of(certificate, []);
+        return (owner.IsServer ? holder.Servers : holder.Clients).Contains(new PrincipalName(group, owner.Name));
     }
 
     private sealed record Arguments(

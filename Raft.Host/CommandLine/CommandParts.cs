@@ -7,15 +7,15 @@ namespace Raft.Host.CommandLine;
 internal sealed class UsageException(string message, Exception? cause = null) : Exception(message, cause);
 
 /// <summary>Options and helpers shared by several commands.</summary>
-internal static class CommandParts
+internal static class CommandHelpers
 {
     public static Option<string[]> ConfigFiles() =>
-        Filled<string[]>("--config", "A HOCON file; may be repeated, and later files override earlier ones");
+        NonEmpty<string[]>("--config", "A HOCON file; may be repeated, and later files override earlier ones");
 
     public static Option<bool> Yes() => new("--yes") { Description = "Apply the change; without this option, only print what would be done" };
 
     /// <summary>Creates an option that rejects an empty value, which is what an unset shell variable expands to.</summary>
-    public static Option<T> Filled<T>(string name, string description)
+    public static Option<T> NonEmpty<T>(string name, string description)
     {
         var option = new Option<T>(name) { Description = description };
         option.Validators.Add(result =>
@@ -29,15 +29,15 @@ internal static class CommandParts
     }
 
     /// <summary>Creates an option whose value is an integer within a range.</summary>
-    public static Option<long?> Number(string name, string description, long least, long most = long.MaxValue) => new(name)
+    public static Option<long?> Number(string name, string description, long min, long max = long.MaxValue) => new(name)
     {
         Description = description,
         CustomParser = result =>
         {
             var text = result.Tokens[0].Value;
-            if (!long.TryParse(text, CultureInfo.InvariantCulture, out var number) || number < least || number > most)
+            if (!long.TryParse(text, CultureInfo.InvariantCulture, out var number) || number < min || number > max)
             {
-                result.AddError($"{name} '{text}' is not a number from {least} {(most == long.MaxValue ? "upward" : $"to {most}")}");
+                result.AddError($"{name} '{text}' is not a number from {min} {(max == long.MaxValue ? "upward" : $"to {max}")}");
             }
 
             return number;
@@ -45,7 +45,7 @@ internal static class CommandParts
     };
 
     /// <summary>Sets a command's action, which returns the exit code.</summary>
-    public static Command Does(this Command command, Func<ParseResult, Task<int>> action)
+    public static Command WithAction(this Command command, Func<ParseResult, Task<int>> action)
     {
         command.SetAction((parsed, _) => action(parsed));
         return command;

@@ -4,11 +4,11 @@ namespace Raft.Host.CommandLine;
 /// Reports how many bytes have been read from or written to a stream. Disposing it leaves the inner stream open.
 /// </summary>
 /// <param name="inner">The stream to wrap.</param>
-/// <param name="all">The total number of bytes, or null if unknown.</param>
+/// <param name="totalBytes">The total number of bytes, or null if unknown.</param>
 /// <param name="progress">An optional callback that receives the bytes transferred so far and the total.</param>
-internal sealed class CountedStream(Stream inner, long? all, Action<long, long?>? progress) : Stream
+internal sealed class ProgressStream(Stream inner, long? totalBytes, Action<long, long?>? progress) : Stream
 {
-    private long _done;
+    private long _transferred;
 
     public override bool CanRead => inner.CanRead;
 
@@ -51,7 +51,7 @@ internal sealed class CountedStream(Stream inner, long? all, Action<long, long?>
 
     private int Count(int bytes)
     {
-        progress?.Invoke(_done += bytes, all);
+        progress?.Invoke(_transferred += bytes, totalBytes);
         return bytes;
     }
 }

@@ -8,17 +8,17 @@ namespace Raft.Host.CommandLine;
 /// A child process that cannot outlive this process, together with its descendants. Termination signals are forwarded to it.
 /// On Unix, a watchdog shell sees end-of-file on its standard input if this process is killed, and then kills the child.
 /// </summary>
-internal sealed class GuardedProcess : IDisposable
+internal sealed class SupervisedProcess : IDisposable
 {
     private const string Shell = "/bin/sh";
 
-    private const string MarkVariable = "RAFT_LOCK_GUARDIAN";
+    private const string MarkerVariable = "RAFT_LOCK_GUARDIAN";
 
     /// <summary>
     /// The watchdog script. It suspends each process before listing its children, so that no new ones can be started. If this
     /// process is killed before it has sent the child's id, the script finds the child by a marker in its environment.
     /// </summary>
-    private const string Watch = """
+    private const string WatchdogScript = """
         trap '' HUP INT QUIT TERM
         end() {
             kill -STOP "$1"
@@ -31,26 +31,26 @@ internal sealed class GuardedProcess : IDisposable
         for process in $guarded; do end "$process" 2>/dev/null; done
         """;
 
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
 
     private readonly Lock _lock = new();
     private readonly Process _process;
     private readonly ImmutableArray<PosixSignalRegistration> _signals;
 
-    private Process? _watcher;
+    private Process? _watchdog;
     private bool _isStarted;
     private ImmutableArray<ProcessTree.Member> _signalled = [];
 
-    public GuardedProcess(ProcessStartInfo start)
+    public SupervisedProcess(ProcessStartInfo start)
     {
         _process = new Process { StartInfo = start };
         _signals =
         [
             // The terminal already delivers Ctrl-C to the child.
             PosixSignalRegistration.Create(PosixSignal.SIGINT, static signal => signal.Cancel = true),
-            PosixSignalRegistration.Create(PosixSignal.SIGHUP, signal => PassOn(signal, 1)),
-            PosixSignalRegistration.Create(PosixSignal.SIGQUIT, signal => PassOn(signal, 3)),
-            PosixSignalRegistration.Create(PosixSignal.SIGTERM, signal => PassOn(signal, 15)),
+            PosixSignalRegistration.Create(PosixSignal.SIGHUP, signal => ForwardSignal(signal, 1)),
+            PosixSignalRegistration.Create(PosixSignal.SIGQUIT, signal => ForwardSignal(signal, 3)),
+            PosixSignalRegistration.Create(PosixSignal.SIGTERM, signal => ForwardSignal(signal, 15)),
         ];
     }
 
@@ -62,31 +62,31 @@ internal sealed class GuardedProcess : IDisposable
         {
             if (File.Exists(Shell))
             {
-                var mark = _process.StartInfo.Environment[MarkVariable] = Guid.NewGuid().ToString("N");
-                _watcher = Process.Start(new ProcessStartInfo(Shell, ["-c", Watch, "watcher", mark])
+                var marker = _process.StartInfo.Environment[MarkerVariable] = Guid.NewGuid().ToString("N");
+                _watchdog = Process.Start(new ProcessStartInfo(Shell, ["-c", WatchdogScript, "watcher", marker])
                 {
                     RedirectStandardInput = true,
                     RedirectStandardOutput = true,
                 })!;
 
                 // Wait until the watchdog ignores signals sent to the terminal's process group.
-                _watcher.StandardOutput.ReadLine();
+                _watchdog.StandardOutput.ReadLine();
             }
 
             _process.Start();
             _isStarted = true;
-            TellWatcher([_process.Id]);
+            UpdateWatchdog([_process.Id]);
         }
     }
 
     /// <summary>Waits until the child, and every descendant that received a forwarded signal, has exited.</summary>
     /// <returns>The child's exit code.</returns>
-    public async Task<int> ExitAsync()
+    public async Task<int> WaitForExitAsync()
     {
         await _process.WaitForExitAsync(CancellationToken.None);
-        while (IsAnyLeft())
+        while (IsAnyStillRunning())
         {
-            await Task.Delay(Pause);
+            await Task.Delay(PollInterval);
         }
 
         return _process.ExitCode;
@@ -106,17 +106,17 @@ internal sealed class GuardedProcess : IDisposable
             signal.Dispose();
         }
 
-        _watcher?.Kill();
-        _watcher?.Dispose();
+        _watchdog?.Kill();
+        _watchdog?.Dispose();
         _process.Dispose();
     }
 
-    private bool IsAnyLeft()
+    private bool IsAnyStillRunning()
     {
         lock (_lock)
         {
             // Drop processes that have exited, because their ids may be reused.
-            Guard(ProcessTree.Running(_signalled));
+            Track(ProcessTree.Running(_signalled));
             return !_signalled.IsEmpty;
         }
     }
@@ -125,19 +125,19 @@ internal sealed class GuardedProcess : IDisposable
     /// Records the signalled processes and sends them to the watchdog. The signal may end the parent through which the
     /// watchdog would otherwise find them.
     /// </summary>
-    private void Guard(ImmutableArray<ProcessTree.Member> signalled)
+    private void Track(ImmutableArray<ProcessTree.Member> signalled)
     {
         _signalled = signalled;
-        TellWatcher(signalled.Select(static member => member.Id));
+        UpdateWatchdog(signalled.Select(static member => member.Id));
     }
 
     /// <summary>Sends process ids to the watchdog, which kills those in the last line that it received.</summary>
-    private void TellWatcher(IEnumerable<int> processes)
+    private void UpdateWatchdog(IEnumerable<int> processes)
     {
-        if (_watcher is { HasExited: false })
+        if (_watchdog is { HasExited: false })
         {
-            _watcher.StandardInput.WriteLine(string.Join(' ', processes));
-            _watcher.StandardInput.Flush();
+            _watchdog.StandardInput.WriteLine(string.Join(' ', processes));
+            _watchdog.StandardInput.Flush();
         }
     }
 
@@ -149,7 +149,7 @@ internal sealed class GuardedProcess : IDisposable
         }
     }
 
-    private void PassOn(PosixSignalContext context, int signal)
+    private void ForwardSignal(PosixSignalContext context, int signal)
     {
         context.Cancel = true;
         lock (_lock)
@@ -165,7 +165,7 @@ internal sealed class GuardedProcess : IDisposable
             }
             else
             {
-                ProcessTree.Signal(_process.Id, signal, members => Guard([.. _signalled.Union(members)]));
+                ProcessTree.Signal(_process.Id, signal, members => Track([.. _signalled.Union(members)]));
             }
         }
     }

@@ -8,7 +8,7 @@ namespace Raft.Host.CommandLine;
 internal static class HealthCheckCommand
 {
     private const string ReadyPath = "/health/ready";
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(4);
+    private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(4);
 
     public static Command Create(IReadOnlyDictionary<string, string> environment)
     {
@@ -18,7 +18,7 @@ internal static class HealthCheckCommand
             Arity = ArgumentArity.ZeroOrOne,
         };
         return new Command("healthcheck", "Exit with 0 if a server is ready, otherwise with 1") { server }
-            .Does(parsed => RunAsync(parsed.GetValue(server) is { } text ? UrlOf(text) : null, environment, parsed.Error()));
+            .WithAction(parsed => RunAsync(parsed.GetValue(server) is { } text ? UrlOf(text) : null, environment, parsed.Error()));
     }
 
     private static Uri UrlOf(string text) => Uri.TryCreate(text, UriKind.Absolute, out var url) && url.Scheme is "http" or "https"
@@ -36,7 +36,7 @@ internal static class HealthCheckCommand
             {
                 ServerCertificateCustomValidationCallback = HttpClientHandler.DangerousAcceptAnyServerCertificateValidator,
             };
-            using var client = new HttpClient(handler) { Timeout = Patience };
+            using var client = new HttpClient(handler) { Timeout = ProbeTimeout };
             using var response = await client.GetAsync(target);
             if (response.IsSuccessStatusCode)
             {
@@ -69,10 +69,10 @@ internal static class HealthCheckCommand
         var endpoint = HttpEndpoint.TryParse(config.GetString("host.http-url"), out var configured)
             ? configured
             : new HttpEndpoint(null, 8080);
-        var isEverywhere = endpoint.Address is null
+        var isWildcard = endpoint.Address is null
             || endpoint.Address.Equals(IPAddress.Any)
             || endpoint.Address.Equals(IPAddress.IPv6Any);
-        var reachable = isEverywhere ? endpoint with { Address = IPAddress.Loopback } : endpoint;
+        var reachable = isWildcard ? endpoint with { Address = IPAddress.Loopback } : endpoint;
         return new Uri(new Uri(reachable.ToString()), ReadyPath);
     }
 }

@@ -10,11 +10,11 @@ namespace Raft.Host.CommandLine;
 internal static class HostCommand
 {
     private static readonly TimeSpan LeaderPollInterval = TimeSpan.FromMilliseconds(100);
-    private static readonly TimeSpan LeaderPatience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan LeaderTimeout = TimeSpan.FromSeconds(30);
 
     public static IEnumerable<Command> Create(IReadOnlyDictionary<string, string> environment)
     {
-        var files = CommandParts.ConfigFiles();
+        var files = CommandHelpers.ConfigFiles();
         var insecure = new Option<bool>("--insecure")
         {
             Description = "Allow listening on non-loopback addresses without TLS. Anyone who can reach the ports can then "
@@ -25,8 +25,8 @@ internal static class HostCommand
             files, insecure,
         };
         var node = new Command("node", "Run one server, configured by files and the environment") { files, insecure };
-        yield return dev.Does(parsed => RunDevelopmentAsync(parsed.All(files), parsed.GetValue(insecure)));
-        yield return node.Does(parsed => RunNodeAsync(parsed.All(files), parsed.GetValue(insecure), environment));
+        yield return dev.WithAction(parsed => RunDevelopmentAsync(parsed.All(files), parsed.GetValue(insecure)));
+        yield return node.WithAction(parsed => RunNodeAsync(parsed.All(files), parsed.GetValue(insecure), environment));
     }
 
     private static async Task<int> RunNodeAsync(string[] files, bool isInsecure, IReadOnlyDictionary<string, string> environment)
@@ -45,13 +45,13 @@ internal static class HostCommand
 
     private static async Task<int> RunDevelopmentAsync(string[] files, bool isInsecure)
     {
-        var below = NodeConfiguration.Development().WithFallback(NodeConfiguration.Defaults());
-        var config = WithOption(NodeConfiguration.WithFiles(below, files), isInsecure);
+        var defaults = NodeConfiguration.Development().WithFallback(NodeConfiguration.Defaults());
+        var config = WithOption(NodeConfiguration.WithFiles(defaults, files), isInsecure);
         var configurations = DevelopmentGroup.Configurations(config);
         await RequireProtectionAsync(configurations);
         RunningNode.RequireFreePorts(configurations);
-        Console.WriteLine(DevelopmentGroup.Starting(configurations));
-        return await RunAsync(configurations, DevelopmentGroup.Welcome(configurations));
+        Console.WriteLine(DevelopmentGroup.StartupMessage(configurations));
+        return await RunAsync(configurations, DevelopmentGroup.WelcomeMessage(configurations));
     }
 
     private static Config WithOption(Config config, bool isInsecure) =>
@@ -59,7 +59,7 @@ internal static class HostCommand
 
     private static async Task RequireProtectionAsync(IReadOnlyList<NodeConfiguration> configurations)
     {
-        if (Exposure.Require(configurations) is { } warning)
+        if (ExposureCheck.Require(configurations) is { } warning)
         {
             await Console.Error.WriteLineAsync(warning);
         }
@@ -78,14 +78,14 @@ internal static class HostCommand
                 nodes.Add(await RunningNode.StartAsync(configuration));
             }
 
-            var end = Task.WhenAny(nodes.Select(static node => node.Ended).Prepend(stop.Task));
+            var end = Task.WhenAny(nodes.Select(static node => node.Terminated).Prepend(stop.Task));
             await AnnounceAsync(nodes, welcome, end);
             if (await end == stop.Task)
             {
                 return ExitCode.Success;
             }
 
-            await Console.Error.WriteLineAsync(nodes.First(static node => node.Ended.IsCompleted).WhyEnded);
+            await Console.Error.WriteLineAsync(nodes.First(static node => node.Terminated.IsCompleted).TerminationReason);
             return ExitCode.Failure;
         }
         finally
@@ -103,15 +103,15 @@ internal static class HostCommand
     /// <summary>Prints the servers' addresses once every server has a known leader.</summary>
     private static async Task AnnounceAsync(List<RunningNode> nodes, string? welcome, Task end)
     {
-        var patience = Task.Delay(LeaderPatience);
+        var timeout = Task.Delay(LeaderTimeout);
         while (!end.IsCompleted && !await AllKnowLeaderAsync(nodes))
         {
-            if (patience.IsCompleted)
+            if (timeout.IsCompleted)
             {
                 await Console.Error.WriteLineAsync(
-                    $"no leader was elected within {LeaderPatience.TotalSeconds:0} s; is a majority of the servers running? "
+                    $"no leader was elected within {LeaderTimeout.TotalSeconds:0} s; is a majority of the servers running? "
                     + $"Still waiting.");
-                patience = Task.Delay(Timeout.InfiniteTimeSpan);
+                timeout = Task.Delay(Timeout.InfiniteTimeSpan);
             }
 
             await Task.WhenAny(end, Task.Delay(LeaderPollInterval));

@@ -14,13 +14,13 @@ namespace Raft.Host.CommandLine;
 /// <param name="timeToLive">How long the lock stays held after this process dies.</param>
 internal sealed class HttpLock(HttpClient client, ImmutableArray<Uri> urls, string name, TimeSpan timeToLive)
 {
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(200);
 
     private readonly CoordinationSettings _settings = new() { TimeToLive = timeToLive };
     private readonly string _owner = CoordinationClient.NewName();
 
-    private long _confirmedFrom;
-    private int _next;
+    private long _lastSuccessSentAt;
+    private int _serverIndex;
 
     /// <summary>The fencing token.</summary>
     public long Token { get; private set; }
@@ -31,12 +31,12 @@ internal sealed class HttpLock(HttpClient client, ImmutableArray<Uri> urls, stri
     /// How much longer this process may rely on the lock. It includes a safety margin, because the child process must be dead
     /// before another owner acquires the lock, and killing it takes time on a busy machine.
     /// </summary>
-    private TimeSpan Left
+    private TimeSpan Remaining
     {
         get
         {
-            var left = _settings.Usable - (timeToLive / 5) - Stopwatch.GetElapsedTime(_confirmedFrom);
-            return left > TimeSpan.Zero ? left : TimeSpan.Zero;
+            var remaining = _settings.SafeHoldTime - (timeToLive / 5) - Stopwatch.GetElapsedTime(_lastSuccessSentAt);
+            return remaining > TimeSpan.Zero ? remaining : TimeSpan.Zero;
         }
     }
 
@@ -45,59 +45,59 @@ internal sealed class HttpLock(HttpClient client, ImmutableArray<Uri> urls, stri
     /// <returns>Null if the lock was acquired; otherwise the reason for the failure.</returns>
     public async Task<string?> TryAcquireAsync(TimeSpan wait)
     {
-        var begun = Stopwatch.GetTimestamp();
+        var startedAt = Stopwatch.GetTimestamp();
         for (var round = 1; ; round++)
         {
-            var left = wait - Stopwatch.GetElapsedTime(begun);
-            var waits = Math.Max(0, (long)left.TotalMilliseconds);
+            var remaining = wait - Stopwatch.GetElapsedTime(startedAt);
+            var waitMs = Math.Max(0, (long)remaining.TotalMilliseconds);
             var query = string.Create(
-                CultureInfo.InvariantCulture, $"&ttl-ms={(long)timeToLive.TotalMilliseconds}&wait-ms={waits}");
+                CultureInfo.InvariantCulture, $"&ttl-ms={(long)timeToLive.TotalMilliseconds}&wait-ms={waitMs}");
             var (status, body) = await SendAsync(HttpMethod.Post, query, timeToLive);
             if (status == HttpStatusCode.OK)
             {
-                Token = TokenIn(body);
-                if (Left > TimeSpan.Zero)
+                Token = ParseToken(body);
+                if (Remaining > TimeSpan.Zero)
                 {
                     return null;
                 }
             }
 
-            var isOver = wait <= Stopwatch.GetElapsedTime(begun);
+            var hasTimedOut = wait <= Stopwatch.GetElapsedTime(startedAt);
             if (status is HttpStatusCode.BadRequest or HttpStatusCode.NotFound
                 or HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden
-                || (isOver && (status == HttpStatusCode.Conflict || round >= urls.Length)))
+                || (hasTimedOut && (status == HttpStatusCode.Conflict || round >= urls.Length)))
             {
                 await ReleaseAsync();
                 return status == HttpStatusCode.OK ? $"the lock '{name}' was granted too late to be usable" : body;
             }
 
-            await Task.Delay(status == HttpStatusCode.Conflict ? TimeSpan.Zero : Pause);
+            await Task.Delay(status == HttpStatusCode.Conflict ? TimeSpan.Zero : RetryDelay);
         }
     }
 
     /// <summary>Renews the lock until it is lost.</summary>
-    /// <param name="ended">Stops the renewals.</param>
+    /// <param name="cancellationToken">Stops the renewals.</param>
     /// <returns>The reason why the lock was lost.</returns>
-    public async Task<string> RenewAsync(CancellationToken ended)
+    public async Task<string> RenewAsync(CancellationToken cancellationToken)
     {
-        var pause = _settings.RenewEvery;
+        var delay = _settings.EffectiveRenewalInterval;
         var reason = "no server responded in time";
-        while (Left > TimeSpan.Zero && !ended.IsCancellationRequested)
+        while (Remaining > TimeSpan.Zero && !cancellationToken.IsCancellationRequested)
         {
             // WhenAny completes without throwing if the delay is cancelled.
-            await Task.WhenAny(Task.Delay(pause < Left ? pause : Left, ended));
-            if (ended.IsCancellationRequested || Left == TimeSpan.Zero)
+            await Task.WhenAny(Task.Delay(delay < Remaining ? delay : Remaining, cancellationToken));
+            if (cancellationToken.IsCancellationRequested || Remaining == TimeSpan.Zero)
             {
                 break;
             }
 
-            var (status, body) = await SendAsync(HttpMethod.Put, TokenQuery, Left);
+            var (status, body) = await SendAsync(HttpMethod.Put, TokenQuery, Remaining);
             if (status == HttpStatusCode.Gone)
             {
                 return body;
             }
 
-            (pause, reason) = status == HttpStatusCode.OK ? (_settings.RenewEvery, reason) : (Pause, body);
+            (delay, reason) = status == HttpStatusCode.OK ? (_settings.EffectiveRenewalInterval, reason) : (RetryDelay, body);
         }
 
         return $"failed to renew the lock '{name}': {reason}";
@@ -110,15 +110,15 @@ internal sealed class HttpLock(HttpClient client, ImmutableArray<Uri> urls, stri
     {
         for (var i = 0; i < urls.Length; i++)
         {
-            var (status, _) = await SendAsync(HttpMethod.Delete, Token > 0 ? TokenQuery : string.Empty, _settings.RenewEvery);
+            var (status, _) = await SendAsync(HttpMethod.Delete, Token > 0 ? TokenQuery : string.Empty, _settings.EffectiveRenewalInterval);
 
             // The lock was granted, but the response was lost. Releasing requires a token, which the holder gets by acquiring
             // again.
             if (status == HttpStatusCode.BadRequest && Token == 0
-                && await SendAsync(HttpMethod.Post, string.Empty, _settings.RenewEvery) is (HttpStatusCode.OK, var body))
+                && await SendAsync(HttpMethod.Post, string.Empty, _settings.EffectiveRenewalInterval) is (HttpStatusCode.OK, var body))
             {
-                Token = TokenIn(body);
-                (status, _) = await SendAsync(HttpMethod.Delete, TokenQuery, _settings.RenewEvery);
+                Token = ParseToken(body);
+                (status, _) = await SendAsync(HttpMethod.Delete, TokenQuery, _settings.EffectiveRenewalInterval);
             }
 
             if (status == HttpStatusCode.OK)
@@ -128,7 +128,7 @@ internal sealed class HttpLock(HttpClient client, ImmutableArray<Uri> urls, stri
         }
     }
 
-    private static long TokenIn(string response)
+    private static long ParseToken(string response)
     {
         using var json = JsonDocument.Parse(response);
         return json.RootElement.GetProperty("token").GetInt64();
@@ -138,38 +138,38 @@ internal sealed class HttpLock(HttpClient client, ImmutableArray<Uri> urls, stri
     private async Task<(HttpStatusCode? Status, string Body)> SendAsync(HttpMethod method, string query, TimeSpan timeout)
     {
         var path = $"locks/{Uri.EscapeDataString(name)}?owner={Uri.EscapeDataString(_owner)}{query}";
-        var url = new Uri(urls[_next % urls.Length], path);
+        var url = new Uri(urls[_serverIndex % urls.Length], path);
         var sent = Stopwatch.GetTimestamp();
-        using var patience = new CancellationTokenSource(timeout);
+        using var timeoutSource = new CancellationTokenSource(timeout);
         try
         {
             using var request = new HttpRequestMessage(method, url);
-            using var response = await client.SendAsync(request, patience.Token);
-            var body = await response.Content.ReadAsStringAsync(patience.Token);
+            using var response = await client.SendAsync(request, timeoutSource.Token);
+            var body = await response.Content.ReadAsStringAsync(timeoutSource.Token);
             if (response.IsSuccessStatusCode)
             {
-                _confirmedFrom = sent;
+                _lastSuccessSentAt = sent;
             }
             else if (response.StatusCode >= HttpStatusCode.InternalServerError)
             {
-                _next++;
+                _serverIndex++;
             }
 
-            return (response.StatusCode, response.IsSuccessStatusCode ? body : ErrorIn(body));
+            return (response.StatusCode, response.IsSuccessStatusCode ? body : ParseError(body));
         }
         catch (Exception failure) when (failure is HttpRequestException or OperationCanceledException)
         {
-            _next++;
-            return (null, $"{urls[(_next - 1) % urls.Length]} did not respond: {failure.GetBaseException().Message}");
+            _serverIndex++;
+            return (null, $"{urls[(_serverIndex - 1) % urls.Length]} did not respond: {failure.GetBaseException().Message}");
         }
     }
 
-    private static string ErrorIn(string body)
+    private static string ParseError(string body)
     {
         try
         {
-            using var answer = JsonDocument.Parse(body);
-            return answer.RootElement.GetProperty("error").GetString() ?? body;
+            using var response = JsonDocument.Parse(body);
+            return response.RootElement.GetProperty("error").GetString() ?? body;
         }
         catch (Exception foreign) when (foreign is JsonException or KeyNotFoundException or InvalidOperationException)
         {

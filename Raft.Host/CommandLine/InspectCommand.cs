@@ -10,9 +10,9 @@ internal static class InspectCommand
 {
     public static Command Create(IReadOnlyDictionary<string, string> environment, Option<bool> asJson)
     {
-        var from = CommandParts.Number("--from", "The first index to list", least: 1);
-        var to = CommandParts.Number("--to", "The last index to list", least: 1);
-        var last = CommandParts.Number("--last", "List only this many entries, from the end", least: 1);
+        var from = CommandHelpers.Number("--from", "The first index to list", min: 1);
+        var to = CommandHelpers.Number("--to", "The last index to list", min: 1);
+        var last = CommandHelpers.Number("--last", "List only this many entries, from the end", min: 1);
         return StoppedServerCommand.Create(
             new("inspect", "Print the term, vote, configuration and log of a stopped server") { from, to, last, asJson },
             environment,
@@ -24,7 +24,7 @@ internal static class InspectCommand
                 parsed.Error()));
     }
 
-    private static async Task<int> RunAsync(Config config, Selection wanted, bool asJson, TextWriter output, TextWriter error)
+    private static async Task<int> RunAsync(Config config, Selection selection, bool asJson, TextWriter output, TextWriter error)
     {
         using var server = StoppedServerCommand.OpenReadOnly(config);
         if (server.Note is { } note)
@@ -33,14 +33,14 @@ internal static class InspectCommand
         }
 
         var report = server.Read();
-        var entries = Chosen(report, wanted);
+        var entries = SelectEntries(report, selection);
         if (asJson)
         {
-            await output.WriteLineAsync(InspectionText.Json(server, report, entries));
+            await output.WriteLineAsync(InspectionFormatter.Json(server, report, entries));
         }
         else
         {
-            InspectionText.Write(output, server, report, entries);
+            InspectionFormatter.Write(output, server, report, entries);
         }
 
         if (!report.Problems.IsEmpty)
@@ -61,11 +61,11 @@ internal static class InspectCommand
         return ExitCode.Success;
     }
 
-    private static List<StoredEntry> Chosen(JournalReport report, Selection wanted)
+    private static List<StoredEntry> SelectEntries(JournalReport report, Selection selection)
     {
-        var (first, final) = (wanted.From ?? 0, wanted.To ?? long.MaxValue);
+        var (first, final) = (selection.From ?? 0, selection.To ?? long.MaxValue);
         var chosen = report.Entries.Where(entry => entry.Index >= first && entry.Index <= final).ToList();
-        if (wanted.Last is { } last && last < chosen.Count)
+        if (selection.Last is { } last && last < chosen.Count)
         {
             chosen.RemoveRange(0, (int)(chosen.Count - last));
         }

@@ -7,7 +7,7 @@ using Raft.Actors.Model;
 namespace Raft.Host.CommandLine;
 
 /// <summary>Formats a journal report as text or JSON.</summary>
-internal static class InspectionText
+internal static class InspectionFormatter
 {
     private static readonly JsonSerializerOptions Options = new(JsonSerializerDefaults.Web)
     {
@@ -17,7 +17,7 @@ internal static class InspectionText
 
     public static void Write(TextWriter output, StoppedServer server, JournalReport report, IReadOnlyList<StoredEntry> entries)
     {
-        Line(output, $"journal         {server.Place}");
+        Line(output, $"journal         {server.Location}");
         Line(output, $"server          {server.Server} of group {server.Group}");
         Line(output, $"identity        journal {report.Journal}, group {report.Group}");
         var range = FormattableString.Invariant($"{report.FirstSequenceNr} to {report.LastSequenceNr}");
@@ -46,8 +46,8 @@ internal static class InspectionText
 
         foreach (var problem in report.Problems)
         {
-            var place = problem.SequenceNr == 0 ? string.Empty : $"event {problem.SequenceNr}: ";
-            Line(output, $"PROBLEM         {place}{OneLine.Of(problem.Description)}");
+            var location = problem.SequenceNr == 0 ? string.Empty : $"event {problem.SequenceNr}: ";
+            Line(output, $"PROBLEM         {location}{OneLine.Of(problem.Description)}");
         }
 
         foreach (var refusal in report.Refusals)
@@ -74,12 +74,12 @@ internal static class InspectionText
     }
 
     public static string Json(StoppedServer server, JournalReport report, IReadOnlyList<StoredEntry> entries) =>
-        JsonSerializer.Serialize(Shape(server, report, entries), Options);
+        JsonSerializer.Serialize(ToJsonModel(server, report, entries), Options);
 
-    private static object Shape(StoppedServer server, JournalReport report, IReadOnlyList<StoredEntry> entries) =>
+    private static object ToJsonModel(StoppedServer server, JournalReport report, IReadOnlyList<StoredEntry> entries) =>
         new
         {
-            Journal = server.Place,
+            Journal = server.Location,
             server.Group,
             Server = server.Server.Value,
             Identity = report.Group.IsNone ? null : report.Group.ToString(),

@@ -11,7 +11,7 @@ internal static class KeyCommands
     private const string Event = "event: ";
     private const string Data = "data: ";
 
-    private static readonly UTF8Encoding Strict = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
+    private static readonly UTF8Encoding StrictUtf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
     public static IEnumerable<Command> Create(ServerOptions options)
     {
@@ -29,41 +29,41 @@ internal static class KeyCommands
         };
 
         var get = new Command("get", "Print a key's raw value") { key };
-        get.SetAction((parsed, cancellation) => CopyAsync(options, parsed, $"kv?key={parsed.Escaped(key)}", cancellation));
+        get.SetAction((parsed, cancellationToken) => CopyAsync(options, parsed, $"kv?key={parsed.Escaped(key)}", cancellationToken));
         yield return get;
 
         var put = new Command("put", "Write a key") { key, value, expected };
-        put.SetAction(async (parsed, cancellation) =>
+        put.SetAction(async (parsed, cancellationToken) =>
         {
             using var servers = options.ServersOf(parsed);
             var condition = parsed.GetValue(expected) is { } text ? $"&expect={Uri.EscapeDataString(text)}" : string.Empty;
-            return await servers.ShowAsync(
+            return await servers.SendAndPrintAsync(
                 parsed, HttpMethod.Put, $"kv?key={parsed.Escaped(key)}{condition}",
-                body: parsed.GetValue(value) is { } given ? Encoding.UTF8.GetBytes(given) : await InputAsync(cancellation),
-                cancellation: cancellation);
+                body: parsed.GetValue(value) is { } given ? Encoding.UTF8.GetBytes(given) : await ReadStandardInputAsync(cancellationToken),
+                cancellationToken: cancellationToken);
         });
         yield return put;
 
-        yield return options.Requesting(new("delete", "Delete a key") { key }, parsed =>
+        yield return options.WithRequest(new("delete", "Delete a key") { key }, parsed =>
             (HttpMethod.Delete, $"kv?key={parsed.Escaped(key)}"));
 
         var list = new Command("list", "List keys with their values; --json: with their versions") { prefix };
-        list.SetAction((parsed, cancellation) => ListAsync(options, parsed, parsed.Escaped(prefix), cancellation));
+        list.SetAction((parsed, cancellationToken) => ListAsync(options, parsed, parsed.Escaped(prefix), cancellationToken));
         yield return list;
 
         var watch = new Command("watch", "Print changes as they happen, until Ctrl-C; --json: values in base64") { prefix };
-        watch.SetAction((parsed, cancellation) => WatchAsync(options, parsed, parsed.Escaped(prefix), cancellation));
+        watch.SetAction((parsed, cancellationToken) => WatchAsync(options, parsed, parsed.Escaped(prefix), cancellationToken));
         yield return watch;
 
-        yield return options.Requesting(new("locks", "Show a lock's holders and waiters") { key }, parsed =>
+        yield return options.WithRequest(new("locks", "Show a lock's holders and waiters") { key }, parsed =>
             (HttpMethod.Get, $"locks/{parsed.Escaped(key)}"));
     }
 
-    private static async Task<byte[]> InputAsync(CancellationToken cancellation)
+    private static async Task<byte[]> ReadStandardInputAsync(CancellationToken cancellationToken)
     {
         using var memory = new MemoryStream();
         await using var input = Console.OpenStandardInput();
-        await input.CopyToAsync(memory, cancellation);
+        await input.CopyToAsync(memory, cancellationToken);
         return memory.ToArray();
     }
 
@@ -71,23 +71,23 @@ internal static class KeyCommands
     /// Prints the matching keys with their values. Each value is read separately, so the listing is not an atomic snapshot.
     /// </summary>
     private static async Task<int> ListAsync(
-        ServerOptions options, ParseResult parsed, string prefix, CancellationToken cancellation)
+        ServerOptions options, ParseResult parsed, string prefix, CancellationToken cancellationToken)
     {
         using var servers = options.ServersOf(parsed);
         if (parsed.GetValue(options.AsJson))
         {
-            return await servers.ShowAsync(parsed, HttpMethod.Get, $"kv?prefix={prefix}", cancellation: cancellation);
+            return await servers.SendAndPrintAsync(parsed, HttpMethod.Get, $"kv?prefix={prefix}", cancellationToken: cancellationToken);
         }
 
         string? after = string.Empty;
         while (after is not null)
         {
             var keys = new List<string>();
-            var exit = await servers.ShowAsync(
-                parsed, HttpMethod.Get, $"kv?prefix={prefix}&after={after}", cancellation: cancellation, show: answer =>
+            var exit = await servers.SendAndPrintAsync(
+                parsed, HttpMethod.Get, $"kv?prefix={prefix}&after={after}", cancellationToken: cancellationToken, print: response =>
                 {
-                    keys.AddRange(answer.GetProperty("keys").EnumerateArray().Select(static key => TextIn(key, "key")));
-                    after = answer.GetProperty("truncated").GetBoolean() ? keys[^1] : null;
+                    keys.AddRange(response.GetProperty("keys").EnumerateArray().Select(static key => GetString(key, "key")));
+                    after = response.GetProperty("truncated").GetBoolean() ? keys[^1] : null;
                 });
             if (exit != ExitCode.Success)
             {
@@ -96,15 +96,15 @@ internal static class KeyCommands
 
             foreach (var key in keys)
             {
-                using var answer = await servers.SendAsync(HttpMethod.Get, $"kv?key={key}", cancellation: cancellation);
-                if (answer.IsSuccessStatusCode)
+                using var response = await servers.SendAsync(HttpMethod.Get, $"kv?key={key}", cancellationToken: cancellationToken);
+                if (response.IsSuccessStatusCode)
                 {
-                    var value = InText(await answer.Content.ReadAsByteArrayAsync(cancellation));
+                    var value = FormatValue(await response.Content.ReadAsByteArrayAsync(cancellationToken));
                     await parsed.Output().WriteLineAsync($"{key} = {value}");
                 }
-                else if (answer.StatusCode != HttpStatusCode.NotFound)
+                else if (response.StatusCode != HttpStatusCode.NotFound)
                 {
-                    return await FailedAsync(parsed, answer, cancellation);
+                    return await ReportErrorAsync(parsed, response, cancellationToken);
                 }
             }
         }
@@ -114,21 +114,21 @@ internal static class KeyCommands
 
     /// <summary>Reads the stream of server-sent events line by line, and prints each change as it arrives.</summary>
     private static async Task<int> WatchAsync(
-        ServerOptions options, ParseResult parsed, string prefix, CancellationToken cancellation)
+        ServerOptions options, ParseResult parsed, string prefix, CancellationToken cancellationToken)
     {
         using var servers = options.ServersOf(parsed);
-        using var answer = await servers.SendAsync(HttpMethod.Get, $"watch?prefix={prefix}", cancellation: cancellation);
-        if (!answer.IsSuccessStatusCode)
+        using var response = await servers.SendAsync(HttpMethod.Get, $"watch?prefix={prefix}", cancellationToken: cancellationToken);
+        if (!response.IsSuccessStatusCode)
         {
-            return await FailedAsync(parsed, answer, cancellation);
+            return await ReportErrorAsync(parsed, response, cancellationToken);
         }
 
         var (output, error) = (parsed.Output(), parsed.Error());
         try
         {
-            using var events = new StreamReader(await answer.Content.ReadAsStreamAsync(cancellation));
+            using var events = new StreamReader(await response.Content.ReadAsStreamAsync(cancellationToken));
             var kind = string.Empty;
-            while (await events.ReadLineAsync(cancellation) is { } line)
+            while (await events.ReadLineAsync(cancellationToken) is { } line)
             {
                 if (line.StartsWith(Event, StringComparison.Ordinal))
                 {
@@ -139,16 +139,16 @@ internal static class KeyCommands
                     using var change = JsonDocument.Parse(line[Data.Length..]);
                     if (kind is not ("put" or "delete"))
                     {
-                        await error.WriteLineAsync(TextIn(change.RootElement, "reason"));
+                        await error.WriteLineAsync(GetString(change.RootElement, "reason"));
                         return ExitCode.Failure;
                     }
 
                     await output.WriteLineAsync(
                         parsed.GetValue(options.AsJson) ? line[Data.Length..]
-                        : kind == "delete" ? $"{TextIn(change.RootElement, "key")} deleted"
-                        : $"{TextIn(change.RootElement, "key")} = "
-                            + InText(change.RootElement.GetProperty("value").GetBytesFromBase64()));
-                    await output.FlushAsync(cancellation);
+                        : kind == "delete" ? $"{GetString(change.RootElement, "key")} deleted"
+                        : $"{GetString(change.RootElement, "key")} = "
+                            + FormatValue(change.RootElement.GetProperty("value").GetBytesFromBase64()));
+                    await output.FlushAsync(cancellationToken);
                 }
             }
         }
@@ -162,14 +162,14 @@ internal static class KeyCommands
         return ExitCode.Failure;
     }
 
-    private static string TextIn(JsonElement element, string name) => element.GetProperty(name).GetString()!;
+    private static string GetString(JsonElement element, string name) => element.GetProperty(name).GetString()!;
 
     /// <summary>Formats a value for a single line. A binary or multi-line value is shown as its length.</summary>
-    private static string InText(byte[] value)
+    private static string FormatValue(byte[] value)
     {
         try
         {
-            var text = Strict.GetString(value);
+            var text = StrictUtf8.GetString(value);
             return text.Any(char.IsControl) ? $"({value.Length} bytes)" : text;
         }
         catch (DecoderFallbackException)
@@ -178,25 +178,25 @@ internal static class KeyCommands
         }
     }
 
-    private static async Task<int> FailedAsync(ParseResult parsed, HttpResponseMessage answer, CancellationToken cancellation)
+    private static async Task<int> ReportErrorAsync(ParseResult parsed, HttpResponseMessage response, CancellationToken cancellationToken)
     {
-        await parsed.Error().WriteAsync(await answer.Content.ReadAsStringAsync(cancellation));
+        await parsed.Error().WriteAsync(await response.Content.ReadAsStringAsync(cancellationToken));
         return ExitCode.Failure;
     }
 
     /// <summary>Copies a value's raw bytes to standard output.</summary>
     private static async Task<int> CopyAsync(
-        ServerOptions options, ParseResult parsed, string path, CancellationToken cancellation)
+        ServerOptions options, ParseResult parsed, string path, CancellationToken cancellationToken)
     {
         using var servers = options.ServersOf(parsed);
-        using var answer = await servers.SendAsync(HttpMethod.Get, path, cancellation: cancellation);
-        if (!answer.IsSuccessStatusCode)
+        using var response = await servers.SendAsync(HttpMethod.Get, path, cancellationToken: cancellationToken);
+        if (!response.IsSuccessStatusCode)
         {
-            return await FailedAsync(parsed, answer, cancellation);
+            return await ReportErrorAsync(parsed, response, cancellationToken);
         }
 
         await using var output = Console.OpenStandardOutput();
-        await answer.Content.CopyToAsync(output, cancellation);
+        await response.Content.CopyToAsync(output, cancellationToken);
         return ExitCode.Success;
     }
 }

@@ -15,23 +15,23 @@ internal static class LockCommand
     public static Command Create(ServerOptions options)
     {
         var name = new Argument<string>("name") { Description = "The lock's name, in a lock group (host.lock-groups)" };
-        var guarded = new Argument<string[]>("command")
+        var childCommand = new Argument<string[]>("command")
         {
             Description = "After --: the command and its arguments. RAFT_LOCK_TOKEN contains the fencing token",
             Arity = ArgumentArity.OneOrMore,
         };
-        var wait = CommandParts.Number("--wait", "Seconds to wait for the lock. Default: 0", 0, int.MaxValue);
-        var ttl = CommandParts.Number(
+        var wait = CommandHelpers.Number("--wait", "Seconds to wait for the lock. Default: 0", 0, int.MaxValue);
+        var ttl = CommandHelpers.Number(
             "--ttl", $"Seconds until the lock expires if this machine fails. Default: {DefaultTimeToLive}", 1, int.MaxValue);
         var command = new Command(Name, "NAME -- COMMAND: run a command while holding a lock; kill it if the lock is lost")
         {
-            name, guarded, wait, ttl,
+            name, childCommand, wait, ttl,
         };
-        return command.Does(async parsed =>
+        return command.WithAction(async parsed =>
         {
             // Require --, because the parser would otherwise treat the child command's options as our own.
-            var words = parsed.GetRequiredValue(guarded);
-            if (parsed.Tokens.SkipWhile(static token => token.Type != TokenType.DoubleDash).Count() != words.Length + 1)
+            var commandLine = parsed.GetRequiredValue(childCommand);
+            if (parsed.Tokens.SkipWhile(static token => token.Type != TokenType.DoubleDash).Count() != commandLine.Length + 1)
             {
                 throw new UsageException("use lock NAME -- COMMAND, such as lock backup -- ./backup.sh /data");
             }
@@ -45,7 +45,7 @@ internal static class LockCommand
                 return ExitCode.Failure;
             }
 
-            var exit = await RunWhileHeldAsync(held, words, parsed.Error());
+            var exit = await RunWhileHeldAsync(held, commandLine, parsed.Error());
             await held.ReleaseAsync();
             return exit;
         });
@@ -55,7 +55,7 @@ internal static class LockCommand
     {
         var start = new ProcessStartInfo(command[0], command.Skip(1)) { UseShellExecute = false };
         start.Environment["RAFT_LOCK_TOKEN"] = held.Token.ToString(CultureInfo.InvariantCulture);
-        using var process = new GuardedProcess(start);
+        using var process = new SupervisedProcess(start);
         try
         {
             process.Start();
@@ -69,7 +69,7 @@ internal static class LockCommand
         // Even if this process is asked to terminate, the lock is released only after the command has exited.
         using var ended = new CancellationTokenSource();
         var lost = held.RenewAsync(ended.Token);
-        var exit = process.ExitAsync();
+        var exit = process.WaitForExitAsync();
         if (await Task.WhenAny(exit, lost) == lost)
         {
             // The command is unsafe to run without the lock, so it gets no grace period.

@@ -13,38 +13,38 @@ internal static class MemberCommands
             Description = "Proceed even if the address is unreachable, the remaining servers would have no quorum, or the "
                 + "server still holds partition replicas",
         };
-        var previous = CommandParts.Number("--previous", "Only if the current configuration has this index", least: 0);
+        var previous = CommandHelpers.Number("--previous", "Only if the current configuration has this index", min: 0);
         var id = new Argument<string>("id") { Description = "A server's id, such as n4" };
         var address = new Argument<string>("address") { Description = "The address at which peers reach the server, HOST:PORT" };
         var isNonvoter = new Option<bool>("--nonvoter") { Description = "Add the server as a nonvoter" };
         var inAllGroups = new Option<bool>("--all-groups") { Description = "Apply the change to every group of the process; safe to repeat" };
         var member = new Command("member", "Show and change the members")
         {
-            options.Requesting(new("list", "Show the members"), List),
-            Changing(new("add", "Add a running server") { id, address, isNonvoter, previous, force }, parsed => (
+            options.WithRequest(new("list", "Show the members"), List),
+            MembershipChange(new("add", "Add a running server") { id, address, isNonvoter, previous, force }, parsed => (
                 HttpMethod.Put,
                 $"members/{parsed.Escaped(id)}?address={parsed.Escaped(address)}"
                     + (parsed.GetValue(isNonvoter) ? "&suffrage=nonvoter" : string.Empty) + Conditions(parsed))),
-            Changing(new("remove", "Remove a server") { id, previous, force }, parsed =>
+            MembershipChange(new("remove", "Remove a server") { id, previous, force }, parsed =>
                 (HttpMethod.Delete, $"members/{parsed.Escaped(id)}?{Conditions(parsed)}")),
-            Changing(new("promote", "Promote a nonvoter to a voter") { id, previous }, parsed =>
+            MembershipChange(new("promote", "Promote a nonvoter to a voter") { id, previous }, parsed =>
                 (HttpMethod.Post, $"members/{parsed.Escaped(id)}/promote?{Conditions(parsed)}")),
-            Changing(new("demote", "Demote a voter to a nonvoter") { id, previous, force }, parsed =>
+            MembershipChange(new("demote", "Demote a voter to a nonvoter") { id, previous, force }, parsed =>
                 (HttpMethod.Post, $"members/{parsed.Escaped(id)}/demote?{Conditions(parsed)}")),
             Transfer(options),
         };
-        return [options.Requesting(member, List), Transfer(options)];
+        return [options.WithRequest(member, List), Transfer(options)];
 
         static (HttpMethod, string) List(ParseResult parsed) => (HttpMethod.Get, "members");
 
-        Command Changing(Command command, Func<ParseResult, (HttpMethod Method, string Path)> request)
+        Command MembershipChange(Command command, Func<ParseResult, (HttpMethod Method, string Path)> request)
         {
             command.Add(inAllGroups);
-            command.SetAction(async (parsed, cancellation) =>
+            command.SetAction(async (parsed, cancellationToken) =>
             {
                 if (!parsed.GetValue(inAllGroups))
                 {
-                    return await options.RequestAsync(parsed, request(parsed), patience: null, cancellation);
+                    return await options.RequestAsync(parsed, request(parsed), timeout: null, cancellationToken);
                 }
 
                 if (parsed.GetValue(previous) is not null)
@@ -52,14 +52,14 @@ internal static class MemberCommands
                     throw new UsageException("--previous refers to one group's log, so it cannot be combined with --all-groups");
                 }
 
-                var (change, gone) = (request(parsed), ConfigurationRules.NoMember(parsed.GetRequiredValue(id)));
-                using var groups = new AllGroups(options.UrlsOf(parsed), ServerOptions.ChangeTime);
+                var (change, notMemberError) = (request(parsed), ConfigurationRules.NotAMemberMessage(parsed.GetRequiredValue(id)));
+                using var groups = new AllGroupsMembershipChange(options.UrlsOf(parsed), ServerOptions.MembershipChangeTimeout);
                 return await groups.ChangeAsync(
                     parsed,
                     change,
-                    refusal => change.Method == HttpMethod.Delete && refusal.Contains(gone, StringComparison.Ordinal),
+                    refusal => change.Method == HttpMethod.Delete && refusal.Contains(notMemberError, StringComparison.Ordinal),
                     parsed.GetValue(options.AsJson),
-                    cancellation);
+                    cancellationToken);
             });
             return command;
         }
@@ -76,7 +76,7 @@ internal static class MemberCommands
             Description = "The new leader. Default: the most up-to-date follower",
             Arity = ArgumentArity.ZeroOrOne,
         };
-        return options.Requesting(new("transfer", "Transfer leadership to another server") { successor }, parsed =>
+        return options.WithRequest(new("transfer", "Transfer leadership to another server") { successor }, parsed =>
             (HttpMethod.Post, parsed.GetValue(successor) is { } to ? $"leader?to={Uri.EscapeDataString(to)}" : "leader"));
     }
 }

@@ -17,20 +17,20 @@ internal static class PartitionCommands
         use.AcceptOnlyFromAmong(PartitionEndpoints.Uses);
         var command = new Command("partitions", "Show and change an application's partitions")
         {
-            options.Requesting(new("split", "Move half of a partition's slots to a new partition") { id }, parsed =>
+            options.WithRequest(new("split", "Move half of a partition's slots to a new partition") { id }, parsed =>
                 (HttpMethod.Post, $"partitions/{parsed.GetValue(id)}/split")),
-            options.Requesting(new("merge", "Move all of a partition's slots to another partition") { id, target }, parsed =>
+            options.WithRequest(new("merge", "Move all of a partition's slots to another partition") { id, target }, parsed =>
                 (HttpMethod.Post, $"partitions/{parsed.GetValue(id)}/merge?into={parsed.GetValue(target)}")),
-            options.Requesting(new("cancel", "Cancel a split or merge; slots that have already moved are not moved back"), static _ =>
+            options.WithRequest(new("cancel", "Cancel a split or merge; slots that have already moved are not moved back"), static _ =>
                 (HttpMethod.Post, "partitions/cancel")),
-            options.Requesting(new("use", "Drain a server of leaders or replicas, or return it to full use") { server, use }, parsed =>
+            options.WithRequest(new("use", "Drain a server of leaders or replicas, or return it to full use") { server, use }, parsed =>
                 (HttpMethod.Put, $"partitions/servers/{parsed.Escaped(server)}?use={parsed.Escaped(use)}")),
         };
-        command.SetAction(async (parsed, cancellation) =>
+        command.SetAction(async (parsed, cancellationToken) =>
         {
             using var servers = options.ServersOf(parsed);
             Action<JsonElement>? show = parsed.GetValue(options.AsJson) ? null : status => Show(parsed, status);
-            return await servers.ShowAsync(parsed, HttpMethod.Get, "partitions", show, cancellation: cancellation);
+            return await servers.SendAndPrintAsync(parsed, HttpMethod.Get, "partitions", show, cancellationToken: cancellationToken);
         });
         return command;
     }

@@ -7,9 +7,9 @@ namespace Raft.Host.CommandLine;
 /// <summary>Finds and signals Unix processes together with their descendants.</summary>
 internal static class ProcessTree
 {
-    private const int KillNow = 9;
-    private const int Continue = 18;
-    private const int Stop = 19;
+    private const int SigKill = 9;
+    private const int SigCont = 18;
+    private const int SigStop = 19;
 
     /// <summary>
     /// Sends a signal to a process and all its descendants. Descendants are found through <c>/proc</c>, so outside Linux only
@@ -33,7 +33,7 @@ internal static class ProcessTree
             foreach (var member in found)
             {
                 members.Add(member.Id, member);
-                _ = Send(member.Id, Stop);
+                _ = Send(member.Id, SigStop);
             }
 
             found = [.. Read().Where(member => members.ContainsKey(member.Parent) && !members.ContainsKey(member.Id))];
@@ -47,7 +47,7 @@ internal static class ProcessTree
 
         foreach (var member in members.Keys)
         {
-            _ = Send(member, Continue);
+            _ = Send(member, SigCont);
         }
     }
 
@@ -61,7 +61,7 @@ internal static class ProcessTree
     {
         foreach (var member in Running(members))
         {
-            _ = Send(member.Id, KillNow);
+            _ = Send(member.Id, SigKill);
         }
     }
 

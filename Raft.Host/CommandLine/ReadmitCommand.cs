@@ -20,7 +20,7 @@ internal static class ReadmitCommand
 
     public static Command Create(IReadOnlyDictionary<string, string> environment)
     {
-        var yes = CommandParts.Yes();
+        var yes = CommandHelpers.Yes();
         return StoppedServerCommand.Create(
             new("readmit", "Readmit a stopped server that detected a safety violation") { yes },
             environment,

@@ -29,9 +29,9 @@ internal static class RecoverCommand
 
     public static Command Create(IReadOnlyDictionary<string, string> environment)
     {
-        var servers = CommandParts.Filled<string>("--servers", "The new configuration: n1@host:port,...");
-        var peers = CommandParts.Filled<string>("--peers", "A JSON file with the new configuration, instead of --servers");
-        var yes = CommandParts.Yes();
+        var servers = CommandHelpers.NonEmpty<string>("--servers", "The new configuration: n1@host:port,...");
+        var peers = CommandHelpers.NonEmpty<string>("--peers", "A JSON file with the new configuration, instead of --servers");
+        var yes = CommandHelpers.Yes();
         var command = new Command("recover", "Force a new configuration on a stopped server after the permanent loss of a majority")
         {
             servers, peers, yes,
@@ -54,8 +54,8 @@ internal static class RecoverCommand
     {
         using var server = StoppedServerCommand.Open(config);
         var report = server.Read();
-        var plan = RecoveryPlan.Make(server.Server, report, next);
-        await output.WriteLineAsync(Text(server, report, plan));
+        var plan = RecoveryPlan.Create(server.Server, report, next);
+        await output.WriteLineAsync(FormatPlan(server, report, plan));
         if (!isConfirmed)
         {
             await output.WriteLineAsync(Warning);
@@ -76,7 +76,7 @@ internal static class RecoverCommand
     {
         try
         {
-            var servers = JsonSerializer.Deserialize<List<PeerLine>>(File.ReadAllText(file), JsonSerializerOptions.Web) ?? [];
+            var servers = JsonSerializer.Deserialize<List<PeerEntry>>(File.ReadAllText(file), JsonSerializerOptions.Web) ?? [];
             return new Configuration([.. servers.Select(static server => new Server(
                 new ServerId(server.Id),
                 Address.TryParse(server.Address, out var address) && address.Host is not null && address.Port is not null
@@ -102,15 +102,15 @@ internal static class RecoverCommand
         return RaftSettings.Create(EnvironmentOverrides.Apply(config, variables)).InitialConfiguration;
     }
 
-    private static string Text(StoppedServer server, JournalReport report, RecoveryPlan plan) => string.Create(
+    private static string FormatPlan(StoppedServer server, JournalReport report, RecoveryPlan plan) => string.Create(
         CultureInfo.InvariantCulture,
         $"""
-        server   {server.Server} of group {server.Group}, {server.Place}
+        server   {server.Server} of group {server.Group}, {server.Location}
         log      ends with entry {report.LastIndex} of term {report.LastTerm}
         before   {plan.Before.Configuration} (entry {plan.Before.Index})
         after    {plan.Next} (entry {plan.Index})
         term     {plan.TermBefore}, then {plan.Term}
         """);
 
-    private sealed record PeerLine(string Id, string Address, string? Suffrage);
+    private sealed record PeerEntry(string Id, string Address, string? Suffrage);
 }

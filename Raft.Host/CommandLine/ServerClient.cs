@@ -41,7 +41,7 @@ internal static class ServerClient
                 [X509CertificateLoader.LoadPkcs12FromFile(file, Variable(PasswordVariable))]);
         }
 
-        var client = new HttpClient(new OwnAnswers(new SocketsHttpHandler { SslOptions = tls })) { Timeout = timeout };
+        var client = new HttpClient(new RaftResponseGuard(new SocketsHttpHandler { SslOptions = tls })) { Timeout = timeout };
         if (Variable(EnvironmentOverrides.TokenVariable) is { } token)
         {
             client.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Bearer", token);
@@ -68,26 +68,26 @@ internal static class ServerClient
     /// Rejects responses that come from the surrounding application rather than from the Raft endpoints. A login page or
     /// fallback page has status 200, so a command would otherwise report success although nothing was done.
     /// </summary>
-    private sealed class OwnAnswers(HttpMessageHandler inner) : DelegatingHandler(inner)
+    private sealed class RaftResponseGuard(HttpMessageHandler inner) : DelegatingHandler(inner)
     {
         protected override async Task<HttpResponseMessage> SendAsync(
             HttpRequestMessage request, CancellationToken cancellationToken)
         {
-            var answer = await base.SendAsync(request, cancellationToken);
-            var type = answer.Content.Headers.ContentType?.MediaType;
-            if (type != "text/html" && (type is not null || answer.IsSuccessStatusCode))
+            var response = await base.SendAsync(request, cancellationToken);
+            var type = response.Content.Headers.ContentType?.MediaType;
+            if (type != "text/html" && (type is not null || response.IsSuccessStatusCode))
             {
-                return answer;
+                return response;
             }
 
-            using (answer)
+            using (response)
             {
                 throw new HttpRequestException(
-                    $"{request.RequestUri} returned {(int)answer.StatusCode} with "
+                    $"{request.RequestUri} returned {(int)response.StatusCode} with "
                     + $"{(type is null ? "no content" : "a web page")}, which is not a response of the Raft endpoints; an "
                     + $"application's URL must include the MapRaft prefix, such as /raft",
                     inner: null,
-                    answer.StatusCode);
+                    response.StatusCode);
             }
         }
     }

@@ -9,18 +9,18 @@ namespace Raft.Host.CommandLine;
 internal sealed class ServerOptions(IReadOnlyDictionary<string, string> environment)
 {
     private const string Variable = EnvironmentOverrides.UrlVariable;
-    private const string Here = "http://127.0.0.1:8080";
+    private const string DefaultUrl = "http://127.0.0.1:8080";
 
     // The command waits slightly longer than the server, so that it receives the server's own timeout error with its reason.
     private static readonly TimeSpan Margin = TimeSpan.FromSeconds(5);
 
     /// <summary>The client-side timeout for a membership change.</summary>
-    public static TimeSpan ChangeTime => MemberEndpoints.Patience + Margin;
+    public static TimeSpan MembershipChangeTimeout => MemberEndpoints.ChangeTimeout + Margin;
 
     public Option<string[]> Urls { get; } = new("--url", "-u")
     {
         Description = $"The URL of a server, or of one of its groups: http://10.0.0.1:8080/groups/locks. Give several to fail "
-            + $"over if a server is down. Default: {Variable} (separated by spaces), or {Here}",
+            + $"over if a server is down. Default: {Variable} (separated by spaces), or {DefaultUrl}",
         Arity = ArgumentArity.OneOrMore,
     };
 
@@ -31,9 +31,9 @@ internal sealed class ServerOptions(IReadOnlyDictionary<string, string> environm
     {
         command.Add(Urls);
         command.Add(AsJson);
-        foreach (var below in command.Subcommands)
+        foreach (var subcommand in command.Subcommands)
         {
-            AddTo(below);
+            AddTo(subcommand);
         }
     }
 
@@ -43,34 +43,34 @@ internal sealed class ServerOptions(IReadOnlyDictionary<string, string> environm
     {
         var (source, texts) = parsed.All(Urls) is [_, ..] given
             ? (Urls.Name, given)
-            : (Variable, environment.GetValueOrDefault(Variable, Here).Split(' ', StringSplitOptions.RemoveEmptyEntries));
+            : (Variable, environment.GetValueOrDefault(Variable, DefaultUrl).Split(' ', StringSplitOptions.RemoveEmptyEntries));
         return
         [
-            .. texts.DefaultIfEmpty(Here).Select(text =>
+            .. texts.DefaultIfEmpty(DefaultUrl).Select(text =>
                 Uri.TryCreate(text.TrimEnd('/') + "/", UriKind.Absolute, out var url) && url.Scheme is "http" or "https"
                     ? url
-                    : throw new UsageException($"{source} '{text}' is not a URL such as {Here}")),
+                    : throw new UsageException($"{source} '{text}' is not a URL such as {DefaultUrl}")),
         ];
     }
 
-    public Servers ServersOf(ParseResult parsed) => new(UrlsOf(parsed));
+    public FailoverHttpClient ServersOf(ParseResult parsed) => new(UrlsOf(parsed));
 
     /// <summary>Sets a command's action to send one request and print the response.</summary>
     /// <param name="command">The command, with its arguments and options.</param>
     /// <param name="request">Builds the request from the parsed command line.</param>
-    /// <param name="patience">The server-side timeout; null for that of a membership change.</param>
-    public Command Requesting(
-        Command command, Func<ParseResult, (HttpMethod Method, string Path)> request, TimeSpan? patience = null)
+    /// <param name="timeout">The server-side timeout; null for that of a membership change.</param>
+    public Command WithRequest(
+        Command command, Func<ParseResult, (HttpMethod Method, string Path)> request, TimeSpan? timeout = null)
     {
-        command.SetAction((parsed, cancellation) => RequestAsync(parsed, request(parsed), patience, cancellation));
+        command.SetAction((parsed, cancellationToken) => RequestAsync(parsed, request(parsed), timeout, cancellationToken));
         return command;
     }
 
     /// <summary>Sends a single request, and prints the response.</summary>
     public async Task<int> RequestAsync(
-        ParseResult parsed, (HttpMethod Method, string Path) request, TimeSpan? patience, CancellationToken cancellation)
+        ParseResult parsed, (HttpMethod Method, string Path) request, TimeSpan? timeout, CancellationToken cancellationToken)
     {
-        using var servers = new Servers(UrlsOf(parsed), patience + Margin ?? ChangeTime);
-        return await servers.ShowAsync(parsed, request.Method, request.Path, cancellation: cancellation);
+        using var servers = new FailoverHttpClient(UrlsOf(parsed), timeout + Margin ?? MembershipChangeTimeout);
+        return await servers.SendAndPrintAsync(parsed, request.Method, request.Path, cancellationToken: cancellationToken);
     }
 }

@@ -6,17 +6,17 @@ namespace Raft.Host.CommandLine;
 
 /// <summary>An HTTP client for a list of servers. Each request goes to the first reachable server.</summary>
 /// <param name="urls">The servers' URLs.</param>
-/// <param name="patience">The timeout for receiving the response headers; null for no timeout.</param>
-internal sealed class Servers(ImmutableArray<Uri> urls, TimeSpan? patience = null) : IDisposable
+/// <param name="timeout">The timeout for receiving the response headers; null for no timeout.</param>
+internal sealed class FailoverHttpClient(ImmutableArray<Uri> urls, TimeSpan? timeout = null) : IDisposable
 {
-    private readonly HttpClient _client = ServerClient.Create(patience ?? Timeout.InfiniteTimeSpan);
+    private readonly HttpClient _client = ServerClient.Create(timeout ?? Timeout.InfiniteTimeSpan);
 
     /// <summary>Returns the URL of the first server that responds.</summary>
     /// <exception cref="HttpRequestException">No server responded.</exception>
-    public async Task<Uri> ReachableAsync()
+    public async Task<Uri> FindReachableAsync()
     {
-        using var answer = await SendAsync(HttpMethod.Get, "health/live");
-        return new Uri(answer.RequestMessage!.RequestUri!, "..");
+        using var response = await SendAsync(HttpMethod.Get, "health/live");
+        return new Uri(response.RequestMessage!.RequestUri!, "..");
     }
 
     /// <summary>
@@ -24,16 +24,16 @@ internal sealed class Servers(ImmutableArray<Uri> urls, TimeSpan? patience = nul
     /// </summary>
     /// <exception cref="HttpRequestException">No server could be reached; the message lists each failure.</exception>
     public async Task<HttpResponseMessage> SendAsync(
-        HttpMethod method, string path, byte[]? body = null, CancellationToken cancellation = default)
+        HttpMethod method, string path, byte[]? body = null, CancellationToken cancellationToken = default)
     {
         var reasons = new List<string>();
         foreach (var url in urls)
         {
             try
             {
-                using var request = new HttpRequestMessage(method, Locate(url, path));
+                using var request = new HttpRequestMessage(method, Resolve(url, path));
                 request.Content = body is null ? null : new ByteArrayContent(body);
-                return await _client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellation);
+                return await _client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellationToken);
             }
             catch (HttpRequestException failure)
                 when (method == HttpMethod.Get || failure.HttpRequestError is HttpRequestError.ConnectionError
@@ -54,34 +54,34 @@ internal sealed class Servers(ImmutableArray<Uri> urls, TimeSpan? patience = nul
     /// <param name="parsed">The parsed command line, which provides the output writers.</param>
     /// <param name="method">The HTTP method.</param>
     /// <param name="path">The path and query string.</param>
-    /// <param name="show">Prints a successful response; null to print it verbatim.</param>
+    /// <param name="print">Prints a successful response; null to print it verbatim.</param>
     /// <param name="body">The request body.</param>
-    /// <param name="cancellation">Cancels the request.</param>
-    public async Task<int> ShowAsync(
+    /// <param name="cancellationToken">Cancels the request.</param>
+    public async Task<int> SendAndPrintAsync(
         ParseResult parsed,
         HttpMethod method,
         string path,
-        Action<JsonElement>? show = null,
+        Action<JsonElement>? print = null,
         byte[]? body = null,
-        CancellationToken cancellation = default)
+        CancellationToken cancellationToken = default)
     {
-        using var answer = await SendAsync(method, path, body, cancellation);
-        var text = await answer.Content.ReadAsStringAsync(cancellation);
+        using var response = await SendAsync(method, path, body, cancellationToken);
+        var text = await response.Content.ReadAsStringAsync(cancellationToken);
         var (output, error) = (parsed.Output(), parsed.Error());
-        if (!answer.IsSuccessStatusCode)
+        if (!response.IsSuccessStatusCode)
         {
             await error.WriteAsync(text);
             return ExitCode.Failure;
         }
 
-        if (show is null)
+        if (print is null)
         {
             await output.WriteAsync(text);
         }
         else
         {
             using var json = JsonDocument.Parse(text);
-            show(json.RootElement);
+            print(json.RootElement);
         }
 
         return ExitCode.Success;
@@ -93,6 +93,6 @@ internal sealed class Servers(ImmutableArray<Uri> urls, TimeSpan? patience = nul
     /// Resolves a path against a base URL. A path with a leading slash addresses the process rather than a group. It stays
     /// under the application's prefix, because the same path at the root may belong to the application.
     /// </summary>
-    private static Uri Locate(Uri url, string path) =>
+    private static Uri Resolve(Uri url, string path) =>
         new(url, !path.StartsWith('/') ? path : (url.Segments is [.., "groups/", _] ? "../.." : ".") + path);
 }

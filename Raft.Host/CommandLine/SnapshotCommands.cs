@@ -17,17 +17,17 @@ internal static class SnapshotCommands
     public static Command Create(ServerOptions options)
     {
         var from = new Option<string?>("--from") { Description = "The group that the file was exported from, if it is a different one" };
-        var yes = CommandParts.Yes();
+        var yes = CommandHelpers.Yes();
         var stale = new Option<bool>("--stale")
         {
             Description = "Accept a state that may lack acknowledged writes: without a leader, or from a server of version 0.1.0",
         };
         return new Command("snapshot", "Take, export, import and check snapshots")
         {
-            options.Requesting(
+            options.WithRequest(
                 new("take", "Take a snapshot on the server"),
                 static _ => (HttpMethod.Post, "snapshots"),
-                SnapshotEndpoints.Patience),
+                SnapshotEndpoints.SnapshotTimeout),
             WithFile(new("export", "Export the group's state to a file") { stale }, (parsed, name) =>
                 CopyAsync(options, parsed, (client, progress) =>
                     ExportAsync(client, name, parsed.GetValue(stale), parsed, progress))),
@@ -43,7 +43,7 @@ internal static class SnapshotCommands
     {
         var file = new Argument<string>("file");
         command.Add(file);
-        return command.Does(async parsed =>
+        return command.WithAction(async parsed =>
         {
             var name = parsed.GetValue(file) is { Length: > 0 } given ? given : throw new UsageException("a file name is required");
             try
@@ -97,7 +97,7 @@ internal static class SnapshotCommands
     {
         using var servers = options.ServersOf(parsed);
         using var client = ServerClient.Create(Timeout.InfiniteTimeSpan);
-        client.BaseAddress = await servers.ReachableAsync();
+        client.BaseAddress = await servers.FindReachableAsync();
         try
         {
             return parsed.Output() != Console.Out || Console.IsOutputRedirected
@@ -105,14 +105,14 @@ internal static class SnapshotCommands
                 : await AnsiConsole.Progress()
                     .AutoClear(true)
                     .Columns(new SpinnerColumn(), new ProgressBarColumn(), new PercentageColumn(), new RemainingTimeColumn())
-                    .StartAsync(progress => copy(client, Moving(progress.AddTask("copying"))));
+                    .StartAsync(progress => copy(client, ReportTo(progress.AddTask("copying"))));
         }
         catch (HttpRequestException failure)
         {
             throw new HttpRequestException($"{client.BaseAddress}: {failure.GetBaseException().Message}", failure);
         }
 
-        static Action<long, long?> Moving(ProgressTask bar) =>
+        static Action<long, long?> ReportTo(ProgressTask bar) =>
             (done, all) => (bar.IsIndeterminate, bar.MaxValue, bar.Value) = (all is null, all ?? done + 1, done);
     }
 
@@ -134,25 +134,25 @@ internal static class SnapshotCommands
         }
 
         // Delete and recreate the file, so that an existing symbolic link is not followed.
-        var part = $"{file}.part";
-        File.Delete(part);
+        var temporaryFile = $"{file}.part";
+        File.Delete(temporaryFile);
         try
         {
             SnapshotFileHead head;
-            await using (var written = new FileStream(part, FileMode.CreateNew, FileAccess.ReadWrite))
+            await using (var written = new FileStream(temporaryFile, FileMode.CreateNew, FileAccess.ReadWrite))
             {
-                await using (var copied = new CountedStream(written, response.Content.Headers.ContentLength, progress))
+                await using (var copied = new ProgressStream(written, response.Content.Headers.ContentLength, progress))
                 {
                     await response.Content.CopyToAsync(copied);
                 }
 
                 await written.FlushAsync();
-                DurableFile.Sync(written.SafeFileHandle, part);
+                DurableFile.Sync(written.SafeFileHandle, temporaryFile);
                 written.Position = 0;
                 head = await VerifyBackupAsync(written);
             }
 
-            File.Move(part, file);
+            File.Move(temporaryFile, file);
             DurableDirectory.Sync(Path.GetDirectoryName(Path.GetFullPath(file))!);
             await parsed.Output().WriteLineAsync(
                 $"{file}: the state of group {head.Group} at entry {head.Content.Index}, {head.Content.Bytes} bytes");
@@ -160,7 +160,7 @@ internal static class SnapshotCommands
         }
         finally
         {
-            File.Delete(part);
+            File.Delete(temporaryFile);
         }
     }
 
@@ -219,7 +219,7 @@ internal static class SnapshotCommands
         }
 
         file.Position = 0;
-        using var content = new StreamContent(new CountedStream(file, file.Length, progress));
+        using var content = new StreamContent(new ProgressStream(file, file.Length, progress));
         var target = "snapshots/latest" + (from is not null ? $"?from={Uri.EscapeDataString(from)}" : string.Empty);
         using var response = await client.PutAsync(target, content);
         if (!response.IsSuccessStatusCode)

@@ -14,16 +14,16 @@ internal static class StatusCommand
     {
         var watch = new Option<bool>("--watch", "-w") { Description = "Refresh until Ctrl-C" };
         var command = new Command("status", "Show the group's servers, its leader and the replication progress") { watch };
-        command.SetAction(async (parsed, cancellation) =>
+        command.SetAction(async (parsed, cancellationToken) =>
         {
             using var servers = options.ServersOf(parsed);
             var console = ConsoleOf(parsed);
             return parsed.GetValue(options.AsJson)
-                ? await servers.ShowAsync(parsed, HttpMethod.Get, "dashboard", cancellation: cancellation)
+                ? await servers.SendAndPrintAsync(parsed, HttpMethod.Get, "dashboard", cancellationToken: cancellationToken)
                 : parsed.GetValue(watch)
-                    ? await WatchAsync(servers, console, cancellation)
-                    : await servers.ShowAsync(
-                        parsed, HttpMethod.Get, "dashboard", Show, cancellation: cancellation);
+                    ? await WatchAsync(servers, console, cancellationToken)
+                    : await servers.SendAndPrintAsync(
+                        parsed, HttpMethod.Get, "dashboard", Show, cancellationToken: cancellationToken);
 
             void Show(JsonElement status) => console.Write(TableOf(status));
         });
@@ -40,18 +40,18 @@ internal static class StatusCommand
                 Out = new AnsiConsoleOutput(output),
             });
 
-    private static async Task<int> WatchAsync(Servers servers, IAnsiConsole console, CancellationToken cancellation)
+    private static async Task<int> WatchAsync(FailoverHttpClient servers, IAnsiConsole console, CancellationToken cancellationToken)
     {
         await console.Live(new Text("…")).StartAsync(async live =>
         {
-            while (!cancellation.IsCancellationRequested)
+            while (!cancellationToken.IsCancellationRequested)
             {
                 try
                 {
-                    using var answer = await servers.SendAsync(HttpMethod.Get, "dashboard", cancellation: cancellation);
-                    var text = await answer.Content.ReadAsStringAsync(cancellation);
+                    using var response = await servers.SendAsync(HttpMethod.Get, "dashboard", cancellationToken: cancellationToken);
+                    var text = await response.Content.ReadAsStringAsync(cancellationToken);
                     using var status = JsonDocument.Parse(text);
-                    live.UpdateTarget(answer.IsSuccessStatusCode
+                    live.UpdateTarget(response.IsSuccessStatusCode
                         ? TableOf(status.RootElement)
                         : new Text(OneLine.Of(status.RootElement.GetProperty("error").GetString()!)));
                 }
@@ -64,7 +64,7 @@ internal static class StatusCommand
                     break;
                 }
 
-                await Task.WhenAny(Task.Delay(Interval, cancellation));
+                await Task.WhenAny(Task.Delay(Interval, cancellationToken));
             }
         });
         return ExitCode.Success;
@@ -86,10 +86,10 @@ internal static class StatusCommand
             table.AddRow(new[]
             {
                 Text(member, "id"),
-                InWords(role, member.GetProperty("votes").GetBoolean()),
-                InText(match),
-                match is { } index ? InText(Math.Max(0, commit - index)) : "?",
-                role == "leader" ? "" : contact is { } time ? $"{InText(time)} ms" : "none",
+                DescribeRole(role, member.GetProperty("votes").GetBoolean()),
+                FormatNumber(match),
+                match is { } index ? FormatNumber(Math.Max(0, commit - index)) : "?",
+                role == "leader" ? "" : contact is { } time ? $"{FormatNumber(time)} ms" : "none",
                 Text(member, "address")?.Split('@')[^1],
             }.Select(static cell => Markup.Escape(cell ?? string.Empty)).ToArray());
         }
@@ -99,14 +99,14 @@ internal static class StatusCommand
             : table;
     }
 
-    private static string? InWords(string? role, bool votes) => role switch
+    private static string? DescribeRole(string? role, bool votes) => role switch
     {
         "silent" => "not responding",
         "follower" when !votes => "nonvoter",
         _ => role,
     };
 
-    private static string InText(long? number) => number?.ToString(CultureInfo.InvariantCulture) ?? "?";
+    private static string FormatNumber(long? number) => number?.ToString(CultureInfo.InvariantCulture) ?? "?";
 
     private static string? Text(JsonElement json, string name) =>
         json.TryGetProperty(name, out var value) ? value.GetString() : null;

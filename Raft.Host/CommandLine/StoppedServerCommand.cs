@@ -18,9 +18,9 @@ internal static class StoppedServerCommand
     public static Command Create(
         Command command, IReadOnlyDictionary<string, string> environment, Func<ParseResult, Config, Task<int>> run)
     {
-        var files = CommandParts.ConfigFiles();
+        var files = CommandHelpers.ConfigFiles();
         command.Add(files);
-        return command.Does(parsed =>
+        return command.WithAction(parsed =>
         {
             var config = NodeConfiguration.WithFiles(NodeConfiguration.Defaults(), parsed.All(files));
             return run(parsed, EnvironmentOverrides.Apply(config, environment).WithFallback(RaftSettings.DefaultConfig()));

@@ -20,10 +20,10 @@ internal static class SupportCommands
     {
         var level = new Option<string?>("--level") { Description = "Set the minimum log level" };
         level.AcceptOnlyFromAmong("debug", "info", "warning", "error");
-        yield return options.Requesting(
+        yield return options.WithRequest(
             new("log", "Print the last lines of a server's log, or set its level") { level }, parsed =>
                 parsed.GetValue(level) is { } wanted ? (HttpMethod.Put, $"/log?level={wanted}") : (HttpMethod.Get, "/log"));
-        yield return options.Requesting(
+        yield return options.WithRequest(
             new("settings", "Print a server's settings, with secrets hidden"), static _ =>
                 (HttpMethod.Get, "/settings"));
 
@@ -34,40 +34,40 @@ internal static class SupportCommands
         {
             file,
         };
-        bundle.SetAction((parsed, cancellation) => BundleAsync(options, parsed, parsed.GetRequiredValue(file), cancellation));
+        bundle.SetAction((parsed, cancellationToken) => BundleAsync(options, parsed, parsed.GetRequiredValue(file), cancellationToken));
         yield return bundle;
 
         var index = new Argument<long>("index") { Description = "The entry's index, as reported by status" };
         var term = new Argument<long>("term") { Description = "The entry's term" };
         yield return new Command("entry", "Repair a group whose state machines cannot apply a command")
         {
-            options.Requesting(new("skip", "Skip the command on all replicas") { index, term }, parsed =>
+            options.WithRequest(new("skip", "Skip the command on all replicas") { index, term }, parsed =>
                 (HttpMethod.Post, $"entries/{parsed.GetValue(index)}/skip?term={parsed.GetValue(term)}")),
         };
     }
 
     private static async Task<int> BundleAsync(
-        ServerOptions options, ParseResult parsed, string file, CancellationToken cancellation)
+        ServerOptions options, ParseResult parsed, string file, CancellationToken cancellationToken)
     {
         var urls = options.UrlsOf(parsed);
         foreach (var url in urls)
         {
-            await RequireSingleServerAsync(url, cancellation);
+            await RequireSingleServerAsync(url, cancellationToken);
         }
 
         await using var written = new FileStream(file, FileMode.CreateNew);
         await using var bundle = new ZipArchive(written, ZipArchiveMode.Create);
         foreach (var url in urls)
         {
-            using var server = new Servers([url]);
+            using var server = new FailoverHttpClient([url]);
             foreach (var (name, path) in Parts)
             {
-                await using var part = await bundle.CreateEntry($"{url.Host}-{url.Port}/{name}").OpenAsync(cancellation);
+                await using var part = await bundle.CreateEntry($"{url.Host}-{url.Port}/{name}").OpenAsync(cancellationToken);
                 await using var text = new StreamWriter(part);
                 try
                 {
-                    using var answer = await server.SendAsync(HttpMethod.Get, path, cancellation: cancellation);
-                    await text.WriteAsync(await answer.Content.ReadAsStringAsync(cancellation));
+                    using var response = await server.SendAsync(HttpMethod.Get, path, cancellationToken: cancellationToken);
+                    await text.WriteAsync(await response.Content.ReadAsStringAsync(cancellationToken));
                 }
                 catch (HttpRequestException silence)
                 {
@@ -82,11 +82,11 @@ internal static class SupportCommands
     }
 
     /// <summary>Rejects a URL that leads to several servers: the bundle would show their parts as one server's.</summary>
-    private static async Task RequireSingleServerAsync(Uri url, CancellationToken cancellation)
+    private static async Task RequireSingleServerAsync(Uri url, CancellationToken cancellationToken)
     {
-        using var server = new Servers([url]);
+        using var server = new FailoverHttpClient([url]);
         var ids = new SortedSet<string>(StringComparer.Ordinal);
-        for (var probe = 0; probe < IdentityProbes && await ServerIdAsync(server, cancellation) is { } id; probe++)
+        for (var probe = 0; probe < IdentityProbes && await ServerIdAsync(server, cancellationToken) is { } id; probe++)
         {
             ids.Add(id);
         }
@@ -100,13 +100,13 @@ internal static class SupportCommands
     }
 
     /// <summary>Returns the id of the server that responds, or null if it reports no status.</summary>
-    private static async Task<string?> ServerIdAsync(Servers server, CancellationToken cancellation)
+    private static async Task<string?> ServerIdAsync(FailoverHttpClient server, CancellationToken cancellationToken)
     {
         try
         {
-            using var response = await server.SendAsync(HttpMethod.Get, "status", cancellation: cancellation);
+            using var response = await server.SendAsync(HttpMethod.Get, "status", cancellationToken: cancellationToken);
             return response is { IsSuccessStatusCode: true, Content.Headers.ContentType.MediaType: "application/json" }
-                ? (string?)JsonNode.Parse(await response.Content.ReadAsStringAsync(cancellation))?["serverId"]
+                ? (string?)JsonNode.Parse(await response.Content.ReadAsStringAsync(cancellationToken))?["serverId"]
                 : null;
         }
         catch (HttpRequestException)

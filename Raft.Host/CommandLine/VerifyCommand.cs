@@ -10,23 +10,23 @@ internal static class VerifyCommand
 {
     public static Command Create(ServerOptions options)
     {
-        var source = CommandParts.Filled<string?>(
+        var source = CommandHelpers.NonEmpty<string?>(
             "--source", "If no majority of replicas agrees: the server whose state replaces that of the differing replicas");
-        var partition = CommandParts.Number("--partition", "Only this partition", 1, int.MaxValue);
+        var partition = CommandHelpers.Number("--partition", "Only this partition", 1, int.MaxValue);
         var command = new Command("verify", "Compare the replicas' states; fails unless all are equal") { source, partition };
-        command.SetAction(async (parsed, cancellation) =>
+        command.SetAction(async (parsed, cancellationToken) =>
         {
             using var servers = options.ServersOf(parsed);
             var chosen = parsed.GetValue(source);
             var query = chosen is null ? null : $"?source={Uri.EscapeDataString(chosen)}";
             long?[] targets = parsed.GetValue(partition) is { } one ? [one]
-                : chosen is null ? [null, .. await PartitionsAsync(servers, cancellation)]
+                : chosen is null ? [null, .. await PartitionsAsync(servers, cancellationToken)]
                 : [null];
             var (results, failures) = (new JsonArray(), 0);
             foreach (var target in targets)
             {
                 var path = target is null ? "verify" : $"partitions/{target}/verify";
-                var result = await RequestAsync(servers, HttpMethod.Post, path + query, cancellation);
+                var result = await RequestAsync(servers, HttpMethod.Post, path + query, cancellationToken);
                 var failure = FailureOf(result, chosen);
                 failures += failure is null ? 0 : 1;
                 (result["partition"], result["failure"]) = (target, failure);
@@ -99,7 +99,7 @@ internal static class VerifyCommand
         _ => outcome,
     };
 
-    private static async Task<IEnumerable<long?>> PartitionsAsync(Servers servers, CancellationToken cancellation)
+    private static async Task<IEnumerable<long?>> PartitionsAsync(FailoverHttpClient servers, CancellationToken cancellationToken)
     {
         if ((bool?)(await RequireAsync("dashboard"))["isPartitioned"] != true)
         {
@@ -111,16 +111,16 @@ internal static class VerifyCommand
             .Select(static partition => (long?)partition!["id"]);
 
         async Task<JsonObject> RequireAsync(string path) =>
-            await RequestAsync(servers, HttpMethod.Get, path, cancellation) is var body && body["error"] is { } error
+            await RequestAsync(servers, HttpMethod.Get, path, cancellationToken) is var body && body["error"] is { } error
                 ? throw new HttpRequestException(error.ToString())
                 : body;
     }
 
     private static async Task<JsonObject> RequestAsync(
-        Servers servers, HttpMethod method, string path, CancellationToken cancellation)
+        FailoverHttpClient servers, HttpMethod method, string path, CancellationToken cancellationToken)
     {
-        using var response = await servers.SendAsync(method, path, cancellation: cancellation);
-        var text = await response.Content.ReadAsStringAsync(cancellation);
+        using var response = await servers.SendAsync(method, path, cancellationToken: cancellationToken);
+        var text = await response.Content.ReadAsStringAsync(cancellationToken);
         return response.Content.Headers.ContentType?.MediaType == "application/json" && JsonNode.Parse(text) is JsonObject body
             ? body
             : throw new HttpRequestException($"{response.RequestMessage?.RequestUri} returned {(int)response.StatusCode}: {text}");

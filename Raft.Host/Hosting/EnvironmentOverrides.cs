@@ -31,30 +31,30 @@ internal static class EnvironmentOverrides
     /// <summary>All supported variables, in the order in which <c>--help</c> lists them.</summary>
     public static readonly ImmutableArray<EnvironmentVariable> Table =
     [
-        TextOf("RAFT_SERVER_ID", "raft.server-id", "this server's id, such as n1"),
-        TextOf("RAFT_GROUP", "raft.group", "the group's name"),
+        StringVariable("RAFT_SERVER_ID", "raft.server-id", "this server's id, such as n1"),
+        StringVariable("RAFT_GROUP", "raft.group", "the group's name"),
         new("RAFT_TLS_CERTIFICATE", $"{Tcp}: enable-ssl, ssl", CertificateHelp, Certificate),
-        TextOf("RAFT_TLS_PASSWORD", $"{Tcp}.ssl.certificate.password", "the certificate's password, if it has one"),
-        TextOf("RAFT_TLS_AUTHORITY", "raft.tls.authority", "the group's CA certificate, a .pem file; enables identity checks"),
-        TextOf("RAFT_TLS_IDENTITIES", "raft.tls.identities", "auto, off, log or on"),
-        TextOf("RAFT_INSECURE", "host.insecure", "http or on: allow unprotected listening on non-loopback addresses"),
+        StringVariable("RAFT_TLS_PASSWORD", $"{Tcp}.ssl.certificate.password", "the certificate's password, if it has one"),
+        StringVariable("RAFT_TLS_AUTHORITY", "raft.tls.authority", "the group's CA certificate, a .pem file; enables identity checks"),
+        StringVariable("RAFT_TLS_IDENTITIES", "raft.tls.identities", "auto, off, log or on"),
+        StringVariable("RAFT_INSECURE", "host.insecure", "http or on: allow unprotected listening on non-loopback addresses"),
         new("RAFT_SERVERS", "raft.servers", "the initial configuration, n1@host:port,n2@host:port,...", Servers),
         new("RAFT_SEEDS", "akka.cluster.seed-nodes", SeedsHelp, Seeds),
-        new("RAFT_BOOTSTRAP_EXPECT", "raft.discovery.bootstrap-expect", BootstrapHelp, Expect),
+        new("RAFT_BOOTSTRAP_EXPECT", "raft.discovery.bootstrap-expect", BootstrapHelp, BootstrapExpect),
         new("RAFT_HOST", $"{Tcp}.hostname, public-hostname", HostHelp, Host),
-        TextOf("RAFT_BIND_HOST", $"{Tcp}.hostname", "the address to bind to, if it differs, such as 0.0.0.0"),
+        StringVariable("RAFT_BIND_HOST", $"{Tcp}.hostname", "the address to bind to, if it differs, such as 0.0.0.0"),
         new("RAFT_PORT", $"{Tcp}.port", "the port for peer traffic; default: this server's entry in RAFT_SERVERS", Port),
-        TextOf("RAFT_HTTP_URL", "host.http-url", "the HTTP listen URL, such as http://*:8080"),
+        StringVariable("RAFT_HTTP_URL", "host.http-url", "the HTTP listen URL, such as http://*:8080"),
         new("RAFT_HTTP_PORT", "host.http-url", "overrides only the port of the HTTP listen URL", HttpPort),
         new("RAFT_HTTP_ADDRESSES", "host.http-addresses", "with redirect: n1=http://host:port,n2=...", HttpAddresses),
-        new("RAFT_HTTP_ALLOWED_HOSTS", "host.http.allowed-hosts", "the allowed values of the Host header, name,*.domain,...", Names),
+        new("RAFT_HTTP_ALLOWED_HOSTS", "host.http.allowed-hosts", "the allowed values of the Host header, name,*.domain,...", AllowedHosts),
         new("RAFT_HTTP_USERS", "host.http.users", "the HTTP users, name:role:token,...", Users),
-        TextOf("RAFT_WRITES_ON_FOLLOWER", "host.writes-on-follower", "forward or redirect"),
-        TextOf("RAFT_DATA", "raft.storage.directory", "the directory for the journal and snapshots"),
-        TextOf("RAFT_STORAGE_PROVIDER", "raft.storage.provider", "files, sqlite or postgres"),
-        TextOf("RAFT_STORAGE_JOURNAL", "raft.storage.journal", "auto, segments or sql"),
-        TextOf("RAFT_STORAGE_CONNECTION_STRING", "raft.storage.connection-string", "for postgres"),
-        TextOf("RAFT_LOG_FORMAT", "host.log-format", "text or json"),
+        StringVariable("RAFT_WRITES_ON_FOLLOWER", "host.writes-on-follower", "forward or redirect"),
+        StringVariable("RAFT_DATA", "raft.storage.directory", "the directory for the journal and snapshots"),
+        StringVariable("RAFT_STORAGE_PROVIDER", "raft.storage.provider", "files, sqlite or postgres"),
+        StringVariable("RAFT_STORAGE_JOURNAL", "raft.storage.journal", "auto, segments or sql"),
+        StringVariable("RAFT_STORAGE_CONNECTION_STRING", "raft.storage.connection-string", "for postgres"),
+        StringVariable("RAFT_LOG_FORMAT", "host.log-format", "text or json"),
         new("RAFT_LOG_LEVEL", "akka.loglevel", "debug, info, warning or error", LogLevel),
     ];
 
@@ -84,7 +84,7 @@ internal static class EnvironmentOverrides
         .Order(StringComparer.Ordinal);
 
     /// <summary>Defines a variable whose value is used verbatim as the setting's value.</summary>
-    private static EnvironmentVariable TextOf(string name, string setting, string help) =>
+    private static EnvironmentVariable StringVariable(string name, string setting, string help) =>
         new(name, setting, help, value => $"{setting} = {HoconText.Quote(value.Text)}");
 
     private static string Host(EnvironmentValue value) =>
@@ -97,7 +97,7 @@ internal static class EnvironmentOverrides
         var url = value.Config.GetString("host.http-url");
         return HttpEndpoint.TryParse(url, out var endpoint)
             ? $"host.http-url = {HoconText.Quote(endpoint.WithPort(PortNumber(value, value.Text)).ToString())}"
-            : throw value.Wrong($"host.http-url = '{url}' has no port to replace; use http://address:port");
+            : throw value.Invalid($"host.http-url = '{url}' has no port to replace; use http://address:port");
     }
 
     private static string Certificate(EnvironmentValue value) => $$"""
@@ -115,7 +115,7 @@ internal static class EnvironmentOverrides
     private static string LogLevel(EnvironmentValue value) => value.Text.ToUpperInvariant() switch
     {
         "DEBUG" or "INFO" or "WARNING" or "ERROR" => $"akka.loglevel = {value.Text.ToUpperInvariant()}",
-        _ => throw value.Wrong("use debug, info, warning or error"),
+        _ => throw value.Invalid("use debug, info, warning or error"),
     };
 
     private static string Servers(EnvironmentValue value)
@@ -128,7 +128,7 @@ internal static class EnvironmentOverrides
             var colon = item.LastIndexOf(':');
             if (at < 0 || colon < at + 2 || !ServerId.IsValid(item[..at]))
             {
-                throw value.Wrong($"'{item}' is not a server; use n1@host:port,n2@host:port,…");
+                throw value.Invalid($"'{item}' is not a server; use n1@host:port,n2@host:port,…");
             }
 
             var address = AddressOf(value, item[(at + 1)..colon], item[(colon + 1)..]);
@@ -144,14 +144,14 @@ internal static class EnvironmentOverrides
         var seeds = value.Text.Split(',', StringSplitOptions.TrimEntries).Select(item =>
             item.LastIndexOf(':') is > 0 and var colon
                 ? HoconText.Quote(AddressOf(value, item[..colon], item[(colon + 1)..]))
-                : throw value.Wrong($"'{item}' is not host:port; use host:port,host:port,…"));
+                : throw value.Invalid($"'{item}' is not host:port; use host:port,host:port,…"));
         return $"akka.cluster.seed-nodes = [{string.Join(", ", seeds)}]";
     }
 
-    private static string Expect(EnvironmentValue value) =>
+    private static string BootstrapExpect(EnvironmentValue value) =>
         int.TryParse(value.Text, NumberStyles.None, CultureInfo.InvariantCulture, out var count)
             ? $"raft.discovery.bootstrap-expect = {count}"
-            : throw value.Wrong("use a number of servers");
+            : throw value.Invalid("use a number of servers");
 
     /// <summary>Builds an actor system address. The system name and scheme come from the configuration.</summary>
     private static string AddressOf(EnvironmentValue value, string host, string port)
@@ -168,7 +168,7 @@ internal static class EnvironmentOverrides
             var equals = item.IndexOf('=', StringComparison.Ordinal);
             if (equals < 0 || !ServerId.IsValid(item[..equals]))
             {
-                throw value.Wrong($"'{item}' is not a server's address; use n1=http://host:port,n2=…");
+                throw value.Invalid($"'{item}' is not a server's address; use n1=http://host:port,n2=…");
             }
 
             var (id, url) = (HoconText.Quote(item[..equals]), HoconText.Quote(item[(equals + 1)..]));
@@ -178,7 +178,7 @@ internal static class EnvironmentOverrides
         return addresses.Append(" }").ToString();
     }
 
-    private static string Names(EnvironmentValue value) =>
+    private static string AllowedHosts(EnvironmentValue value) =>
         "host.http.allowed-hosts = ["
         + string.Join(", ", value.Text.Split(',', StringSplitOptions.TrimEntries).Select(HoconText.Quote)) + "]";
 
@@ -195,7 +195,7 @@ internal static class EnvironmentOverrides
     private static int PortNumber(EnvironmentValue value, string text) =>
         int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var port) && port is > 0 and <= IPEndPoint.MaxPort
             ? port
-            : throw value.Wrong($"'{text}' is not a port; use 1 to {IPEndPoint.MaxPort}");
+            : throw value.Invalid($"'{text}' is not a port; use 1 to {IPEndPoint.MaxPort}");
 }
 
 /// <summary>The definition of an environment variable that the host supports.</summary>
@@ -211,5 +211,5 @@ internal sealed record EnvironmentVariable(string Name, string Setting, string H
 /// <param name="Config">The configuration that the value overrides.</param>
 internal readonly record struct EnvironmentValue(string Name, string Text, Config Config)
 {
-    public RaftConfigurationException Wrong(string rule) => new($"the environment variable {Name} = '{Text}': {rule}");
+    public RaftConfigurationException Invalid(string rule) => new($"the environment variable {Name} = '{Text}': {rule}");
 }

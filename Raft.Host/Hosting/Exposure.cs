@@ -4,7 +4,7 @@ using Raft.Actors.Remoting;
 namespace Raft.Host.Hosting;
 
 /// <summary>The unprotected traffic that a host may accept on non-loopback addresses (<c>host.insecure</c>).</summary>
-internal enum Insecurity
+internal enum InsecureMode
 {
     /// <summary>No unprotected traffic is allowed.</summary>
     Off,
@@ -19,7 +19,7 @@ internal enum Insecurity
 /// <summary>
 /// Prevents a host from listening unprotected on a non-loopback address, unless <c>host.insecure</c> allows it.
 /// </summary>
-internal static class Exposure
+internal static class ExposureCheck
 {
     /// <summary>Checks the addresses that the hosts will listen on.</summary>
     /// <returns>
@@ -30,46 +30,46 @@ internal static class Exposure
     /// </exception>
     public static string? Require(IReadOnlyList<NodeConfiguration> configurations)
     {
-        var open = configurations.SelectMany(static one => Of(one).Select(place => (Place: place, one.Host.Insecure))).ToArray();
-        var refused = open.Where(static one => one.Insecure < one.Place.Needs).ToArray();
+        var exposed = configurations.SelectMany(static one => FindExposedListeners(one).Select(listener => (Place: listener, one.Host.Insecure))).ToArray();
+        var refused = exposed.Where(static one => one.Insecure < one.Place.RequiredMode).ToArray();
         if (refused.Length > 0)
         {
-            var word = refused.Max(static one => one.Place.Needs) == Insecurity.On ? "on" : "http";
+            var mode = refused.Max(static one => one.Place.RequiredMode) == InsecureMode.On ? "on" : "http";
             throw new HostStartException(
                 $"{Text(refused)}: anyone who can reach it can read and change all data. Listen on 127.0.0.1, "
-                + (word == "on"
+                + (mode == "on"
                     ? "give each server a certificate (Raft.Host certificates; docs/protect.md, Certificates), "
                     : string.Empty)
-                + $"or, if the network is trusted, set host.insecure = {word}, RAFT_INSECURE={word} or --insecure");
+                + $"or, if the network is trusted, set host.insecure = {mode}, RAFT_INSECURE={mode} or --insecure");
         }
 
-        return open.Length == 0 ? null
-            : $"INSECURE, allowed by host.insecure: {Text(open)}. Anyone who can reach it can read and change all data";
+        return exposed.Length == 0 ? null
+            : $"INSECURE, allowed by host.insecure: {Text(exposed)}. Anyone who can reach it can read and change all data";
     }
 
-    private static string Text((Place Place, Insecurity)[] places) =>
-        string.Join("; ", places.Select(static one => one.Place.Text).Distinct());
+    private static string Text((ExposedListener Place, InsecureMode)[] listeners) =>
+        string.Join("; ", listeners.Select(static one => one.Place.Text).Distinct());
 
-    private static IEnumerable<Place> Of(NodeConfiguration configuration)
+    private static IEnumerable<ExposedListener> FindExposedListeners(NodeConfiguration configuration)
     {
         if (RaftRemoting.ExposureOf(configuration.System) is { } remoting)
         {
-            yield return new Place(remoting, Insecurity.On);
+            yield return new ExposedListener(remoting, InsecureMode.On);
         }
 
         var http = configuration.Host.Http;
-        var lacks = (http.IsSecure, configuration.Host.Users.IsOpen) switch
+        var missing = (http.IsSecure, configuration.Host.Users.IsOpen) switch
         {
             (true, false) => null,
             (true, true) => "no users (host.http.users)",
             (false, true) => "no TLS (https://) and no users (host.http.users)",
             _ => "no TLS (https://), so its users' tokens are sent in clear text",
         };
-        if (lacks is not null && (http.Address is not { } address || !IPAddress.IsLoopback(address)))
+        if (missing is not null && (http.Address is not { } address || !IPAddress.IsLoopback(address)))
         {
-            yield return new Place($"HTTP at {http} (host.http-url, RAFT_HTTP_URL) has {lacks}", Insecurity.Http);
+            yield return new ExposedListener($"HTTP at {http} (host.http-url, RAFT_HTTP_URL) has {missing}", InsecureMode.Http);
         }
     }
 
-    private readonly record struct Place(string Text, Insecurity Needs);
+    private readonly record struct ExposedListener(string Text, InsecureMode RequiredMode);
 }

@@ -7,7 +7,7 @@ namespace Raft.Host.Hosting;
 /// cannot parse, and loops forever on an unclosed list. Valid HOCON that Akka's parser would misinterpret is rejected too,
 /// with a suggested alternative.
 /// </summary>
-internal sealed class HoconCheck
+internal sealed class HoconSyntaxCheck
 {
     private const int MaxDepth = 100;
 
@@ -16,15 +16,15 @@ internal sealed class HoconCheck
 
     // The path of the setting that is being parsed, outermost name first.
     private readonly List<string> _names = [];
-    private int _at;
+    private int _position;
     private int _line = 1;
     private int _depth;
 
-    private HoconCheck(string text, string file) => (_text, _file) = (text, file);
+    private HoconSyntaxCheck(string text, string file) => (_text, _file) = (text, file);
 
-    private bool IsAtEnd => _at >= _text.Length;
+    private bool IsAtEnd => _position >= _text.Length;
 
-    private char Next => _text[_at];
+    private char Next => _text[_position];
 
     /// <summary>Validates the contents of a configuration file.</summary>
     /// <exception cref="RaftConfigurationException">
@@ -32,7 +32,7 @@ internal sealed class HoconCheck
     /// </exception>
     public static void Require(string text, string file)
     {
-        var check = new HoconCheck(text, file);
+        var check = new HoconSyntaxCheck(text, file);
         check.SkipSpace();
         if (!check.IsAtEnd && check.Next == '{')
         {
@@ -40,42 +40,42 @@ internal sealed class HoconCheck
             check.SkipSpace();
             if (!check.IsAtEnd)
             {
-                throw check.Wrong(check._line, $"unexpected '{check.Next}' after the closing brace");
+                throw check.SyntaxError(check._line, $"unexpected '{check.Next}' after the closing brace");
             }
         }
         else
         {
-            check.Members(opening: 0);
+            check.Members(openingLine: 0);
         }
     }
 
     /// <summary>
     /// Parses an object's members up to its closing brace, or up to the end of the file for a root object without braces.
     /// </summary>
-    private void Members(int opening)
+    private void Members(int openingLine)
     {
         while (true)
         {
             SkipSpace(',');
             if (IsAtEnd)
             {
-                if (opening > 0)
+                if (openingLine > 0)
                 {
-                    throw Wrong(opening, "this '{' is never closed");
+                    throw SyntaxError(openingLine, "this '{' is never closed");
                 }
 
                 return;
             }
 
-            if (Next == '}' && opening > 0)
+            if (Next == '}' && openingLine > 0)
             {
-                _at++;
+                _position++;
                 return;
             }
 
             if (Next is '}' or ']')
             {
-                throw Wrong(_line, $"this '{Next}' has no matching opening bracket");
+                throw SyntaxError(_line, $"this '{Next}' has no matching opening bracket");
             }
 
             Member();
@@ -84,20 +84,20 @@ internal sealed class HoconCheck
 
     private void Member()
     {
-        var (line, start) = (_line, _at);
+        var (line, start) = (_line, _position);
         while (!IsAtEnd && !IsSeparator() && Next is not ('\n' or '}' or ']' or '[' or ',') && !IsComment())
         {
             if (Next == '"')
             {
-                QuotedText();
+                QuotedString();
             }
             else
             {
-                _at++;
+                _position++;
             }
         }
 
-        var name = _text[start.._at].Trim();
+        var name = _text[start.._position].Trim();
         if (name.StartsWith("include ", StringComparison.Ordinal))
         {
             return;
@@ -107,7 +107,7 @@ internal sealed class HoconCheck
         if (name.Length == 0 || IsAtEnd || !IsSeparator())
         {
             var excerpt = Excerpt(name.Length == 0 ? _text[start..] : name);
-            throw Wrong(line, $"'{excerpt}' is not a setting; write name = value, or name {{ … }}");
+            throw SyntaxError(line, $"'{excerpt}' is not a setting; write name = value, or name {{ … }}");
         }
 
         var isSection = Next == '{';
@@ -115,14 +115,14 @@ internal sealed class HoconCheck
         {
             if (Next == '+')
             {
-                throw Wrong(line, $"Akka.NET ignores '+='; write {Excerpt(name)} = followed by the whole list");
+                throw SyntaxError(line, $"Akka.NET ignores '+='; write {Excerpt(name)} = followed by the whole list");
             }
 
-            _at++;
+            _position++;
             SkipSpace();
             if (IsAtEnd || Next is '}' or ']' or ',')
             {
-                throw Wrong(line, $"'{Excerpt(name)}' has no value");
+                throw SyntaxError(line, $"'{Excerpt(name)}' has no value");
             }
         }
 
@@ -131,7 +131,7 @@ internal sealed class HoconCheck
         _names.RemoveAt(_names.Count - 1);
         if (isSection && !IsAtEnd && Next == ',')
         {
-            throw Wrong(_line, $"Akka.NET does not accept a comma here; remove it, or write {Excerpt(name)} = {{ … }}");
+            throw SyntaxError(_line, $"Akka.NET does not accept a comma here; remove it, or write {Excerpt(name)} = {{ … }}");
         }
     }
 
@@ -149,43 +149,43 @@ internal sealed class HoconCheck
                     Nested(name, static (check, line) => check.Elements(line));
                     break;
                 case '"':
-                    QuotedText();
+                    QuotedString();
                     break;
-                case '$' when _at + 1 < _text.Length && _text[_at + 1] == '{':
+                case '$' when _position + 1 < _text.Length && _text[_position + 1] == '{':
                     Substitution();
                     break;
                 default:
-                    _at++;
+                    _position++;
                     break;
             }
         }
     }
 
-    private void Nested(string name, Action<HoconCheck, int> inside)
+    private void Nested(string name, Action<HoconSyntaxCheck, int> inside)
     {
         if (++_depth > MaxDepth)
         {
-            throw Wrong(_line, $"'{Excerpt(name)}' is nested more than {MaxDepth} deep");
+            throw SyntaxError(_line, $"'{Excerpt(name)}' is nested more than {MaxDepth} deep");
         }
 
-        _at++;
+        _position++;
         inside(this, _line);
         _depth--;
     }
 
-    private void Elements(int opening)
+    private void Elements(int openingLine)
     {
         while (true)
         {
             SkipSpace(',');
             if (IsAtEnd || Next == '}')
             {
-                throw Wrong(opening, "this '[' is never closed");
+                throw SyntaxError(openingLine, "this '[' is never closed");
             }
 
             if (Next == ']')
             {
-                _at++;
+                _position++;
                 return;
             }
 
@@ -195,52 +195,52 @@ internal sealed class HoconCheck
 
     private void Substitution()
     {
-        var end = _text.IndexOfAny(['}', '\n'], _at);
+        var end = _text.IndexOfAny(['}', '\n'], _position);
         if (end < 0 || _text[end] == '\n')
         {
-            throw Wrong(_line, "this '${' is never closed");
+            throw SyntaxError(_line, "this '${' is never closed");
         }
 
-        var path = _text[(_at + 2)..end].Trim();
+        var path = _text[(_position + 2)..end].Trim();
         if (path.StartsWith('?'))
         {
-            throw Wrong(_line, $"Akka.NET clears a setting that contains '${{{path}}}'; write the value itself, or remove the line");
+            throw SyntaxError(_line, $"Akka.NET clears a setting that contains '${{{path}}}'; write the value itself, or remove the line");
         }
 
         // A self-reference is allowed when it extends an object.
-        var isExtended = _text.AsSpan(end + 1).TrimStart(' ') is ['{', ..] || _text.AsSpan(0, _at).TrimEnd(' ') is [.., '}'];
+        var isExtended = _text.AsSpan(end + 1).TrimStart(' ') is ['{', ..] || _text.AsSpan(0, _position).TrimEnd(' ') is [.., '}'];
         if (!isExtended && path == string.Join('.', _names))
         {
-            throw Wrong(_line, $"'{Excerpt(path)}' refers to itself, which Akka.NET cannot read; write the whole value");
+            throw SyntaxError(_line, $"'{Excerpt(path)}' refers to itself, which Akka.NET cannot read; write the whole value");
         }
 
-        _at = end + 1;
+        _position = end + 1;
     }
 
-    private void QuotedText()
+    private void QuotedString()
     {
         var line = _line;
-        if (_text.AsSpan(_at).StartsWith("\"\"\""))
+        if (_text.AsSpan(_position).StartsWith("\"\"\""))
         {
-            var end = _text.IndexOf("\"\"\"", _at + 3, StringComparison.Ordinal);
-            end = end >= 0 ? end : throw Wrong(line, "these three quotes are never closed");
-            _line += _text.AsSpan(_at, end - _at).Count('\n');
-            _at = end + 3;
+            var end = _text.IndexOf("\"\"\"", _position + 3, StringComparison.Ordinal);
+            end = end >= 0 ? end : throw SyntaxError(line, "these three quotes are never closed");
+            _line += _text.AsSpan(_position, end - _position).Count('\n');
+            _position = end + 3;
             return;
         }
 
-        for (_at++; !IsAtEnd && Next is not ('"' or '\n'); _at++)
+        for (_position++; !IsAtEnd && Next is not ('"' or '\n'); _position++)
         {
             // An escaped quote does not end the string.
-            _at += Next == '\\' ? 1 : 0;
+            _position += Next == '\\' ? 1 : 0;
         }
 
         if (IsAtEnd || Next == '\n')
         {
-            throw Wrong(line, "a quote is not closed on its line");
+            throw SyntaxError(line, "a quote is not closed on its line");
         }
 
-        _at++;
+        _position++;
     }
 
     private void SkipSpace(char also = ' ')
@@ -249,19 +249,19 @@ internal sealed class HoconCheck
         {
             if (IsComment())
             {
-                var end = _text.IndexOf('\n', _at);
-                _at = end < 0 ? _text.Length : end;
+                var end = _text.IndexOf('\n', _position);
+                _position = end < 0 ? _text.Length : end;
                 continue;
             }
 
             _line += Next == '\n' ? 1 : 0;
-            _at++;
+            _position++;
         }
     }
 
-    private bool IsComment() => Next == '#' || (Next == '/' && _at + 1 < _text.Length && _text[_at + 1] == '/');
+    private bool IsComment() => Next == '#' || (Next == '/' && _position + 1 < _text.Length && _text[_position + 1] == '/');
 
-    private bool IsSeparator() => Next is '=' or ':' or '{' || (Next == '+' && _at + 1 < _text.Length && _text[_at + 1] == '=');
+    private bool IsSeparator() => Next is '=' or ':' or '{' || (Next == '+' && _position + 1 < _text.Length && _text[_position + 1] == '=');
 
     private static string Excerpt(string text)
     {
@@ -269,6 +269,6 @@ internal sealed class HoconCheck
         return line.Length <= 40 ? line : line[..40] + "…";
     }
 
-    private RaftConfigurationException Wrong(int line, string what) =>
-        new($"the configuration file '{_file}' is not valid HOCON: line {line}: {what}");
+    private RaftConfigurationException SyntaxError(int line, string problem) =>
+        new($"the configuration file '{_file}' is not valid HOCON: line {line}: {problem}");
 }

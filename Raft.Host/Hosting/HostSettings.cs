@@ -41,7 +41,7 @@ internal sealed record HostSettings
     public required ImmutableArray<string> LockGroups { get; init; }
 
     /// <summary><c>host.insecure</c>.</summary>
-    public required Insecurity Insecure { get; init; }
+    public required InsecureMode Insecure { get; init; }
 
     /// <summary><c>host.shutdown-timeout</c>.</summary>
     public required TimeSpan ShutdownTimeout { get; init; }
@@ -58,11 +58,11 @@ internal sealed record HostSettings
         {
             SystemName = IsSystemName(systemName)
                 ? systemName
-                : throw Wrong(
+                : throw Invalid(
                     "host.system-name", systemName, "use 1 to 64 characters from A-Z a-z 0-9 _ -, starting with a letter or digit"),
             Http = HttpEndpoint.TryParse(httpUrl, out var http)
                 ? http
-                : throw Wrong(
+                : throw Invalid(
                     "host.http-url", httpUrl,
                     "use http:// or https://, an IP address, localhost or *, and a port, such as http://127.0.0.1:8080"),
             RequestTimeout = Duration(config, "host.request-timeout"),
@@ -71,35 +71,35 @@ internal sealed record HostSettings
             {
                 "forward" => WritesOnFollower.Forward,
                 "redirect" => WritesOnFollower.Redirect,
-                var other => throw Wrong("host.writes-on-follower", other, "use forward or redirect"),
+                var other => throw Invalid("host.writes-on-follower", other, "use forward or redirect"),
             },
             Insecure = config.GetString("host.insecure") switch
             {
-                "off" or "false" or "no" => Insecurity.Off,
-                "http" => Insecurity.Http,
-                "on" or "true" or "yes" => Insecurity.On,
-                var other => throw Wrong("host.insecure", other, "use off, http or on"),
+                "off" or "false" or "no" => InsecureMode.Off,
+                "http" => InsecureMode.Http,
+                "on" or "true" or "yes" => InsecureMode.On,
+                var other => throw Invalid("host.insecure", other, "use off, http or on"),
             },
             HttpAddresses = Addresses(config),
-            AllowedHosts = Names(config),
+            AllowedHosts = ReadAllowedHosts(config),
             LockGroups = List(config, "host.lock-groups", "use a list of groups, such as [locks]"),
             HttpLimits = HttpLimits.Create(config),
             Users = UserList.Create(config),
         };
         if (config.GetString("host.log-format") is not ("text" or "json") and var format)
         {
-            throw Wrong("host.log-format", format, "use text or json");
+            throw Invalid("host.log-format", format, "use text or json");
         }
 
         if (settings.Http.IsSecure && !config.GetBoolean($"{Tcp}.enable-ssl", false))
         {
-            throw Wrong(
+            throw Invalid(
                 "host.http-url", httpUrl,
                 $"https uses the same certificate as peer traffic; set {Tcp}.enable-ssl and ssl.certificate "
                 + $"(RAFT_TLS_CERTIFICATE)");
         }
 
-        if (settings.Users.TakesCertificates
+        if (settings.Users.AcceptsCertificates
             && (!settings.Http.IsSecure || IdentitySettings.Create(config).AuthorityFiles.IsEmpty))
         {
             throw new RaftConfigurationException(
@@ -113,7 +113,7 @@ internal sealed record HostSettings
             : settings;
     }
 
-    private static RaftConfigurationException Wrong(string setting, string? value, string rule) =>
+    private static RaftConfigurationException Invalid(string setting, string? value, string rule) =>
         new($"{setting} = '{value}': {rule}");
 
     private static bool IsSystemName(string name) =>
@@ -126,20 +126,20 @@ internal sealed record HostSettings
             var value = config.GetTimeSpan(setting, allowInfinite: false);
             return value > TimeSpan.Zero && value <= TimeSpan.FromHours(1)
                 ? value
-                : throw Wrong(setting, config.GetString(setting), "must be above zero and at most an hour");
+                : throw Invalid(setting, config.GetString(setting), "must be above zero and at most an hour");
         }
         catch (Exception malformed) when (malformed is not RaftConfigurationException)
         {
-            throw Wrong(setting, config.GetString(setting), "must be a duration such as 500ms or 10s");
+            throw Invalid(setting, config.GetString(setting), "must be a duration such as 500ms or 10s");
         }
     }
 
-    private static ImmutableArray<string> Names(Config config)
+    private static ImmutableArray<string> ReadAllowedHosts(Config config)
     {
         const string setting = "host.http.allowed-hosts";
         var names = List(config, setting, "use a list, such as [\"raft.example.com\", \"*.raft.svc.cluster.local\"]");
-        return names.FirstOrDefault(static name => !NamePattern.IsName(name)) is { } wrong
-            ? throw Wrong(
+        return names.FirstOrDefault(static name => !HostNamePattern.IsValid(name)) is { } wrong
+            ? throw Invalid(
                 setting, wrong,
                 "is not a valid host name; use a name without scheme and port, optionally prefixed with *. (IP addresses are "
                     + "always allowed)")
@@ -150,7 +150,7 @@ internal sealed record HostSettings
         config.GetValue(setting).IsArray() ? [.. config.GetStringList(setting)]
         // Akka's parser reads an empty list as an empty value, not as an array.
         : string.IsNullOrEmpty(config.GetString(setting)) ? []
-        : throw Wrong(setting, config.GetString(setting), rule);
+        : throw Invalid(setting, config.GetString(setting), rule);
 
     private static ImmutableDictionary<string, Uri> Addresses(Config config)
     {
@@ -164,7 +164,7 @@ internal sealed record HostSettings
                 && address.Scheme is "http" or "https"
                 && address.PathAndQuery == "/"
                     ? address
-                    : throw Wrong(setting, text, "use a URL without a path, such as http://10.0.0.1:8080");
+                    : throw Invalid(setting, text, "use a URL without a path, such as http://10.0.0.1:8080");
         }
 
         return addresses.ToImmutable();

@@ -27,16 +27,16 @@ internal sealed record HttpEndpoint(IPAddress? Address, int Port, bool IsSecure 
             return false;
         }
 
-        var rest = text[(isSecure ? Secure : Plain).Length..].TrimEnd('/');
-        var colon = rest.LastIndexOf(':');
+        var authority = text[(isSecure ? Secure : Plain).Length..].TrimEnd('/');
+        var colon = authority.LastIndexOf(':');
         if (colon <= 0
-            || !int.TryParse(rest[(colon + 1)..], NumberStyles.None, CultureInfo.InvariantCulture, out var port)
+            || !int.TryParse(authority[(colon + 1)..], NumberStyles.None, CultureInfo.InvariantCulture, out var port)
             || port > IPEndPoint.MaxPort)
         {
             return false;
         }
 
-        var host = rest[..colon];
+        var host = authority[..colon];
         if (host == "*")
         {
             endpoint = new HttpEndpoint(null, port, isSecure);

@@ -6,7 +6,7 @@ namespace Raft.Host.Hosting;
 /// <summary>The resource limits for HTTP clients, from the section <c>host.http</c> (see hocon/defaults.conf).</summary>
 internal sealed record HttpLimits
 {
-    private const long LeastMemory = 32 * 1024 * 1024;
+    private const long MinMemory = 32 * 1024 * 1024;
 
     /// <summary><c>host.http.max-connections</c>.</summary>
     public int MaxConnections { get; init; } = 1000;
@@ -39,10 +39,10 @@ internal sealed record HttpLimits
     private static long Memory(Config config, string setting)
     {
         var rule = $"{setting} = '{config.GetString(setting)}': "
-            + $"must be a size of at least {LeastMemory / (1024 * 1024)}MiB, such as 256MiB";
+            + $"must be a size of at least {MinMemory / (1024 * 1024)}MiB, such as 256MiB";
         try
         {
-            return config.GetByteSize(setting) is { } bytes and >= LeastMemory
+            return config.GetByteSize(setting) is { } bytes and >= MinMemory
                 ? bytes
                 : throw new RaftConfigurationException(rule);
         }

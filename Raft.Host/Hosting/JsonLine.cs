@@ -15,7 +15,7 @@ internal static class JsonLine
     };
 
     /// <summary>Formats an event, including its message template and the template's values as separate fields.</summary>
-    public static string Of(LogEvent log, string server)
+    public static string Format(LogEvent log, string server)
     {
         var fields = new Dictionary<string, object>
         {
@@ -23,23 +23,23 @@ internal static class JsonLine
             ["level"] = log.LogLevel().ToString().Replace("Level", string.Empty, StringComparison.Ordinal).ToLowerInvariant(),
             ["server"] = server,
             ["source"] = LineLogger.Source(log),
-            ["message"] = Cut(RemoteWarnings.Text(log)),
+            ["message"] = Truncate(RemoteWarnings.Text(log)),
         };
         if (log.Message is LogMessage message)
         {
-            fields["template"] = Cut(message.Format);
+            fields["template"] = Truncate(message.Format);
             fields["values"] = message.GetProperties()
-                .ToDictionary(static value => value.Key, static value => Cut(value.Value?.ToString() ?? string.Empty));
+                .ToDictionary(static value => value.Key, static value => Truncate(value.Value?.ToString() ?? string.Empty));
         }
 
         if (log.Cause is { } cause)
         {
-            fields["exception"] = Cut(cause.ToString());
+            fields["exception"] = Truncate(cause.ToString());
         }
 
         return JsonSerializer.Serialize(fields, Options);
     }
 
     // The text may be untrusted input of any length.
-    private static string Cut(string text) => text.Length <= LineLogger.MaxLength ? text : text[..LineLogger.MaxLength] + "…";
+    private static string Truncate(string text) => text.Length <= LineLogger.MaxLength ? text : text[..LineLogger.MaxLength] + "…";
 }

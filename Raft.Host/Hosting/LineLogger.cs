@@ -28,10 +28,10 @@ internal sealed class LineLogger : ReceiveActor, IRequiresMessageQueue<ILoggerMe
         Receive<InitializeLogger>(_ => Sender.Tell(new LoggerInitialized()));
         Receive<LogEvent>(log =>
         {
-            if (_remoteWarnings.IsWorthALine(log, out var leftOut))
+            if (_remoteWarnings.ShouldLog(log, out var suppressed))
             {
-                var others = leftOut == 0 ? string.Empty : $" ({leftOut} similar messages were suppressed)";
-                var line = _isJson ? JsonLine.Of(log, _server) : Line(log, _server) + others;
+                var suffix = suppressed == 0 ? string.Empty : $" ({suppressed} similar messages were suppressed)";
+                var line = _isJson ? JsonLine.Format(log, _server) : Line(log, _server) + suffix;
                 Console.Out.WriteLine(line);
                 tail.Add(line);
             }
@@ -47,29 +47,29 @@ internal sealed class LineLogger : ReceiveActor, IRequiresMessageQueue<ILoggerMe
             .Append(' ').Append(server)
             .Append(' ').Append(Source(log))
             .Append(": ").Append(RemoteWarnings.Text(log));
-        if (log.Cause is { } cause && !RemoteWarnings.IsOfRemoting(log))
+        if (log.Cause is { } cause && !RemoteWarnings.IsFromRemoting(log))
         {
             line.Append(" | ").Append(
                 log.LogLevel() == LogLevel.ErrorLevel ? cause.ToString() : $"{cause.GetType().Name}: {cause.Message}");
         }
 
-        return Clean(line.Replace("\r", string.Empty).Replace("\n", " | "));
+        return Sanitize(line.Replace("\r", string.Empty).Replace("\n", " | "));
     }
 
     /// <summary>
     /// Truncates a line, and replaces control characters with question marks so that untrusted input cannot manipulate a
     /// terminal.
     /// </summary>
-    private static string Clean(StringBuilder line)
+    private static string Sanitize(StringBuilder line)
     {
         if (line.Length > MaxLength)
         {
             line.Remove(MaxLength, line.Length - MaxLength).Append('…');
         }
 
-        for (var place = 0; place < line.Length; place++)
+        for (var i = 0; i < line.Length; i++)
         {
-            line[place] = char.IsControl(line[place]) && line[place] != '\t' ? '?' : line[place];
+            line[i] = char.IsControl(line[i]) && line[i] != '\t' ? '?' : line[i];
         }
 
         return line.ToString();
@@ -85,7 +85,7 @@ internal sealed class LineLogger : ReceiveActor, IRequiresMessageQueue<ILoggerMe
 
     internal static string Source(LogEvent log)
     {
-        if (RemoteWarnings.IsOfRemoting(log))
+        if (RemoteWarnings.IsFromRemoting(log))
         {
             return "remoting";
         }

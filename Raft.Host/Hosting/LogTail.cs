@@ -9,7 +9,7 @@ namespace Raft.Host.Hosting;
 /// </summary>
 internal sealed class LogTail : IExtension
 {
-    private const int MostLines = 1000;
+    private const int MaxLines = 1000;
 
     private readonly ConcurrentQueue<string> _lines = new();
 
@@ -21,7 +21,7 @@ internal sealed class LogTail : IExtension
     public void Add(string line)
     {
         _lines.Enqueue(line);
-        if (_lines.Count > MostLines)
+        if (_lines.Count > MaxLines)
         {
             _lines.TryDequeue(out _);
         }

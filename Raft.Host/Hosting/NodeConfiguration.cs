@@ -37,9 +37,9 @@ internal sealed record NodeConfiguration(
     /// <summary>Returns the development group's configuration, hocon/dev.conf.</summary>
     public static Config Development() => Resource("Raft.Host.dev.conf");
 
-    /// <summary>Loads configuration files. Each overrides the files before it and <paramref name="below"/>.</summary>
+    /// <summary>Loads configuration files. Each overrides the files before it and <paramref name="fallback"/>.</summary>
     /// <exception cref="RaftConfigurationException">A file cannot be read or parsed; the message names it.</exception>
-    public static Config WithFiles(Config below, IEnumerable<string> files)
+    public static Config WithFiles(Config fallback, IEnumerable<string> files)
     {
         foreach (var file in files)
         {
@@ -47,8 +47,8 @@ internal sealed record NodeConfiguration(
             try
             {
                 text = File.ReadAllText(file);
-                HoconCheck.Require(text, file);
-                below = ConfigurationFactory.ParseString(text).WithFallback(below);
+                HoconSyntaxCheck.Require(text, file);
+                fallback = ConfigurationFactory.ParseString(text).WithFallback(fallback);
             }
             catch (Exception unreadable) when (unreadable is IOException or UnauthorizedAccessException)
             {
@@ -59,11 +59,11 @@ internal sealed record NodeConfiguration(
             {
                 throw new RaftConfigurationException(
                     $"the configuration file '{file}' is not valid HOCON: "
-                        + $"{Place(text, malformed)}{malformed.Message}", malformed);
+                        + $"{LinePrefix(text, malformed)}{malformed.Message}", malformed);
             }
         }
 
-        return below;
+        return fallback;
     }
 
     /// <summary>Reads the settings from a configuration, and validates them against each other.</summary>
@@ -108,7 +108,7 @@ internal sealed record NodeConfiguration(
         }
 
         // Suppress the library's warning about unprotected listeners, which ExposureCheck already rejects or reports.
-        config = config.WithFallback(SecondFence(groups))
+        config = config.WithFallback(UntrustedModeConfig(groups))
             .WithFallback(ConfigurationFactory.ParseString("raft.tls.insecure = on"));
 
         // The shutdown phase timeout is slightly longer than the host's own timeout, so that the host's expires first.
@@ -126,7 +126,7 @@ internal sealed record NodeConfiguration(
     /// It blocks remote deployment, PoisonPill and stop messages, and all actor selections except those that the groups and
     /// Akka.Cluster use. It needs full actor paths, which only the host knows.
     /// </summary>
-    private static Config SecondFence(ImmutableArray<RaftSettings> groups) => ConfigurationFactory.ParseString($$"""
+    private static Config UntrustedModeConfig(ImmutableArray<RaftSettings> groups) => ConfigurationFactory.ParseString($$"""
         akka.remote {
           untrusted-mode = on
           trusted-selection-paths = [
@@ -138,7 +138,7 @@ internal sealed record NodeConfiguration(
         """);
 
     // Converts the character offset that Akka's parser reports into a line number.
-    private static string Place(string text, Exception malformed) =>
+    private static string LinePrefix(string text, Exception malformed) =>
         Regex.Match(malformed.Message, @"\bposition (\d+)") is { Success: true } match
         && int.TryParse(match.Groups[1].ValueSpan, CultureInfo.InvariantCulture, out var position) && position <= text.Length
             ? $"line {text.AsSpan(0, position).Count('\n') + 1}: "
@@ -148,8 +148,8 @@ internal sealed record NodeConfiguration(
     private static void RequireKnownKeys(Config config)
     {
         var reference = Resource("Raft.Host.defaults.conf").WithFallback(Development());
-        var unknown = ConfigurationKeys.UnknownIn(config)
-            .AddRange(ConfigurationKeys.Unknown(config, reference, "host", ["host.http-addresses", "host.http.users"]));
+        var unknown = ConfigurationKeys.FindUnknown(config)
+            .AddRange(ConfigurationKeys.FindUnknownInSection(config, reference, "host", ["host.http-addresses", "host.http.users"]));
         if (!unknown.IsEmpty)
         {
             throw new RaftConfigurationException(string.Join("; ", unknown));

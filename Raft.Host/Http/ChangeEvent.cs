@@ -10,13 +10,13 @@ namespace Raft.Host.Http;
 /// Writes a change as a server-sent event, one chunk at a time. A change can be megabytes in size, and a slow client must not
 /// force the server to buffer it. Between chunks, the writer stores only its position.
 /// </summary>
-internal sealed class ChangeEvent
+internal sealed class ChangeEventWriter
 {
     /// <summary>
     /// The size of one chunk of a key or value, in bytes. It is a multiple of three, so that base64 chunks can be
     /// concatenated.
     /// </summary>
-    public const int PieceBytes = 12 * 1024;
+    public const int ChunkBytes = 12 * 1024;
 
     private Part _part;
     private int _offset;
@@ -29,7 +29,7 @@ internal sealed class ChangeEvent
     }
 
     /// <summary>Whether an event has been partially written.</summary>
-    public bool IsInside => _part != Part.Head;
+    public bool IsMidEvent => _part != Part.Head;
 
     /// <summary>Writes the next chunk of a change.</summary>
     /// <param name="output">The destination buffer.</param>
@@ -45,7 +45,7 @@ internal sealed class ChangeEvent
         {
             var kind = change.Value is null ? "delete" : "put";
             var id = endsCommand ? change.Index : change.Index - 1;
-            Text(output, string.Create(
+            WriteText(output, string.Create(
                 CultureInfo.InvariantCulture,
                 $"id: {id}\nevent: {kind}\ndata: {{\"index\":{change.Index},\"key\":\""));
             _part = Part.Key;
@@ -53,40 +53,40 @@ internal sealed class ChangeEvent
 
         if (_part == Part.Key)
         {
-            Text(output, PercentEncoding.Encode(Next(change.Key.Span)));
+            WriteText(output, PercentEncoding.Encode(NextChunk(change.Key.Span)));
             if (_offset < change.Key.Length)
             {
                 return false;
             }
 
-            Text(output, change.Value is null ? "\"" : "\",\"value\":\"");
+            WriteText(output, change.Value is null ? "\"" : "\",\"value\":\"");
             (_part, _offset) = (Part.Value, 0);
         }
 
         if (change.Value is { } value)
         {
-            var piece = Next(value.Span);
-            Base64.EncodeToUtf8(piece, output.GetSpan(Base64.GetMaxEncodedToUtf8Length(piece.Length)), out _, out var written);
+            var chunk = NextChunk(value.Span);
+            Base64.EncodeToUtf8(chunk, output.GetSpan(Base64.GetMaxEncodedToUtf8Length(chunk.Length)), out _, out var written);
             output.Advance(written);
             if (_offset < value.Length)
             {
                 return false;
             }
 
-            Text(output, "\"");
+            WriteText(output, "\"");
         }
 
-        Text(output, "}\n\n");
+        WriteText(output, "}\n\n");
         (_part, _offset) = (Part.Head, 0);
         return true;
     }
 
-    private static void Text(IBufferWriter<byte> output, string text) => Encoding.UTF8.GetBytes(text, output);
+    private static void WriteText(IBufferWriter<byte> output, string text) => Encoding.UTF8.GetBytes(text, output);
 
-    private ReadOnlySpan<byte> Next(ReadOnlySpan<byte> bytes)
+    private ReadOnlySpan<byte> NextChunk(ReadOnlySpan<byte> bytes)
     {
-        var piece = bytes.Slice(_offset, Math.Min(PieceBytes, bytes.Length - _offset));
-        _offset += piece.Length;
-        return piece;
+        var chunk = bytes.Slice(_offset, Math.Min(ChunkBytes, bytes.Length - _offset));
+        _offset += chunk.Length;
+        return chunk;
     }
 }

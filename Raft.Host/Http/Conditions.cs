@@ -8,7 +8,7 @@ namespace Raft.Host.Http;
 /// <summary>
 /// Parses the condition of a compare-and-set from If-Match, If-None-Match or the <c>expect</c> query parameter.
 /// </summary>
-internal static class Conditions
+internal static class ConditionParser
 {
     public const string ExpectParameter = "expect";
 
@@ -27,7 +27,7 @@ internal static class Conditions
             found.Add(headers.IfNoneMatch is [{ } only] && only.Trim() == "*"
                 ? KeyValueCondition.Absent
                 : throw Refused(
-                    $"If-None-Match: {Shown(headers.IfNoneMatch)} is not supported; use * to require that the key does not "
+                    $"If-None-Match: {ForDisplay(headers.IfNoneMatch)} is not supported; use * to require that the key does not "
                     + $"exist"));
         }
 
@@ -58,11 +58,11 @@ internal static class Conditions
             && version > 0
                 ? KeyValueCondition.VersionIs(version)
                 : throw Refused(
-                    $"If-Match: {Shown(header)} is not supported; use \"<version>\" including the quotes, as returned in "
+                    $"If-Match: {ForDisplay(header)} is not supported; use \"<version>\" including the quotes, as returned in "
                     + $"ETag, or * to require that the key exists");
     }
 
-    private static string Shown(StringValues header) => RequestTarget.Shortened(header.ToString());
+    private static string ForDisplay(StringValues header) => RequestTarget.Truncate(header.ToString());
 
     private static RequestRefusedException Refused(string message) => new(StatusCodes.Status400BadRequest, message);
 }

@@ -7,7 +7,7 @@ namespace Raft.Host.Http;
 /// <summary>
 /// Limits the number of concurrent connections, and charges each one's buffered request headers to the memory budget.
 /// </summary>
-internal sealed class ConnectionGate(int maxConnections, MemoryBudget budget, LimitedLog log)
+internal sealed class ConnectionLimiter(int maxConnections, MemoryBudget budget, RateLimitedHttpLog log)
 {
     private int _open;
 
@@ -23,7 +23,7 @@ internal sealed class ConnectionGate(int maxConnections, MemoryBudget budget, Li
         }
 
         var transport = connection.Transport;
-        var reader = new HeadReader(transport.Input, budget);
+        var reader = new BudgetedHeaderReader(transport.Input, budget);
         connection.Transport = new Duplex(reader, transport.Output);
         connection.Features.Set(reader);
         try

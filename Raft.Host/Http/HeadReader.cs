@@ -16,7 +16,7 @@ namespace Raft.Host.Http;
 /// parsed from it live that long. No response can be sent in the middle of a line, so the connection is aborted if the budget
 /// is exhausted.
 /// </remarks>
-internal sealed class HeadReader(PipeReader connection, MemoryBudget budget) : PipeReader
+internal sealed class BudgetedHeaderReader(PipeReader connection, MemoryBudget budget) : PipeReader
 {
     /// <summary>The number of body bytes that Kestrel may read ahead.</summary>
     public const int ReadAheadBytes = 32 * 1024;
@@ -31,18 +31,18 @@ internal sealed class HeadReader(PipeReader connection, MemoryBudget budget) : P
     /// The memory cost of one byte of the request line: the byte itself, two bytes in each of three strings, and one byte in
     /// the decoded key.
     /// </summary>
-    public const int Factor = 8;
+    public const int CostPerByte = 8;
 
-    private long _held;
+    private long _reserved;
 
     /// <summary>Returns the reserved memory to the budget when the request or the connection ends.</summary>
-    public void Release() => budget.Return(Interlocked.Exchange(ref _held, 0));
+    public void Release() => budget.Return(Interlocked.Exchange(ref _reserved, 0));
 
     /// <inheritdoc />
     public override ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default)
     {
         var read = connection.ReadAsync(cancellationToken);
-        return read.IsCompletedSuccessfully ? new ValueTask<ReadResult>(Counted(read.Result)) : CountedAsync(read);
+        return read.IsCompletedSuccessfully ? new ValueTask<ReadResult>(Charge(read.Result)) : ChargeAsync(read);
     }
 
     /// <inheritdoc />
@@ -53,7 +53,7 @@ internal sealed class HeadReader(PipeReader connection, MemoryBudget budget) : P
             return false;
         }
 
-        Counted(result);
+        Charge(result);
         return true;
     }
 
@@ -71,20 +71,20 @@ internal sealed class HeadReader(PipeReader connection, MemoryBudget budget) : P
     public override void Complete(Exception? exception = null) => connection.Complete(exception);
 
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
-    private async ValueTask<ReadResult> CountedAsync(ValueTask<ReadResult> read) => Counted(await read);
+    private async ValueTask<ReadResult> ChargeAsync(ValueTask<ReadResult> read) => Charge(await read);
 
-    private ReadResult Counted(ReadResult result)
+    private ReadResult Charge(ReadResult result)
     {
-        var needed = result.Buffer.Length <= FreeBytes ? 0 : result.Buffer.Length * Factor;
-        if (needed > _held)
+        var needed = result.Buffer.Length <= FreeBytes ? 0 : result.Buffer.Length * CostPerByte;
+        if (needed > _reserved)
         {
-            if (!budget.TryTake(needed - _held))
+            if (!budget.TryReserve(needed - _reserved))
             {
                 throw new ConnectionAbortedException(
                     $"not enough memory for a request line of {result.Buffer.Length} bytes or more (host.http.max-memory)");
             }
 
-            _held = needed;
+            _reserved = needed;
         }
 
         return result;

@@ -14,7 +14,7 @@ using Raft.Host.Access;
 namespace Raft.Host.Http;
 
 /// <summary>Builds the HTTP API of one node.</summary>
-internal static class HttpFront
+internal static class HttpApi
 {
     /// <summary>
     /// The maximum length of a request line: a fully percent-encoded key of 1 MiB, plus the remainder of the line.
@@ -23,7 +23,7 @@ internal static class HttpFront
 
     // After a grace period, a client that reads more slowly is disconnected. It would otherwise keep the response in memory
     // for hours.
-    private static readonly MinDataRate SlowestReader = new(bytesPerSecond: 4096, gracePeriod: TimeSpan.FromSeconds(10));
+    private static readonly MinDataRate MinResponseRate = new(bytesPerSecond: 4096, gracePeriod: TimeSpan.FromSeconds(10));
 
     /// <summary>
     /// Kestrel's body size limit. It exceeds the maximum value size, so that the host rejects an oversized value with its own
@@ -37,7 +37,7 @@ internal static class HttpFront
     /// <param name="groups">
     /// This server's groups. Each is served under <c>/groups/</c>, and the first also at the root.
     /// </param>
-    public static WebApplication Build(ActorSystem system, HttpFrontSettings settings, params IReadOnlyList<ServedGroup> groups)
+    public static WebApplication Build(ActorSystem system, HttpApiSettings settings, params IReadOnlyList<ServedGroup> groups)
     {
         // The empty builder ignores appsettings.json and ASPNETCORE_ variables. All settings come from the HOCON files.
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
@@ -45,59 +45,59 @@ internal static class HttpFront
         builder.Logging.SetMinimumLevel(Microsoft.Extensions.Logging.LogLevel.Warning);
 
         // The host handles signals itself: it stops HTTP, the node and the actor system in that order.
-        builder.Services.AddSingleton<IHostLifetime, NoLifetime>();
+        builder.Services.AddSingleton<IHostLifetime, NoopHostLifetime>();
         builder.Services.AddRoutingCore();
         var budget = new MemoryBudget(settings.Limits.MaxMemory);
         builder.Services.AddSingleton(budget);
         if (settings.Endpoint.IsSecure)
         {
-            builder.Services.AddSingleton(_ => new HttpsCertificates(system, settings.Users.TakesCertificates));
+            builder.Services.AddSingleton(_ => new HttpsCertificates(system, settings.Users.AcceptsCertificates));
         }
 
         builder.WebHost.UseKestrelCore()
-            .UseSockets(static sockets => sockets.MaxReadBufferSize = HeadReader.ReadAheadBytes)
+            .UseSockets(static sockets => sockets.MaxReadBufferSize = BudgetedHeaderReader.ReadAheadBytes)
             .ConfigureKestrel(kestrel => Configure(kestrel, settings, budget));
 
         var application = builder.Build();
-        var origins = new OriginCheck(settings.Names);
+        var origins = new OriginCheck(settings.AllowedHosts);
         application.Use((context, next) => WithMemoryAsync(context, next, budget));
-        application.Use(ErrorAnswers.AroundAsync);
+        application.Use(ErrorMiddleware.InvokeAsync);
         application.Use(ExplainRoutesAsync);
         application.Use(RouteKeys);
-        application.Use((context, next) => RefuseForeign(context, next, origins));
+        application.Use((context, next) => RejectCrossOrigin(context, next, origins));
         application.UseRouting();
         var access = new AccessCheck(settings.Users);
         application.Use((context, next) => RequireRole(context, next, access));
         var cluster = ClusterMembers.Of(system);
-        var process = new ServedProcess(
+        var process = new HostProcessInfo(
             [.. groups.Select(static group => group.Name)],
             context => Task.FromResult(RefusalOf(Role.Operate, context, access) is null))
         {
-            PageOf = (server, configuration) => ServerPages.PageOf(server, configuration, settings),
+            DashboardUrlOf = (server, configuration) => DashboardLinks.UrlOf(server, configuration, settings),
             Cluster = () => cluster?.View(),
         };
         foreach (var group in groups)
         {
-            var below = application.MapGroup(RequestTarget.GroupPrefix + group.Name);
+            var groupRoutes = application.MapGroup(RequestTarget.GroupPrefix + group.Name);
             var gateway = new RaftGateway(system, group.Name, group.Raft, settings);
             var endpoints = new GroupEndpoints(system, gateway, group.History, settings, process);
-            Array.ForEach(Places(group == groups[0]), place => GroupEndpoints.Map(place, _ => endpoints));
+            Array.ForEach(RouteBuilders(group == groups[0]), builderForGroup => GroupEndpoints.Map(builderForGroup, _ => endpoints));
             var data = group.Feed is { } feed
                 ? KeyEndpoints(group, feed, gateway, settings, application)
                 : [routes => LockEndpoints.Map(routes, _ => new LockEndpoints(gateway, settings))];
 
             // Routes that exist for only one kind of group are mapped at the root for the first group of that kind.
-            foreach (var place in Places(group == groups.First(other => other.Feed is null == group.Feed is null)))
+            foreach (var builderForGroup in RouteBuilders(group == groups.First(other => other.Feed is null == group.Feed is null)))
             {
-                Array.ForEach(data, map => map(place.Needing(Role.Read, Role.Write)));
+                Array.ForEach(data, map => map(builderForGroup.WithRequiredRole(Role.Read, Role.Write)));
             }
 
-            IEndpointRouteBuilder[] Places(bool isShort) => isShort ? [below, application] : [below];
+            IEndpointRouteBuilder[] RouteBuilders(bool includeRoot) => includeRoot ? [groupRoutes, application] : [groupRoutes];
         }
 
         new SupportEndpoints(system).Map(application);
         SettingsEndpoint.Map(application, _ => system, "host", "raft", "akka.remote");
-        DashboardPage.Map(application.Needing(Role.None, Role.Operate));
+        DashboardPage.Map(application.WithRequiredRole(Role.None, Role.Operate));
         return application;
     }
 
@@ -124,24 +124,24 @@ internal static class HttpFront
 
     /// <summary>Creates the endpoints of a key-value group.</summary>
     private static Action<IEndpointRouteBuilder>[] KeyEndpoints(
-        ServedGroup group, ChangeFeed feed, RaftGateway gateway, HttpFrontSettings settings, WebApplication application)
+        ServedGroup group, ChangeFeed feed, RaftGateway gateway, HttpApiSettings settings, WebApplication application)
     {
-        var shares = new SessionShares(settings.Limits.MaxSessionsPerClient, group.SessionTimeout, TimeProvider.System);
+        var quota = new SessionQuota(settings.Limits.MaxSessionsPerClient, group.SessionTimeout, TimeProvider.System);
         var (log, stopping) = (LogOf(application.Services), application.Lifetime.ApplicationStopping);
         return
         [
-            new KeyValueEndpoints(gateway, settings, shares).Map,
-            new SessionEndpoints(gateway, settings, shares).Map,
+            new KeyValueEndpoints(gateway, settings, quota).Map,
+            new SessionEndpoints(gateway, settings, quota).Map,
             new WatchEndpoint(feed, gateway, settings, log, stopping).Map,
         ];
     }
 
-    private static LimitedLog LogOf(IServiceProvider services) =>
-        new(services.GetRequiredService<ILoggerFactory>().CreateLogger(typeof(HttpFront)));
+    private static RateLimitedHttpLog LogOf(IServiceProvider services) =>
+        new(services.GetRequiredService<ILoggerFactory>().CreateLogger(typeof(HttpApi)));
 
-    private static void Configure(KestrelServerOptions kestrel, HttpFrontSettings settings, MemoryBudget budget)
+    private static void Configure(KestrelServerOptions kestrel, HttpApiSettings settings, MemoryBudget budget)
     {
-        var gate = new ConnectionGate(settings.Limits.MaxConnections, budget, LogOf(kestrel.ApplicationServices));
+        var limiter = new ConnectionLimiter(settings.Limits.MaxConnections, budget, LogOf(kestrel.ApplicationServices));
         kestrel.AddServerHeader = false;
 
         // ConnectionLimiter counts connections only after their TLS handshake. This limit bounds those that never complete
@@ -149,13 +149,13 @@ internal static class HttpFront
         kestrel.Limits.MaxConcurrentConnections = settings.Endpoint.IsSecure ? 2 * settings.Limits.MaxConnections : null;
         kestrel.Limits.MaxRequestLineSize = MaxRequestLineBytes;
         kestrel.Limits.MaxRequestBufferSize = MaxRequestLineBytes;
-        kestrel.Limits.MinResponseDataRate = SlowestReader;
+        kestrel.Limits.MinResponseDataRate = MinResponseRate;
         kestrel.Limits.MaxRequestBodySize = MaxRequestBodyBytes;
         kestrel.ConfigureEndpointDefaults(listen =>
         {
             listen.Protocols = HttpProtocols.Http1;
             kestrel.ApplicationServices.GetService<HttpsCertificates>()?.Use(listen);
-            listen.Use(next => connection => gate.ServeAsync(connection, next));
+            listen.Use(next => connection => limiter.ServeAsync(connection, next));
         });
         if (settings.Endpoint.Address is { } address)
         {
@@ -196,26 +196,26 @@ internal static class HttpFront
         finally
         {
             memory.Release();
-            context.Features.GetRequired<HeadReader>().Release();
+            context.Features.GetRequired<BudgetedHeaderReader>().Release();
         }
     }
 
-    private static Task RefuseForeign(HttpContext context, RequestDelegate next, OriginCheck origins)
+    private static Task RejectCrossOrigin(HttpContext context, RequestDelegate next, OriginCheck origins)
     {
         var source = RequestSource.Of(context);
-        return origins.Refusal(source) is { } reason
+        return origins.GetRejection(source) is { } reason
             ? throw new RequestRefusedException(StatusCodes.Status403Forbidden, reason)
             : next(context);
     }
 
     private static Task RequireRole(HttpContext context, RequestDelegate next, AccessCheck access)
     {
-        if (RefusalOf(RoleNeeded.By(context), context, access) is not { } refusal)
+        if (RefusalOf(RequiredRole.For(context), context, access) is not { } refusal)
         {
             return next(context);
         }
 
-        if (refusal.IsKnown)
+        if (refusal.IsAuthenticated)
         {
             throw new RequestRefusedException(StatusCodes.Status403Forbidden, refusal.Reason);
         }
@@ -225,7 +225,7 @@ internal static class HttpFront
     }
 
     private static AccessCheck.Refusal? RefusalOf(Role needed, HttpContext context, AccessCheck access) =>
-        access.Of(needed, context.Request.Headers.Authorization.ToString(), context.Connection.ClientCertificate);
+        access.Check(needed, context.Request.Headers.Authorization.ToString(), context.Connection.ClientCertificate);
 
     private static async Task ExplainRoutesAsync(HttpContext context, RequestDelegate next)
     {
@@ -236,7 +236,7 @@ internal static class HttpFront
         }
     }
 
-    private static Task NoRouteAsync(HttpContext context) => JsonAnswer.ErrorAsync(
+    private static Task NoRouteAsync(HttpContext context) => JsonResponse.ErrorAsync(
         context,
         context.Response.StatusCode,
         context.Response.StatusCode == StatusCodes.Status405MethodNotAllowed
@@ -245,7 +245,7 @@ internal static class HttpFront
                 + "/members, /snapshots/latest, /status, /health/live or /health/ready, or these below /groups/{group}",
         Outcome.NotDone);
 
-    private sealed class NoLifetime : IHostLifetime
+    private sealed class NoopHostLifetime : IHostLifetime
     {
         public Task WaitForStartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 

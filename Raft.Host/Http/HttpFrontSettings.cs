@@ -7,15 +7,15 @@ using Raft.Host.Hosting;
 namespace Raft.Host.Http;
 
 /// <summary>The settings of one node's HTTP API.</summary>
-internal sealed record HttpFrontSettings : EndpointSettings
+internal sealed record HttpApiSettings : EndpointSettings
 {
-    public override int ReadAheadBytes => HttpFront.MaxRequestLineBytes;
+    public override int ReadAheadBytes => HttpApi.MaxRequestLineBytes;
 
     /// <summary>The address and port to listen on.</summary>
     public required HttpEndpoint Endpoint { get; init; }
 
     /// <summary>The allowed host names, in addition to localhost and IP addresses.</summary>
-    public ImmutableArray<string> Names { get; init; } = [];
+    public ImmutableArray<string> AllowedHosts { get; init; } = [];
 
     /// <summary>Whether the log is written as JSON rather than text.</summary>
     public bool LogsJson { get; init; }
@@ -31,13 +31,13 @@ internal sealed record HttpFrontSettings : EndpointSettings
     /// </summary>
     public TimeSpan WatchKeepAlive { get; init; } = TimeSpan.FromSeconds(10);
 
-    public static HttpFrontSettings Create(NodeConfiguration configuration) => new()
+    public static HttpApiSettings Create(NodeConfiguration configuration) => new()
     {
         Endpoint = configuration.Host.Http,
         RequestTimeout = configuration.Host.RequestTimeout,
         WritesOnFollower = configuration.Host.WritesOnFollower,
         HttpAddresses = configuration.Host.HttpAddresses,
-        Names =
+        AllowedHosts =
         [
             .. configuration.Host.AllowedHosts,
             .. configuration.Host.HttpAddresses.Values.Select(static address => address.IdnHost),

@@ -14,19 +14,19 @@ namespace Raft.Host.Http;
 /// </summary>
 internal sealed class HttpsCertificates : IDisposable
 {
-    private readonly OwnCertificate _own;
-    private readonly Authorities? _authorities;
+    private readonly LocalCertificate _own;
+    private readonly TrustedAuthorities? _authorities;
 
     /// <summary>Loads the certificate files.</summary>
     /// <param name="system">The actor system, whose settings specify the files.</param>
-    /// <param name="takesClients">Whether client certificates are accepted.</param>
+    /// <param name="acceptsClientCertificates">Whether client certificates are accepted.</param>
     /// <exception cref="Akka.Configuration.ConfigurationException">A file is unusable; the message names it.</exception>
-    public HttpsCertificates(ActorSystem system, bool takesClients)
+    public HttpsCertificates(ActorSystem system, bool acceptsClientCertificates)
     {
         var log = Logging.GetLogger(system, "https");
-        _own = TlsSettings.Certificate(system, system.Settings.Config.GetConfig(TlsSettings.Tcp), log);
-        _authorities = takesClients
-            ? new Authorities(
+        _own = TlsSettings.LoadCertificate(system, system.Settings.Config.GetConfig(TlsSettings.Tcp), log);
+        _authorities = acceptsClientCertificates
+            ? new TrustedAuthorities(
                 "raft.tls.authority", IdentitySettings.Create(system.Settings.Config).AuthorityFiles, log, TimeProvider.System)
             : null;
     }

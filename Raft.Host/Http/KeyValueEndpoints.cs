@@ -7,7 +7,7 @@ using Raft.Collections.KeyValue;
 namespace Raft.Host.Http;
 
 /// <summary>The endpoints of the key-value store: <c>/kv/{key}</c>, and <c>/kv</c> for listing keys.</summary>
-internal sealed class KeyValueEndpoints(RaftGateway gateway, HttpFrontSettings settings, SessionShares shares)
+internal sealed class KeyValueEndpoints(RaftGateway gateway, HttpApiSettings settings, SessionQuota quota)
 {
     /// <summary>The internal route of every request for a key. It does not contain the key itself.</summary>
     public const string KeyRoute = "/kv/key";
@@ -29,12 +29,12 @@ internal sealed class KeyValueEndpoints(RaftGateway gateway, HttpFrontSettings s
     private const string AfterParameter = "after";
     private const string LimitParameter = "limit";
     private const int DefaultListLimit = 100;
-    private const int PieceBytes = 64 * 1024;
+    private const int ChunkBytes = 64 * 1024;
 
     // One byte of a key can expand to three UTF-16 characters (six bytes) when percent-encoded, plus three bytes of JSON.
-    private const int ListFactor = 9;
+    private const int ListCostPerByte = 9;
 
-    private readonly ReadTurns _turns = new();
+    private readonly ReadConcurrencyLimiter _readLimiter = new();
 
     public void Map(IEndpointRouteBuilder routes)
     {
@@ -70,7 +70,7 @@ internal sealed class KeyValueEndpoints(RaftGateway gateway, HttpFrontSettings s
         "stale" => ReadConsistency.Stale,
         var other => throw new RequestRefusedException(
             StatusCodes.Status400BadRequest,
-            $"consistency '{RequestTarget.Shortened(other)}' is unknown; use linearizable, follower, lease, bounded or stale"),
+            $"consistency '{RequestTarget.Truncate(other)}' is unknown; use linearizable, follower, lease, bounded or stale"),
     };
 
     private static TimeSpan? MaxStaleness(RequestTarget target)
@@ -85,14 +85,14 @@ internal sealed class KeyValueEndpoints(RaftGateway gateway, HttpFrontSettings s
             ? TimeSpan.FromMilliseconds(milliseconds)
             : throw new RequestRefusedException(
                 StatusCodes.Status400BadRequest,
-                $"{MaxStalenessParameter} '{RequestTarget.Shortened(text)}' must be a number of milliseconds, and requires "
+                $"{MaxStalenessParameter} '{RequestTarget.Truncate(text)}' must be a number of milliseconds, and requires "
                 + $"consistency=bounded");
     }
 
-    private static void ShowState(HttpContext context, GatewayAnswer.Carried carried)
+    private static void WriteStateHeaders(HttpContext context, GatewayResponse.Completed completed)
     {
-        context.Response.Headers[AppliedHeader] = Text(carried.Index);
-        if (carried.Staleness is { } staleness)
+        context.Response.Headers[AppliedHeader] = Text(completed.Index);
+        if (completed.Staleness is { } staleness)
         {
             context.Response.Headers[StalenessHeader] = Text((long)Math.Ceiling(staleness.TotalMilliseconds));
         }
@@ -103,41 +103,41 @@ internal sealed class KeyValueEndpoints(RaftGateway gateway, HttpFrontSettings s
     /// <summary>
     /// Runs a read under the concurrency limit, and holds its permit until memory for the result has been reserved.
     /// </summary>
-    private async Task<GatewayAnswer> ReadAsync(HttpContext context, Read read, Deadline deadline, int factor)
+    private async Task<GatewayResponse> ReadAsync(HttpContext context, Read read, Deadline deadline, int factor)
     {
-        using var turn = await _turns.WaitAsync(read.Consistency, deadline, context.RequestAborted);
-        var answer = await gateway.ReadAsync(read, context.Connection.RemoteIpAddress, deadline, context.RequestAborted);
-        if (answer is GatewayAnswer.Carried carried)
+        using var permit = await _readLimiter.WaitAsync(read.Consistency, deadline, context.RequestAborted);
+        var response = await gateway.ReadAsync(read, context.Connection.RemoteIpAddress, deadline, context.RequestAborted);
+        if (response is GatewayResponse.Completed completed)
         {
-            context.Features.GetRequired<RequestMemory>().Hold((long)carried.Result.Length * factor);
+            context.Features.GetRequired<RequestMemory>().Reserve((long)completed.Result.Length * factor);
         }
 
-        return answer;
+        return response;
     }
 
     private async Task GetAsync(HttpContext context)
     {
         var deadline = Deadline.After(settings.RequestTimeout);
         var target = Target(context);
-        target.Allow(ConsistencyParameter, MaxStalenessParameter);
+        target.AllowOnly(ConsistencyParameter, MaxStalenessParameter);
         var query = KeyValueQuery.Get(Key(target)).Encode();
-        var answer = await ReadAsync(context, Read(target, query), deadline, factor: 1);
-        if (answer is not GatewayAnswer.Carried carried)
+        var response = await ReadAsync(context, Read(target, query), deadline, factor: 1);
+        if (response is not GatewayResponse.Completed completed)
         {
-            await FailureAnswer.WriteAsync(context, answer, settings);
+            await FailureResponse.WriteAsync(context, response, settings);
             return;
         }
 
-        if (KeyValueAnswer.Decode(carried.Result) is not KeyValueAnswer.Value value)
+        if (KeyValueQueryResult.Decode(completed.Result) is not KeyValueQueryResult.Value value)
         {
-            await UnreadableAsync(context, Outcome.NotDone);
+            await WriteDecodeErrorAsync(context, Outcome.NotDone);
             return;
         }
 
-        ShowState(context, carried);
+        WriteStateHeaders(context, completed);
         if (!value.Exists)
         {
-            await JsonAnswer.ErrorAsync(context, StatusCodes.Status404NotFound, "there is no such key", Outcome.Done);
+            await JsonResponse.ErrorAsync(context, StatusCodes.Status404NotFound, "there is no such key", Outcome.Done);
             return;
         }
 
@@ -150,10 +150,10 @@ internal sealed class KeyValueEndpoints(RaftGateway gateway, HttpFrontSettings s
         if (!HttpMethods.IsHead(context.Request.Method))
         {
             // Write in chunks; otherwise the whole value would be copied into the buffer of a client that is not reading.
-            for (var offset = 0; offset < value.Bytes.Length; offset += PieceBytes)
+            for (var offset = 0; offset < value.Bytes.Length; offset += ChunkBytes)
             {
-                var piece = value.Bytes.Slice(offset, Math.Min(PieceBytes, value.Bytes.Length - offset));
-                await context.Response.Body.WriteAsync(piece, context.RequestAborted);
+                var chunk = value.Bytes.Slice(offset, Math.Min(ChunkBytes, value.Bytes.Length - offset));
+                await context.Response.Body.WriteAsync(chunk, context.RequestAborted);
             }
         }
     }
@@ -162,7 +162,7 @@ internal sealed class KeyValueEndpoints(RaftGateway gateway, HttpFrontSettings s
     {
         var deadline = Deadline.After(settings.RequestTimeout);
         var target = Target(context);
-        target.Allow(PrefixParameter, AfterParameter, LimitParameter, ConsistencyParameter, MaxStalenessParameter);
+        target.AllowOnly(PrefixParameter, AfterParameter, LimitParameter, ConsistencyParameter, MaxStalenessParameter);
         var limit = DefaultListLimit;
         if (target.Parameter(LimitParameter) is { } text
             && (!int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out limit)
@@ -170,21 +170,21 @@ internal sealed class KeyValueEndpoints(RaftGateway gateway, HttpFrontSettings s
         {
             throw new RequestRefusedException(
                 StatusCodes.Status400BadRequest,
-                $"limit '{RequestTarget.Shortened(text)}' must be a number from 1 to {KeyValueLimits.MaxListedKeys}");
+                $"limit '{RequestTarget.Truncate(text)}' must be a number from 1 to {KeyValueLimits.MaxListedKeys}");
         }
 
         var prefix = PercentEncoding.Decode(target.Parameter(PrefixParameter), "prefix", KeyValueLimits.MaxKeyBytes);
         var after = PercentEncoding.Decode(target.Parameter(AfterParameter), "value of 'after'", KeyValueLimits.MaxKeyBytes);
         var query = KeyValueQuery.List(prefix, after, limit).Encode();
-        var answer = await ReadAsync(context, Read(target, query), deadline, ListFactor);
-        if (answer is not GatewayAnswer.Carried carried)
+        var response = await ReadAsync(context, Read(target, query), deadline, ListCostPerByte);
+        if (response is not GatewayResponse.Completed completed)
         {
-            await FailureAnswer.WriteAsync(context, answer, settings);
+            await FailureResponse.WriteAsync(context, response, settings);
         }
-        else if (KeyValueAnswer.Decode(carried.Result) is KeyValueAnswer.KeyList list)
+        else if (KeyValueQueryResult.Decode(completed.Result) is KeyValueQueryResult.KeyList list)
         {
-            ShowState(context, carried);
-            await JsonAnswer.WriteAsync(context, StatusCodes.Status200OK, new
+            WriteStateHeaders(context, completed);
+            await JsonResponse.WriteAsync(context, StatusCodes.Status200OK, new
             {
                 // Keys are percent-encoded as in a URL, because they need not be valid text.
                 Keys = list.Entries.Select(static entry => new { Key = PercentEncoding.Encode(entry.Key.Span), entry.Version }),
@@ -193,7 +193,7 @@ internal sealed class KeyValueEndpoints(RaftGateway gateway, HttpFrontSettings s
         }
         else
         {
-            await UnreadableAsync(context, Outcome.NotDone);
+            await WriteDecodeErrorAsync(context, Outcome.NotDone);
         }
     }
 
@@ -201,10 +201,10 @@ internal sealed class KeyValueEndpoints(RaftGateway gateway, HttpFrontSettings s
     {
         var deadline = Deadline.After(settings.RequestTimeout);
         var target = Target(context);
-        target.Allow(Conditions.ExpectParameter);
+        target.AllowOnly(ConditionParser.ExpectParameter);
         var key = Key(target);
-        var condition = Conditions.Read(context.Request.Headers, target);
-        var value = await ValueBody.ReadAsync(context, deadline);
+        var condition = ConditionParser.Read(context.Request.Headers, target);
+        var value = await ValueBodyReader.ReadAsync(context, deadline);
         await WriteAsync(context, KeyValueCommand.Put(key, value, condition), deadline);
     }
 
@@ -212,48 +212,48 @@ internal sealed class KeyValueEndpoints(RaftGateway gateway, HttpFrontSettings s
     {
         var deadline = Deadline.After(settings.RequestTimeout);
         var target = Target(context);
-        target.Allow(Conditions.ExpectParameter);
-        var condition = Conditions.Read(context.Request.Headers, target);
+        target.AllowOnly(ConditionParser.ExpectParameter);
+        var condition = ConditionParser.Read(context.Request.Headers, target);
         await WriteAsync(context, KeyValueCommand.Delete(Key(target), condition), deadline);
     }
 
     private async Task WriteAsync(HttpContext context, KeyValueCommand command, Deadline deadline)
     {
         var session = SessionEndpoints.Read(context.Request.Headers);
-        var answer = await gateway.WriteAsync(
+        var response = await gateway.WriteAsync(
             KeyValueCommandCodec.Encode(command),
             session,
             context.Connection.RemoteIpAddress,
             deadline,
             context.RequestAborted);
-        if (answer is not GatewayAnswer.Carried carried)
+        if (response is not GatewayResponse.Completed completed)
         {
-            await FailureAnswer.WriteAsync(context, answer, settings);
+            await FailureResponse.WriteAsync(context, response, settings);
             return;
         }
 
         if (session is { } used)
         {
-            shares.Used(used.SessionId);
+            quota.OnUsed(used.SessionId);
         }
 
-        var result = KeyValueResult.Decode(carried.Result);
+        var result = KeyValueResult.Decode(completed.Result);
         switch (result?.Kind)
         {
             case KeyValueResultKind.Written:
                 context.Response.Headers.ETag = $"\"{result.Version}\"";
-                context.Response.Headers[IndexHeader] = Text(carried.Index);
-                await JsonAnswer.WriteAsync(
+                context.Response.Headers[IndexHeader] = Text(completed.Index);
+                await JsonResponse.WriteAsync(
                     context,
                     StatusCodes.Status200OK,
-                    new { Outcome = JsonAnswer.Text(Outcome.Done), result.Version, carried.Term, Replaced = result.Existed });
+                    new { Outcome = JsonResponse.Text(Outcome.Done), result.Version, completed.Term, Replaced = result.Existed });
                 break;
             case KeyValueResultKind.Deleted:
-                context.Response.Headers[IndexHeader] = Text(carried.Index);
-                await JsonAnswer.WriteAsync(
+                context.Response.Headers[IndexHeader] = Text(completed.Index);
+                await JsonResponse.WriteAsync(
                     context,
                     StatusCodes.Status200OK,
-                    new { Outcome = JsonAnswer.Text(Outcome.Done), Deleted = result.Existed, carried.Term });
+                    new { Outcome = JsonResponse.Text(Outcome.Done), Deleted = result.Existed, completed.Term });
                 break;
             case KeyValueResultKind.ConditionFailed:
                 if (result.Existed)
@@ -261,30 +261,30 @@ internal sealed class KeyValueEndpoints(RaftGateway gateway, HttpFrontSettings s
                     context.Response.Headers.ETag = $"\"{result.Version}\"";
                 }
 
-                await JsonAnswer.WriteAsync(
+                await JsonResponse.WriteAsync(
                     context,
                     StatusCodes.Status412PreconditionFailed,
                     new ErrorBody(
                         result.Existed
                             ? $"the condition failed: the key exists with version {result.Version}"
                             : "the condition failed: the key does not exist",
-                        JsonAnswer.Text(Outcome.NotDone))
+                        JsonResponse.Text(Outcome.NotDone))
                     { Version = result.Version });
                 break;
             case KeyValueResultKind.Malformed:
-                await JsonAnswer.ErrorAsync(
+                await JsonResponse.ErrorAsync(
                     context,
                     StatusCodes.Status500InternalServerError,
                     $"the state machine failed to decode the command: {result.Reason}; do the servers run different versions?",
                     Outcome.NotDone);
                 break;
             default:
-                await UnreadableAsync(context, Outcome.Unknown);
+                await WriteDecodeErrorAsync(context, Outcome.Unknown);
                 break;
         }
     }
 
-    private static Task UnreadableAsync(HttpContext context, Outcome outcome) => JsonAnswer.ErrorAsync(
+    private static Task WriteDecodeErrorAsync(HttpContext context, Outcome outcome) => JsonResponse.ErrorAsync(
         context,
         StatusCodes.Status500InternalServerError,
         "failed to decode the state machine's result; do the servers run different versions?",

@@ -3,13 +3,13 @@ using Raft.Actors.LogLines;
 namespace Raft.Host.Http;
 
 /// <summary>Rate-limits warnings that untrusted clients can trigger, to one per minute.</summary>
-internal sealed partial class LimitedLog(ILogger logger)
+internal sealed partial class RateLimitedHttpLog(ILogger logger)
 {
-    private readonly LineLimit<ILogger> _limit = new(TimeProvider.System);
+    private readonly KeyedLogRateLimiter<ILogger> _limit = new(TimeProvider.System);
 
     public void Warn(string message)
     {
-        if (_limit.IsTold(logger, out var suppressed))
+        if (_limit.ShouldLog(logger, out var suppressed))
         {
             Log(logger, message, suppressed);
         }
@@ -18,5 +18,5 @@ internal sealed partial class LimitedLog(ILogger logger)
     [LoggerMessage(
         Level = Microsoft.Extensions.Logging.LogLevel.Warning,
         Message = "{Warning} ({Suppressed} similar messages were suppressed)")]
-    private static partial void Log(ILogger logger, string warning, long leftOut);
+    private static partial void Log(ILogger logger, string warning, long suppressed);
 }

@@ -20,26 +20,26 @@ namespace Raft.Host.Http;
 internal sealed class OriginCheck(IEnumerable<string> names)
 {
     private const string Loopback = "localhost";
-    private const string BelowLoopback = ".localhost";
+    private const string LoopbackSuffix = ".localhost";
 
     // The leading dot is kept, so that a.example.com matches .example.com but badexample.com does not.
     private readonly ImmutableArray<string> _domains =
-        [.. names.Where(NamePattern.IsDomain).Select(static name => name[1..])];
+        [.. names.Where(HostNamePattern.IsWildcard).Select(static name => name[1..])];
 
     private readonly ImmutableHashSet<string> _names = names
-        .Where(static name => !NamePattern.IsDomain(name))
+        .Where(static name => !HostNamePattern.IsWildcard(name))
         .ToImmutableHashSet(StringComparer.OrdinalIgnoreCase);
 
     /// <summary>Returns the reason for rejecting a request, or null if it is allowed.</summary>
-    public string? Refusal(RequestSource source)
+    public string? GetRejection(RequestSource source)
     {
-        if (!IsOwn(NameOf(source.Host)) && (source.Changes || !IsHealth(source.Path)))
+        if (!IsAllowedHost(NameOf(source.Host)) && (source.IsMutating || !IsHealth(source.Path)))
         {
-            return $"'{RequestTarget.Shortened(source.Host)}' (Host) is not an allowed host name; if clients reach this "
+            return $"'{RequestTarget.Truncate(source.Host)}' (Host) is not an allowed host name; if clients reach this "
                 + $"server by that name, add it to host.http.allowed-hosts";
         }
 
-        return source.ForeignChange();
+        return source.GetCrossOriginRejection();
     }
 
     private static bool IsHealth(string path) => path is "/health/live" or "/health/ready";
@@ -60,10 +60,10 @@ internal sealed class OriginCheck(IEnumerable<string> names)
         return name.EndsWith('.') ? name[..^1] : name;
     }
 
-    private bool IsOwn(string name) =>
+    private bool IsAllowedHost(string name) =>
         name.Length == 0
         || name.Equals(Loopback, StringComparison.OrdinalIgnoreCase)
-        || name.EndsWith(BelowLoopback, StringComparison.OrdinalIgnoreCase)
+        || name.EndsWith(LoopbackSuffix, StringComparison.OrdinalIgnoreCase)
         || IPAddress.TryParse(name, out _)
         || _names.Contains(name)
         || _domains.Any(domain => name.Length > domain.Length && name.EndsWith(domain, StringComparison.OrdinalIgnoreCase));

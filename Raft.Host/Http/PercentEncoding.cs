@@ -16,11 +16,11 @@ internal static class PercentEncoding
 
     /// <summary>Decodes part of a request line.</summary>
     /// <param name="text">The encoded text.</param>
-    /// <param name="what">The name of the part, for error messages.</param>
+    /// <param name="partName">The name of the part, for error messages.</param>
     /// <param name="maximum">The maximum decoded length, in bytes.</param>
-    /// <param name="tooLong">The HTTP status to return if the maximum is exceeded.</param>
+    /// <param name="tooLongStatus">The HTTP status to return if the maximum is exceeded.</param>
     /// <exception cref="RequestRefusedException">The text is incorrectly encoded or too long.</exception>
-    public static byte[] Decode(ReadOnlySpan<char> text, string what, int maximum, int tooLong = StatusCodes.Status414UriTooLong)
+    public static byte[] Decode(ReadOnlySpan<char> text, string partName, int maximum, int tooLongStatus = StatusCodes.Status414UriTooLong)
     {
         var bytes = new byte[text.Length];
         var length = 0;
@@ -33,7 +33,7 @@ internal static class PercentEncoding
                 {
                     throw new RequestRefusedException(
                         StatusCodes.Status400BadRequest,
-                        $"the {what} has '{text.Slice(i, Math.Min(3, text.Length - i))}' at character {i}; "
+                        $"the {partName} has '{text.Slice(i, Math.Min(3, text.Length - i))}' at character {i}; "
                         + "two hexadecimal digits must follow %");
                 }
 
@@ -47,13 +47,13 @@ internal static class PercentEncoding
             else
             {
                 throw new RequestRefusedException(
-                    StatusCodes.Status400BadRequest, $"percent-encode character {i} of the {what}; a URL cannot contain it");
+                    StatusCodes.Status400BadRequest, $"percent-encode character {i} of the {partName}; a URL cannot contain it");
             }
         }
 
         return length <= maximum
             ? bytes[..length]
-            : throw new RequestRefusedException(tooLong, $"the {what} has {length} bytes, but the limit is {maximum}");
+            : throw new RequestRefusedException(tooLongStatus, $"the {partName} has {length} bytes, but the limit is {maximum}");
     }
 
     /// <summary>Encodes bytes for use in a URL path.</summary>

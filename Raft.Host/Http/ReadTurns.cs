@@ -10,33 +10,33 @@ namespace Raft.Host.Http;
 /// <remarks>
 /// Each consistency level has its own limit, so that reads that wait for a leader do not block reads that need none.
 /// </remarks>
-internal sealed class ReadTurns
+internal sealed class ReadConcurrencyLimiter
 {
     /// <summary>
     /// The maximum number of concurrent reads per consistency level. More would not be faster, because reads share the
     /// leader's confirmation rounds.
     /// </summary>
-    public const int Count = 64;
+    public const int MaxConcurrentReads = 64;
 
-    private readonly Dictionary<ReadConsistency, SemaphoreSlim> _turns =
-        Enum.GetValues<ReadConsistency>().ToDictionary(static kind => kind, static _ => new SemaphoreSlim(Count));
+    private readonly Dictionary<ReadConsistency, SemaphoreSlim> _semaphores =
+        Enum.GetValues<ReadConsistency>().ToDictionary(static kind => kind, static _ => new SemaphoreSlim(MaxConcurrentReads));
 
     /// <summary>Waits for a permit. Dispose it once memory for the result has been reserved.</summary>
     /// <exception cref="RequestRefusedException">No permit became available before the deadline.</exception>
-    public async ValueTask<Turn> WaitAsync(ReadConsistency consistency, Deadline deadline, CancellationToken aborted)
+    public async ValueTask<Permit> WaitAsync(ReadConsistency consistency, Deadline deadline, CancellationToken aborted)
     {
-        var turns = _turns[consistency];
-        return await turns.WaitAsync(deadline.Remaining, aborted)
-            ? new Turn(turns)
+        var semaphore = _semaphores[consistency];
+        return await semaphore.WaitAsync(deadline.Remaining, aborted)
+            ? new Permit(semaphore)
             : throw new RequestRefusedException(
                 StatusCodes.Status503ServiceUnavailable,
-                $"the request timed out waiting behind {Count} concurrent reads of this consistency level; try again");
+                $"the request timed out waiting behind {MaxConcurrentReads} concurrent reads of this consistency level; try again");
     }
 
     /// <summary>A permit for one read.</summary>
-    internal readonly struct Turn(SemaphoreSlim turns) : IDisposable
+    internal readonly struct Permit(SemaphoreSlim semaphore) : IDisposable
     {
         /// <inheritdoc />
-        public void Dispose() => turns.Release();
+        public void Dispose() => semaphore.Release();
     }
 }

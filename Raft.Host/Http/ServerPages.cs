@@ -5,14 +5,14 @@ using Raft.Actors.Model;
 namespace Raft.Host.Http;
 
 /// <summary>Builds the links to the other servers' dashboards.</summary>
-internal static class ServerPages
+internal static class DashboardLinks
 {
     /// <summary>
     /// Returns the URL of a server's dashboard. Unless <c>host.http-addresses</c> lists it, the URL is guessed from the
     /// server's host and this server's HTTP port. No guess is made if several servers share that host, or if HTTP listens
     /// only on loopback.
     /// </summary>
-    public static Uri? PageOf(Server server, Configuration configuration, HttpFrontSettings settings)
+    public static Uri? UrlOf(Server server, Configuration configuration, HttpApiSettings settings)
     {
         if (settings.HttpAddresses.TryGetValue(server.Id.Value, out var known))
         {
@@ -20,10 +20,10 @@ internal static class ServerPages
         }
 
         var host = HostOf(server);
-        var isGuess = host is not null && configuration.Servers.Count(other => HostOf(other) == host) == 1
+        var canGuess = host is not null && configuration.Servers.Count(other => HostOf(other) == host) == 1
             && (settings.Endpoint.Address is not { } address || !IPAddress.IsLoopback(address));
         var scheme = settings.Endpoint.IsSecure ? Uri.UriSchemeHttps : Uri.UriSchemeHttp;
-        return isGuess ? new UriBuilder(scheme, host, settings.Endpoint.Port).Uri : null;
+        return canGuess ? new UriBuilder(scheme, host, settings.Endpoint.Port).Uri : null;
     }
 
     private static string? HostOf(Server server) => Address.TryParse(server.Address, out var address) ? address.Host : null;

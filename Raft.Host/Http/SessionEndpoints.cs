@@ -11,7 +11,7 @@ namespace Raft.Host.Http;
 /// and <c>DELETE /sessions/{id}</c> closes it. A write with a session id and sequence number is applied only once, even if it
 /// is retried on another server.
 /// </summary>
-internal sealed class SessionEndpoints(RaftGateway gateway, HttpFrontSettings settings, SessionShares shares)
+internal sealed class SessionEndpoints(RaftGateway gateway, HttpApiSettings settings, SessionQuota quota)
 {
     /// <summary>The request header with a write's session id.</summary>
     public const string SessionHeader = "X-Raft-Session";
@@ -23,14 +23,14 @@ internal sealed class SessionEndpoints(RaftGateway gateway, HttpFrontSettings se
     /// The request header with the lowest sequence number for which the client still awaits a result. It defaults to the
     /// write's own number, which suits a client that sends one write at a time.
     /// </summary>
-    public const string LowestHeader = "X-Raft-Lowest-Unanswered";
+    public const string LowestPendingHeader = "X-Raft-Lowest-Unanswered";
 
     public void Map(IEndpointRouteBuilder routes)
     {
-        routes.MapPost("/sessions", (RequestDelegate)BeginAsync);
+        routes.MapPost("/sessions", (RequestDelegate)RegisterAsync);
         routes.MapPut("/sessions/{id}", (RequestDelegate)(context =>
-            AskAsync(context, new KeepSessionAlive(Id(context), Number(context.Request.Headers, LowestHeader) ?? 1))));
-        routes.MapDelete("/sessions/{id}", (RequestDelegate)(context => AskAsync(context, new CloseSession(Id(context)))));
+            SendAsync(context, new KeepSessionAlive(Id(context), Number(context.Request.Headers, LowestPendingHeader) ?? 1))));
+        routes.MapDelete("/sessions/{id}", (RequestDelegate)(context => SendAsync(context, new CloseSession(Id(context)))));
     }
 
     /// <summary>Parses a write's session headers, or returns null if it has none.</summary>
@@ -38,7 +38,7 @@ internal sealed class SessionEndpoints(RaftGateway gateway, HttpFrontSettings se
     public static CommandSession? Read(IHeaderDictionary headers)
     {
         var (session, sequence) = (Number(headers, SessionHeader), Number(headers, SequenceHeader));
-        var lowest = Number(headers, LowestHeader);
+        var lowest = Number(headers, LowestPendingHeader);
         return (session, sequence) switch
         {
             ({ } id, { } number) => new CommandSession(id, number, lowest ?? number),
@@ -51,7 +51,7 @@ internal sealed class SessionEndpoints(RaftGateway gateway, HttpFrontSettings se
     {
         [] => null,
         [{ } text] when Number(text) is { } number => number,
-        var other => throw Refused($"{name}: {RequestTarget.Shortened(other.ToString())} is not a positive integer"),
+        var other => throw Refused($"{name}: {RequestTarget.Truncate(other.ToString())} is not a positive integer"),
     };
 
     private static long? Number(string text) =>
@@ -67,51 +67,51 @@ internal sealed class SessionEndpoints(RaftGateway gateway, HttpFrontSettings se
     /// <summary>
     /// Registers a session if the client's quota allows it, so that one client cannot use up all of the group's sessions.
     /// </summary>
-    private async Task BeginAsync(HttpContext context)
+    private async Task RegisterAsync(HttpContext context)
     {
-        context.Features.GetRequired<RequestTargetFeature>().Target.Allow();
-        var share = shares.Take(context.Connection.RemoteIpAddress) ?? throw new RequestRefusedException(
+        context.Features.GetRequired<RequestTargetFeature>().Target.AllowOnly();
+        var reservation = quota.TryReserve(context.Connection.RemoteIpAddress) ?? throw new RequestRefusedException(
             StatusCodes.Status429TooManyRequests,
             $"your address already has {settings.Limits.MaxSessionsPerClient} sessions on this server "
             + $"(host.http.max-sessions-per-client): close some, or let them expire");
         var deadline = Deadline.After(settings.RequestTimeout);
-        var answer = await gateway.AdministerAsync(new RegisterSession(), deadline, context.RequestAborted);
-        switch (answer)
+        var response = await gateway.AdministerAsync(new RegisterSession(), deadline, context.RequestAborted);
+        switch (response)
         {
-            case GatewayAnswer.Answered { Reply: SessionRegistered registered }:
-                shares.Began(share, registered.SessionId);
+            case GatewayResponse.Replied { Reply: SessionRegistered registered }:
+                quota.OnRegistered(reservation, registered.SessionId);
                 break;
-            case GatewayAnswer.Failed { Failure.Outcome: Outcome.NotDone }:
-                shares.GiveBack(share);
+            case GatewayResponse.Failed { Failure.Outcome: Outcome.NotDone }:
+                quota.Cancel(reservation);
                 break;
         }
 
-        await AnswerAsync(context, answer);
+        await RespondAsync(context, response);
     }
 
-    private async Task AskAsync(HttpContext context, IRaftRequest request)
+    private async Task SendAsync(HttpContext context, IRaftRequest request)
     {
-        context.Features.GetRequired<RequestTargetFeature>().Target.Allow();
-        var answer = await gateway.AdministerAsync(request, Deadline.After(settings.RequestTimeout), context.RequestAborted);
-        switch (answer)
+        context.Features.GetRequired<RequestTargetFeature>().Target.AllowOnly();
+        var response = await gateway.AdministerAsync(request, Deadline.After(settings.RequestTimeout), context.RequestAborted);
+        switch (response)
         {
-            case GatewayAnswer.Answered { Reply: SessionKeptAlive kept }:
-                shares.Used(kept.SessionId);
+            case GatewayResponse.Replied { Reply: SessionKeptAlive kept }:
+                quota.OnUsed(kept.SessionId);
                 break;
-            case GatewayAnswer.Answered { Reply: SessionClosed closed }:
-                shares.Ended(closed.SessionId);
+            case GatewayResponse.Replied { Reply: SessionClosed closed }:
+                quota.OnClosed(closed.SessionId);
                 break;
         }
 
-        await AnswerAsync(context, answer);
+        await RespondAsync(context, response);
     }
 
-    private async Task AnswerAsync(HttpContext context, GatewayAnswer answer)
+    private async Task RespondAsync(HttpContext context, GatewayResponse response)
     {
-        var done = JsonAnswer.Text(Outcome.Done);
-        await (answer switch
+        var done = JsonResponse.Text(Outcome.Done);
+        await (response switch
         {
-            GatewayAnswer.Answered { Reply: SessionRegistered registered } => JsonAnswer.WriteAsync(
+            GatewayResponse.Replied { Reply: SessionRegistered registered } => JsonResponse.WriteAsync(
                 context,
                 StatusCodes.Status201Created,
                 new
@@ -119,11 +119,11 @@ internal sealed class SessionEndpoints(RaftGateway gateway, HttpFrontSettings se
                     Outcome = done,
                     Session = registered.SessionId,
                     TimeoutMs = (long)registered.Timeout.TotalMilliseconds,
-                    registered.MaxAnswers,
+                    registered.MaxResults,
                 }),
-            GatewayAnswer.Answered { Reply: SessionKeptAlive or SessionClosed } =>
-                JsonAnswer.WriteAsync(context, StatusCodes.Status200OK, new { Outcome = done }),
-            _ => FailureAnswer.WriteAsync(context, answer, settings),
+            GatewayResponse.Replied { Reply: SessionKeptAlive or SessionClosed } =>
+                JsonResponse.WriteAsync(context, StatusCodes.Status200OK, new { Outcome = done }),
+            _ => FailureResponse.WriteAsync(context, response, settings),
         });
     }
 }

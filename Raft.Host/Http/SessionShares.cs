@@ -15,88 +15,88 @@ namespace Raft.Host.Http;
 /// log time, which this class does not track. It counts a session until the session is closed through this server or has been
 /// idle here for the session lifetime. Memory use is bounded by the number of sessions that the group accepts.
 /// </remarks>
-internal sealed class SessionShares(int limit, TimeSpan lifetime, TimeProvider time)
+internal sealed class SessionQuota(int limit, TimeSpan lifetime, TimeProvider time)
 {
     private readonly Lock _lock = new();
-    private readonly Dictionary<string, List<Share>> _clients = [];
-    private readonly Dictionary<long, Share> _sessions = [];
-    private long _looked = time.GetTimestamp();
+    private readonly Dictionary<string, List<Reservation>> _clients = [];
+    private readonly Dictionary<long, Reservation> _sessions = [];
+    private long _lastSweep = time.GetTimestamp();
 
     /// <summary>Reserves quota for a new session, or returns null if the client's quota is exhausted.</summary>
-    public Share? Take(IPAddress? address)
+    public Reservation? TryReserve(IPAddress? address)
     {
         var client = ClientOf(address);
         lock (_lock)
         {
             // Periodically sweep the sessions of all clients, including those that never return.
-            if (time.GetElapsedTime(_looked) > lifetime)
+            if (time.GetElapsedTime(_lastSweep) > lifetime)
             {
-                _looked = time.GetTimestamp();
+                _lastSweep = time.GetTimestamp();
                 foreach (var other in _clients.Keys.ToArray())
                 {
-                    ForgetOld(other);
+                    RemoveExpired(other);
                 }
             }
 
-            ForgetOld(client);
-            if (!_clients.TryGetValue(client, out var shares))
+            RemoveExpired(client);
+            if (!_clients.TryGetValue(client, out var reservations))
             {
-                _clients.Add(client, shares = []);
+                _clients.Add(client, reservations = []);
             }
 
-            if (shares.Count >= limit)
+            if (reservations.Count >= limit)
             {
                 return null;
             }
 
-            var share = new Share(client) { Used = time.GetTimestamp() };
-            shares.Add(share);
-            return share;
+            var reservation = new Reservation(client) { LastUsed = time.GetTimestamp() };
+            reservations.Add(reservation);
+            return reservation;
         }
     }
 
     /// <summary>
-    /// Associates a reservation with its registered session. If neither this method nor <see cref="GiveBack"/> is called, the
+    /// Associates a reservation with its registered session. If neither this method nor <see cref="Cancel"/> is called, the
     /// reservation still counts as a session.
     /// </summary>
-    public void Began(Share share, long session)
+    public void OnRegistered(Reservation reservation, long session)
     {
         lock (_lock)
         {
-            share.Session = session;
-            _sessions[session] = share;
+            reservation.Session = session;
+            _sessions[session] = reservation;
         }
     }
 
     /// <summary>Cancels a reservation whose session was certainly not registered.</summary>
-    public void GiveBack(Share share)
+    public void Cancel(Reservation reservation)
     {
         lock (_lock)
         {
-            Forget(share);
+            Remove(reservation);
         }
     }
 
     /// <summary>Records that a session was used.</summary>
-    public void Used(long session)
+    public void OnUsed(long session)
     {
         lock (_lock)
         {
-            if (_sessions.TryGetValue(session, out var share))
+            if (_sessions.TryGetValue(session, out var reservation))
             {
-                share.Used = time.GetTimestamp();
+                reservation.LastUsed = time.GetTimestamp();
             }
         }
     }
 
     /// <summary>Releases the quota of a closed session.</summary>
-    public void Ended(long session)
+    public void OnClosed(long session)
     {
         lock (_lock)
         {
-            if (_sessions.TryGetValue(session, out var share))
+            if (_sessions.TryGetValue(session, out var reservation))
             {
-                Forget(share);
+                Remove(reservation);
             }
         }
     }
@@ -114,38 +114,38 @@ internal sealed class SessionShares(int limit, TimeSpan lifetime, TimeProvider t
         return Convert.ToHexString(plain.AddressFamily == AddressFamily.InterNetworkV6 ? bytes[..(bytes.Length / 2)] : bytes);
     }
 
-    private void ForgetOld(string client)
+    private void RemoveExpired(string client)
     {
-        if (_clients.TryGetValue(client, out var shares))
+        if (_clients.TryGetValue(client, out var reservations))
         {
-            foreach (var old in shares.Where(share => time.GetElapsedTime(share.Used) > lifetime).ToArray())
+            foreach (var old in reservations.Where(reservation => time.GetElapsedTime(reservation.LastUsed) > lifetime).ToArray())
             {
-                Forget(old);
+                Remove(old);
             }
         }
     }
 
-    private void Forget(Share share)
+    private void Remove(Reservation reservation)
     {
-        if (_clients.TryGetValue(share.Client, out var shares) && shares.Remove(share) && shares.Count == 0)
+        if (_clients.TryGetValue(reservation.Client, out var reservations) && reservations.Remove(reservation) && reservations.Count == 0)
         {
-            _clients.Remove(share.Client);
+            _clients.Remove(reservation.Client);
         }
 
-        if (share.Session > 0)
+        if (reservation.Session > 0)
         {
-            _sessions.Remove(share.Session);
+            _sessions.Remove(reservation.Session);
         }
     }
 
     /// <summary>One unit of a client's session quota.</summary>
     /// <param name="client">The key that identifies the client.</param>
-    internal sealed class Share(string client)
+    internal sealed class Reservation(string client)
     {
         public string Client { get; } = client;
 
         public long Session { get; set; }
 
-        public long Used { get; set; }
+        public long LastUsed { get; set; }
     }
 }

@@ -14,17 +14,17 @@ internal sealed class SupportEndpoints(ActorSystem system)
 {
     public void Map(IEndpointRouteBuilder routes)
     {
-        var needed = new RoleNeeded(Role.Operate, Role.Operate);
+        var needed = new RequiredRole(Role.Operate, Role.Operate);
         routes.MapGet("/log", (RequestDelegate)ShowLogAsync).WithMetadata(needed);
         routes.MapPut("/log", (RequestDelegate)SetLevelAsync).WithMetadata(needed);
     }
 
-    private Task ShowLogAsync(HttpContext context) => SettingsEndpoint.TextAsync(context, LogTail.Of(system).Lines);
+    private Task ShowLogAsync(HttpContext context) => SettingsEndpoint.WriteLinesAsync(context, LogTail.Of(system).Lines);
 
     private async Task SetLevelAsync(HttpContext context)
     {
         var target = context.Features.GetRequired<RequestTargetFeature>().Target;
-        target.Allow("level");
+        target.AllowOnly("level");
         var level = target.Parameter("level") switch
         {
             "debug" => LogLevel.DebugLevel,
@@ -33,9 +33,9 @@ internal sealed class SupportEndpoints(ActorSystem system)
             "error" => LogLevel.ErrorLevel,
             var other => throw new RequestRefusedException(
                 StatusCodes.Status400BadRequest,
-                $"level '{RequestTarget.Shortened(other ?? string.Empty)}' is unknown; use debug, info, warning or error"),
+                $"level '{RequestTarget.Truncate(other ?? string.Empty)}' is unknown; use debug, info, warning or error"),
         };
         system.EventStream.SetLogLevel(level);
-        await JsonAnswer.WriteAsync(context, StatusCodes.Status200OK, new { Outcome = JsonAnswer.Text(Outcome.Done) });
+        await JsonResponse.WriteAsync(context, StatusCodes.Status200OK, new { Outcome = JsonResponse.Text(Outcome.Done) });
     }
 }

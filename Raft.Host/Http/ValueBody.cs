@@ -5,9 +5,9 @@ using Raft.Collections.KeyValue;
 namespace Raft.Host.Http;
 
 /// <summary>Reads a value from a request body, enforcing the maximum value size.</summary>
-internal static class ValueBody
+internal static class ValueBodyReader
 {
-    private const int FirstBuffer = RequestMemory.FreeBytes - 1;
+    private const int InitialBufferBytes = RequestMemory.FreeBytes - 1;
 
     // The value is in memory twice: in the body buffer and in the encoded command.
     private const int Copies = 2;
@@ -36,16 +36,16 @@ internal static class ValueBody
         }
 
         var memory = context.Features.GetRequired<RequestMemory>();
-        using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted);
-        cancellation.CancelAfter(deadline.Remaining);
+        using var cancellationToken = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted);
+        cancellationToken.CancelAfter(deadline.Remaining);
         try
         {
             // One extra byte lets the loop detect the end of the body without growing the buffer.
-            var buffer = new byte[Math.Min(length ?? FirstBuffer, FirstBuffer) + 1];
+            var buffer = new byte[Math.Min(length ?? InitialBufferBytes, InitialBufferBytes) + 1];
             var filled = 0;
             while (true)
             {
-                var read = await context.Request.Body.ReadAsync(buffer.AsMemory(filled), cancellation.Token);
+                var read = await context.Request.Body.ReadAsync(buffer.AsMemory(filled), cancellationToken.Token);
                 if (read == 0)
                 {
                     return buffer.AsMemory(0, filled);
@@ -60,7 +60,7 @@ internal static class ValueBody
                 if (filled == buffer.Length)
                 {
                     var size = (int)Math.Min(buffer.Length * 2L, (length ?? KeyValueLimits.MaxValueBytes) + 1);
-                    memory.Hold((long)size * Copies);
+                    memory.Reserve((long)size * Copies);
                     Array.Resize(ref buffer, size);
                 }
             }

@@ -21,7 +21,7 @@ namespace Raft.Host.Http;
 /// <param name="log">The log for disconnected slow clients.</param>
 /// <param name="stopping">Cancelled when the host stops.</param>
 internal sealed class WatchEndpoint(
-    ChangeFeed feed, RaftGateway gateway, HttpFrontSettings settings, LimitedLog log, CancellationToken stopping)
+    ChangeFeed feed, RaftGateway gateway, HttpApiSettings settings, RateLimitedHttpLog log, CancellationToken stopping)
 {
     private const string FromParameter = "from";
     private const string PrefixParameter = "prefix";
@@ -35,12 +35,12 @@ internal sealed class WatchEndpoint(
 
     /// <summary>Flushes the response.</summary>
     /// <exception cref="TimeoutException">The client has stopped reading.</exception>
-    private static async Task FlushAsync(HttpContext context, CancellationToken cancellation)
+    private static async Task FlushAsync(HttpContext context, CancellationToken cancellationToken)
     {
-        var flush = context.Response.BodyWriter.FlushAsync(cancellation);
+        var flush = context.Response.BodyWriter.FlushAsync(cancellationToken);
         if (!flush.IsCompletedSuccessfully)
         {
-            await flush.AsTask().WaitAsync(WriteTimeout, cancellation);
+            await flush.AsTask().WaitAsync(WriteTimeout, cancellationToken);
         }
     }
 
@@ -56,16 +56,16 @@ internal sealed class WatchEndpoint(
     /// Queries the group for the index of the next change. The local feed cannot supply it, because this server may not have
     /// applied all committed entries.
     /// </summary>
-    private async Task<long?> FromNowAsync(HttpContext context)
+    private async Task<long?> GetNextIndexAsync(HttpContext context)
     {
         var deadline = Deadline.After(settings.RequestTimeout);
-        var answer = await gateway.OwnAsync(new ReadChanges(0, default), deadline, context.RequestAborted);
-        switch (answer)
+        var response = await gateway.AskLocalAsync(new ReadChanges(0, default), deadline, context.RequestAborted);
+        switch (response)
         {
-            case GatewayAnswer.Answered { Reply: ChangesRead read }:
+            case GatewayResponse.Replied { Reply: ChangesRead read }:
                 return read.Next;
-            case GatewayAnswer.Failed failed:
-                await FailureAnswer.WriteAsync(context, failed.Failure, settings);
+            case GatewayResponse.Failed failed:
+                await FailureResponse.WriteAsync(context, failed.Failure, settings);
                 return null;
             default:
                 throw Refused(
@@ -78,14 +78,14 @@ internal sealed class WatchEndpoint(
         long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) && number is > 0 and < long.MaxValue
             ? number
             : throw Refused(
-                StatusCodes.Status400BadRequest, $"{name} '{RequestTarget.Shortened(text)}' is not a valid log index (1 or more)");
+                StatusCodes.Status400BadRequest, $"{name} '{RequestTarget.Truncate(text)}' is not a valid log index (1 or more)");
 
     private async Task WatchAsync(HttpContext context)
     {
         var target = context.Features.GetRequired<RequestTargetFeature>().Target;
-        target.Allow(FromParameter, PrefixParameter);
+        target.AllowOnly(FromParameter, PrefixParameter);
         var prefix = PercentEncoding.Decode(target.Parameter(PrefixParameter), PrefixParameter, KeyValueLimits.MaxKeyBytes);
-        if ((From(context, target) ?? await FromNowAsync(context)) is not { } from)
+        if ((From(context, target) ?? await GetNextIndexAsync(context)) is not { } from)
         {
             return;
         }
@@ -94,7 +94,7 @@ internal sealed class WatchEndpoint(
         var isBeyond = false;
         if (from > feed.Last + 1)
         {
-            if (await FromNowAsync(context) is not { } next)
+            if (await GetNextIndexAsync(context) is not { } next)
             {
                 return;
             }
@@ -102,11 +102,11 @@ internal sealed class WatchEndpoint(
             isBeyond = from > next;
         }
 
-        if (isBeyond || from <= feed.Forgotten)
+        if (isBeyond || from <= feed.CompactedIndex)
         {
             throw Refused(
                 StatusCodes.Status410Gone,
-                (isBeyond ? $"the log ends before {from}" : $"changes up to {feed.Forgotten} are no longer retained on this server")
+                (isBeyond ? $"the log ends before {from}" : $"changes up to {feed.CompactedIndex} are no longer retained on this server")
                 + $"; list the keys, and watch from the list's {KeyValueEndpoints.AppliedHeader} + 1");
         }
 
@@ -123,9 +123,9 @@ internal sealed class WatchEndpoint(
         {
             context.Response.ContentType = "text/event-stream";
             context.Response.Headers.CacheControl = "no-store";
-            Text(context, ": watching\n\n");
+            WriteText(context, ": watching\n\n");
             await FlushAsync(context, end.Token);
-            await TellAsync(context, new Watcher(prefix) { From = from }, end.Token);
+            await StreamAsync(context, new Watcher(prefix) { From = from }, end.Token);
         }
         catch (OperationCanceledException)
         {
@@ -145,35 +145,35 @@ internal sealed class WatchEndpoint(
         }
     }
 
-    private async Task TellAsync(HttpContext context, Watcher watcher, CancellationToken end)
+    private async Task StreamAsync(HttpContext context, Watcher watcher, CancellationToken end)
     {
         for (var hadLeader = true; ;)
         {
             switch (Fill(context.Response.BodyWriter, watcher, out var more))
             {
-                case Told.Something:
+                case FillResult.Written:
                     break;
-                case Told.Nothing when await Task.WhenAny(more, Task.Delay(settings.WatchKeepAlive, end)) == more:
+                case FillResult.NoChanges when await Task.WhenAny(more, Task.Delay(settings.WatchKeepAlive, end)) == more:
                     hadLeader = true;
                     continue;
-                case Told.Nothing:
+                case FillResult.NoChanges:
                     end.ThrowIfCancellationRequested();
 
                     // Require two failed checks in a row, so that an ordinary election does not end the stream.
                     var hasLeader = await HasLeaderAsync(end);
                     if (!hasLeader && !hadLeader)
                     {
-                        Text(context, "event: unavailable\ndata: {\"reason\":\"this server has no leader, so it may be missing "
+                        WriteText(context, "event: unavailable\ndata: {\"reason\":\"this server has no leader, so it may be missing "
                             + "changes; continue at another server\"}\n\n");
                         await FlushAsync(context, end);
                         return;
                     }
 
                     hadLeader = hasLeader;
-                    Text(context, ": nothing new\n\n");
+                    WriteText(context, ": nothing new\n\n");
                     break;
                 default:
-                    await TellOfEndAsync(context, watcher, end);
+                    await EndCompactedStreamAsync(context, watcher, end);
                     return;
             }
 
@@ -188,23 +188,23 @@ internal sealed class WatchEndpoint(
     /// Writes roughly one chunk of pending changes to the connection's buffer. Only the watcher's position is kept between
     /// calls, so a client that stops reading does not prevent the feed from discarding changes.
     /// </summary>
-    private Told Fill(PipeWriter output, Watcher watcher, out Task more)
+    private FillResult Fill(PipeWriter output, Watcher watcher, out Task more)
     {
         var changes = new List<KeyChange>();
-        var state = feed.Take(watcher.From, watcher.Prefix, ChangeEvent.PieceBytes, changes, out more, out var next);
-        if (state == FeedState.Forgotten)
+        var state = feed.Take(watcher.From, watcher.Prefix, ChangeEventWriter.ChunkBytes, changes, out more, out var next);
+        if (state == FeedState.Compacted)
         {
-            return Told.Forgotten;
+            return FillResult.Compacted;
         }
 
-        for (var (place, bytes) = (watcher.Written, 0); place < changes.Count; place++)
+        for (var (position, bytes) = (watcher.Written, 0); position < changes.Count; position++)
         {
-            var change = changes[place];
-            var endsCommand = place == changes.Count - 1 || changes[place + 1].Index != change.Index;
+            var change = changes[position];
+            var endsCommand = position == changes.Count - 1 || changes[position + 1].Index != change.Index;
             watcher.From = change.Index;
-            if (bytes > ChangeEvent.PieceBytes || !watcher.Event.Write(output, change, endsCommand))
+            if (bytes > ChangeEventWriter.ChunkBytes || !watcher.Event.Write(output, change, endsCommand))
             {
-                return Told.Something;
+                return FillResult.Written;
             }
 
             watcher.Written = endsCommand ? 0 : watcher.Written + 1;
@@ -212,36 +212,36 @@ internal sealed class WatchEndpoint(
         }
 
         watcher.From = next;
-        return changes.Count > 0 ? Told.Something : Told.Nothing;
+        return changes.Count > 0 ? FillResult.Written : FillResult.NoChanges;
     }
 
     /// <summary>
     /// Ends a stream whose next change is no longer retained. In the middle of an event no error event can be sent, so the
     /// connection is aborted and the client discards the partial event.
     /// </summary>
-    private async Task TellOfEndAsync(HttpContext context, Watcher watcher, CancellationToken end)
+    private async Task EndCompactedStreamAsync(HttpContext context, Watcher watcher, CancellationToken end)
     {
-        if (watcher.Event.IsInside)
+        if (watcher.Event.IsMidEvent)
         {
             log.Warn($"disconnected a watcher at {context.Connection.RemoteIpAddress} that was too slow to read a large change");
             context.Abort();
             return;
         }
 
-        var forgotten = feed.Forgotten;
-        Text(context, $"event: gone\ndata: {{\"reason\":\"changes up to {forgotten} are no longer retained on this server, "
+        var compactedIndex = feed.CompactedIndex;
+        WriteText(context, $"event: gone\ndata: {{\"reason\":\"changes up to {compactedIndex} are no longer retained on this server, "
             + $"but the watch is at {watcher.From}: the client was too slow, or this server installed a "
-            + $"snapshot\",\"forgotten\":{forgotten}}}\n\n");
+            + $"snapshot\",\"forgotten\":{compactedIndex}}}\n\n");
         await FlushAsync(context, end);
     }
 
-    private static void Text(HttpContext context, string text) => Encoding.UTF8.GetBytes(text, context.Response.BodyWriter);
+    private static void WriteText(HttpContext context, string text) => Encoding.UTF8.GetBytes(text, context.Response.BodyWriter);
 
-    private enum Told
+    private enum FillResult
     {
-        Something,
-        Nothing,
-        Forgotten,
+        Written,
+        NoChanges,
+        Compacted,
     }
 
     /// <summary>A watcher's position in the feed, which is the only state that the server keeps for it.</summary>
@@ -255,6 +255,6 @@ internal sealed class WatchEndpoint(
         public int Written { get; set; }
 
         /// <summary>The writer that tracks how much of the current change has been written.</summary>
-        public ChangeEvent Event { get; } = new();
+        public ChangeEventWriter Event { get; } = new();
     }
 }

@@ -56,7 +56,7 @@ internal static class DevelopmentGroup
     }
 
     /// <summary>Returns the message to print while the servers start.</summary>
-    public static string Starting(IReadOnlyList<NodeConfiguration> servers)
+    public static string StartupMessage(IReadOnlyList<NodeConfiguration> servers)
     {
         var ids = string.Join(", ", servers.Select(static server => server.Raft.ServerId));
         var data = Path.GetFullPath(servers[0].System.GetString("raft.storage.directory", "."));
@@ -65,7 +65,7 @@ internal static class DevelopmentGroup
     }
 
     /// <summary>Returns example commands to print once the group is running.</summary>
-    public static string Welcome(IReadOnlyList<NodeConfiguration> servers)
+    public static string WelcomeMessage(IReadOnlyList<NodeConfiguration> servers)
     {
         var first = servers[0].Host.Http;
         var last = servers[^1].Host.Http;

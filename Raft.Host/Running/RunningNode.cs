@@ -40,10 +40,10 @@ internal sealed class RunningNode
         + $"group{(_groups.Length > 1 ? "s" : "")} {string.Join(", ", _groups.Select(static group => group.Name))}";
 
     /// <summary>A task that completes when the actor system has terminated, for any reason.</summary>
-    public Task Ended => System.WhenTerminated;
+    public Task Terminated => System.WhenTerminated;
 
     /// <summary>A one-line description of why the actor system terminated unexpectedly.</summary>
-    public string WhyEnded =>
+    public string TerminationReason =>
         $"{_configuration.Raft.ServerId}: the actor system has shut itself down, because of "
         + (_shutdown.ShutdownReason is { } reason ? $"{reason.GetType().Name} ({reason})" : "a call of ActorSystem.Terminate");
 
@@ -58,11 +58,11 @@ internal sealed class RunningNode
         try
         {
             ImmutableArray<ServedGroup> groups = [.. runtime.Servers.Select(Serve)];
-            var front = HttpFront.Build(system, HttpFrontSettings.Create(configuration), groups);
-            telemetry.Value.Map(front);
+            var httpApi = HttpApi.Build(system, HttpApiSettings.Create(configuration), groups);
+            telemetry.Value.Map(httpApi);
             try
             {
-                await front.StartAsync();
+                await httpApi.StartAsync();
             }
             catch (IOException refused)
             {
@@ -73,10 +73,10 @@ internal sealed class RunningNode
             CoordinatedShutdown.Get(system).AddTask(
                 CoordinatedShutdown.PhaseServiceUnbind,
                 "stop-http",
-                () => StopFrontAsync(front, configuration.Host.ShutdownTimeout));
+                () => StopHttpAsync(httpApi, configuration.Host.ShutdownTimeout));
             CoordinatedShutdown.Get(system).AddTask(
                 CoordinatedShutdown.PhaseBeforeActorSystemTerminate, "stop-telemetry", () => StopAsync(telemetry.Value));
-            telemetry.HandOver();
+            telemetry.Transfer();
             return new RunningNode(configuration, system, groups);
         }
         catch
@@ -91,9 +91,9 @@ internal sealed class RunningNode
     {
         try
         {
-            var answers = await Task.WhenAll(
+            var responses = await Task.WhenAll(
                 _groups.Select(static group => group.Raft.Ask<object>(new GetStatus(), TimeSpan.FromSeconds(1))));
-            return answers.All(static answer => answer is RaftStatus { LeaderId.IsNone: false });
+            return responses.All(static response => response is RaftStatus { LeaderId.IsNone: false });
         }
         catch (AskTimeoutException)
         {
@@ -160,19 +160,19 @@ internal sealed class RunningNode
         };
     }
 
-    private static async Task<Done> StopFrontAsync(WebApplication front, TimeSpan timeout)
+    private static async Task<Done> StopHttpAsync(WebApplication httpApi, TimeSpan timeout)
     {
-        using var patience = new CancellationTokenSource(timeout);
+        using var timeoutSource = new CancellationTokenSource(timeout);
         try
         {
-            await front.StopAsync(patience.Token);
+            await httpApi.StopAsync(timeoutSource.Token);
         }
         catch (OperationCanceledException)
         {
             // Some requests did not finish in time; disposing aborts them.
         }
 
-        await front.DisposeAsync();
+        await httpApi.DisposeAsync();
         return Done.Instance;
     }
 
@@ -187,15 +187,15 @@ internal sealed class RunningNode
     private sealed class Ownership<T>(T value) : IDisposable
         where T : IDisposable
     {
-        private bool _handedOver;
+        private bool _isTransferred;
 
         public T Value => value;
 
-        public void HandOver() => _handedOver = true;
+        public void Transfer() => _isTransferred = true;
 
         public void Dispose()
         {
-            if (!_handedOver)
+            if (!_isTransferred)
             {
                 value.Dispose();
             }

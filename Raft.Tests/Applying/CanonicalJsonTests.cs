@@ -10,28 +10,28 @@ namespace Raft.Tests.Applying;
 public sealed class CanonicalJsonTests
 {
     [Fact]
-    public void Dictionaries_and_sets_in_any_order_are_equal_and_differ_by_one_member()
+    public void Hash_of_dictionaries_and_sets_depends_on_members_but_not_on_order()
     {
-        IgnoresOrder(static items => items.ToHashSet());
-        IgnoresOrder<ISet<int>>(static items => items.ToHashSet());
-        IgnoresOrder<IEnumerable<int>>(static items => items.ToHashSet());
-        IgnoresOrder<ICollection<int>>(static items => items.ToHashSet());
-        IgnoresOrder<IReadOnlyCollection<int>>(static items => items.ToHashSet());
-        IgnoresOrder(static items => new SortedSet<int>(items, OrderOf(items)));
-        IgnoresOrder(static items => items.ToImmutableSortedSet(OrderOf(items)));
-        IgnoresOrder<IImmutableSet<int>>(static items => items.ToImmutableSortedSet(OrderOf(items)));
-        IgnoresOrder(static items => items.ToImmutableHashSet(OneBucket()));
-        IgnoresOrder(Squares);
-        IgnoresOrder<IDictionary<int, int>>(Squares);
-        IgnoresOrder<IReadOnlyDictionary<int, int>>(Squares);
-        IgnoresOrder(static items => new ConcurrentDictionary<int, int>(Squares(items), OneBucket()));
-        IgnoresOrder(static items => Squares(items).ToImmutableDictionary(OneBucket()));
-        IgnoresOrder(static items => Squares(items).ToList());
-        IgnoresOrder(static items => new List<HashSet<int>> { items.ToHashSet() });
-        IgnoresOrder(static items => new Box<(int, HashSet<int>)>((1, items.ToHashSet())));
-        IgnoresOrder<Node>(static items => new Branch([new Branch([new Leaf([.. items])])]));
-        IgnoresOrder(static items => new Converted(new([.. items])));
-        IgnoresOrder(static items => JsonSerializer.SerializeToElement(Squares(items)));
+        AssertIgnoresOrder(static items => items.ToHashSet());
+        AssertIgnoresOrder<ISet<int>>(static items => items.ToHashSet());
+        AssertIgnoresOrder<IEnumerable<int>>(static items => items.ToHashSet());
+        AssertIgnoresOrder<ICollection<int>>(static items => items.ToHashSet());
+        AssertIgnoresOrder<IReadOnlyCollection<int>>(static items => items.ToHashSet());
+        AssertIgnoresOrder(static items => new SortedSet<int>(items, OrderOf(items)));
+        AssertIgnoresOrder(static items => items.ToImmutableSortedSet(OrderOf(items)));
+        AssertIgnoresOrder<IImmutableSet<int>>(static items => items.ToImmutableSortedSet(OrderOf(items)));
+        AssertIgnoresOrder(static items => items.ToImmutableHashSet(OneBucket()));
+        AssertIgnoresOrder(Squares);
+        AssertIgnoresOrder<IDictionary<int, int>>(Squares);
+        AssertIgnoresOrder<IReadOnlyDictionary<int, int>>(Squares);
+        AssertIgnoresOrder(static items => new ConcurrentDictionary<int, int>(Squares(items), OneBucket()));
+        AssertIgnoresOrder(static items => Squares(items).ToImmutableDictionary(OneBucket()));
+        AssertIgnoresOrder(static items => Squares(items).ToList());
+        AssertIgnoresOrder(static items => new List<HashSet<int>> { items.ToHashSet() });
+        AssertIgnoresOrder(static items => new Box<(int, HashSet<int>)>((1, items.ToHashSet())));
+        AssertIgnoresOrder<Node>(static items => new Branch([new Branch([new Leaf([.. items])])]));
+        AssertIgnoresOrder(static items => new Converted(new([.. items])));
+        AssertIgnoresOrder(static items => JsonSerializer.SerializeToElement(Squares(items)));
 
         static Dictionary<int, int> Squares(int[] items) => items.ToDictionary(static item => item, static item => item * item);
         static Comparer<int> OrderOf(int[] items) => Comparer<int>.Create((x, y) => items.IndexOf(x) - items.IndexOf(y));
@@ -39,67 +39,67 @@ public sealed class CanonicalJsonTests
     }
 
     [Fact]
-    public void Lists_in_another_order_differ()
+    public void Hash_of_lists_depends_on_order()
     {
-        Differ<int[]>([1, 2], [2, 1]);
-        Differ<List<int>>([1, 2], [2, 1]);
-        Differ<IReadOnlyList<int>>([1, 2], [2, 1]);
-        Differ<ImmutableArray<int>>([1, 2], [2, 1]);
-        Differ(new Queue<int>([1, 2]), new Queue<int>([2, 1]));
-        Differ<HashSet<List<int>>>([[1, 2]], [[2, 1]]);
-        Differ<Node>(new Branch([new Leaf([1]), new Leaf([2])]), new Branch([new Leaf([2]), new Leaf([1])]));
+        AssertDifferentHash<int[]>([1, 2], [2, 1]);
+        AssertDifferentHash<List<int>>([1, 2], [2, 1]);
+        AssertDifferentHash<IReadOnlyList<int>>([1, 2], [2, 1]);
+        AssertDifferentHash<ImmutableArray<int>>([1, 2], [2, 1]);
+        AssertDifferentHash(new Queue<int>([1, 2]), new Queue<int>([2, 1]));
+        AssertDifferentHash<HashSet<List<int>>>([[1, 2]], [[2, 1]]);
+        AssertDifferentHash<Node>(new Branch([new Leaf([1]), new Leaf([2])]), new Branch([new Leaf([2]), new Leaf([1])]));
     }
 
     [Fact]
-    public void Values_that_move_or_change_differ()
+    public void Hash_differs_when_a_value_moves_or_changes()
     {
-        Differ<Dictionary<string, int>>(new() { ["a"] = 1, ["b"] = 2 }, new() { ["a"] = 2, ["b"] = 1 });
-        Differ<Dictionary<string, string?>>(new() { ["a"] = null }, []);
-        Differ<IEnumerable<int>>([1, 1, 2], [2, 3, 3]);
-        Differ<List<HashSet<int>>>([[1], []], [[], [1]]);
-        Differ<Node>(new Leaf([]), new Branch([]));
-        Differ<Box<Node?>>(new(null), new(new Leaf([])));
-        Differ<Box<int?>>(new(null), new(0));
-        Differ((1, 2), (2, 1));
-        Differ(10m, 100m);
-        Differ(0.1 + 0.2, 0.3);
-        Differ("1.0", "1");
-        Differ(true, false);
-        Differ(DateTime.UnixEpoch, DateTime.UnixEpoch.AddTicks(1));
+        AssertDifferentHash<Dictionary<string, int>>(new() { ["a"] = 1, ["b"] = 2 }, new() { ["a"] = 2, ["b"] = 1 });
+        AssertDifferentHash<Dictionary<string, string?>>(new() { ["a"] = null }, []);
+        AssertDifferentHash<IEnumerable<int>>([1, 1, 2], [2, 3, 3]);
+        AssertDifferentHash<List<HashSet<int>>>([[1], []], [[], [1]]);
+        AssertDifferentHash<Node>(new Leaf([]), new Branch([]));
+        AssertDifferentHash<Box<Node?>>(new(null), new(new Leaf([])));
+        AssertDifferentHash<Box<int?>>(new(null), new(0));
+        AssertDifferentHash((1, 2), (2, 1));
+        AssertDifferentHash(10m, 100m);
+        AssertDifferentHash(0.1 + 0.2, 0.3);
+        AssertDifferentHash("1.0", "1");
+        AssertDifferentHash(true, false);
+        AssertDifferentHash(DateTime.UnixEpoch, DateTime.UnixEpoch.AddTicks(1));
     }
 
     [Fact]
-    public void Equal_values_with_other_json_are_equal()
+    public void Equal_values_with_different_JSON_hash_equally()
     {
-        Same(1.50m, 1.5m);
-        Same(100.00m, 100m);
-        Same(0.0, -0.0);
-        Same(0f, -0f);
-        Same<Dictionary<decimal, int>>(new() { [1.50m] = 1 }, new() { [1.5m] = 1 });
-        Same(DateTimeOffset.UnixEpoch, DateTimeOffset.UnixEpoch.ToOffset(TimeSpan.FromHours(9)));
-        Same(DateTime.UnixEpoch, DateTime.SpecifyKind(DateTime.UnixEpoch, DateTimeKind.Unspecified));
+        AssertSameHash(1.50m, 1.5m);
+        AssertSameHash(100.00m, 100m);
+        AssertSameHash(0.0, -0.0);
+        AssertSameHash(0f, -0f);
+        AssertSameHash<Dictionary<decimal, int>>(new() { [1.50m] = 1 }, new() { [1.5m] = 1 });
+        AssertSameHash(DateTimeOffset.UnixEpoch, DateTimeOffset.UnixEpoch.ToOffset(TimeSpan.FromHours(9)));
+        AssertSameHash(DateTime.UnixEpoch, DateTime.SpecifyKind(DateTime.UnixEpoch, DateTimeKind.Unspecified));
         Assert.Equal(HashOfJson<string>("\"\\u00e4+\""), HashOfJson<string>("\"ä\\u002B\""));
         Assert.Equal(HashOfJson<double>("1E+21"), HashOfJson<double>("1000000000000000000000"));
         Assert.Equal(HashOfJson<(int, int)>("""{"Item1":1,"Item2":2}"""), HashOfJson<(int, int)>("""{"Item2":2,"Item1":1}"""));
     }
 
     [Fact]
-    public void Nulls_that_a_restore_replaces_are_equal_to_the_restored_state()
+    public void State_with_nulls_hashes_like_its_restored_copy_with_empty_values()
     {
         var state = new Account(null!, null!, null!, null!);
 
         var restored = Restored(state);
 
         Assert.Equal(string.Empty, restored.Name);
-        Same(state, restored);
+        AssertSameHash(state, restored);
     }
 
     [Fact]
-    public void Extension_data_of_another_release_is_ignored() =>
-        Same(new Extensible(), new Extensible { Unknown = new() { ["New"] = JsonSerializer.SerializeToElement<int[]>([1]) } });
+    public void Hash_ignores_extension_data_from_another_release() =>
+        AssertSameHash(new Extensible(), new Extensible { Unknown = new() { ["New"] = JsonSerializer.SerializeToElement<int[]>([1]) } });
 
     [Fact]
-    public void Format_follows_the_shape_and_not_the_type_names()
+    public void Format_depends_on_the_JSON_shape_but_not_on_type_names()
     {
         Assert.Equal(FormatOf<Box<HashSet<int>>>(), FormatOf<Crate<ISet<long>>>());
         Assert.Equal(FormatOf<(Box<int>, Box<int>)>(), FormatOf<(Box<int>, Crate<int>)>());
@@ -138,18 +138,18 @@ public sealed class CanonicalJsonTests
         // The original dictionary reuses the slot of a removed key, whereas the restored one appends.
         state["new"] = restored["new"] = new("new", [], [], []);
 
-        Same(state, restored);
+        AssertSameHash(state, restored);
         Assert.InRange(((ICanonicalSnapshot)JsonSnapshot.Of(state)).CanonicalBlocks().Count(), 8, 100);
     }
 
-    private static void IgnoresOrder<T>(Func<int[], T> create)
+    private static void AssertIgnoresOrder<T>(Func<int[], T> create)
         where T : notnull
     {
-        Same(create([1, 2, 3]), create([3, 1, 2]));
-        Differ(create([1, 2, 3]), create([1, 2, 4]));
+        AssertSameHash(create([1, 2, 3]), create([3, 1, 2]));
+        AssertDifferentHash(create([1, 2, 3]), create([1, 2, 4]));
     }
 
-    private static void Same<T>(T one, T other)
+    private static void AssertSameHash<T>(T one, T other)
         where T : notnull
     {
         Assert.NotEqual(TextOf(one), TextOf(other));
@@ -159,7 +159,7 @@ public sealed class CanonicalJsonTests
             string.Concat(JsonSnapshot.Of(state).Blocks().Select(static block => Encoding.Latin1.GetString(block.Span)));
     }
 
-    private static void Differ<T>(T one, T other)
+    private static void AssertDifferentHash<T>(T one, T other)
         where T : notnull =>
         Assert.NotEqual(CanonicalHash.Of(JsonSnapshot.Of(one)), CanonicalHash.Of(JsonSnapshot.Of(other)));
 

@@ -49,8 +49,8 @@ public sealed class CanonicalSnapshotTests
         static () => new MapMachine(),
         static (random, index) => BytesOf(PartitionJson.Write<MapCommand>(random.Next(7) switch
         {
-            0 => new BeginState(3),
-            1 => new ConfirmFounding(1 + random.Next(4), random.Next(2) * random.Next(index)),
+            0 => new InitializeMap(3),
+            1 => new ConfirmBootstrap(1 + random.Next(4), random.Next(2) * random.Next(index)),
             2 => new SplitPartition(1 + random.Next(3)),
             3 => new BeginMove(8),
             4 => new SetZone($"s{random.Next(3)}", $"zone {random.Next(3)}"),
@@ -64,7 +64,7 @@ public sealed class CanonicalSnapshotTests
         var source = NewPartition(9);
         Apply(source, 2, Toggle(9, 1));
         Apply(source, 3, Step(new FreezeSlots(1, [9])));
-        var copy = PartitionJson.Read<Piece>(source.Query(PartitionJson.Write<PartitionQuery>(new ReadPiece(1, 0, 1000))));
+        var copy = PartitionJson.Read<SlotChunk>(source.Query(PartitionJson.Write<PartitionQuery>(new ReadSlotChunk(1, 0, 1000))));
 
         Compare(
             "partition/1 json/1/b4dce2ccf89e07e8 4a9b66bfdc2bdf98",
@@ -76,8 +76,8 @@ public sealed class CanonicalSnapshotTests
                 {
                     0 => Step(new FreezeSlots(move, [1 + random.Next(5)])),
                     1 => Step(new ConcludeMove(move, IsCommitted: random.Next(2) == 0)),
-                    2 or 3 or 4 => Step(new TakePiece(
-                        new Piece(copy.Copy with { Move = move }, offset, offset == 0 ? copy.Bytes[..50] : copy.Bytes[50..]))),
+                    2 or 3 or 4 => Step(new InstallSlotChunk(
+                        new SlotChunk(copy.Copy with { Move = move }, offset, offset == 0 ? copy.Bytes[..50] : copy.Bytes[50..]))),
                     _ => Toggle(random.Next(10), random.Next(8)),
                 };
             });
@@ -95,7 +95,7 @@ public sealed class CanonicalSnapshotTests
 
         CanonicalHash.Restore(
             new BlockSnapshot([.. blocks.Select(static block => Encoding.Latin1.GetBytes(block))]), restored.BeginRestore());
-        partition.Query(PartitionJson.Write<PartitionQuery>(new ReadPiece(1, 0, 1000)));
+        partition.Query(PartitionJson.Write<PartitionQuery>(new ReadSlotChunk(1, 0, 1000)));
 
         Assert.Equal(CanonicalHash.Of(partition.TakeSnapshot()), CanonicalHash.Of(restored.TakeSnapshot()));
     }
@@ -103,7 +103,7 @@ public sealed class CanonicalSnapshotTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void Partitions_are_canonical_only_if_the_application_is(bool hasState)
+    public void Partition_snapshot_is_canonical_only_if_the_application_snapshot_is(bool hasState)
     {
         Assert.Equal([null, null], Formats(null));
         Assert.Equal(["partition/1 app/2", "fixed-partition/1 app/2"], Formats("app/2"));

@@ -6,9 +6,9 @@ namespace Raft.Tests.Applying;
 public sealed class CommandBatchTests
 {
     [Fact]
-    public void Commands_come_one_by_one_to_a_machine_that_takes_them_so()
+    public void Commands_are_applied_individually_when_ApplyBatch_is_not_implemented()
     {
-        var machine = new OneByOne();
+        var machine = new NonBatchingMachine();
         var batch = BatchOf(7, 8, 9);
 
         Assert.Null(batch.ApplyTo(machine));
@@ -18,21 +18,21 @@ public sealed class CommandBatchTests
     }
 
     [Fact]
-    public void Commands_come_at_once_to_a_machine_with_an_ApplyBatch()
+    public void Commands_are_applied_in_one_call_when_ApplyBatch_is_implemented()
     {
-        var machine = new AtOnce();
+        var machine = new BatchingMachine();
         var batch = BatchOf(7, 8, 9);
 
         Assert.Null(batch.ApplyTo(machine));
 
-        Assert.Equal([3], machine.Lengths);
+        Assert.Equal([3], machine.BatchSizes);
         Assert.Equal([7L, 8L, 9L], batch.Results.ToArray());
     }
 
     [Fact]
-    public void One_by_one_it_is_known_which_command_failed()
+    public void Fault_in_Apply_identifies_the_failed_command()
     {
-        var machine = new OneByOne { Bad = 8 };
+        var machine = new NonBatchingMachine { FailingIndex = 8 };
 
         var fault = BatchOf(7, 8, 9).ApplyTo(machine);
 
@@ -42,27 +42,27 @@ public sealed class CommandBatchTests
     }
 
     [Fact]
-    public void At_once_it_may_be_any_of_them()
+    public void Fault_in_ApplyBatch_covers_the_whole_batch()
     {
-        var fault = BatchOf(7, 8, 9).ApplyTo(new AtOnce { Bad = 8 });
+        var fault = BatchOf(7, 8, 9).ApplyTo(new BatchingMachine { FailingIndex = 8 });
 
         Assert.Equal((7, 3, 9), (fault!.Index, fault.Term, fault.LastIndex));
     }
 
     [Fact]
-    public void An_empty_batch_does_not_come_to_the_machine()
+    public void Empty_batch_does_not_call_the_state_machine()
     {
-        var machine = new AtOnce();
+        var machine = new BatchingMachine();
 
         Assert.Null(new CommandBatch().ApplyTo(machine));
 
-        Assert.Empty(machine.Lengths);
+        Assert.Empty(machine.BatchSizes);
     }
 
     [Fact]
-    public void A_cleared_batch_begins_anew()
+    public void Cleared_batch_can_be_reused()
     {
-        var machine = new OneByOne();
+        var machine = new NonBatchingMachine();
         var batch = BatchOf(1, 2, 3, 4);
         Assert.Null(batch.ApplyTo(machine));
 
@@ -88,17 +88,17 @@ public sealed class CommandBatchTests
 
     private static Command CommandAt(long index) => new(index, 3, default, null, default, 0);
 
-    private class OneByOne : IStateMachine
+    private class NonBatchingMachine : IStateMachine
     {
-        public long Bad { get; init; }
+        public long FailingIndex { get; init; }
 
         public List<long> Applied { get; } = [];
 
         public object? Apply(in Command command)
         {
-            if (command.Index == Bad)
+            if (command.Index == FailingIndex)
             {
-                throw new InvalidOperationException($"{Bad} is bad");
+                throw new InvalidOperationException($"{FailingIndex} is bad");
             }
 
             Applied.Add(command.Index);
@@ -112,16 +112,16 @@ public sealed class CommandBatchTests
         public IStateMachineRestore BeginRestore() => throw new NotSupportedException();
     }
 
-    private sealed class AtOnce : OneByOne, IStateMachine
+    private sealed class BatchingMachine : NonBatchingMachine, IStateMachine
     {
-        public List<int> Lengths { get; } = [];
+        public List<int> BatchSizes { get; } = [];
 
         public void ApplyBatch(ReadOnlySpan<Command> commands, Span<object?> results)
         {
-            Lengths.Add(commands.Length);
-            for (var place = 0; place < commands.Length; place++)
+            BatchSizes.Add(commands.Length);
+            for (var i = 0; i < commands.Length; i++)
             {
-                results[place] = Apply(in commands[place]);
+                results[i] = Apply(in commands[i]);
             }
         }
     }

@@ -6,7 +6,7 @@ namespace Raft.Tests.Applying;
 public sealed class JsonSnapshotTests
 {
     [Fact]
-    public void A_state_that_has_grown_is_read_without_nulls()
+    public void Collection_added_since_the_snapshot_is_restored_as_empty()
     {
         using var snapshot = JsonSnapshot.Of(new Before(["nail"]));
         After? read = null;
@@ -24,14 +24,14 @@ public sealed class JsonSnapshotTests
     }
 
     [Fact]
-    public void A_state_of_which_something_would_be_lost_is_refused()
+    public void State_type_that_would_lose_data_in_JSON_is_rejected()
     {
         Assert.Throws<NotSupportedException>(() => JsonSnapshot.Of(new Hidden()));
         Assert.Throws<NotSupportedException>(() => JsonSnapshot.Restore<Hidden>(static _ => { }));
     }
 
     [Fact]
-    public void Bytes_that_are_no_state_are_refused_before_anything_is_changed()
+    public void Invalid_snapshot_is_rejected_before_the_state_is_replaced()
     {
         using var restore = JsonSnapshot.Restore<Before>(static _ => Assert.Fail("the invalid state was restored"));
         restore.Add(Encoding.UTF8.GetBytes("{\"Items\":3}"));

@@ -9,7 +9,7 @@ namespace Raft.Tests.Applying;
 public sealed class TimedStateMachineTests
 {
     [Fact]
-    public void A_command_comes_when_its_time_has_come_also_from_the_next_leader()
+    public void Timed_command_is_applied_when_due_even_after_a_leader_change()
     {
         var group = new RaftTestGroup(3, static () => new Alarm());
         Assert.Equal("set", group.Apply("10000"));
@@ -27,7 +27,7 @@ public sealed class TimedStateMachineTests
     }
 
     [Fact]
-    public void A_timer_in_a_quiet_group_loses_a_bounded_time_to_each_leader_change_and_never_fires_early()
+    public void Timer_in_an_idle_group_never_fires_early_and_has_a_bounded_delay_per_leader_change()
     {
         var group = new RaftTestGroup(3, static () => new Alarm());
         var sentAt = group.Time;
@@ -47,7 +47,7 @@ public sealed class TimedStateMachineTests
     }
 
     [Fact]
-    public void A_holder_that_has_died_is_gone_when_its_time_is_over()
+    public void Lock_of_a_dead_holder_is_released_when_its_time_to_live_expires()
     {
         var group = new RaftTestGroup(3, static () => new Coordinator());
         group.Apply(CoordinationJson.Write(new Enter("dead", 5_000)));
@@ -58,8 +58,8 @@ public sealed class TimedStateMachineTests
 
         IReadOnlyList<Holder> Holders()
         {
-            var answer = group.Read((ReadOnlyMemory<byte>)CoordinationJson.Write(new Inspect("door")));
-            return CoordinationJson.ReadResource(answer is byte[] bytes ? bytes : ((ReadOnlyMemory<byte>)answer!).Span).Holders;
+            var response = group.Read((ReadOnlyMemory<byte>)CoordinationJson.Write(new Inspect("door")));
+            return CoordinationJson.ReadResource(response is byte[] bytes ? bytes : ((ReadOnlyMemory<byte>)response!).Span).Holders;
         }
     }
 

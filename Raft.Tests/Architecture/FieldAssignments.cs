@@ -13,10 +13,10 @@ internal static partial class FieldAssignments
     {
         var code = string.Join('\n', lines.Select(static line => Comment().Replace(line, string.Empty)));
         var names = Single().Matches(code).Select(static match => match.Groups["name"].Value);
-        var together = Tuple().Matches(code)
+        var deconstructed = Tuple().Matches(code)
             .SelectMany(static match => Name().Matches(match.Groups["targets"].Value))
             .Select(static match => match.Value);
-        return [.. names.Concat(together).Distinct().Order(StringComparer.Ordinal)];
+        return [.. names.Concat(deconstructed).Distinct().Order(StringComparer.Ordinal)];
     }
 
     [GeneratedRegex(@"^\s*//.*| // .*")]

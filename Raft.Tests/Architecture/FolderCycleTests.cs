@@ -10,7 +10,7 @@ namespace Raft.Tests.Architecture;
 public sealed partial class FolderCycleTests
 {
     /// <summary>The remaining known cycles, by project. Remove a cycle from this list when you break it.</summary>
-    public static TheoryData<string, string[]> Standing => new()
+    public static TheoryData<string, string[]> KnownCycles => new()
     {
         { "Raft.Actors", [] },
         { "Raft.AspNetCore", [] },
@@ -24,8 +24,8 @@ public sealed partial class FolderCycleTests
     };
 
     [Theory]
-    [MemberData(nameof(Standing))]
-    public void Folders_form_no_new_cycle(string project, string[] standing)
+    [MemberData(nameof(KnownCycles))]
+    public void Folder_dependencies_form_no_new_cycle(string project, string[] knownCycles)
     {
         var references = FolderReferences.Of(Assembly.Load(project));
 
@@ -33,13 +33,13 @@ public sealed partial class FolderCycleTests
 
         Assert.NotEmpty(references);
         Assert.True(
-            cycles.SequenceEqual(standing),
+            cycles.SequenceEqual(knownCycles),
             $"""
             The folder cycles of {project} differ from those listed in {nameof(FolderCycleTests)}.
             Found:
             {string.Join('\n', cycles.Select(cycle => Explain(cycle, references)))}
             Listed:
-            {string.Join('\n', standing)}
+            {string.Join('\n', knownCycles)}
             Break a new cycle by moving a type. If a cycle is gone, or a folder has left one, remove it from the list.
             """);
     }
@@ -56,17 +56,17 @@ public sealed partial class FolderCycleTests
     [InlineData("Raft.Simulation")]
     [InlineData("Raft.TestKit")]
     [InlineData("Raft.Fuzz")]
-    public void Namespaces_follow_folders(string project)
+    public void Namespaces_match_folders(string project)
     {
         var (files, root) = (SourceFiles.Of(project), FolderReferences.RootNamespaceOf(project));
 
-        var strays = files
+        var mismatches = files
             .Where(file => NamespaceLine().Match(string.Join('\n', file.Lines)) is { Success: true } match
                 && match.Groups[1].Value != string.Join('.', [root, .. file.Path.Split('/')[..^1]]))
             .Select(static file => file.Path);
 
         Assert.NotEmpty(files);
-        Assert.Empty(strays);
+        Assert.Empty(mismatches);
     }
 
     /// <summary>Folders that all other code depends on must be understandable on their own.</summary>
@@ -76,16 +76,16 @@ public sealed partial class FolderCycleTests
     [InlineData("Protocol", new[] { "Model", "Settings" })]
     [InlineData("Json", new string[0])]
     [InlineData("StateMachine", new[] { "Json", "Model" })]
-    public void A_leaf_knows_no_more_than_it_should(string folder, string[] known)
+    public void Leaf_folder_depends_only_on_the_allowed_folders(string folder, string[] allowed)
     {
         var references = FolderReferences.Of(Assembly.Load("Raft.Actors"));
 
         Assert.Contains(references, reference => reference.To == folder);
-        Assert.DoesNotContain(references, reference => reference.From == folder && !known.Contains(reference.To));
+        Assert.DoesNotContain(references, reference => reference.From == folder && !allowed.Contains(reference.To));
     }
 
     [Fact]
-    public void A_cycle_is_found_where_only_bodies_of_methods_make_it()
+    public void Cycle_formed_only_by_method_bodies_is_detected()
     {
         var cycles = FolderCycles.In(FolderReferences.Of(typeof(FolderCycleTests).Assembly));
 
@@ -101,13 +101,13 @@ public sealed partial class FolderCycleTests
     [InlineData("UsedAsConstraint")]
     [InlineData("UsedAsAttribute")]
     [InlineData("UsedAsCatchException")]
-    public void Each_way_to_use_a_type_is_seen(string type) =>
+    public void Every_kind_of_type_reference_is_detected(string type) =>
         Assert.Contains(
             new FolderReference("Architecture/Fixtures", "Architecture/Fixtures/Kinds", $"User uses {type}"),
             FolderReferences.Of(typeof(FolderCycleTests).Assembly));
 
     [Fact]
-    public void Folders_that_reach_each_other_are_one_cycle_and_others_are_none()
+    public void Only_mutually_reachable_folders_form_a_cycle()
     {
         FolderReference[] references =
         [
@@ -127,7 +127,7 @@ public sealed partial class FolderCycleTests
             .Where(reference => folders.Contains(reference.From) && folders.Contains(reference.To))
             .GroupBy(static reference => (reference.From, reference.To))
             .Select(static step =>
-                $"    {step.Key.From} -> {step.Key.To}: " + string.Join("; ", step.Take(3).Select(static use => use.Because)));
+                $"    {step.Key.From} -> {step.Key.To}: " + string.Join("; ", step.Take(3).Select(static use => use.Reason)));
         return string.Join('\n', steps.Prepend(cycle));
     }
 

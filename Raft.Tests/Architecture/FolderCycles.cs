@@ -8,7 +8,7 @@ public static class FolderCycles
     public static IReadOnlyList<string> In(IEnumerable<FolderReference> references)
     {
         var uses = references.ToLookup(static reference => reference.From, static reference => reference.To);
-        var reach = uses.ToDictionary(static folder => folder.Key, folder => Reached(folder.Key, uses));
+        var reach = uses.ToDictionary(static folder => folder.Key, folder => ReachableFrom(folder.Key, uses));
         return [.. reach.Keys
             .Where(folder => reach[folder].Contains(folder))
             .Select(folder => string.Join(", ", reach[folder]
@@ -20,7 +20,7 @@ public static class FolderCycles
     }
 
     /// <summary>Returns the folders that a folder depends on, directly or transitively.</summary>
-    private static HashSet<string> Reached(string folder, ILookup<string, string> uses)
+    private static HashSet<string> ReachableFrom(string folder, ILookup<string, string> uses)
     {
         var reached = new HashSet<string>();
         var open = new Stack<string>([folder]);

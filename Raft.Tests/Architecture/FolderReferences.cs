@@ -9,8 +9,8 @@ namespace Raft.Tests.Architecture;
 /// <summary>A reference from a type in one folder to a type in another.</summary>
 /// <param name="From">The folder of the referencing type; empty for the project's root folder.</param>
 /// <param name="To">The folder of the referenced type.</param>
-/// <param name="Because">A description that names the two types.</param>
-public sealed record FolderReference(string From, string To, string Because);
+/// <param name="Reason">A description that names the two types.</param>
+public sealed record FolderReference(string From, string To, string Reason);
 
 /// <summary>
 /// Reads the dependencies between folders (namespaces) from a compiled assembly: base types, interfaces, constraints,
@@ -53,8 +53,8 @@ public sealed class FolderReferences : ISignatureTypeProvider<bool, bool>
         {
             _used.Clear();
             Visit(_reader.GetTypeDefinition(handle));
-            var from = Place(handle);
-            foreach (var to in _used.Select(Place))
+            var from = LocationOf(handle);
+            foreach (var to in _used.Select(LocationOf))
             {
                 if (from.Folder is { } source && to.Folder is { } target && source != target)
                 {
@@ -69,7 +69,7 @@ public sealed class FolderReferences : ISignatureTypeProvider<bool, bool>
     /// <summary>
     /// Returns a type's folder and outermost declaring type. Compiler-generated top-level types have no folder.
     /// </summary>
-    private (string? Folder, string Type) Place(TypeDefinitionHandle handle)
+    private (string? Folder, string Type) LocationOf(TypeDefinitionHandle handle)
     {
         var type = _reader.GetTypeDefinition(handle);
         while (!type.GetDeclaringType().IsNil)
@@ -105,10 +105,10 @@ public sealed class FolderReferences : ISignatureTypeProvider<bool, bool>
             Use(property.GetCustomAttributes());
         }
 
-        foreach (var happening in type.GetEvents().Select(_reader.GetEventDefinition))
+        foreach (var eventDefinition in type.GetEvents().Select(_reader.GetEventDefinition))
         {
-            Use(happening.Type);
-            Use(happening.GetCustomAttributes());
+            Use(eventDefinition.Type);
+            Use(eventDefinition.GetCustomAttributes());
         }
 
         foreach (var method in type.GetMethods().Select(_reader.GetMethodDefinition))

@@ -35,7 +35,7 @@ public sealed class NodeShapeTests
     ];
 
     [Fact]
-    public void The_state_holds_nothing_of_Akka() => Assert.DoesNotContain(
+    public void Node_state_has_no_fields_of_Akka_types() => Assert.DoesNotContain(
         FieldsOf("Raft.Actors.Node.State"), static field => $"{field.FieldType}".Contains("Akka", StringComparison.Ordinal));
 
     /// <summary>
@@ -43,22 +43,22 @@ public sealed class NodeShapeTests
     /// <c>Settle</c>.
     /// </summary>
     [Fact]
-    public void No_part_holds_the_node_or_a_callback() => Assert.DoesNotContain(
+    public void No_component_holds_the_node_or_a_callback() => Assert.DoesNotContain(
         FieldsOf("Raft.Actors.Node"),
         static field => field.DeclaringType != typeof(RaftEnvironment)
             && (field.FieldType == typeof(RaftNode) || field.FieldType.Name.StartsWith("Action", StringComparison.Ordinal)));
 
     [Fact]
-    public void A_field_is_assigned_in_two_of_its_files_at_most()
+    public void RaftNode_field_is_assigned_in_at_most_two_files()
     {
-        var places = Files
+        var assignments = Files
             .SelectMany(static file => FieldAssignments.In(file.Lines).Select(name => (name, file.Path)))
-            .Where(static place => Fields.Contains(place.name))
-            .ToLookup(static place => place.name, static place => place.Path);
+            .Where(static assignment => Fields.Contains(assignment.name))
+            .ToLookup(static assignment => assignment.name, static assignment => assignment.Path);
 
-        var scattered = places.Where(static field => field.Count() > MaxFilesThatAssign).ToArray();
+        var scattered = assignments.Where(static field => field.Count() > MaxFilesThatAssign).ToArray();
 
-        Assert.NotEmpty(places);
+        Assert.NotEmpty(assignments);
         Assert.True(
             scattered.Select(static field => field.Key).Order(StringComparer.Ordinal).SequenceEqual(Scattered),
             $"""
@@ -93,7 +93,7 @@ public sealed class NodeShapeTests
     [InlineData("        // _value = 1;")]
     [InlineData("    /// _value = 1;")]
     [InlineData("        Take(_value); // _value = 1;")]
-    public void Each_way_to_assign_a_field_is_seen_and_nothing_else(string code, params string[] names) =>
+    public void Every_form_of_field_assignment_is_detected_without_false_positives(string code, params string[] names) =>
         Assert.Equal(names, FieldAssignments.In(code.Split('\n')));
 
     private static FieldInfo[] FieldsOf(string folder)

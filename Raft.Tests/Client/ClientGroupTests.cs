@@ -14,7 +14,7 @@ public sealed class ClientGroupTests(ITestOutputHelper output) : GroupTest(outpu
         StartGroup(3);
         var client = StartClient();
         var commands = Enumerable.Range(0, 300).Select(static number => $"c{number}").ToArray();
-        var applied = Task.WhenAll(commands.Chunk(10).Select(async (chunk, place) =>
+        var applied = Task.WhenAll(commands.Chunk(10).Select(async (chunk, index) =>
         {
             foreach (var command in chunk)
             {
@@ -30,12 +30,12 @@ public sealed class ClientGroupTests(ITestOutputHelper output) : GroupTest(outpu
         }
 
         await applied.WaitAsync(TimeSpan.FromSeconds(60));
-        var order = await Settled();
+        var order = await AwaitConvergence();
         Assert.Equal(commands.Order(), order.Where(static command => command[0] == 'c').Order());
     }
 
     [Fact]
-    public async Task A_client_reads_queries_and_reports_failures()
+    public async Task Client_reads_gets_the_leader_and_throws_for_a_rejected_command()
     {
         StartGroup(3);
         var client = StartClient();
@@ -48,13 +48,13 @@ public sealed class ClientGroupTests(ITestOutputHelper output) : GroupTest(outpu
     }
 
     [Fact]
-    public async Task A_client_restores_from_a_stream()
+    public async Task Client_restores_a_multi_chunk_snapshot_from_a_stream()
     {
         StartGroup(3);
         await Leader();
         var lines = Enumerable.Range(0, 3000).Select(static i => $"one of many lines that are cut into pieces: {i}").ToArray();
         var content = SnapshotFrames.Write([], [], lines.Select(static line => (ReadOnlyMemory<byte>)Bytes(line)))
-            .SelectMany(static piece => piece.ToArray())
+            .SelectMany(static chunk => chunk.ToArray())
             .ToArray();
         Assert.InRange(content.Length, 2 * 64 * 1024, 4 * 64 * 1024);
 

@@ -23,24 +23,24 @@ public sealed class ClientInClusterTests : IAsyncLifetime
     public Task DisposeAsync() => _system.Terminate();
 
     [Fact]
-    public async Task Members_of_the_role_are_contacts_as_soon_as_there_are_any()
+    public async Task Cluster_member_with_the_role_becomes_a_contact_when_it_joins()
     {
         var leader = new LeaderInfo(3, new ServerId("n1"), null);
         _system.ActorOf(Props.Create(() => new FakeRaft(_ => leader)), "raft-kv");
         var client = RaftClient.Start(
             _system, new RaftClientSettings { Group = "kv", ClusterRole = "store", MaxBackoff = TimeSpan.FromMilliseconds(100) });
-        var asked = client.RequestAsync<LeaderInfo>(new GetLeader(), TimeSpan.FromSeconds(20));
-        var nobody = await Assert.ThrowsAsync<RaftRequestException>(
+        var pending = client.RequestAsync<LeaderInfo>(new GetLeader(), TimeSpan.FromSeconds(20));
+        var noServer = await Assert.ThrowsAsync<RaftRequestException>(
             () => client.RequestAsync<LeaderInfo>(new GetLeader(), TimeSpan.FromMilliseconds(200)));
-        Assert.Equal(Outcome.NotDone, nobody.Outcome);
-        Assert.Contains("no server of the group is currently known", nobody.Message, StringComparison.Ordinal);
+        Assert.Equal(Outcome.NotDone, noServer.Outcome);
+        Assert.Contains("no server of the group is currently known", noServer.Message, StringComparison.Ordinal);
 
         await Akka.Cluster.Cluster.Get(_system).JoinAsync(Akka.Cluster.Cluster.Get(_system).SelfAddress);
-        Assert.Equal(leader, await asked);
+        Assert.Equal(leader, await pending);
     }
 
     [Fact]
-    public async Task Members_without_the_role_are_no_contacts()
+    public async Task Cluster_member_without_the_role_is_not_a_contact()
     {
         await Akka.Cluster.Cluster.Get(_system).JoinAsync(Akka.Cluster.Cluster.Get(_system).SelfAddress);
         var client = RaftClient.Start(_system, new RaftClientSettings { Group = "kv", ClusterRole = "other" });
@@ -49,6 +49,6 @@ public sealed class ClientInClusterTests : IAsyncLifetime
     }
 
     [Fact]
-    public void Settings_without_any_contact_are_refused() =>
+    public void Settings_without_contacts_are_rejected() =>
         Assert.Throws<RaftConfigurationException>(() => new RaftClientSettings { Group = "kv" }.Validate());
 }

@@ -29,7 +29,7 @@ public sealed class ClientLivenessTests
     [InlineData(500, true)]
     [InlineData(500, false)]
     [InlineData(10_000, true)]
-    public void Writes_resume_within_a_second_of_the_election_whatever_their_timeout(int milliseconds, bool exactlyOnce)
+    public void Writes_resume_within_a_second_of_the_election_regardless_of_their_timeout(int milliseconds, bool exactlyOnce)
     {
         StartGroup();
         var client = _world.StartClient(_world.ClientSettings with { ExactlyOnce = exactlyOnce });
@@ -44,7 +44,7 @@ public sealed class ClientLivenessTests
     }
 
     [Fact]
-    public void A_watch_and_an_idle_client_survive_the_replacement_of_all_servers()
+    public void Watch_and_idle_client_survive_the_replacement_of_all_servers()
     {
         StartGroup();
         var idle = _world.StartClient(_world.ClientSettings);
@@ -62,7 +62,7 @@ public sealed class ClientLivenessTests
     }
 
     [Fact]
-    public void A_watch_of_a_quiet_group_lasts_and_fails_with_a_reason_once_no_server_has_a_leader()
+    public void Watch_stays_open_on_an_idle_group_and_times_out_when_the_group_has_no_leader()
     {
         StartGroup();
         var messages = Watch(_world.StartClient(_world.ClientSettings));
@@ -83,11 +83,11 @@ public sealed class ClientLivenessTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void A_watch_ends_when_its_group_is_bootstrapped_again(bool hasExternalContacts)
+    public void Watch_ends_when_its_group_is_bootstrapped_again(bool hasExternalContacts)
     {
         StartGroup();
         var (identity, isStarting) = (new GroupIdentity(1), false);
-        var server = Played(request => request switch
+        var server = FakeServer(request => request switch
         {
             _ when isStarting => new Unavailable("it is starting"),
             ReadChanges read => new ChangesRead(read.From, []),
@@ -103,22 +103,22 @@ public sealed class ClientLivenessTests
         _clock.RunUntil(_clock.Elapsed + TimeSpan.FromSeconds(3));
         (identity, isStarting) = (new GroupIdentity(2), false);
 
-        RunUntil(() => messages[^1] is WatchEnded { End: WatchEnd.Forgotten }, seconds: 7);
+        RunUntil(() => messages[^1] is WatchEnded { End: WatchEnd.Compacted }, seconds: 7);
     }
 
     [Theory]
     [InlineData("new", 3)]
     [InlineData("new", 9)]
     [InlineData("old", 3)]
-    public void A_partition_client_adopts_a_map_that_was_bootstrapped_again_or_recovered(string identity, int generation)
+    public void Partition_client_adopts_a_map_that_was_bootstrapped_again_or_recovered(string identity, int generation)
     {
         StartGroup();
         var map = MapOf("old", 9, OldServer);
         var groups = new GroupAccess(
             _world.ClientSettings with { Contacts = [OldServer] },
-            (partition, address) => Played(request => request switch
+            (partition, address) => FakeServer(request => request switch
             {
-                Read read when partition == Partition.OfMap => new ReadResult(1, map.Query(read.Query)),
+                Read read when partition == Partition.MapId => new ReadResult(1, map.Query(read.Query)),
                 Read => new ReadResult(1, SlotEnvelope.WrapResult(address)),
                 _ => Statuses.Of("n", RaftRole.Leader, 1),
             }),
@@ -144,7 +144,7 @@ public sealed class ClientLivenessTests
             Identity = identity,
             Generation = generation,
             Servers = [new PartitionServer("n", address)],
-            Partitions = [new Partition(1) { Replicas = ["n"], IsFounded = true }],
+            Partitions = [new Partition(1) { Replicas = ["n"], IsBootstrapped = true }],
             Owners = [.. Enumerable.Repeat(1, Slots.Count)],
         }));
         restore.Complete();
@@ -161,11 +161,11 @@ public sealed class ClientLivenessTests
 
     private IActorRef Spawn(Props props)
     {
-        _clock.Begin(new Life("application", 1, TimeSpan.Zero));
+        _clock.Register(new Incarnation("application", 1, TimeSpan.Zero));
         return _clock.System.ActorOf(props, "application");
     }
 
-    private Wire Played(Func<object, object> respond) => new(
+    private CallbackActorRef FakeServer(Func<object, object> respond) => new(
         _clock,
         new RootActorPath(Address.Parse(OldServer)),
         (request, asker) => _clock.Schedule(TimeSpan.FromMilliseconds(50), null, () => asker?.Tell(respond(request))));
@@ -194,10 +194,10 @@ public sealed class ClientLivenessTests
         }
     }
 
-    private void RunUntil(Func<bool> holds, int seconds)
+    private void RunUntil(Func<bool> condition, int seconds)
     {
-        _clock.RunUntil(_clock.Elapsed + TimeSpan.FromSeconds(seconds), holds);
-        Assert.True(holds(), $"the condition does not hold after {seconds} s; {Group.InWords()}");
+        _clock.RunUntil(_clock.Elapsed + TimeSpan.FromSeconds(seconds), condition);
+        Assert.True(condition(), $"the condition does not hold after {seconds} s; {Group.Describe()}");
         Assert.Empty(_world.Violations);
     }
 }

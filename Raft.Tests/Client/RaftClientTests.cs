@@ -12,68 +12,68 @@ public sealed class RaftClientTests : Akka.TestKit.Xunit2.TestKit
         ["akka.tcp://raft@n1:1", "akka.tcp://raft@n2:1", "akka.tcp://raft@n3:1"];
 
     private readonly TestProbe _servers;
-    private readonly TestProbe _user;
+    private readonly TestProbe _caller;
 
     public RaftClientTests(ITestOutputHelper output)
         : base("akka.test.single-expect-default = 10s", "client", output)
     {
         _servers = CreateTestProbe("servers");
-        _user = CreateTestProbe("user");
+        _caller = CreateTestProbe("user");
     }
 
     [Fact]
-    public async Task The_client_follows_the_hint_to_the_leader_and_stays_there()
+    public async Task Client_follows_the_leader_hint_and_keeps_using_that_leader()
     {
         var client = Start(exactlyOnce: false);
-        client.Tell(new ClientRequest(Command("a")), _user);
-        var first = await Asked();
-        first.Answer(new NotLeader(new ServerId("n9"), "akka.tcp://raft@n9:1"));
-        var second = await Asked();
+        client.Tell(new ClientRequest(Command("a")), _caller);
+        var first = await NextRequestAsync();
+        first.Respond(new NotLeader(new ServerId("n9"), "akka.tcp://raft@n9:1"));
+        var second = await NextRequestAsync();
         Assert.Equal("akka.tcp://raft@n9:1", second.Address);
-        second.Answer(new Applied(1, 1, null));
-        Assert.Equal(new Applied(1, 1, null), await _user.ExpectMsgAsync<Applied>());
-        client.Tell(new ClientRequest(Command("b")), _user);
-        Assert.Equal("akka.tcp://raft@n9:1", (await Asked()).Address);
+        second.Respond(new Applied(1, 1, null));
+        Assert.Equal(new Applied(1, 1, null), await _caller.ExpectMsgAsync<Applied>());
+        client.Tell(new ClientRequest(Command("b")), _caller);
+        Assert.Equal("akka.tcp://raft@n9:1", (await NextRequestAsync()).Address);
     }
 
     [Fact]
-    public async Task A_command_that_is_certainly_not_done_is_sent_to_another_server()
+    public async Task Command_that_was_not_applied_is_retried_on_another_server()
     {
         var client = Start(exactlyOnce: false);
-        client.Tell(new ClientRequest(Command("a")), _user);
-        var first = await Asked();
-        first.Answer(new Unavailable("it is recovering from its journal"));
-        var second = await Asked();
+        client.Tell(new ClientRequest(Command("a")), _caller);
+        var first = await NextRequestAsync();
+        first.Respond(new Unavailable("it is recovering from its journal"));
+        var second = await NextRequestAsync();
         Assert.NotEqual(first.Address, second.Address);
-        second.Answer(new NotLeader(default, null));
-        (await Asked()).Answer(new Applied(7, 2, null));
-        Assert.Equal(7, (await _user.ExpectMsgAsync<Applied>()).Index);
+        second.Respond(new NotLeader(default, null));
+        (await NextRequestAsync()).Respond(new Applied(7, 2, null));
+        Assert.Equal(7, (await _caller.ExpectMsgAsync<Applied>()).Index);
     }
 
     [Fact]
-    public async Task Without_a_session_an_unknown_outcome_is_reported_and_nothing_is_sent_twice()
+    public async Task Command_without_a_session_is_not_retried_after_an_unknown_outcome()
     {
         var client = Start(exactlyOnce: false);
-        client.Tell(new ClientRequest(Command("a")), _user);
-        (await Asked()).Answer(new LeadershipLost(5, 1));
-        Assert.Equal(new LeadershipLost(5, 1), await _user.ExpectMsgAsync<LeadershipLost>());
+        client.Tell(new ClientRequest(Command("a")), _caller);
+        (await NextRequestAsync()).Respond(new LeadershipLost(5, 1));
+        Assert.Equal(new LeadershipLost(5, 1), await _caller.ExpectMsgAsync<LeadershipLost>());
         await _servers.ExpectNoMsgAsync(TimeSpan.FromMilliseconds(200));
     }
 
     [Fact]
-    public async Task Without_a_session_silence_ends_as_unknown_at_the_deadline()
+    public async Task Command_without_a_session_or_a_response_has_an_unknown_outcome_at_its_deadline()
     {
         var client = Start(exactlyOnce: false);
-        client.Tell(new ClientRequest(Command("a"), TimeSpan.FromMilliseconds(500)), _user);
-        await Asked();
-        var failure = await _user.ExpectMsgAsync<DeadlinePassed>();
+        client.Tell(new ClientRequest(Command("a"), TimeSpan.FromMilliseconds(500)), _caller);
+        await NextRequestAsync();
+        var failure = await _caller.ExpectMsgAsync<DeadlineExceeded>();
         Assert.Equal((Outcome.Unknown, 1), (failure.Outcome, failure.Attempts));
         await _servers.ExpectNoMsgAsync(TimeSpan.FromMilliseconds(100));
     }
 
     /// <summary>Only the last step of a restore replaces the state.</summary>
     [Fact]
-    public async Task A_step_of_a_restore_that_nobody_answers_is_not_done_unless_it_is_the_last()
+    public async Task Timed_out_restore_step_is_NotDone_unless_it_is_CompleteRestore()
     {
         var client = Start(exactlyOnce: false);
         foreach (var (step, expected) in new (RestoreRequest, Outcome)[]
@@ -81,112 +81,112 @@ public sealed class RaftClientTests : Akka.TestKit.Xunit2.TestKit
             (new BeginRestore(10, 1), Outcome.NotDone), (new CompleteRestore(7), Outcome.Unknown),
         })
         {
-            client.Tell(new ClientRequest(step, TimeSpan.FromMilliseconds(200)), _user);
-            Assert.Equal(expected, (await _user.ExpectMsgAsync<DeadlinePassed>()).Outcome);
+            client.Tell(new ClientRequest(step, TimeSpan.FromMilliseconds(200)), _caller);
+            Assert.Equal(expected, (await _caller.ExpectMsgAsync<DeadlineExceeded>()).Outcome);
         }
     }
 
     [Fact]
-    public async Task A_failure_is_thrown_whatever_answer_is_asked_for()
+    public async Task RequestAsync_throws_a_failure_even_if_it_matches_the_requested_response_type()
     {
-        var answer = new RaftClient(Start(exactlyOnce: false)).RequestAsync<IRaftReply>(new CompleteRestore(7));
-        (await Asked()).Answer(new RestoreRefused("restore 7 is not in progress", Outcome.NotDone));
-        Assert.IsType<RestoreRefused>((await Assert.ThrowsAsync<RaftRequestException>(() => answer)).Failure);
+        var response = new RaftClient(Start(exactlyOnce: false)).RequestAsync<IRaftReply>(new CompleteRestore(7));
+        (await NextRequestAsync()).Respond(new RestoreRefused("restore 7 is not in progress", Outcome.NotDone));
+        Assert.IsType<RestoreRefused>((await Assert.ThrowsAsync<RaftRequestException>(() => response)).Failure);
     }
 
     [Fact]
-    public async Task A_late_answer_within_the_deadline_counts()
+    public async Task Response_after_the_attempt_timeout_is_accepted_before_the_deadline()
     {
         var client = Start(exactlyOnce: false);
-        client.Tell(new ClientRequest(Command("a"), TimeSpan.FromSeconds(10)), _user);
-        var asked = await Asked();
+        client.Tell(new ClientRequest(Command("a"), TimeSpan.FromSeconds(10)), _caller);
+        var request = await NextRequestAsync();
         await _servers.ExpectNoMsgAsync(TimeSpan.FromMilliseconds(400));
-        asked.Answer(new Applied(3, 1, null));
-        await _user.ExpectMsgAsync<Applied>();
+        request.Respond(new Applied(3, 1, null));
+        await _caller.ExpectMsgAsync<Applied>();
     }
 
     [Fact]
-    public async Task A_command_that_is_refused_until_its_deadline_is_certainly_not_done()
+    public async Task Command_that_is_rejected_until_its_deadline_is_reported_as_NotDone()
     {
         var client = Start(exactlyOnce: false);
-        client.Tell(new ClientRequest(Command("a"), TimeSpan.FromMilliseconds(400)), _user);
+        client.Tell(new ClientRequest(Command("a"), TimeSpan.FromMilliseconds(400)), _caller);
         for (var done = false; !done;)
         {
-            done = await _servers.ReceiveOneAsync(TimeSpan.FromMilliseconds(300)) is not Asked asked
-                || !asked.Answer(new NotLeader(default, null));
+            done = await _servers.ReceiveOneAsync(TimeSpan.FromMilliseconds(300)) is not CapturedRequest request
+                || !request.Respond(new NotLeader(default, null));
         }
 
-        Assert.Equal(Outcome.NotDone, (await _user.ExpectMsgAsync<DeadlinePassed>()).Outcome);
+        Assert.Equal(Outcome.NotDone, (await _caller.ExpectMsgAsync<DeadlineExceeded>()).Outcome);
     }
 
     [Fact]
-    public async Task A_read_that_is_not_answered_is_asked_elsewhere()
+    public async Task Read_without_a_response_is_retried_on_another_server()
     {
         var client = Start(exactlyOnce: false);
-        client.Tell(new ClientRequest(new Read("q")), _user);
-        var (first, second) = (await Asked(), await Asked());
+        client.Tell(new ClientRequest(new Read("q")), _caller);
+        var (first, second) = (await NextRequestAsync(), await NextRequestAsync());
         Assert.NotEqual(first.Address, second.Address);
-        second.Answer(new ReadResult(4, "x"));
-        Assert.Equal("x", (await _user.ExpectMsgAsync<ReadResult>()).Result);
-        first.Answer(new ReadResult(3, "late"));
-        await _user.ExpectNoMsgAsync(TimeSpan.FromMilliseconds(100));
+        second.Respond(new ReadResult(4, "x"));
+        Assert.Equal("x", (await _caller.ExpectMsgAsync<ReadResult>()).Result);
+        first.Respond(new ReadResult(3, "late"));
+        await _caller.ExpectNoMsgAsync(TimeSpan.FromMilliseconds(100));
     }
 
     [Fact]
-    public async Task An_overloaded_leader_is_left_alone_for_as_long_as_it_says()
+    public async Task Retry_on_an_overloaded_leader_waits_for_RetryAfter()
     {
         var client = Start(exactlyOnce: false);
-        client.Tell(new ClientRequest(Command("a")), _user);
-        var first = await Asked();
-        first.Answer(new Overloaded(9, TimeSpan.FromMilliseconds(400)));
+        client.Tell(new ClientRequest(Command("a")), _caller);
+        var first = await NextRequestAsync();
+        first.Respond(new Overloaded(9, TimeSpan.FromMilliseconds(400)));
         await _servers.ExpectNoMsgAsync(TimeSpan.FromMilliseconds(250));
-        Assert.Equal(first.Address, (await Asked()).Address);
+        Assert.Equal(first.Address, (await NextRequestAsync()).Address);
     }
 
     [Fact]
-    public async Task In_a_session_a_command_of_unknown_outcome_is_sent_again_as_the_same_command()
+    public async Task Session_command_with_an_unknown_outcome_is_retried_with_the_same_sequence_number()
     {
         var client = Start(exactlyOnce: true);
-        client.Tell(new ClientRequest(Command("a")), _user);
-        client.Tell(new ClientRequest(Command("b")), _user);
-        (await Registered()).Answer(new SessionRegistered(40, TimeSpan.FromMinutes(1), MaxAnswers: 256));
-        var (a, b) = (await Asked(), await Asked());
-        Assert.Equal((40, 1L, 1L), (a.Session.SessionId, a.Session.Sequence, a.Session.LowestUnanswered));
-        Assert.Equal((40, 2L, 1L), (b.Session.SessionId, b.Session.Sequence, b.Session.LowestUnanswered));
-        a.Answer(new Applied(41, 1, null));
-        await _user.ExpectMsgAsync<Applied>();
-        b.Answer(new LeadershipLost(42, 1));
-        var again = await Asked();
-        Assert.Equal((2L, 2L), (again.Session.Sequence, again.Session.LowestUnanswered));
-        var silent = await Asked();
-        Assert.Equal(again.Session, silent.Session);
-        again.Answer(new Applied(42, 1, null));
-        Assert.Equal(42, (await _user.ExpectMsgAsync<Applied>()).Index);
+        client.Tell(new ClientRequest(Command("a")), _caller);
+        client.Tell(new ClientRequest(Command("b")), _caller);
+        (await ExpectRegistrationAsync()).Respond(new SessionRegistered(40, TimeSpan.FromMinutes(1), MaxResults: 256));
+        var (a, b) = (await NextRequestAsync(), await NextRequestAsync());
+        Assert.Equal((40, 1L, 1L), (a.Session.SessionId, a.Session.Sequence, a.Session.LowestPendingSequence));
+        Assert.Equal((40, 2L, 1L), (b.Session.SessionId, b.Session.Sequence, b.Session.LowestPendingSequence));
+        a.Respond(new Applied(41, 1, null));
+        await _caller.ExpectMsgAsync<Applied>();
+        b.Respond(new LeadershipLost(42, 1));
+        var retry = await NextRequestAsync();
+        Assert.Equal((2L, 2L), (retry.Session.Sequence, retry.Session.LowestPendingSequence));
+        var retryAfterTimeout = await NextRequestAsync();
+        Assert.Equal(retry.Session, retryAfterTimeout.Session);
+        retry.Respond(new Applied(42, 1, null));
+        Assert.Equal(42, (await _caller.ExpectMsgAsync<Applied>()).Index);
     }
 
     [Fact]
-    public async Task A_command_whose_only_copy_met_an_expired_session_begins_anew_in_the_next()
+    public async Task Command_whose_first_attempt_finds_its_session_expired_is_retried_in_a_new_session()
     {
         var client = Start(exactlyOnce: true);
-        client.Tell(new ClientRequest(Command("a")), _user);
-        (await Registered()).Answer(new SessionRegistered(40, TimeSpan.FromMinutes(1), MaxAnswers: 256));
-        (await Asked()).Answer(new SessionExpired(40));
-        (await Registered()).Answer(new SessionRegistered(50, TimeSpan.FromMinutes(1), MaxAnswers: 256));
-        var anew = await Asked();
-        Assert.Equal((50, 1L), (anew.Session.SessionId, anew.Session.Sequence));
-        anew.Answer(new Applied(51, 1, null));
-        await _user.ExpectMsgAsync<Applied>();
+        client.Tell(new ClientRequest(Command("a")), _caller);
+        (await ExpectRegistrationAsync()).Respond(new SessionRegistered(40, TimeSpan.FromMinutes(1), MaxResults: 256));
+        (await NextRequestAsync()).Respond(new SessionExpired(40));
+        (await ExpectRegistrationAsync()).Respond(new SessionRegistered(50, TimeSpan.FromMinutes(1), MaxResults: 256));
+        var retry = await NextRequestAsync();
+        Assert.Equal((50, 1L), (retry.Session.SessionId, retry.Session.Sequence));
+        retry.Respond(new Applied(51, 1, null));
+        await _caller.ExpectMsgAsync<Applied>();
     }
 
     [Fact]
-    public async Task A_command_of_two_copies_that_met_an_expired_session_is_told_as_unknown()
+    public async Task Retried_command_that_finds_its_session_expired_has_an_unknown_outcome()
     {
         var client = Start(exactlyOnce: true);
-        client.Tell(new ClientRequest(Command("a")), _user);
-        (await Registered()).Answer(new SessionRegistered(40, TimeSpan.FromMinutes(1), MaxAnswers: 256));
-        (await Asked()).Answer(new LeadershipLost(41, 1));
-        (await Asked()).Answer(new SessionExpired(40));
-        Assert.Equal(Outcome.Unknown, (await _user.ExpectMsgAsync<SessionExpired>()).Outcome);
+        client.Tell(new ClientRequest(Command("a")), _caller);
+        (await ExpectRegistrationAsync()).Respond(new SessionRegistered(40, TimeSpan.FromMinutes(1), MaxResults: 256));
+        (await NextRequestAsync()).Respond(new LeadershipLost(41, 1));
+        (await NextRequestAsync()).Respond(new SessionExpired(40));
+        Assert.Equal(Outcome.Unknown, (await _caller.ExpectMsgAsync<SessionExpired>()).Outcome);
     }
 
     /// <summary>The next leader may run a different release or have different limits.</summary>
@@ -194,181 +194,181 @@ public sealed class RaftClientTests : Akka.TestKit.Xunit2.TestKit
     [InlineData("refused", Outcome.NotDone)]
     [InlineData("unknown", Outcome.Unknown)]
     [InlineData("silent", Outcome.Unknown)]
-    public async Task The_refusal_of_a_second_copy_says_nothing_about_the_first(string first, Outcome expected)
+    public async Task Rejected_retry_reports_the_outcome_of_the_first_attempt(string first, Outcome expected)
     {
         var client = Start(exactlyOnce: true, attemptTimeout: first == "silent" ? null : TimeSpan.FromMinutes(1));
-        client.Tell(new ClientRequest(Command("a") with { Session = new CommandSession(40, 1, 1) }), _user);
-        var asked = await Asked();
+        client.Tell(new ClientRequest(Command("a") with { Session = new CommandSession(40, 1, 1) }), _caller);
+        var request = await NextRequestAsync();
         if (first != "silent")
         {
-            asked.Answer(first == "refused" ? new NotLeader(default, null) : new LeadershipLost(41, 1));
+            request.Respond(first == "refused" ? new NotLeader(default, null) : new LeadershipLost(41, 1));
         }
 
-        (await Asked()).Answer(new InvalidRequest("a type that is not listed"));
-        Assert.Equal(expected, (await _user.ExpectMsgAsync<InvalidRequest>()).Outcome);
+        (await NextRequestAsync()).Respond(new InvalidRequest("a type that is not listed"));
+        Assert.Equal(expected, (await _caller.ExpectMsgAsync<InvalidRequest>()).Outcome);
     }
 
     [Fact]
-    public async Task A_session_is_kept_alive()
+    public async Task Client_sends_keep_alives_for_an_idle_session()
     {
         var client = Start(exactlyOnce: true);
-        client.Tell(new ClientRequest(Command("a")), _user);
-        (await Registered()).Answer(new SessionRegistered(40, TimeSpan.FromMilliseconds(300), MaxAnswers: 256));
-        (await Asked()).Answer(new Applied(41, 1, null));
-        await _user.ExpectMsgAsync<Applied>();
-        Assert.Equal(new KeepSessionAlive(40, 2), (await Asked()).Request);
+        client.Tell(new ClientRequest(Command("a")), _caller);
+        (await ExpectRegistrationAsync()).Respond(new SessionRegistered(40, TimeSpan.FromMilliseconds(300), MaxResults: 256));
+        (await NextRequestAsync()).Respond(new Applied(41, 1, null));
+        await _caller.ExpectMsgAsync<Applied>();
+        Assert.Equal(new KeepSessionAlive(40, 2), (await NextRequestAsync()).Request);
     }
 
     /// <summary>The next command registers a new session instead.</summary>
     [Fact]
-    public async Task An_expired_session_is_asked_once()
+    public async Task Keep_alives_stop_when_the_session_has_expired()
     {
         var client = Start(exactlyOnce: true);
-        client.Tell(new ClientRequest(Command("a")), _user);
-        (await Registered()).Answer(new SessionRegistered(40, TimeSpan.FromMilliseconds(300), MaxAnswers: 256));
-        (await Asked()).Answer(new Applied(41, 1, null));
-        var keep = await Asked();
-        Assert.IsType<KeepSessionAlive>(keep.Request);
-        keep.Answer(new SessionExpired(40));
+        client.Tell(new ClientRequest(Command("a")), _caller);
+        (await ExpectRegistrationAsync()).Respond(new SessionRegistered(40, TimeSpan.FromMilliseconds(300), MaxResults: 256));
+        (await NextRequestAsync()).Respond(new Applied(41, 1, null));
+        var keepAlive = await NextRequestAsync();
+        Assert.IsType<KeepSessionAlive>(keepAlive.Request);
+        keepAlive.Respond(new SessionExpired(40));
         await _servers.ExpectNoMsgAsync(TimeSpan.FromMilliseconds(400));
-        client.Tell(new ClientRequest(Command("b")), _user);
-        await Registered();
+        client.Tell(new ClientRequest(Command("b")), _caller);
+        await ExpectRegistrationAsync();
     }
 
     /// <summary>
     /// Commands in flight must fit in the session's window, which starts at the lowest pending sequence number.
     /// </summary>
     [Fact]
-    public async Task A_command_that_has_no_room_in_the_session_waits_for_its_turn()
+    public async Task Command_outside_the_session_window_waits_until_the_window_advances()
     {
         var client = Start(exactlyOnce: true);
         for (var number = 1; number <= 4; number++)
         {
-            client.Tell(new ClientRequest(Command($"{number}")), _user);
+            client.Tell(new ClientRequest(Command($"{number}")), _caller);
         }
 
-        (await Registered()).Answer(new SessionRegistered(40, TimeSpan.FromMinutes(1), MaxAnswers: 2));
-        var (first, second) = (await Asked(), await Asked());
+        (await ExpectRegistrationAsync()).Respond(new SessionRegistered(40, TimeSpan.FromMinutes(1), MaxResults: 2));
+        var (first, second) = (await NextRequestAsync(), await NextRequestAsync());
         Assert.Equal(("1", "2"), (Text(first), Text(second)));
-        second.Answer(new Applied(42, 1, null));
-        await _user.ExpectMsgAsync<Applied>();
+        second.Respond(new Applied(42, 1, null));
+        await _caller.ExpectMsgAsync<Applied>();
         await _servers.ExpectNoMsgAsync(TimeSpan.FromMilliseconds(100));
-        first.Answer(new Applied(41, 1, null));
-        var (third, fourth) = (await Asked(), await Asked());
+        first.Respond(new Applied(41, 1, null));
+        var (third, fourth) = (await NextRequestAsync(), await NextRequestAsync());
         Assert.Equal(("3", "4"), (Text(third), Text(fourth)));
-        Assert.Equal((3L, 3L), (third.Session.Sequence, third.Session.LowestUnanswered));
+        Assert.Equal((3L, 3L), (third.Session.Sequence, third.Session.LowestPendingSequence));
     }
 
     /// <summary>
     /// The group's settings may have changed since the session was registered, and an older server does not report them.
     /// </summary>
     [Fact]
-    public async Task A_client_that_the_session_refuses_sends_less_at_a_time_and_tells_nobody()
+    public async Task Client_shrinks_its_window_on_SessionLimitReached_without_failing_commands()
     {
         var client = Start(exactlyOnce: true);
         for (var number = 1; number <= 4; number++)
         {
-            client.Tell(new ClientRequest(Command($"{number}")), _user);
+            client.Tell(new ClientRequest(Command($"{number}")), _caller);
         }
 
-        (await Registered()).Answer(new SessionRegistered(40, TimeSpan.FromMinutes(1), MaxAnswers: 3));
-        var sent = new[] { await Asked(), await Asked(), await Asked() };
-        sent[1].Answer(new SessionLimitReached("full"));
-        sent[2].Answer(new SessionLimitReached("full"));
-        sent[0].Answer(new Applied(41, 1, null));
-        await _user.ExpectMsgAsync<Applied>();
-        var again = new[] { await Asked(), await Asked() }.OrderBy(static asked => asked.Session.Sequence).ToArray();
-        Assert.Equal(("2", "3"), (Text(again[0]), Text(again[1])));
-        again[1].Answer(new Applied(42, 1, null));
-        await _user.ExpectMsgAsync<Applied>();
+        (await ExpectRegistrationAsync()).Respond(new SessionRegistered(40, TimeSpan.FromMinutes(1), MaxResults: 3));
+        var sent = new[] { await NextRequestAsync(), await NextRequestAsync(), await NextRequestAsync() };
+        sent[1].Respond(new SessionLimitReached("full"));
+        sent[2].Respond(new SessionLimitReached("full"));
+        sent[0].Respond(new Applied(41, 1, null));
+        await _caller.ExpectMsgAsync<Applied>();
+        var retry = new[] { await NextRequestAsync(), await NextRequestAsync() }.OrderBy(static request => request.Session.Sequence).ToArray();
+        Assert.Equal(("2", "3"), (Text(retry[0]), Text(retry[1])));
+        retry[1].Respond(new Applied(42, 1, null));
+        await _caller.ExpectMsgAsync<Applied>();
         await _servers.ExpectNoMsgAsync(TimeSpan.FromMilliseconds(100));
-        again[0].Answer(new Applied(43, 1, null));
-        await _user.ExpectMsgAsync<Applied>();
-        Assert.Equal("4", Text(await Asked()));
+        retry[0].Respond(new Applied(43, 1, null));
+        await _caller.ExpectMsgAsync<Applied>();
+        Assert.Equal("4", Text(await NextRequestAsync()));
     }
 
     /// <summary>For example, a lock renewal must not be delayed by a backlog of other commands.</summary>
     [Fact]
-    public async Task A_command_that_may_be_applied_twice_passes_all_that_wait()
+    public async Task Idempotent_command_bypasses_the_commands_waiting_for_a_session()
     {
         var client = Start(exactlyOnce: true);
         for (var number = 1; number <= 4; number++)
         {
-            client.Tell(new ClientRequest(Command($"{number}")), _user);
+            client.Tell(new ClientRequest(Command($"{number}")), _caller);
         }
 
-        await Registered();
+        await ExpectRegistrationAsync();
         var renewed = new RaftClient(client).ApplyIdempotentAsync(
             "renewal"u8.ToArray(), TimeSpan.FromSeconds(10), CancellationToken.None);
-        var renewal = await Asked();
+        var renewal = await NextRequestAsync();
         Assert.Equal("renewal", Text(renewal));
         Assert.Null(((Apply)renewal.Request).Session);
-        renewal.Answer(new LeadershipLost(41, 1));
-        var again = await Asked();
-        Assert.Equal("renewal", Text(again));
-        again.Answer(new Applied(42, 2, null));
+        renewal.Respond(new LeadershipLost(41, 1));
+        var retry = await NextRequestAsync();
+        Assert.Equal("renewal", Text(retry));
+        retry.Respond(new Applied(42, 2, null));
         Assert.Equal(42, (await renewed).Index);
     }
 
     [Fact]
-    public async Task A_request_without_any_server_ends_at_its_deadline()
+    public async Task Command_fails_as_NotDone_at_its_deadline_if_no_session_can_be_registered()
     {
         var client = Start(exactlyOnce: true);
-        client.Tell(new ClientRequest(Command("a"), TimeSpan.FromMilliseconds(300)), _user);
-        var failure = await _user.ExpectMsgAsync<DeadlinePassed>();
+        client.Tell(new ClientRequest(Command("a"), TimeSpan.FromMilliseconds(300)), _caller);
+        var failure = await _caller.ExpectMsgAsync<DeadlineExceeded>();
         Assert.Equal((Outcome.NotDone, 0), (failure.Outcome, failure.Attempts));
     }
 
     [Fact]
-    public async Task More_requests_than_may_be_under_way_are_refused_and_make_room_when_they_end()
+    public async Task Requests_above_the_in_flight_limit_are_rejected_until_one_completes()
     {
         var client = Start(exactlyOnce: false);
         for (var number = 0; number < 9; number++)
         {
-            client.Tell(new ClientRequest(Command("a")), _user);
+            client.Tell(new ClientRequest(Command("a")), _caller);
         }
 
-        Assert.IsType<Overloaded>(await _user.ExpectMsgAsync<object>());
-        (await Asked()).Answer(new Applied(1, 1, null));
-        await _user.ExpectMsgAsync<Applied>();
-        client.Tell(new ClientRequest(Command("b")), _user);
-        await _user.ExpectNoMsgAsync(TimeSpan.FromMilliseconds(100));
+        Assert.IsType<Overloaded>(await _caller.ExpectMsgAsync<object>());
+        (await NextRequestAsync()).Respond(new Applied(1, 1, null));
+        await _caller.ExpectMsgAsync<Applied>();
+        client.Tell(new ClientRequest(Command("b")), _caller);
+        await _caller.ExpectNoMsgAsync(TimeSpan.FromMilliseconds(100));
     }
 
     [Fact]
-    public async Task A_failure_that_no_retry_can_mend_is_reported_at_once()
+    public async Task Permanent_failure_is_reported_immediately()
     {
         var client = Start(exactlyOnce: false);
-        client.Tell(new ClientRequest(Command("a")), _user);
-        (await Asked()).Answer(new TooLarge(10, 5));
-        await _user.ExpectMsgAsync<TooLarge>();
+        client.Tell(new ClientRequest(Command("a")), _caller);
+        (await NextRequestAsync()).Respond(new TooLarge(10, 5));
+        await _caller.ExpectMsgAsync<TooLarge>();
     }
 
     public static TheoryData<object> Permanent =>
     [
         new TooLarge(10, 5), new InvalidRequest("a type that is not listed"), new SettingsRefused("they do not fit"),
-        new AnswerNotKept(7, 3, Outcome.Done),
-        new ChangesForgotten(30), new StateMachineFailed(0, "no such query", Outcome.NotDone),
+        new ResultNotRetained(7, 3, Outcome.Done),
+        new ChangesCompacted(30), new StateMachineFailed(0, "no such query", Outcome.NotDone),
         new WrongResultType("a", "b", Outcome.Done), new ClientStopped(Outcome.Unknown),
     ];
 
     [Theory]
     [MemberData(nameof(Permanent))]
-    public void A_permanent_failure_is_not_retried(object failure)
+    public void Permanent_failure_is_not_retried(object failure)
     {
         Assert.True(((RaftFailure)failure).IsPermanent);
-        Assert.False(RetryRule.IsWorthARetry((RaftFailure)failure, isRepeatable: true));
+        Assert.False(RetryRule.ShouldRetry((RaftFailure)failure, isSafeToResend: true));
     }
 
     [Fact]
-    public async Task A_bounded_read_takes_its_bound_to_another_server_if_one_is_too_stale()
+    public async Task Bounded_read_is_retried_on_another_server_with_the_same_bound_after_TooStale()
     {
         var bound = TimeSpan.FromMilliseconds(500);
         var reading = new RaftClient(Start(exactlyOnce: false)).ReadBoundedAsync("q", bound);
-        var first = await Asked();
-        first.Answer(new TooStale(2 * bound, bound));
-        var second = await Asked();
-        second.Answer(new ReadResult(7, "a"));
+        var first = await NextRequestAsync();
+        first.Respond(new TooStale(2 * bound, bound));
+        var second = await NextRequestAsync();
+        second.Respond(new ReadResult(7, "a"));
 
         Assert.NotEqual(first.Address, second.Address);
         var read = Assert.IsType<Read>(second.Request);
@@ -378,13 +378,13 @@ public sealed class RaftClientTests : Akka.TestKit.Xunit2.TestKit
 
     /// <summary>Regression test: such requests used to hang for 15 seconds when the actor system terminated.</summary>
     [Fact]
-    public async Task What_a_client_has_taken_is_answered_when_it_stops_and_what_comes_later_at_once()
+    public async Task Stopped_client_promptly_fails_pending_and_later_requests()
     {
         var client = new RaftClient(Start(exactlyOnce: false));
-        using var own = new CancellationTokenSource();
-        Task<Applied>[] commands = [client.ApplyAsync("a"), client.ApplyAsync("b", cancellation: own.Token)];
+        using var cancellation = new CancellationTokenSource();
+        Task<Applied>[] commands = [client.ApplyAsync("a"), client.ApplyAsync("b", cancellationToken: cancellation.Token)];
         var read = client.ReadAsync("c");
-        await Asked();
+        await NextRequestAsync();
         var clock = System.Diagnostics.Stopwatch.StartNew();
         Sys.Stop(client.Actor);
 
@@ -401,11 +401,11 @@ public sealed class RaftClientTests : Akka.TestKit.Xunit2.TestKit
     }
 
     [Fact]
-    public async Task A_result_of_another_type_than_the_callers_is_told_with_what_became_of_the_command()
+    public async Task Result_of_the_wrong_type_throws_with_the_outcome_of_the_request()
     {
         var group = new RaftGroup<byte[], long>(new RaftClient(Start(exactlyOnce: false)));
         var apply = group.ApplyAsync([1]);
-        (await Asked()).Answer(new Applied(1, 1, "a text"));
+        (await NextRequestAsync()).Respond(new Applied(1, 1, "a text"));
         var wrong = await Assert.ThrowsAsync<RaftRequestException>(() => apply);
         Assert.Equal(Outcome.Done, wrong.Outcome);
         Assert.True(wrong.IsPermanent);
@@ -413,23 +413,23 @@ public sealed class RaftClientTests : Akka.TestKit.Xunit2.TestKit
             "the result is a System.String, but the caller expects a System.Int64; the command was applied", wrong.Message);
 
         apply = group.ApplyAsync([1]);
-        (await Asked()).Answer(new Applied(2, 1, null));
+        (await NextRequestAsync()).Respond(new Applied(2, 1, null));
         Assert.Contains(
             "the result is null",
             (await Assert.ThrowsAsync<RaftRequestException>(() => apply)).Message,
             StringComparison.Ordinal);
 
         var read = group.ReadAsync<string>("q");
-        (await Asked()).Answer(new ReadResult(2, 5L));
+        (await NextRequestAsync()).Respond(new ReadResult(2, 5L));
         Assert.Equal(Outcome.NotDone, (await Assert.ThrowsAsync<RaftRequestException>(() => read)).Outcome);
 
         // Null is a valid result for a nullable type.
-        var nothing = group.ReadAsync<string?>("q");
-        (await Asked()).Answer(new ReadResult(2, null));
-        Assert.Null(await nothing);
+        var nullRead = group.ReadAsync<string?>("q");
+        (await NextRequestAsync()).Respond(new ReadResult(2, null));
+        Assert.Null(await nullRead);
     }
 
-    private static string Text(Asked asked) => System.Text.Encoding.UTF8.GetString((byte[])((Apply)asked.Request).Command);
+    private static string Text(CapturedRequest request) => System.Text.Encoding.UTF8.GetString((byte[])((Apply)request.Request).Command);
 
     private static Apply Command(string text) => new(System.Text.Encoding.UTF8.GetBytes(text));
 
@@ -446,22 +446,22 @@ public sealed class RaftClientTests : Akka.TestKit.Xunit2.TestKit
             MaxRequests = 8,
         };
         return Sys.ActorOf(
-            RaftClientActor.Props(settings, address => new Server(address, _servers.Ref), 1));
+            RaftClientActor.Props(settings, address => new FakeServer(address, _servers.Ref), 1));
     }
 
-    private async Task<Asked> Asked() => await _servers.ExpectMsgAsync<Asked>();
+    private async Task<CapturedRequest> NextRequestAsync() => await _servers.ExpectMsgAsync<CapturedRequest>();
 
-    private async Task<Asked> Registered()
+    private async Task<CapturedRequest> ExpectRegistrationAsync()
     {
-        var asked = await Asked();
-        Assert.IsType<RegisterSession>(asked.Request);
-        return asked;
+        var request = await NextRequestAsync();
+        Assert.IsType<RegisterSession>(request.Request);
+        return request;
     }
 
     /// <summary>
     /// A fake server. It is not an actor, so that the test sees requests in the order in which they were sent.
     /// </summary>
-    private sealed class Server(string address, IActorRef test) : MinimalActorRef
+    private sealed class FakeServer(string address, IActorRef test) : MinimalActorRef
     {
         public override ActorPath Path => test.Path;
 
@@ -477,20 +477,20 @@ public sealed class RaftClientTests : Akka.TestKit.Xunit2.TestKit
             }
             else
             {
-                test.Tell(new Asked(address, (IRaftRequest)message, sender));
+                test.Tell(new CapturedRequest(address, (IRaftRequest)message, sender));
             }
         }
     }
 }
 
 /// <summary>A request that a fake server received.</summary>
-internal sealed record Asked(string Address, IRaftRequest Request, IActorRef From)
+internal sealed record CapturedRequest(string Address, IRaftRequest Request, IActorRef From)
 {
     public Raft.Actors.Model.CommandSession Session => ((Apply)Request).Session!;
 
-    public bool Answer(object answer)
+    public bool Respond(object response)
     {
-        From.Tell(answer);
+        From.Tell(response);
         return true;
     }
 }

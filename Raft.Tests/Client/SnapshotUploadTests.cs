@@ -4,34 +4,34 @@ namespace Raft.Tests.Client;
 
 public sealed class SnapshotUploadTests
 {
-    private const int Piece = SnapshotUpload.PieceBytes;
+    private const int ChunkSize = SnapshotUpload.ChunkBytes;
 
-    private readonly byte[] _content = [.. Enumerable.Range(0, (2 * Piece) + 10).Select(static place => (byte)(place % 251))];
+    private readonly byte[] _content = [.. Enumerable.Range(0, (2 * ChunkSize) + 10).Select(static i => (byte)(i % 251))];
     private readonly List<IRaftRequest> _steps = [];
 
     [Fact]
-    public async Task The_content_goes_in_pieces_and_is_completed()
+    public async Task Snapshot_is_uploaded_in_chunks_and_then_completed()
     {
-        var answer = await SendAsync(new GroupStub());
+        var response = await SendAsync(new GroupStub());
 
-        Assert.Equal(new SnapshotRestored(9, 2, 100), answer);
+        Assert.Equal(new SnapshotRestored(9, 2, 100), response);
         Assert.Equal(new BeginRestore(_content.Length, 77), _steps[0]);
-        Assert.Equal([(0L, Piece), (Piece, Piece), (2L * Piece, 10)], Extents());
+        Assert.Equal([(0L, ChunkSize), (ChunkSize, ChunkSize), (2L * ChunkSize, 10)], Extents());
         Assert.Equal(_content, Blocks().SelectMany(static block => block.Bytes.ToArray()));
         Assert.Equal(new CompleteRestore(4), _steps[^1]);
     }
 
     [Fact]
-    public async Task What_an_earlier_attempt_has_brought_is_left_out()
+    public async Task Upload_resumes_after_the_bytes_sent_by_an_earlier_attempt()
     {
-        await SendAsync(new GroupStub { HasAlready = Piece + 5 });
+        await SendAsync(new GroupStub { InitialOffset = ChunkSize + 5 });
 
-        Assert.Equal([(Piece + 5L, Piece), ((2L * Piece) + 5, 5)], Extents());
-        Assert.Equal(_content[(Piece + 5)..], Blocks().SelectMany(static block => block.Bytes.ToArray()));
+        Assert.Equal([(ChunkSize + 5L, ChunkSize), ((2L * ChunkSize) + 5, 5)], Extents());
+        Assert.Equal(_content[(ChunkSize + 5)..], Blocks().SelectMany(static block => block.Bytes.ToArray()));
     }
 
     [Fact]
-    public async Task Nothing_of_an_empty_content_is_sent()
+    public async Task Empty_snapshot_sends_no_chunks()
     {
         await SendAsync(new GroupStub(), bytes: 0);
 
@@ -39,7 +39,7 @@ public sealed class SnapshotUploadTests
     }
 
     [Fact]
-    public async Task The_first_step_that_is_refused_is_the_last()
+    public async Task Upload_stops_at_the_first_rejected_step()
     {
         var refusal = new RestoreRefused("another restore is in progress", Outcome.NotDone);
 
@@ -52,7 +52,7 @@ public sealed class SnapshotUploadTests
     }
 
     [Fact]
-    public async Task Content_that_is_cut_off_is_not_completed()
+    public async Task Truncated_snapshot_is_not_completed()
     {
         await Assert.ThrowsAsync<EndOfStreamException>(() => SendAsync(new GroupStub(), bytes: _content.Length + 1));
 
@@ -60,18 +60,18 @@ public sealed class SnapshotUploadTests
     }
 
     [Fact]
-    public async Task A_group_that_has_less_than_was_sent_ends_it()
+    public async Task Upload_fails_if_the_group_reports_fewer_bytes_than_were_sent()
     {
-        var error = await Assert.ThrowsAsync<RaftRequestException>(() => SendAsync(new GroupStub { Gains = -1 }));
+        var error = await Assert.ThrowsAsync<RaftRequestException>(() => SendAsync(new GroupStub { OffsetSkew = -1 }));
 
         Assert.Equal(Outcome.NotDone, error.Outcome);
-        Assert.Contains($"only up to byte {Piece - 1}, not up to {Piece}", error.Message, StringComparison.Ordinal);
+        Assert.Contains($"only up to byte {ChunkSize - 1}, not up to {ChunkSize}", error.Message, StringComparison.Ordinal);
         Assert.Equal(2, _steps.Count);
     }
 
     [Fact]
-    public async Task A_group_to_which_somebody_else_brings_the_same_may_have_more() =>
-        Assert.IsType<SnapshotRestored>(await SendAsync(new GroupStub { Gains = 7 }));
+    public async Task Upload_succeeds_if_a_concurrent_upload_of_the_same_snapshot_is_ahead() =>
+        Assert.IsType<SnapshotRestored>(await SendAsync(new GroupStub { OffsetSkew = 7 }));
 
     private IEnumerable<RestoreBlock> Blocks() => _steps.OfType<RestoreBlock>();
 
@@ -88,24 +88,24 @@ public sealed class SnapshotUploadTests
             step =>
             {
                 _steps.Add(step);
-                return Task.FromResult(group.Answer(step, _steps.Count - 1));
+                return Task.FromResult(group.Respond(step, _steps.Count - 1));
             },
             static reply => reply);
     }
 
     private sealed record GroupStub
     {
-        public long HasAlready { get; init; }
+        public long InitialOffset { get; init; }
 
-        public int Gains { get; init; }
+        public int OffsetSkew { get; init; }
 
-        public (int Step, IRaftReply Answer)? Refusal { get; init; }
+        public (int Step, IRaftReply Response)? Refusal { get; init; }
 
-        public IRaftReply Answer(IRaftRequest step, int number) => step switch
+        public IRaftReply Respond(IRaftRequest step, int number) => step switch
         {
-            _ when Refusal is { } refusal && refusal.Step == number => refusal.Answer,
-            BeginRestore => new RestoreBegun(4, HasAlready),
-            RestoreBlock block => new RestoreBlockTaken(4, block.Offset + block.Bytes.Length + Gains),
+            _ when Refusal is { } refusal && refusal.Step == number => refusal.Response,
+            BeginRestore => new RestoreBegun(4, InitialOffset),
+            RestoreBlock block => new RestoreBlockAccepted(4, block.Offset + block.Bytes.Length + OffsetSkew),
             _ => new SnapshotRestored(9, 2, 100),
         };
     }

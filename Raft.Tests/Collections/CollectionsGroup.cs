@@ -15,7 +15,7 @@ namespace Raft.Tests.Collections;
 /// </summary>
 public sealed class CollectionsGroup : IAsyncLifetime, IDisposable
 {
-    public static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
+    public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(90);
 
     private readonly TemporaryDirectory _directory = new();
     private readonly int[] _ports = HostGroup.FreePorts(3);
@@ -23,29 +23,29 @@ public sealed class CollectionsGroup : IAsyncLifetime, IDisposable
 
     public IServiceProvider this[int server] => _hosts[server].Services;
 
-    public static async Task EventuallyAsync(Func<bool> holds)
+    public static async Task EventuallyAsync(Func<bool> condition)
     {
-        using var patience = new CancellationTokenSource(Patience);
-        while (!holds())
+        using var timeout = new CancellationTokenSource(Timeout);
+        while (!condition())
         {
-            await Task.Delay(10, patience.Token);
+            await Task.Delay(10, timeout.Token);
         }
     }
 
     public static async Task<List<T>> TakeAsync<T>(IAsyncEnumerable<T> source, int count)
     {
-        using var patience = new CancellationTokenSource(Patience);
-        await using var next = source.GetAsyncEnumerator(patience.Token);
-        var taken = new List<T>();
-        while (taken.Count < count && await next.MoveNextAsync())
+        using var timeout = new CancellationTokenSource(Timeout);
+        await using var next = source.GetAsyncEnumerator(timeout.Token);
+        var items = new List<T>();
+        while (items.Count < count && await next.MoveNextAsync())
         {
-            taken.Add(next.Current);
+            items.Add(next.Current);
         }
 
-        return taken;
+        return items;
     }
 
-    public RaftClient Client(int server) => new(this[server].GetRequiredKeyedService<RaftClient>("collections").Actor, Patience);
+    public RaftClient Client(int server) => new(this[server].GetRequiredKeyedService<RaftClient>("collections").Actor, Timeout);
 
     public IReplicatedDictionary<string, TValue> Open<TValue>(string name, int server = 0)
         where TValue : notnull => new ReplicatedDictionary<string, TValue>(Client(server), name);
@@ -63,7 +63,7 @@ public sealed class CollectionsGroup : IAsyncLifetime, IDisposable
         });
         CollectionsExample.Add(builder);
         builder.Services.AddRaft(static raft => raft.AddGroup("own", static () => new CounterExample.Counter()));
-        return (_hosts[server] = builder.Build()).StartAsync().WaitAsync(Patience);
+        return (_hosts[server] = builder.Build()).StartAsync().WaitAsync(Timeout);
     });
 
     public async Task StopAsync(int server)

@@ -18,64 +18,64 @@ namespace Raft.Tests.Collections;
 public sealed class DictionaryTests : IDisposable
 {
     private readonly ActorSystem _system = ActorSystem.Create("dictionary", "akka { loglevel = OFF, stdout-loglevel = OFF }");
-    private readonly CancellationTokenSource _patience = new(CollectionsGroup.Patience);
+    private readonly CancellationTokenSource _timeout = new(CollectionsGroup.Timeout);
     private readonly ChangeFeed _feed = new(1 << 20);
     private readonly KeyValueStateMachine _machine;
     private readonly RaftClient _client;
-    private Func<IRaftRequest, RaftFailure?> _before = static _ => null;
+    private Func<IRaftRequest, RaftFailure?> _intercept = static _ => null;
     private long _index = 1;
 
     public DictionaryTests()
     {
         _machine = new KeyValueStateMachine(_feed);
-        var actor = _system.ActorOf(actor => actor.Receive<ClientRequest>((asked, context) =>
-            context.Sender.Tell(_before(asked.Request) ?? Answer(asked.Request))));
-        _client = new RaftClient(actor, CollectionsGroup.Patience);
+        var actor = _system.ActorOf(actor => actor.Receive<ClientRequest>((clientRequest, context) =>
+            context.Sender.Tell(_intercept(clientRequest.Request) ?? Respond(clientRequest.Request))));
+        _client = new RaftClient(actor, CollectionsGroup.Timeout);
     }
 
     public void Dispose()
     {
-        _patience.Dispose();
+        _timeout.Dispose();
         _system.Dispose();
     }
 
     [Fact]
-    public async Task A_write_with_a_condition_is_made_only_if_it_holds()
+    public async Task Conditional_write_is_applied_only_if_its_condition_holds()
     {
-        var texts = Open<string, string>();
-        Assert.True(await texts.TryAddAsync("a", "1"));
-        Assert.False(await texts.TryAddAsync("a", "2"));
-        var first = (await texts.GetAsync("a"))!;
+        var strings = Open<string, string>();
+        Assert.True(await strings.TryAddAsync("a", "1"));
+        Assert.False(await strings.TryAddAsync("a", "2"));
+        var first = (await strings.GetAsync("a"))!;
         Assert.Equal("1", first.Value);
-        Assert.True(await texts.RemoveAsync("a"));
-        Assert.False(await texts.RemoveAsync("a"));
-        Assert.Null(await texts.GetAsync("a"));
+        Assert.True(await strings.RemoveAsync("a"));
+        Assert.False(await strings.RemoveAsync("a"));
+        Assert.Null(await strings.GetAsync("a"));
 
-        var again = await texts.SetAsync("a", "1");
+        var again = await strings.SetAsync("a", "1");
 
-        Assert.False(await texts.TryUpdateAsync("a", "3", first.Version));
-        Assert.False(await texts.TryCommitAsync(change => change.Set("b", "x").Require("a", first.Version)));
-        Assert.False(await texts.TryCommitAsync(change => change.Set("b", "x").Remove("a", ifVersion: 0)));
-        Assert.True(await texts.TryCommitAsync(change => change.Set("b", "", ifVersion: 0).Require("a", again)));
-        Assert.True(await texts.TryUpdateAsync("a", "4", again));
-        Assert.Equal(["[a, 4]", "[b, ]"], (await texts.GetAllAsync()).Value.Select(static entry => entry.ToString()));
+        Assert.False(await strings.TryUpdateAsync("a", "3", first.Version));
+        Assert.False(await strings.TryCommitAsync(change => change.Set("b", "x").Require("a", first.Version)));
+        Assert.False(await strings.TryCommitAsync(change => change.Set("b", "x").Remove("a", ifVersion: 0)));
+        Assert.True(await strings.TryCommitAsync(change => change.Set("b", "", ifVersion: 0).Require("a", again)));
+        Assert.True(await strings.TryUpdateAsync("a", "4", again));
+        Assert.Equal(["[a, 4]", "[b, ]"], (await strings.GetAllAsync()).Value.Select(static entry => entry.ToString()));
     }
 
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task All_keys_are_of_one_moment_although_they_change_between_pages(bool isForgotten)
+    public async Task GetAllAsync_returns_a_consistent_view_although_keys_change_between_pages(bool isCompacted)
     {
         var (large, reads) = (new string('x', 40_000), 0);
         Commit(("a", large), ("b", "old"), ("y", large), ("z", "old"));
-        _before = request =>
+        _intercept = request =>
         {
             if (request is Read && ++reads == 2)
             {
                 Commit(("a", null), ("aa", "new"), ("b", "new"), ("z", "new"));
-                _feed.Restored(isForgotten ? ++_index : 0);
+                _feed.Restored(isCompacted ? ++_index : 0);
             }
-            else if (request is ReadChanges && !isForgotten)
+            else if (request is ReadChanges && !isCompacted)
             {
                 Commit(("b", "too late"));
             }
@@ -87,16 +87,16 @@ public sealed class DictionaryTests : IDisposable
 
         Assert.Equal(["aa", "b", "y", "z"], all.Keys);
         Assert.Equal(["new", "new", large, "new"], all.Values);
-        Assert.Equal(isForgotten ? (3, 6) : (2, 5), (reads, version));
+        Assert.Equal(isCompacted ? (3, 6) : (2, 5), (reads, version));
     }
 
     [Fact]
-    public async Task A_watch_outlasts_a_silent_group_and_tells_the_difference_when_changes_are_forgotten()
+    public async Task Watch_survives_a_timeout_and_reports_the_difference_after_changes_are_compacted()
     {
-        var (texts, requests) = (Open<string, string>(), 0);
-        _before = _ => ++requests is 1 ? new DeadlinePassed(Outcome.NotDone, 1, "silence") : null;
+        var (strings, requests) = (Open<string, string>(), 0);
+        _intercept = _ => ++requests is 1 ? new DeadlineExceeded(Outcome.NotDone, 1, "silence") : null;
         Commit(("kept", "1"), ("gone", "1"));
-        await using var watch = texts.WatchAsync().GetAsyncEnumerator(_patience.Token);
+        await using var watch = strings.WatchAsync().GetAsyncEnumerator(_timeout.Token);
         Assert.Equal("gone=1 kept=1", await StepAsync());
         Commit(("changed", "1"), ("empty", ""), ("never", null));
         Assert.Equal("changed=1 empty=", await StepAsync());
@@ -108,9 +108,9 @@ public sealed class DictionaryTests : IDisposable
         Assert.Equal("changed=3 -gone", await StepAsync());
         Commit(("kept", null));
         Assert.Equal("-kept", await StepAsync());
-        var strict = CollectionsGroup.TakeAsync(texts.WatchAfterAsync(2), 1);
-        Assert.IsType<ChangesForgotten>((await Assert.ThrowsAsync<RaftRequestException>(() => strict)).Failure);
-        await _patience.CancelAsync();
+        var strict = CollectionsGroup.TakeAsync(strings.WatchAfterAsync(2), 1);
+        Assert.IsType<ChangesCompacted>((await Assert.ThrowsAsync<RaftRequestException>(() => strict)).Failure);
+        await _timeout.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(StepAsync);
 
         async Task<string> StepAsync()
@@ -123,13 +123,13 @@ public sealed class DictionaryTests : IDisposable
     }
 
     [Fact]
-    public async Task A_watch_starts_although_the_feed_forgets_faster_than_the_dictionary_is_read()
+    public async Task Watch_starts_although_the_feed_is_compacted_faster_than_the_dictionary_is_read()
     {
         var large = new string('x', 40_000);
         var keys = Enumerable.Range(10, 40).Select(static number => $"key-{number}").ToList();
         keys.ForEach(key => Commit((key, large)));
         var writes = 0;
-        _before = request =>
+        _intercept = request =>
         {
             if (request is Read)
             {
@@ -150,10 +150,10 @@ public sealed class DictionaryTests : IDisposable
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task A_watch_fails_with_the_reason_when_the_group_stays_unavailable(bool beforeFirstStep)
+    public async Task Watch_fails_with_the_reason_when_the_group_stays_unavailable(bool beforeFirstStep)
     {
         Commit(("kept", "1"));
-        _before = request => beforeFirstStep || request is ReadChanges ? new DeadlinePassed(Outcome.NotDone, 1, "silence") : null;
+        _intercept = request => beforeFirstStep || request is ReadChanges ? new DeadlineExceeded(Outcome.NotDone, 1, "silence") : null;
         var client = new RaftClient(_client.Actor, _client.Settings with { WatchTimeout = TimeSpan.FromMilliseconds(300) });
         var watch = new ReplicatedDictionary<string, string>(client, "d").WatchAsync();
 
@@ -163,10 +163,10 @@ public sealed class DictionaryTests : IDisposable
     }
 
     [Fact]
-    public async Task A_read_says_how_fresh_it_must_be()
+    public async Task GetAsync_passes_its_consistency_and_staleness_bound_to_the_read()
     {
         var reads = new List<(ReadConsistency, double?)>();
-        _before = request =>
+        _intercept = request =>
         {
             reads.Add((((Read)request).Consistency, ((Read)request).MaxStaleness?.TotalSeconds));
             return null;
@@ -180,7 +180,7 @@ public sealed class DictionaryTests : IDisposable
     }
 
     [Fact]
-    public async Task Keys_and_values_are_stored_as_the_docs_say()
+    public async Task Keys_and_values_are_stored_in_the_documented_format()
     {
         await Open<long, Price>().SetAsync(-7, new Price(1.50m));
         await Open<Guid, byte[]>().SetAsync(Guid.AllBitsSet, [65]);
@@ -195,22 +195,22 @@ public sealed class DictionaryTests : IDisposable
     }
 
     [Fact]
-    public async Task What_would_not_come_back_as_it_was_is_refused()
+    public async Task Unsupported_types_and_invalid_names_keys_and_values_are_rejected()
     {
-        var texts = Open<string, string>();
+        var strings = Open<string, string>();
         Assert.Throws<NotSupportedException>(Open<decimal, int>);
         Assert.Throws<NotSupportedException>(Open<int, object>);
         Assert.Throws<ArgumentException>(() => new ReplicatedDictionary<int, int>(_client, "a/b"));
-        await Assert.ThrowsAnyAsync<ArgumentException>(() => texts.SetAsync("\ud800", ""));
-        await Assert.ThrowsAsync<ArgumentNullException>(() => texts.SetAsync("a", null!));
-        await Assert.ThrowsAsync<ArgumentException>(() => texts.TryCommitAsync(static all => all.Set("a", "").Remove("a")));
-        var large = await Assert.ThrowsAsync<RaftRequestException>(() => texts.SetAsync("a", new string('x', 2 << 20)));
+        await Assert.ThrowsAnyAsync<ArgumentException>(() => strings.SetAsync("\ud800", ""));
+        await Assert.ThrowsAsync<ArgumentNullException>(() => strings.SetAsync("a", null!));
+        await Assert.ThrowsAsync<ArgumentException>(() => strings.TryCommitAsync(static all => all.Set("a", "").Remove("a")));
+        var large = await Assert.ThrowsAsync<RaftRequestException>(() => strings.SetAsync("a", new string('x', 2 << 20)));
         Assert.Equal(Outcome.NotDone, large.Outcome);
-        Assert.Empty((await texts.GetAllAsync()).Value);
+        Assert.Empty((await strings.GetAllAsync()).Value);
     }
 
     [Fact]
-    public async Task A_transaction_has_its_bytes_for_ever_and_a_damaged_one_changes_nothing()
+    public async Task Transaction_encoding_is_pinned_and_a_malformed_transaction_changes_nothing()
     {
         var (put, delete) = (KeyValueCommand.Put("d/a"u8.ToArray(), new byte[] { 65 }), KeyValueCommand.Delete(new byte[] { 9 }));
         var whole = KeyValueTransaction.Encode([put, delete]);
@@ -230,7 +230,7 @@ public sealed class DictionaryTests : IDisposable
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task A_host_starts_without_its_settings_only_if_they_are_optional(bool optional)
+    public async Task Host_starts_without_its_shared_settings_only_if_they_are_optional(bool optional)
     {
         var builder = new HostApplicationBuilder(new HostApplicationBuilderSettings { DisableDefaults = true });
         builder.Services.AddRaft(raft => raft.UseTemporaryServer().AddSharedSettings(builder.Configuration, "d", optional));
@@ -238,9 +238,9 @@ public sealed class DictionaryTests : IDisposable
         using var host = builder.Build();
         var requests = 0;
         Commit(("Shop:Banner", "Sale"));
-        _before = request => request is Read && !optional && ++requests > 2 ? null : new DeadlinePassed(Outcome.NotDone, 1, "");
+        _intercept = request => request is Read && !optional && ++requests > 2 ? null : new DeadlineExceeded(Outcome.NotDone, 1, "");
 
-        await host.StartAsync(_patience.Token);
+        await host.StartAsync(_timeout.Token);
 
         Assert.Equal(optional ? null : "Sale", builder.Configuration["Shop:Banner"]);
         await host.StopAsync();
@@ -264,16 +264,16 @@ public sealed class DictionaryTests : IDisposable
         return (byte[])_machine.Apply(new Command(_index - 1, 1, command, null, default, 0))!;
     }
 
-    private object Answer(IRaftRequest request)
+    private object Respond(IRaftRequest request)
     {
-        var taken = new List<KeyChange>();
+        var changes = new List<KeyChange>();
         return request switch
         {
             Apply apply => new Applied(_index + 1, 1, Apply((byte[])apply.Command)),
             Read read => new ReadResult(_index, _machine.Query(read.Query)),
-            ReadChanges read when _feed.Take(read.From, read.Prefix.Span, 1000, taken, out _, out var next) == FeedState.Current
-                => new ChangesRead(next, [.. taken]),
-            _ => new ChangesForgotten(_feed.Forgotten),
+            ReadChanges read when _feed.Take(read.From, read.Prefix.Span, 1000, changes, out _, out var next) == FeedState.Current
+                => new ChangesRead(next, [.. changes]),
+            _ => new ChangesCompacted(_feed.CompactedIndex),
         };
     }
 

@@ -19,11 +19,11 @@ namespace Raft.Tests.Collections;
 public sealed class SharedStateTests(CollectionsGroup group) : IClassFixture<CollectionsGroup>
 {
     [Fact]
-    public void The_applications_only_group_needs_no_key_beside_that_of_the_dictionaries() =>
+    public void Single_application_group_resolves_without_a_key_alongside_the_collections_group() =>
         Assert.Same(group[0].GetRequiredKeyedService<RaftClient>("own"), group[0].GetRequiredService<RaftClient>());
 
     [Fact]
-    public async Task Servers_that_compete_lose_no_update_and_a_watcher_sees_only_whole_transactions()
+    public async Task Concurrent_writers_lose_no_update_and_a_watcher_sees_only_whole_transactions()
     {
         var filled = await group.Open<int>("stock").SetAsync("here", 20);
 
@@ -44,7 +44,7 @@ public sealed class SharedStateTests(CollectionsGroup group) : IClassFixture<Col
 
     /// <summary>Akka.Remote drops a message that exceeds its maximum frame size.</summary>
     [Fact]
-    public async Task The_largest_values_pages_and_transactions_reach_every_server()
+    public async Task Largest_allowed_values_pages_and_transactions_reach_every_server()
     {
         var large = group.Open<byte[]>("large");
         var first = await large.SetAsync("one", new byte[98_000]);
@@ -62,7 +62,7 @@ public sealed class SharedStateTests(CollectionsGroup group) : IClassFixture<Col
     }
 
     [Fact]
-    public async Task Every_process_sees_a_setting_change_outlives_a_wrong_one_and_starts_with_the_last()
+    public async Task Every_process_sees_setting_changes_survives_an_invalid_one_and_starts_with_the_latest()
     {
         var settings = group.Open<string>("settings");
         ConcurrentQueue<string>[] seen = [new(), new(), new()];
@@ -86,7 +86,7 @@ public sealed class SharedStateTests(CollectionsGroup group) : IClassFixture<Col
     }
 
     [Fact]
-    public async Task Every_process_reads_what_another_has_protected_until_one_revokes_the_keys()
+    public async Task Every_process_unprotects_data_from_the_others_until_the_keys_are_revoked()
     {
         var protectors = Enumerable.Range(0, 3).Select(server => group[server].GetDataProtector("cookies")).ToArray();
         var cookies = protectors.Select(static protector => protector.Protect("ann")).ToArray();
@@ -141,7 +141,7 @@ public sealed class SharedStateTests(CollectionsGroup group) : IClassFixture<Col
         var now = DateTimeOffset.UtcNow;
         newProcess.GetRequiredService<IKeyManager>().CreateNewKey(now, now.AddDays(90));
 
-        await oldProcess.GetRequiredService<WatchfulKeyManager>().RefreshAsync(protector, CancellationToken.None);
+        await oldProcess.GetRequiredService<RefreshingKeyManager>().RefreshAsync(protector, CancellationToken.None);
 
         // The refresh continues in the background. An unknown key id makes Unprotect wait for it.
         var unknownKey = new EphemeralDataProtectionProvider().CreateProtector("cookies").Protect("ann");

@@ -25,7 +25,7 @@ namespace Raft.Tests.Coordination;
 /// </summary>
 public sealed class ClusterLeaseTests : IAsyncLifetime, IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
 
     private readonly TemporaryDirectory _directory = new();
     private readonly Channel<string> _events = Channel.CreateUnbounded<string>();
@@ -76,48 +76,48 @@ public sealed class ClusterLeaseTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
-    public async Task A_singleton_runs_only_while_its_process_has_the_lease()
+    public async Task Singleton_runs_only_while_its_process_holds_the_lease()
     {
         const string Name = "app-singleton-akka://app/user/important";
-        var (system, taken) = await JoinWithoutLeaseAsync(Name);
+        var (system, held) = await JoinWithoutLeaseAsync(Name);
         var settings = ClusterSingletonManagerSettings.Create(system).WithSingletonName("important");
-        system.ActorOf(ClusterSingletonManager.Props(Props.Create(() => new Important(_events)), PoisonPill.Instance, settings),
+        system.ActorOf(ClusterSingletonManager.Props(Props.Create(() => new LifecycleActor(_events)), PoisonPill.Instance, settings),
             "important");
-        await NothingStartsAsync();
+        await AssertNothingStartsAsync();
 
-        await taken.DisposeAsync();
-        await NextAsync("started");
+        await held.DisposeAsync();
+        await ExpectEventAsync("started");
         var holder = await HolderAsync(Name);
-        Assert.True(holder.Token > taken.Token);
+        Assert.True(holder.Token > held.Token);
 
-        await LoseAsync(holder);
-        await NextAsync("stopped");
-        await NextAsync("started");
+        await ExpireHolderAsync(holder);
+        await ExpectEventAsync("stopped");
+        await ExpectEventAsync("started");
         Assert.True((await HolderAsync(Name)).Token > holder.Token);
 
         await Akka.Cluster.Cluster.Get(system).LeaveAsync();
-        await NextAsync("stopped");
+        await ExpectEventAsync("stopped");
     }
 
     [Fact]
-    public async Task A_shard_runs_only_while_its_process_has_the_lease()
+    public async Task Shard_runs_only_while_its_process_holds_the_lease()
     {
         const string Name = "app-shard-ledger-0";
-        var (system, taken) = await JoinWithoutLeaseAsync(Name);
+        var (system, held) = await JoinWithoutLeaseAsync(Name);
         var region = await ClusterSharding.Get(system).StartAsync(
             "ledger",
-            Props.Create(() => new Important(_events)),
+            Props.Create(() => new LifecycleActor(_events)),
             ClusterShardingSettings.Create(system),
             HashCodeMessageExtractor.Create(1, static _ => "account", static message => message));
         region.Tell("wake up");
-        await NothingStartsAsync();
+        await AssertNothingStartsAsync();
 
-        await taken.DisposeAsync();
-        await NextAsync("started");
+        await held.DisposeAsync();
+        await ExpectEventAsync("started");
         var holder = await HolderAsync(Name);
 
-        await LoseAsync(holder);
-        await NextAsync("stopped");
+        await ExpireHolderAsync(holder);
+        await ExpectEventAsync("stopped");
 
         // Messages sent while the shard is stopping are lost.
         while (!_events.Reader.TryPeek(out _))
@@ -126,12 +126,12 @@ public sealed class ClusterLeaseTests : IAsyncLifetime, IDisposable
             await Task.Delay(TimeSpan.FromMilliseconds(200));
         }
 
-        await NextAsync("started");
+        await ExpectEventAsync("started");
         Assert.True((await HolderAsync(Name)).Token > holder.Token);
     }
 
     [Fact]
-    public async Task A_health_check_tries_the_lease_before_it_is_needed()
+    public async Task Health_check_acquires_and_releases_a_lease_for_each_provider()
     {
         var report = await _host.Services.GetRequiredService<HealthCheckService>()
             .CheckHealthAsync(static check => check.Name.StartsWith("raft-lease", StringComparison.Ordinal));
@@ -143,7 +143,7 @@ public sealed class ClusterLeaseTests : IAsyncLifetime, IDisposable
 
     /// <summary>A paused process may resume after the split brain resolver's lease has become free again.</summary>
     [Fact]
-    public async Task A_member_that_the_others_have_quarantined_ends_itself()
+    public async Task Member_that_is_quarantined_by_the_cluster_terminates_itself()
     {
         var (system, _) = await JoinWithoutLeaseAsync("any");
         var member = Akka.Cluster.Cluster.Get(system).SelfAddress;
@@ -151,10 +151,10 @@ public sealed class ClusterLeaseTests : IAsyncLifetime, IDisposable
         system.EventStream.Publish(new ThisActorSystemQuarantinedEvent(member, Address.Parse("akka.tcp://raft@127.0.0.1:1")));
 
         // The listener responds only after it has handled the earlier event, which must not have terminated the system.
-        await system.ActorSelection("/user/raft-quarantine-listener").ResolveOne(Patience);
+        await system.ActorSelection("/user/raft-quarantine-listener").ResolveOne(Timeout);
 
         system.EventStream.Publish(new ThisActorSystemQuarantinedEvent(member, member));
-        await system.WhenTerminated.WaitAsync(Patience);
+        await system.WhenTerminated.WaitAsync(Timeout);
     }
 
     /// <summary>
@@ -165,7 +165,7 @@ public sealed class ClusterLeaseTests : IAsyncLifetime, IDisposable
     [InlineData(false)]
     [InlineData(true)]
     [Trait("Category", LongTest.Category)]
-    public async Task The_resolvers_lease_is_handed_on_by_a_member_that_leaves_and_not_by_one_that_is_downed(bool isDowned)
+    public async Task Split_brain_resolver_lease_is_freed_by_a_leaving_member_but_not_by_a_downed_one(bool isDowned)
     {
         const string Name = "app-akka-sbr";
         var (system, _) = await JoinWithoutLeaseAsync("any");
@@ -175,7 +175,7 @@ public sealed class ClusterLeaseTests : IAsyncLifetime, IDisposable
         Assert.True(await lease.Acquire());
 
         await (isDowned ? Task.Run(() => cluster.Down(cluster.SelfAddress)) : cluster.LeaveAsync());
-        await system.WhenTerminated.WaitAsync(Patience);
+        await system.WhenTerminated.WaitAsync(Timeout);
 
         Assert.Equal(isDowned, await Coordination.AcquireAsync(Name, TimeSpan.FromSeconds(5)) is null);
     }
@@ -183,18 +183,18 @@ public sealed class ClusterLeaseTests : IAsyncLifetime, IDisposable
     /// <summary>Joins the cluster while another owner holds the named lease.</summary>
     private async Task<(ActorSystem System, HeldResource Taken)> JoinWithoutLeaseAsync(string name)
     {
-        var taken = await Coordination.AcquireAsync(name, Patience);
-        Assert.NotNull(taken);
+        var held = await Coordination.AcquireAsync(name, Timeout);
+        Assert.NotNull(held);
         var system = _host.Services.GetRequiredService<ActorSystem>();
         var cluster = Akka.Cluster.Cluster.Get(system);
         await cluster.JoinAsync(cluster.SelfAddress);
-        return (system, taken);
+        return (system, held);
     }
 
     /// <summary>
     /// Asserts that no actor starts for two seconds, during which Akka tries to acquire the lease several times.
     /// </summary>
-    private async Task NothingStartsAsync()
+    private async Task AssertNothingStartsAsync()
     {
         await Task.Delay(TimeSpan.FromSeconds(2));
         Assert.False(_events.Reader.TryPeek(out _));
@@ -203,17 +203,17 @@ public sealed class ClusterLeaseTests : IAsyncLifetime, IDisposable
     private async Task<Holder> HolderAsync(string name) => Assert.Single((await Coordination.InspectAsync(name)).Holders);
 
     /// <summary>Ends the holder's incarnation in the group, as if the holder had been unreachable for too long.</summary>
-    private async Task LoseAsync(Holder holder) =>
+    private async Task ExpireHolderAsync(Holder holder) =>
         await _host.Services.GetRequiredService<RaftClient>().ApplyAsync(CoordinationJson.Write(new Leave(holder.Claim.Owner)));
 
-    private async Task NextAsync(string what) =>
-        Assert.Equal(what, await _events.Reader.ReadAsync().AsTask().WaitAsync(Patience));
+    private async Task ExpectEventAsync(string expected) =>
+        Assert.Equal(expected, await _events.Reader.ReadAsync().AsTask().WaitAsync(Timeout));
 
-    private sealed class Important : UntypedActor
+    private sealed class LifecycleActor : UntypedActor
     {
         private readonly ChannelWriter<string> _events;
 
-        public Important(Channel<string> events) => _events = events.Writer;
+        public LifecycleActor(Channel<string> events) => _events = events.Writer;
 
         protected override void PreStart() => _events.TryWrite("started");
 

@@ -9,7 +9,7 @@ namespace Raft.Tests.Coordination;
 public sealed class CoordinationClientTests : CoordinationTest
 {
     [Fact]
-    public async Task A_lock_goes_from_one_process_to_the_next()
+    public async Task Released_lock_is_granted_to_the_waiting_process()
     {
         var (a, b) = (Connect(), Connect());
         await using var first = ClientOf(a, "a");
@@ -18,18 +18,18 @@ public sealed class CoordinationClientTests : CoordinationTest
         Assert.Null(await second.AcquireAsync("door"));
 
         var waiting = second.AcquireAsync("door", TimeSpan.FromMinutes(10));
-        await PassAsync(TimeSpan.FromMinutes(2));
+        await AdvanceAsync(TimeSpan.FromMinutes(2));
         Assert.False(waiting.IsCompleted);
         Assert.True(held!.IsHeld);
 
         await held.DisposeAsync();
-        var next = await Until(waiting);
+        var next = await AdvanceUntil(waiting);
         Assert.True(next!.Token > held.Token);
         Assert.False(held.IsHeld);
     }
 
     [Fact]
-    public async Task A_thousand_locks_of_a_process_cost_one_command_per_renewal()
+    public async Task Renewing_a_thousand_locks_of_one_process_takes_one_command()
     {
         await using var client = ClientOf(Connect(), "a");
         foreach (var number in Enumerable.Range(1, 1000))
@@ -38,47 +38,47 @@ public sealed class CoordinationClientTests : CoordinationTest
         }
 
         var before = Commands;
-        await PassAsync(30 * Settings.RenewEvery);
+        await AdvanceAsync(30 * Settings.EffectiveRenewalInterval);
 
         Assert.InRange(Commands - before, 25, 30);
     }
 
     [Fact]
-    public async Task What_is_acquired_while_the_group_elects_a_leader_is_not_lost_at_once()
+    public async Task Lock_whose_acquisition_is_delayed_by_an_election_is_not_lost_immediately()
     {
         var connection = Connect();
-        connection.IsCut = true;
+        connection.IsDisconnected = true;
         await using var client = ClientOf(connection, "a");
         var acquiring = client.AcquireAsync("door");
-        await PassAsync(Settings.Usable);
+        await AdvanceAsync(Settings.SafeHoldTime);
 
-        connection.IsCut = false;
-        var held = await Until(acquiring);
-        await PassAsync(Settings.TimeToLive);
+        connection.IsDisconnected = false;
+        var held = await AdvanceUntil(acquiring);
+        await AdvanceAsync(Settings.TimeToLive);
 
         Assert.True(held!.IsHeld);
     }
 
     /// <summary>The process keeps running and renews its claims, so this claim would otherwise never expire.</summary>
     [Fact]
-    public async Task What_is_given_back_while_the_group_is_away_is_free_when_it_is_back()
+    public async Task Lock_released_while_the_group_is_unreachable_is_freed_after_reconnecting()
     {
         var connection = Connect();
-        var hasty = Settings with { RequestTimeout = TimeSpan.FromSeconds(1) };
-        await using var first = new CoordinationClient(connection, hasty, Time, static () => "a");
+        var shortTimeout = Settings with { RequestTimeout = TimeSpan.FromSeconds(1) };
+        await using var first = new CoordinationClient(connection, shortTimeout, Time, static () => "a");
         await using var second = ClientOf(Connect(), "b");
         var held = await first.AcquireAsync("door");
-        connection.IsCut = true;
+        connection.IsDisconnected = true;
         var releasing = held!.DisposeAsync().AsTask();
-        await PassAsync(2 * hasty.RequestTimeout);
-        connection.IsCut = false;
+        await AdvanceAsync(2 * shortTimeout.RequestTimeout);
+        connection.IsDisconnected = false;
 
-        Assert.NotNull(await Until(second.AcquireAsync("door", Settings.TimeToLive / 2)));
+        Assert.NotNull(await AdvanceUntil(second.AcquireAsync("door", Settings.TimeToLive / 2)));
         await releasing;
     }
 
     [Fact]
-    public async Task A_process_that_ends_in_good_order_lets_nobody_wait_for_what_it_held()
+    public async Task Disposing_the_client_frees_its_locks_immediately()
     {
         await using var second = ClientOf(Connect(), "b");
         await using (var first = ClientOf(Connect(), "a"))
@@ -94,62 +94,62 @@ public sealed class CoordinationClientTests : CoordinationTest
     /// lock.
     /// </summary>
     [Fact]
-    public async Task Who_cannot_reach_the_group_gives_up_before_another_gets_it()
+    public async Task Disconnected_holder_loses_the_lock_before_another_process_acquires_it()
     {
         var (a, b) = (Connect(), Connect());
         await using var first = ClientOf(a, "a");
         await using var second = ClientOf(b, "b");
         var held = await first.AcquireAsync("door");
-        await PassAsync(TimeSpan.FromSeconds(4));
+        await AdvanceAsync(TimeSpan.FromSeconds(4));
 
-        a.IsCut = true;
+        a.IsDisconnected = true;
         var waiting = second.AcquireAsync("door", Timeout.InfiniteTimeSpan);
         while (!waiting.IsCompleted)
         {
             Assert.True(held!.IsHeld || held.Lost.IsCancellationRequested);
-            await PassAsync(TimeSpan.FromMilliseconds(100));
+            await AdvanceAsync(TimeSpan.FromMilliseconds(100));
             Assert.False(waiting.IsCompleted && held.IsHeld);
         }
 
         Assert.True((await waiting)!.Token > held!.Token);
         Assert.True(held.Lost.IsCancellationRequested);
 
-        a.IsCut = false;
-        Assert.Null(await Until(first.AcquireAsync("door")));
+        a.IsDisconnected = false;
+        Assert.Null(await AdvanceUntil(first.AcquireAsync("door")));
     }
 
     /// <summary>For example, a service may start before its group does.</summary>
     [Fact]
     [Trait("Category", LongTest.Category)]
-    public async Task Who_waits_for_a_lock_also_waits_for_the_group()
+    public async Task Acquire_with_an_infinite_timeout_waits_for_an_unreachable_group()
     {
         var connection = Connect();
         await using var client = ClientOf(connection, "a");
-        connection.IsCut = true;
+        connection.IsDisconnected = true;
         var waiting = client.AcquireAsync("door", Timeout.InfiniteTimeSpan);
-        await PassAsync(2 * Settings.RequestTimeout);
+        await AdvanceAsync(2 * Settings.RequestTimeout);
         Assert.False(waiting.IsCompleted);
-        await Assert.ThrowsAsync<RaftRequestException>(() => Until(client.AcquireAsync("window", TimeSpan.FromSeconds(1))));
+        await Assert.ThrowsAsync<RaftRequestException>(() => AdvanceUntil(client.AcquireAsync("window", TimeSpan.FromSeconds(1))));
 
-        connection.IsCut = false;
-        Assert.True((await Until(waiting))!.IsHeld);
+        connection.IsDisconnected = false;
+        Assert.True((await AdvanceUntil(waiting))!.IsHeld);
     }
 
     /// <summary>
     /// With two waiters, one may already have started a new incarnation when the other learns that the old one has ended.
     /// </summary>
     [Fact]
-    public async Task A_life_that_is_over_may_be_ended_again()
+    public async Task Ending_an_owner_incarnation_is_idempotent()
     {
-        var life = await OwnerLife.BeginAsync(Connect(), Settings, Time, "a", default);
-        await life.DisposeAsync();
-        life.End();
-        Assert.True(life.IsOver);
+        var incarnation = await OwnerIncarnation.StartAsync(Connect(), Settings, Time, "a", default);
+        await incarnation.DisposeAsync();
+        incarnation.Expire();
+        Assert.True(incarnation.IsExpired);
     }
 
     /// <summary>Synchronous code does this, and blocks the thread that runs the callback.</summary>
     [Fact]
-    public async Task Who_is_told_of_a_loss_may_take_the_lock_again_before_it_returns()
+    public async Task Lost_callback_can_reacquire_the_lock_synchronously()
     {
         var connection = Connect();
         await using var client = ClientOf(connection, "a");
@@ -158,7 +158,7 @@ public sealed class CoordinationClientTests : CoordinationTest
         held!.Lost.Register(() => again.SetResult(Task.Run(() => client.AcquireAsync("door")).GetAwaiter().GetResult()));
 
         await connection.ApplyAsync(new Leave("a1"), Settings.RequestTimeout, default);
-        var next = await Until(again.Task).WaitAsync(TimeSpan.FromSeconds(30));
+        var next = await AdvanceUntil(again.Task).WaitAsync(TimeSpan.FromSeconds(30));
 
         Assert.True(next!.Token > held.Token);
         Assert.NotNull(await client.AcquireAsync("window"));
@@ -166,7 +166,7 @@ public sealed class CoordinationClientTests : CoordinationTest
 
     /// <summary>The host's shutdown timeout has expired, and code that runs under the lock may not have noticed.</summary>
     [Fact]
-    public async Task A_host_that_stops_without_its_services_gives_nothing_back_before_its_time()
+    public async Task Forced_stop_keeps_locks_held_until_their_time_to_live_expires()
     {
         await using var client = ClientOf(Connect(), "a");
         await using var other = ClientOf(Connect(), "b");
@@ -175,12 +175,12 @@ public sealed class CoordinationClientTests : CoordinationTest
 
         Assert.True(held!.Lost.IsCancellationRequested);
         Assert.Null(await other.AcquireAsync("door"));
-        await PassAsync(Settings.TimeToLive);
+        await AdvanceAsync(Settings.TimeToLive);
         Assert.NotNull(await other.AcquireAsync("door"));
     }
 
     [Fact]
-    public async Task A_lost_answer_leaves_nothing_behind()
+    public async Task Acquire_whose_response_is_lost_leaves_no_claim()
     {
         var (a, b) = (Connect(), Connect());
         await using var first = ClientOf(a, "a");
@@ -188,70 +188,70 @@ public sealed class CoordinationClientTests : CoordinationTest
         await first.AddAsync("begun", 1);
         Assert.NotNull(await first.AcquireAsync("window"));
 
-        a.AnswersToLose = 1;
-        await Assert.ThrowsAsync<RaftRequestException>(() => Until(first.AcquireAsync("door")));
-        Assert.NotNull(await Until(second.AcquireAsync("door", TimeSpan.FromSeconds(1))));
+        a.ResponsesToLose = 1;
+        await Assert.ThrowsAsync<RaftRequestException>(() => AdvanceUntil(first.AcquireAsync("door")));
+        Assert.NotNull(await AdvanceUntil(second.AcquireAsync("door", TimeSpan.FromSeconds(1))));
     }
 
     [Fact]
-    public async Task Who_no_longer_wants_to_wait_leaves_the_line()
+    public async Task Timed_out_or_canceled_waiter_leaves_the_queue()
     {
         var connection = Connect();
         await using var client = ClientOf(connection, "a");
         await using var held = await client.AcquireAsync("door");
-        Assert.Null(await Until(client.AcquireAsync("door", TimeSpan.FromSeconds(1))));
+        Assert.Null(await AdvanceUntil(client.AcquireAsync("door", TimeSpan.FromSeconds(1))));
 
-        using var enough = new CancellationTokenSource();
-        var waiting = client.AcquireAsync("door", Timeout.InfiniteTimeSpan, cancellation: enough.Token);
-        await PassAsync(TimeSpan.FromSeconds(1));
+        using var cancellation = new CancellationTokenSource();
+        var waiting = client.AcquireAsync("door", Timeout.InfiniteTimeSpan, cancellationToken: cancellation.Token);
+        await AdvanceAsync(TimeSpan.FromSeconds(1));
         Assert.Single((await client.InspectAsync("door")).Waiting);
-        await enough.CancelAsync();
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => Until(waiting));
-        await PassAsync(Settings.PollInterval);
+        await cancellation.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => AdvanceUntil(waiting));
+        await AdvanceAsync(Settings.PollInterval);
         Assert.Empty((await client.InspectAsync("door")).Waiting);
     }
 
     /// <summary>The dead waiter may even be granted the lock.</summary>
     [Fact]
-    public async Task Who_dies_in_line_holds_up_those_behind_until_its_time_is_over()
+    public async Task Dead_waiter_blocks_later_waiters_until_its_time_to_live_expires()
     {
-        var dies = Connect();
+        var dyingConnection = Connect();
         await using var first = ClientOf(Connect(), "a");
-        await using var second = ClientOf(dies, "b");
+        await using var second = ClientOf(dyingConnection, "b");
         await using var third = ClientOf(Connect(), "c");
         var held = await first.AcquireAsync("door");
         using var death = new CancellationTokenSource();
-        var dead = second.AcquireAsync("door", Timeout.InfiniteTimeSpan, cancellation: death.Token);
-        await PassAsync(Settings.PollInterval);
+        var dead = second.AcquireAsync("door", Timeout.InfiniteTimeSpan, cancellationToken: death.Token);
+        await AdvanceAsync(Settings.PollInterval);
         var waiting = third.AcquireAsync("door", Timeout.InfiniteTimeSpan);
-        await PassAsync(Settings.PollInterval);
+        await AdvanceAsync(Settings.PollInterval);
         Assert.Equal(["b1", "c1"], (await first.InspectAsync("door")).Waiting.Select(static claim => claim.Owner));
 
-        dies.IsCut = true;
+        dyingConnection.IsDisconnected = true;
         await held!.DisposeAsync();
         Assert.Equal("b1", Assert.Single((await first.InspectAsync("door")).Holders).Claim.Owner);
-        await PassAsync(Settings.TimeToLive);
+        await AdvanceAsync(Settings.TimeToLive);
 
         Assert.True((await waiting.WaitAsync(TimeSpan.FromSeconds(30)))!.IsHeld);
         await death.CancelAsync();
-        await Assert.ThrowsAnyAsync<Exception>(() => Until(dead));
+        await Assert.ThrowsAnyAsync<Exception>(() => AdvanceUntil(dead));
     }
 
     [Fact]
-    public async Task An_observer_hears_of_each_leader_also_after_the_group_was_away()
+    public async Task Observer_sees_each_leader_even_after_the_group_was_unreachable()
     {
         var (a, b) = (Connect(), Connect());
         await using var candidate = ClientOf(a, "a");
         await using var observer = ClientOf(b, "b");
-        await using var heard = observer.ObserveAsync("leader").GetAsyncEnumerator();
+        await using var observations = observer.ObserveAsync("leader").GetAsyncEnumerator();
         Assert.Empty((await NextAsync()).Holders);
 
         await using (var elected = await candidate.AcquireAsync("leader"))
         {
-            b.IsCut = true;
+            b.IsDisconnected = true;
             await elected!.ProclaimAsync("here");
-            await PassAsync(Settings.TimeToLive);
-            b.IsCut = false;
+            await AdvanceAsync(Settings.TimeToLive);
+            b.IsDisconnected = false;
             Assert.Equal("here", Assert.Single((await NextAsync()).Holders).Value);
         }
 
@@ -259,8 +259,8 @@ public sealed class CoordinationClientTests : CoordinationTest
 
         async Task<ResourceInfo> NextAsync()
         {
-            Assert.True(await Until(heard.MoveNextAsync().AsTask()));
-            return heard.Current;
+            Assert.True(await AdvanceUntil(observations.MoveNextAsync().AsTask()));
+            return observations.Current;
         }
     }
 }

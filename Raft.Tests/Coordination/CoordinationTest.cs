@@ -25,12 +25,12 @@ public abstract class CoordinationTest
 
     private protected CoordinationClient ClientOf(Connection connection, string name)
     {
-        var lives = 0;
-        return new CoordinationClient(connection, Settings, Time, () => $"{name}{++lives}");
+        var incarnations = 0;
+        return new CoordinationClient(connection, Settings, Time, () => $"{name}{++incarnations}");
     }
 
     /// <summary>Advances the clock in small steps, and lets waiting tasks run between them.</summary>
-    protected async Task PassAsync(TimeSpan time)
+    protected async Task AdvanceAsync(TimeSpan time)
     {
         for (var passed = TimeSpan.Zero; passed < time; passed += Settings.PollInterval)
         {
@@ -46,11 +46,11 @@ public abstract class CoordinationTest
     /// Awaits a task, advancing the clock while it is incomplete. On a busy machine, time may also pass for a task that does
     /// not need it.
     /// </summary>
-    protected async Task<T> Until<T>(Task<T> task)
+    protected async Task<T> AdvanceUntil<T>(Task<T> task)
     {
         while (await Task.WhenAny(task, Task.Delay(20)) != task)
         {
-            await PassAsync(Settings.PollInterval);
+            await AdvanceAsync(Settings.PollInterval);
         }
 
         return await task;
@@ -58,35 +58,35 @@ public abstract class CoordinationTest
 
     private protected sealed class Connection(CoordinationTest test) : ICoordinationGroup
     {
-        public bool IsCut { get; set; }
+        public bool IsDisconnected { get; set; }
 
-        public int AnswersToLose { get; set; }
+        public int ResponsesToLose { get; set; }
 
-        public async Task<CoordinationAnswer> ApplyAsync(
-            CoordinationCommand command, TimeSpan timeout, CancellationToken cancellation)
+        public async Task<CoordinationResult> ApplyAsync(
+            CoordinationCommand command, TimeSpan timeout, CancellationToken cancellationToken)
         {
-            cancellation.ThrowIfCancellationRequested();
-            await RequireAsync(timeout, cancellation);
-            object? answer;
+            cancellationToken.ThrowIfCancellationRequested();
+            await WaitForConnectionAsync(timeout, cancellationToken);
+            object? response;
             lock (test._log)
             {
                 var now = test.Time.GetUtcNow().ToUnixTimeMilliseconds();
                 var bytes = CoordinationJson.Write(command);
-                answer = test._coordinator.Apply(new Command(++test._index, 1, bytes, null, default, 0) { LogTime = now });
+                response = test._coordinator.Apply(new Command(++test._index, 1, bytes, null, default, 0) { LogTime = now });
             }
 
-            if (AnswersToLose > 0)
+            if (ResponsesToLose > 0)
             {
-                AnswersToLose--;
-                throw NoAnswer();
+                ResponsesToLose--;
+                throw NoResponse();
             }
 
-            return CoordinationJson.ReadAnswer((byte[])answer!);
+            return CoordinationJson.ReadResult((byte[])response!);
         }
 
-        public async Task<ResourceInfo> InspectAsync(string name, CancellationToken cancellation)
+        public async Task<ResourceInfo> InspectAsync(string name, CancellationToken cancellationToken)
         {
-            await RequireAsync(Settings.PollInterval, cancellation);
+            await WaitForConnectionAsync(Settings.PollInterval, cancellationToken);
             lock (test._log)
             {
                 ReadOnlyMemory<byte> query = CoordinationJson.Write(new Inspect(name));
@@ -94,19 +94,19 @@ public abstract class CoordinationTest
             }
         }
 
-        private async Task RequireAsync(TimeSpan timeout, CancellationToken cancellation)
+        private async Task WaitForConnectionAsync(TimeSpan timeout, CancellationToken cancellationToken)
         {
             // Retry until the timeout expires, as RaftClient does.
-            for (var waited = TimeSpan.Zero; IsCut; waited += Settings.PollInterval)
+            for (var waited = TimeSpan.Zero; IsDisconnected; waited += Settings.PollInterval)
             {
-                await Task.Delay(Settings.PollInterval, test.Time, cancellation);
+                await Task.Delay(Settings.PollInterval, test.Time, cancellationToken);
                 if (waited >= timeout)
                 {
-                    throw NoAnswer();
+                    throw NoResponse();
                 }
             }
         }
 
-        private static RaftRequestException NoAnswer() => new(new DeadlinePassed(Outcome.Unknown, 1, "cut"));
+        private static RaftRequestException NoResponse() => new(new DeadlineExceeded(Outcome.Unknown, 1, "cut"));
     }
 }

@@ -18,9 +18,9 @@ public sealed class CoordinatorTests
     private long _ticket;
 
     [Fact]
-    public void A_lock_goes_to_one_owner_and_then_to_the_next_in_line()
+    public void Lock_is_granted_to_one_owner_and_then_to_the_first_waiter()
     {
-        Begin("a", "b", "c");
+        EnterAll("a", "b", "c");
         var first = Token(new Acquire("door", "a", 1));
         Assert.Equal(new Held("a"), Send(new Acquire("door", "b", 1)));
         Assert.Equal(new Waiting(0, TimeToLive), Send(new Acquire("door", "b", 2, IsWaiting: true)));
@@ -35,9 +35,9 @@ public sealed class CoordinatorTests
 
     /// <summary>The group was lost, along with the grants made after its backup, and was bootstrapped again.</summary>
     [Fact]
-    public void Tokens_go_on_rising_where_a_backup_is_imported()
+    public void Fencing_tokens_keep_increasing_after_a_backup_is_imported()
     {
-        Begin("a");
+        EnterAll("a");
         var backup = StateMachineCheck.WriteSnapshot(_coordinator);
         _index = 10_000;
         var lost = Token(new Acquire("door", "a", 1));
@@ -54,32 +54,32 @@ public sealed class CoordinatorTests
     /// time.
     /// </summary>
     [Fact]
-    public void An_owner_that_takes_a_lock_again_and_again_keeps_it_no_longer_than_it_asked_for_the_last_time()
+    public void Reacquired_lock_expires_after_the_most_recently_requested_time_to_live()
     {
         var worker = new Acquire("door", "worker", 0, TimeToLive: TimeToLive);
-        var life = Enter("worker");
-        Send(new Release("door", "worker", 0, Token(worker with { Life = life, TimeToLive = 10 * TimeToLive })));
+        var incarnation = Enter("worker");
+        Send(new Release("door", "worker", 0, Token(worker with { Incarnation = incarnation, TimeToLive = 10 * TimeToLive })));
         Enter("worker");
-        Token(worker with { Life = life });
+        Token(worker with { Incarnation = incarnation });
 
         _now += TimeToLive;
         Enter("other");
         Send(new Release("door", "other", 1, Token(new Acquire("door", "other", 1))));
-        Assert.Equal(new Expired(), Send(worker with { Life = life }));
-        Token(worker with { Life = Enter("worker") });
+        Assert.Equal(new Expired(), Send(worker with { Incarnation = incarnation }));
+        Token(worker with { Incarnation = Enter("worker") });
         Assert.IsType<Refused>(Send(new Release("door", "worker", 0)));
     }
 
     /// <summary>Over HTTP, each acquisition may have its own owner, so there can be hundreds per second.</summary>
     [Fact]
-    public void Owners_that_are_only_remembered_make_room_for_new_ones()
+    public void Owners_retained_only_after_a_release_are_evicted_for_new_owners()
     {
         _coordinator = new Coordinator(new CoordinationLimits { Owners = 20 });
-        Begin("idle", "holder");
+        EnterAll("idle", "holder");
         var held = Token(new Acquire("window", "holder", 0));
         for (var number = 0; number < 100; number++, _now++)
         {
-            Begin($"{number}");
+            EnterAll($"{number}");
             Send(new Release("door", $"{number}", 0, Token(new Acquire("door", $"{number}", 0))));
         }
 
@@ -89,9 +89,9 @@ public sealed class CoordinatorTests
 
     /// <summary>The holder is unaware of the import and keeps working under the lock.</summary>
     [Fact]
-    public void A_lock_stays_with_its_holder_when_an_older_state_is_imported()
+    public void Lock_stays_with_its_holder_when_an_older_state_is_imported()
     {
-        Begin("a", "b");
+        EnterAll("a", "b");
         Token(new Acquire("door", "b", 1));
         Send(new Add("invoices", 1));
         var backup = StateMachineCheck.WriteSnapshot(_coordinator);
@@ -111,9 +111,9 @@ public sealed class CoordinatorTests
     /// Akka's shards release in the background, so the command may arrive after the owner has reacquired the lock.
     /// </summary>
     [Fact]
-    public void A_late_release_does_not_end_a_later_grant()
+    public void Delayed_release_does_not_end_a_later_grant()
     {
-        Begin("a");
+        EnterAll("a");
         var first = Token(new Acquire("door", "a", 1));
         Send(new Release("door", "a", 1));
         var second = Token(new Acquire("door", "a", 2));
@@ -126,18 +126,18 @@ public sealed class CoordinatorTests
     /// HTTP clients have no tickets, so without a token the coordinator cannot determine which grant a release refers to.
     /// </summary>
     [Fact]
-    public void A_release_without_a_token_ends_no_later_grant_also_after_the_owners_time_and_a_restart()
+    public void Release_without_a_token_never_ends_a_later_grant_even_after_expiry_and_a_restore()
     {
-        Begin("a");
+        EnterAll("a");
         Assert.IsType<Granted>(Send(new Acquire("door", "a", 0)));
         Assert.Equal(new Done(), Send(new Release("door", "a", 0)));
-        Begin("a");
+        EnterAll("a");
         var snapshot = StateMachineCheck.WriteSnapshot(_coordinator);
         _coordinator = new Coordinator();
         Restore(snapshot);
 
         _now += 3 * TimeToLive;
-        Begin("a");
+        EnterAll("a");
         Assert.IsType<Granted>(Send(new Acquire("door", "a", 0)));
         Assert.IsType<Refused>(Send(new Release("door", "a", 0)));
     }
@@ -147,9 +147,9 @@ public sealed class CoordinatorTests
     /// released.
     /// </summary>
     [Fact]
-    public void A_claim_that_has_ended_does_not_begin_again()
+    public void Delayed_acquire_of_an_ended_claim_is_rejected_as_outdated()
     {
-        Begin("a", "b");
+        EnterAll("a", "b");
         Send(new Release("door", "a", 1));
         Assert.Equal(new Outdated(), Send(new Acquire("door", "a", 1)));
         Assert.IsType<Granted>(Send(new Acquire("door", "b", 1)));
@@ -159,7 +159,7 @@ public sealed class CoordinatorTests
     }
 
     [Fact]
-    public void A_process_that_comes_back_at_its_address_has_at_once_what_it_held()
+    public void Process_restarted_at_the_same_address_reacquires_its_lock_immediately()
     {
         Enter("a1", "10.0.0.1:4053");
         Enter("b", "10.0.0.2:4053");
@@ -167,8 +167,8 @@ public sealed class CoordinatorTests
         Assert.IsType<Granted>(Send(new Acquire("window", "a1", 2)));
         Assert.Equal(new Waiting(0, TimeToLive), Send(new Acquire("door", "b", 1, IsWaiting: true)));
 
-        var life = Enter("a2", "10.0.0.1:4053");
-        Assert.True(Token(new Acquire("door", "a2", 1, Life: life)) > old);
+        var incarnation = Enter("a2", "10.0.0.1:4053");
+        Assert.True(Token(new Acquire("door", "a2", 1, Incarnation: incarnation)) > old);
         Assert.Equal(new Waiting(0, TimeToLive), Send(new Acquire("door", "b", 1, IsWaiting: true)));
 
         // A lock that the new process does not request stays with the dead owner until it expires; other processes may rely
@@ -184,25 +184,25 @@ public sealed class CoordinatorTests
 
     /// <summary>The network may deliver a dead process's message after its successor has started.</summary>
     [Fact]
-    public void A_late_message_of_a_dead_process_takes_nothing_from_its_successor()
+    public void Delayed_message_from_a_dead_process_does_not_take_its_successors_lock()
     {
         var dead = Enter("a1", "10.0.0.1:4053");
-        var life = Enter("a2", "10.0.0.1:4053");
-        var held = Token(new Acquire("door", "a2", 1, Life: life));
-        Assert.Equal(new Held("a2"), Send(new Acquire("door", "a1", 1, Life: dead)));
+        var incarnation = Enter("a2", "10.0.0.1:4053");
+        var held = Token(new Acquire("door", "a2", 1, Incarnation: incarnation));
+        Assert.Equal(new Held("a2"), Send(new Acquire("door", "a1", 1, Incarnation: dead)));
 
         // All of the dead process's messages are delivered again after the group has removed its owner.
         Send(new Leave("a1"));
         Assert.NotEqual(dead, Enter("a1", "10.0.0.1:4053"));
-        Assert.Equal(new Expired(), Send(new Acquire("door", "a1", 1, Life: dead)));
-        Assert.Equal(held, Token(new Acquire("door", "a2", 1, Life: life)));
+        Assert.Equal(new Expired(), Send(new Acquire("door", "a1", 1, Incarnation: dead)));
+        Assert.Equal(held, Token(new Acquire("door", "a2", 1, Incarnation: incarnation)));
     }
 
     /// <summary>For example, two tasks in one process.</summary>
     [Fact]
-    public void Two_claims_of_an_owner_exclude_one_another()
+    public void Two_claims_of_the_same_owner_are_mutually_exclusive()
     {
-        Begin("a");
+        EnterAll("a");
         Assert.IsType<Granted>(Send(new Acquire("door", "a", 1)));
         Assert.IsType<Waiting>(Send(new Acquire("door", "a", 2, IsWaiting: true)));
         Send(new Release("door", "a", 1));
@@ -210,9 +210,9 @@ public sealed class CoordinatorTests
     }
 
     [Fact]
-    public void An_owner_that_is_not_renewed_loses_all_that_it_holds()
+    public void Owner_that_is_not_renewed_loses_all_its_locks()
     {
-        Begin("a", "b");
+        EnterAll("a", "b");
         var old = Token(new Acquire("door", "a", 1));
         Send(new Acquire("window", "a", 2));
         Send(new Acquire("door", "b", 1, IsWaiting: true));
@@ -228,9 +228,9 @@ public sealed class CoordinatorTests
     }
 
     [Fact]
-    public void One_renewal_keeps_all_that_an_owner_holds()
+    public void One_renewal_extends_all_locks_of_an_owner()
     {
-        Begin("a");
+        EnterAll("a");
         var tokens = Enumerable.Range(1, 1000).Select(number => Token(new Acquire($"shard-{number}", "a", number))).ToArray();
         for (var time = 0; time < 5; time++)
         {
@@ -243,9 +243,9 @@ public sealed class CoordinatorTests
 
     /// <summary>A manual restore may install the state of a group whose log time was further ahead.</summary>
     [Fact]
-    public void Where_the_groups_time_is_less_than_before_nobody_expires_early_or_late()
+    public void Owners_expire_on_time_after_the_log_time_moves_backwards()
     {
-        Begin("a");
+        EnterAll("a");
         _now = 5;
         Assert.IsType<Granted>(Send(new Acquire("door", "a", 1)));
         Assert.Equal(_now + TimeToLive, _coordinator.Next?.LogTime);
@@ -254,9 +254,9 @@ public sealed class CoordinatorTests
     }
 
     [Fact]
-    public void A_semaphore_has_as_many_holders_as_permits()
+    public void Semaphore_admits_as_many_holders_as_it_has_permits()
     {
-        Begin("a", "b", "c");
+        EnterAll("a", "b", "c");
         Assert.IsType<Granted>(Send(new Acquire("seats", "a", 1, Permits: 2)));
         Assert.IsType<Granted>(Send(new Acquire("seats", "b", 1, Permits: 2)));
         Assert.Equal(new Held("a"), Send(new Acquire("seats", "c", 1, Permits: 2)));
@@ -265,9 +265,9 @@ public sealed class CoordinatorTests
 
     /// <summary>A process may hold several permits, which are all freed when it leaves.</summary>
     [Fact]
-    public void As_many_move_up_as_permits_become_free()
+    public void Each_freed_permit_is_granted_to_one_waiter()
     {
-        Begin("a", "b", "c", "d");
+        EnterAll("a", "b", "c", "d");
         Assert.IsType<Granted>(Send(new Acquire("seats", "a", 1, Permits: 2)));
         Assert.IsType<Granted>(Send(new Acquire("seats", "a", 2, Permits: 2)));
         Assert.All(["b", "c", "d"], next =>
@@ -279,20 +279,20 @@ public sealed class CoordinatorTests
 
     /// <summary>The waiter polls again at that time, because it may then have been granted a permit.</summary>
     [Fact]
-    public void Who_waits_is_told_when_the_first_of_the_holders_expires()
+    public void Waiting_result_reports_the_time_until_the_first_holder_expires()
     {
-        Begin("a");
+        EnterAll("a");
         _now += 1_000;
-        Begin("b", "c");
+        EnterAll("b", "c");
         Assert.IsType<Granted>(Send(new Acquire("seats", "a", 1, Permits: 2)));
         Assert.IsType<Granted>(Send(new Acquire("seats", "b", 1, Permits: 2)));
         Assert.Equal(new Waiting(0, TimeToLive - 1_000), Send(new Acquire("seats", "c", 1, IsWaiting: true, Permits: 2)));
     }
 
     [Fact]
-    public void A_holder_proclaims_a_value_until_its_grant_ends()
+    public void Holder_can_proclaim_a_value_until_its_grant_ends()
     {
-        Begin("a", "b");
+        EnterAll("a", "b");
         var token = Token(new Acquire("leader", "a", 1));
         Assert.Equal(new Done(), Send(new Proclaim("leader", token, "http://a")));
         Assert.Equal(new Holder(new Claim("a", 1), token, "http://a"), Assert.Single(Inspect("leader").Holders));
@@ -304,9 +304,9 @@ public sealed class CoordinatorTests
 
     /// <summary>HTTP clients have no tickets, and receive a new token each time they acquire.</summary>
     [Fact]
-    public void A_value_is_of_one_holder_and_stays_when_that_one_asks_again()
+    public void Proclaimed_value_belongs_to_one_holder_and_survives_its_reacquisition()
     {
-        Begin("a", "b");
+        EnterAll("a", "b");
         var first = Token(new Acquire("seats", "a", 0, Permits: 2));
         Assert.IsType<Granted>(Send(new Acquire("seats", "b", 0, Permits: 2)));
         Send(new Proclaim("seats", first, "http://a"));
@@ -317,14 +317,14 @@ public sealed class CoordinatorTests
     }
 
     [Fact]
-    public void A_counter_counts()
+    public void Counter_returns_the_sum_of_its_increments()
     {
         Assert.Equal(new Counted(5), Send(new Add("visits", 5)));
         Assert.Equal(new Counted(3), Send(new Add("visits", -2)));
     }
 
     [Fact]
-    public void What_is_full_refuses_and_keeps_what_it_has()
+    public void Commands_that_exceed_a_limit_are_rejected_and_existing_state_is_kept()
     {
         _coordinator = new Coordinator(new CoordinationLimits
         {
@@ -336,7 +336,7 @@ public sealed class CoordinatorTests
             NameLength = 9,
             ValueLength = 2,
         });
-        Begin("a", "b");
+        EnterAll("a", "b");
         Assert.IsType<Refused>(Send(new Enter("c", TimeToLive)));
         Assert.IsType<Refused>(Send(new Acquire("door", "a", 1, Permits: 3)));
         var token = Token(new Acquire("door", "a", 2));
@@ -359,17 +359,17 @@ public sealed class CoordinatorTests
     [InlineData("""{"$type":"acquire"}""")]
     [InlineData("""{"$type":"acquire","name":null,"owner":"a"}""")]
     [InlineData("""{"$type":"deleteEverything"}""")]
-    public void Bytes_that_are_no_command_are_refused(string text)
+    public void Malformed_command_is_rejected(string text)
     {
-        var answer = _coordinator.Apply(CommandOf(System.Text.Encoding.UTF8.GetBytes(text)));
-        Assert.IsType<Refused>(Read(answer));
+        var response = _coordinator.Apply(CommandOf(System.Text.Encoding.UTF8.GetBytes(text)));
+        Assert.IsType<Refused>(Read(response));
     }
 
     /// <summary>
     /// The coordinator is deterministic, its snapshots are complete, and no resource has more holders than permits.
     /// </summary>
     [Fact]
-    public void Random_commands_keep_the_rules()
+    public void Random_commands_preserve_the_invariants()
     {
         new StateMachineCheck(() => new Coordinator()) { Queries = [.. Names.Select(AsQuery)] }.Run(AnyCommand, count: 500);
 
@@ -382,15 +382,15 @@ public sealed class CoordinatorTests
             var all = Names.Select(Inspect).ToArray();
             Assert.All(all, static resource => Assert.True(resource.Holders.Count <= 2));
             Assert.All(all, static resource => Assert.True(resource.Waiting.Count == 0 || resource.Holders.Count > 0));
-            var given = all.SelectMany(resource => resource.Holders.Where(holder => holder.Token > last)).ToArray();
-            Assert.All(given, holder => Assert.True(holder.Token >= _index));
-            last = given.Select(static holder => holder.Token).Append(last).Max();
+            var granted = all.SelectMany(resource => resource.Holders.Where(holder => holder.Token > last)).ToArray();
+            Assert.All(granted, holder => Assert.True(holder.Token >= _index));
+            last = granted.Select(static holder => holder.Token).Append(last).Max();
         }
     }
 
     /// <summary>The group is lost repeatedly, and each time a new group imports the latest backup.</summary>
     [Fact]
-    public void Tokens_only_rise_however_often_a_group_is_lost()
+    public void Fencing_tokens_keep_increasing_across_repeated_group_losses()
     {
         var random = new Random(2);
         var (last, known, backup) = (0L, new HashSet<long>(), StateMachineCheck.WriteSnapshot(_coordinator));
@@ -449,8 +449,8 @@ public sealed class CoordinatorTests
 
     private static CoordinationCommand ReadCommand(object bytes) => CoordinationJson.ReadCommand((byte[])bytes)!;
 
-    private static CoordinationAnswer Read(object? answer) =>
-        JsonSerializer.Deserialize((byte[])answer!, CoordinationJson.Default.CoordinationAnswer)!;
+    private static CoordinationResult Read(object? response) =>
+        JsonSerializer.Deserialize((byte[])response!, CoordinationJson.Default.CoordinationResult)!;
 
     private void Import(byte[] backup)
     {
@@ -459,15 +459,15 @@ public sealed class CoordinatorTests
         _coordinator.OnRestored(_index);
     }
 
-    private void Begin(params string[] owners) =>
+    private void EnterAll(params string[] owners) =>
         Assert.All(owners, owner => Enter(owner));
 
     private long Enter(string owner, string? address = null) =>
-        Assert.IsType<Entered>(Send(new Enter(owner, TimeToLive, address))).Life;
+        Assert.IsType<Entered>(Send(new Enter(owner, TimeToLive, address))).Incarnation;
 
     private long Token(Acquire acquire) => Assert.IsType<Granted>(Send(acquire)).Token;
 
-    private CoordinationAnswer Send(CoordinationCommand command) =>
+    private CoordinationResult Send(CoordinationCommand command) =>
         Read(_coordinator.Apply(CommandOf(CoordinationJson.Write(command))));
 
     private Command CommandOf(byte[] bytes) => new(++_index, 1, bytes, null, default, 0) { LogTime = _now };

@@ -11,10 +11,10 @@ namespace Raft.Tests.Coordination;
 public sealed class RaftLeaseTests : CoordinationTest
 {
     private const string Name = "app-singleton";
-    private static readonly TimeSpan Within = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan OperationTimeout = TimeSpan.FromSeconds(5);
 
     [Fact]
-    public async Task One_process_has_it_until_it_gives_it_back()
+    public async Task Lease_is_held_by_one_process_until_it_is_released()
     {
         await using var first = ClientOf(Connect(), "a");
         await using var second = ClientOf(Connect(), "b");
@@ -34,37 +34,37 @@ public sealed class RaftLeaseTests : CoordinationTest
     }
 
     [Fact]
-    public async Task It_is_kept_for_as_long_as_the_process_lives()
+    public async Task Lease_is_renewed_while_the_process_is_running()
     {
         await using var first = ClientOf(Connect(), "a");
         await using var second = ClientOf(Connect(), "b");
         var (a, b) = (LeaseOf(first), LeaseOf(second));
         Assert.True(await a.Acquire());
-        await PassAsync(TimeSpan.FromMinutes(2));
+        await AdvanceAsync(TimeSpan.FromMinutes(2));
         Assert.True(a.CheckLease());
         Assert.False(await b.Acquire());
     }
 
     /// <summary>The same actor system may acquire the lease again, for example after a shard restarts.</summary>
     [Fact]
-    public async Task To_acquire_it_again_keeps_the_grant_and_replaces_who_is_told()
+    public async Task Acquiring_a_held_lease_keeps_the_grant_and_replaces_the_lost_callback()
     {
         var connection = Connect();
         await using var client = ClientOf(connection, "a");
         var lease = LeaseOf(client);
-        var (told, toldLater) = (0, 0);
-        Assert.True(await lease.Acquire(_ => told++));
+        var (lostCalls, laterLostCalls) = (0, 0);
+        Assert.True(await lease.Acquire(_ => lostCalls++));
         var token = lease.Token;
-        Assert.True(await lease.Acquire(_ => toldLater++));
+        Assert.True(await lease.Acquire(_ => laterLostCalls++));
         Assert.Equal(token, lease.Token);
 
-        connection.IsCut = true;
-        await PassAsync(Settings.TimeToLive);
-        Assert.Equal((0, 1), (told, toldLater));
+        connection.IsDisconnected = true;
+        await AdvanceAsync(Settings.TimeToLive);
+        Assert.Equal((0, 1), (lostCalls, laterLostCalls));
     }
 
     [Fact]
-    public async Task Who_loses_it_is_told_once_and_can_have_it_again()
+    public async Task Lost_lease_invokes_the_callback_once_and_can_be_reacquired()
     {
         var connection = Connect();
         await using var client = ClientOf(connection, "a");
@@ -72,30 +72,30 @@ public sealed class RaftLeaseTests : CoordinationTest
         var reasons = new List<Exception?>();
         Assert.True(await lease.Acquire(reasons.Add));
         var old = lease.Token!.Value;
-        connection.IsCut = true;
-        await PassAsync(Settings.TimeToLive);
+        connection.IsDisconnected = true;
+        await AdvanceAsync(Settings.TimeToLive);
         Assert.False(lease.CheckLease());
         Assert.Contains(Name, Assert.IsType<LeaseException>(Assert.Single(reasons)).Message, StringComparison.Ordinal);
 
-        connection.IsCut = false;
-        Assert.True(await Until(lease.Release()));
-        Assert.True(await Until(lease.Acquire(reasons.Add)));
+        connection.IsDisconnected = false;
+        Assert.True(await AdvanceUntil(lease.Release()));
+        Assert.True(await AdvanceUntil(lease.Acquire(reasons.Add)));
         Assert.True(lease.Token > old);
         Assert.Single(reasons);
     }
 
     [Fact]
-    public async Task Who_gives_it_back_is_not_told_that_it_is_lost()
+    public async Task Released_lease_does_not_invoke_the_lost_callback()
     {
         var connection = Connect();
         await using var client = ClientOf(connection, "a");
         var lease = LeaseOf(client);
-        var told = 0;
-        Assert.True(await lease.Acquire(_ => told++));
+        var lostCalls = 0;
+        Assert.True(await lease.Acquire(_ => lostCalls++));
         Assert.True(await lease.Release());
-        connection.IsCut = true;
-        await PassAsync(Settings.TimeToLive * 2);
-        Assert.Equal(0, told);
+        connection.IsDisconnected = true;
+        await AdvanceAsync(Settings.TimeToLive * 2);
+        Assert.Equal(0, lostCalls);
     }
 
     /// <summary>
@@ -103,21 +103,21 @@ public sealed class RaftLeaseTests : CoordinationTest
     /// that.
     /// </summary>
     [Fact]
-    public async Task It_waits_for_a_group_that_elects_a_leader()
+    public async Task Acquire_waits_while_the_group_elects_a_leader()
     {
         var connection = Connect();
         await using var client = ClientOf(connection, "a");
         var lease = LeaseOf(client);
-        connection.IsCut = true;
+        connection.IsDisconnected = true;
         var acquiring = lease.Acquire();
-        await PassAsync(Within / 2);
+        await AdvanceAsync(OperationTimeout / 2);
         Assert.False(acquiring.IsCompleted);
-        connection.IsCut = false;
-        Assert.True(await Until(acquiring));
+        connection.IsDisconnected = false;
+        Assert.True(await AdvanceUntil(acquiring));
     }
 
     [Fact]
-    public async Task Without_an_answer_in_time_it_throws_and_nothing_is_left_behind()
+    public async Task Acquire_that_times_out_throws_and_leaves_no_claim()
     {
         var connection = Connect();
         await using var client = ClientOf(connection, "a");
@@ -126,29 +126,29 @@ public sealed class RaftLeaseTests : CoordinationTest
         Assert.True(await lease.Acquire());
         Assert.True(await lease.Release());
 
-        connection.IsCut = true;
-        await Assert.ThrowsAsync<LeaseTimeoutException>(() => Until(lease.Acquire()));
+        connection.IsDisconnected = true;
+        await Assert.ThrowsAsync<LeaseTimeoutException>(() => AdvanceUntil(lease.Acquire()));
         Assert.False(lease.CheckLease());
-        connection.IsCut = false;
-        Assert.True(await Until(LeaseOf(second).Acquire()));
-        Assert.False(await Until(lease.Acquire()));
+        connection.IsDisconnected = false;
+        Assert.True(await AdvanceUntil(LeaseOf(second).Acquire()));
+        Assert.False(await AdvanceUntil(lease.Acquire()));
     }
 
     /// <summary>The singleton manager does this when its node is no longer the oldest.</summary>
     [Fact]
-    public async Task To_release_it_ends_an_attempt_to_acquire_it()
+    public async Task Release_cancels_a_pending_acquire()
     {
         var connection = Connect();
         await using var client = ClientOf(connection, "a");
         await using var second = ClientOf(Connect(), "b");
         var lease = LeaseOf(client);
-        connection.IsCut = true;
+        connection.IsDisconnected = true;
         var acquiring = lease.Acquire();
-        Assert.True(await Until(lease.Release()));
-        Assert.False(await Until(acquiring));
-        connection.IsCut = false;
-        await PassAsync(Settings.PollInterval);
-        Assert.True(await Until(LeaseOf(second).Acquire()));
+        Assert.True(await AdvanceUntil(lease.Release()));
+        Assert.False(await AdvanceUntil(acquiring));
+        connection.IsDisconnected = false;
+        await AdvanceAsync(Settings.PollInterval);
+        Assert.True(await AdvanceUntil(LeaseOf(second).Acquire()));
     }
 
     /// <summary>
@@ -156,26 +156,26 @@ public sealed class RaftLeaseTests : CoordinationTest
     /// be about to request it.
     /// </summary>
     [Fact]
-    public async Task It_is_handed_on_when_others_can_need_it_and_no_sooner()
+    public async Task Resolver_lease_is_freed_after_the_delay_measured_from_its_last_use()
     {
         var after = TimeSpan.FromSeconds(4);
         var first = new CoordinationClient(Connect(), Settings with { Address = "a" }, Time, CoordinationClient.NewName);
         await using var second = ClientOf(Connect(), "b");
         var (a, b) = (LeaseOf(first), LeaseOf(second));
         Assert.True(await a.Acquire());
-        await PassAsync(TimeSpan.FromSeconds(3));
+        await AdvanceAsync(TimeSpan.FromSeconds(3));
         Assert.True(a.CheckLease());
-        await PassAsync(TimeSpan.FromSeconds(2));
+        await AdvanceAsync(TimeSpan.FromSeconds(2));
 
-        await a.HandOnAsync(after);
+        await a.ExpireAfterAsync(after);
         await first.StopAsync(isLeaving: false);
-        await PassAsync(TimeSpan.FromSeconds(1.5));
+        await AdvanceAsync(TimeSpan.FromSeconds(1.5));
         Assert.False(await b.Acquire());
-        await PassAsync(TimeSpan.FromSeconds(1));
+        await AdvanceAsync(TimeSpan.FromSeconds(1));
         Assert.True(await b.Acquire());
 
-        await PassAsync(after);
-        await b.HandOnAsync(after);
+        await AdvanceAsync(after);
+        await b.ExpireAfterAsync(after);
         await using var third = ClientOf(Connect(), "c");
         Assert.True(await LeaseOf(third).Acquire());
     }
@@ -184,18 +184,18 @@ public sealed class RaftLeaseTests : CoordinationTest
     /// A member that has just acquired the lease is about to rely on it, as the surviving side of a network partition does.
     /// </summary>
     [Fact]
-    public async Task It_is_not_handed_on_at_once_by_who_has_just_taken_it()
+    public async Task Just_acquired_resolver_lease_is_freed_only_after_the_full_delay()
     {
         var first = new CoordinationClient(Connect(), Settings with { Address = "a" }, Time, CoordinationClient.NewName);
         await using var second = ClientOf(Connect(), "b");
         var (a, b) = (LeaseOf(first), LeaseOf(second));
         Assert.True(await a.Acquire());
 
-        await a.HandOnAsync(TimeSpan.FromSeconds(4));
+        await a.ExpireAfterAsync(TimeSpan.FromSeconds(4));
         await first.StopAsync(isLeaving: false);
-        await PassAsync(TimeSpan.FromSeconds(3));
+        await AdvanceAsync(TimeSpan.FromSeconds(3));
         Assert.False(await b.Acquire());
-        await PassAsync(TimeSpan.FromSeconds(1));
+        await AdvanceAsync(TimeSpan.FromSeconds(1));
         Assert.True(await b.Acquire());
     }
 
@@ -204,16 +204,16 @@ public sealed class RaftLeaseTests : CoordinationTest
     /// and take over its leases.
     /// </summary>
     [Fact]
-    public void Leases_with_settings_of_their_own_are_held_from_addresses_of_their_own()
+    public void Leases_with_different_settings_use_different_owner_addresses()
     {
-        var group = new LeaseGroup("locks", "akka.tcp://raft@n1:4053", Settings.TimeToLive, Settings.RenewEvery, Within, 0.02);
+        var group = new LeaseGroup("locks", "akka.tcp://raft@n1:4053", Settings.TimeToLive, Settings.EffectiveRenewalInterval, OperationTimeout, 0.02);
         var other = group with { TimeToLive = 2 * Settings.TimeToLive };
         Assert.Equal(group.ToSettings("here").Address, (group with { }).ToSettings("here").Address);
         Assert.NotEqual(group.ToSettings("here").Address, other.ToSettings("here").Address);
     }
 
     private RaftLease LeaseOf(CoordinationClient client) => new(
-        new LeaseSettings(Name, "owner", new TimeoutSettings(TimeSpan.FromSeconds(3), Settings.TimeToLive, Within), Config.Empty),
+        new LeaseSettings(Name, "owner", new TimeoutSettings(TimeSpan.FromSeconds(3), Settings.TimeToLive, OperationTimeout), Config.Empty),
         () => client,
         Time);
 }

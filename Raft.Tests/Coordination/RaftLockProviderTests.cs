@@ -9,7 +9,7 @@ namespace Raft.Tests.Coordination;
 public sealed class RaftLockProviderTests : CoordinationTest
 {
     [Fact]
-    public async Task A_lock_goes_from_one_process_to_the_next()
+    public async Task Released_lock_is_granted_to_the_waiting_process()
     {
         await using var first = ClientOf(Connect(), "a");
         await using var second = ClientOf(Connect(), "b");
@@ -21,14 +21,14 @@ public sealed class RaftLockProviderTests : CoordinationTest
         var waiting = there.AcquireLockAsync("job").AsTask();
         await held.DisposeAsync();
 
-        var next = await Until(waiting);
+        var next = await AdvanceUntil(waiting);
         Assert.True(((RaftLockHandle)next).Token > ((RaftLockHandle)held).Token);
         await Assert.ThrowsAsync<TimeoutException>(
-            () => Until(here.AcquireLockAsync("job", TimeSpan.FromSeconds(1)).AsTask()));
+            () => AdvanceUntil(here.AcquireLockAsync("job", TimeSpan.FromSeconds(1)).AsTask()));
     }
 
     [Fact]
-    public async Task A_semaphore_has_as_many_holders_as_it_says()
+    public async Task Semaphore_admits_at_most_its_maximum_count()
     {
         await using var client = ClientOf(Connect(), "a");
         var semaphore = new RaftLockProvider(client).CreateSemaphore("desks", 2);
@@ -46,7 +46,7 @@ public sealed class RaftLockProviderTests : CoordinationTest
     [InlineData(0)]
     [InlineData(256)]
     [InlineData(1000)]
-    public async Task A_name_of_any_length_is_a_lock_of_its_own(int length)
+    public async Task Distinct_names_of_any_length_are_distinct_locks(int length)
     {
         await using var first = ClientOf(Connect(), "a");
         await using var second = ClientOf(Connect(), "b");
@@ -64,7 +64,7 @@ public sealed class RaftLockProviderTests : CoordinationTest
     }
 
     [Fact]
-    public async Task A_semaphore_above_the_limit_of_permits_has_exactly_its_count()
+    public async Task Semaphore_larger_than_the_permit_limit_admits_exactly_its_count()
     {
         var count = new CoordinationLimits().PermitsPerResource + 2;
         await using var client = ClientOf(Connect(), "a");
@@ -76,16 +76,16 @@ public sealed class RaftLockProviderTests : CoordinationTest
         }
 
         Assert.Null(await semaphore.TryAcquireAsync());
-        Assert.Null(await Until(semaphore.TryAcquireAsync(TimeSpan.FromSeconds(1)).AsTask()));
+        Assert.Null(await AdvanceUntil(semaphore.TryAcquireAsync(TimeSpan.FromSeconds(1)).AsTask()));
         var waiting = semaphore.AcquireAsync().AsTask();
         await handles[^1].DisposeAsync();
-        await using var next = await Until(waiting);
+        await using var next = await AdvanceUntil(waiting);
         await using var unbounded = await new RaftLockProvider(client).AcquireSemaphoreAsync("unbounded", int.MaxValue);
         GC.KeepAlive(handles);
     }
 
     [Fact]
-    public async Task Invalid_arguments_throw_at_once()
+    public async Task Invalid_arguments_throw_synchronously()
     {
         await using var client = ClientOf(Connect(), "a");
         var provider = new RaftLockProvider(client);
@@ -102,7 +102,7 @@ public sealed class RaftLockProviderTests : CoordinationTest
     }
 
     [Fact]
-    public async Task A_disposed_handle_has_no_HandleLostToken_and_does_not_cancel_it()
+    public async Task Disposed_handle_throws_on_HandleLostToken_and_does_not_cancel_the_token()
     {
         await using var client = ClientOf(Connect(), "a");
         var handle = await new RaftLockProvider(client).AcquireLockAsync("job");
@@ -121,14 +121,14 @@ public sealed class RaftLockProviderTests : CoordinationTest
         await using var client = ClientOf(connection, "a");
         await using var handle = await new RaftLockProvider(client).AcquireLockAsync("job");
 
-        connection.IsCut = true;
-        await PassAsync(Settings.TimeToLive);
+        connection.IsDisconnected = true;
+        await AdvanceAsync(Settings.TimeToLive);
 
         Assert.True(handle.HandleLostToken.IsCancellationRequested);
     }
 
     [Fact]
-    public async Task An_abandoned_handle_is_released_after_its_collection()
+    public async Task Abandoned_handle_is_released_when_it_is_garbage_collected()
     {
         await using var client = ClientOf(Connect(), "a");
         var job = new RaftLockProvider(client).CreateLock("job");

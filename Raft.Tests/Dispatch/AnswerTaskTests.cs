@@ -2,16 +2,16 @@ using Raft.Actors.Dispatch;
 
 namespace Raft.Tests.Dispatch;
 
-public sealed class AnswerTaskTests : Akka.TestKit.Xunit2.TestKit
+public sealed class ResponseTaskTests : Akka.TestKit.Xunit2.TestKit
 {
     /// <summary>
     /// A message may be serialized after its request has ended. A path registered at that point would never be unregistered.
     /// </summary>
     [Fact]
-    public void Other_processes_find_an_address_only_while_it_is_open()
+    public void Response_ref_is_resolvable_by_path_only_while_it_is_open()
     {
-        var client = AnswerRef.NameClient(TestActor, "client");
-        var (early, late) = (new AnswerRef(TestActor, 1, client), new AnswerRef(TestActor, 2, client));
+        var client = ResponseRef.GetClientPath(TestActor, "client");
+        var (early, late) = (new ResponseRef(TestActor, 1, client), new ResponseRef(TestActor, 2, client));
         Assert.Same(early, early.Provider.ResolveActorRef(early.Path));
         early.Close();
         late.Close();
@@ -20,17 +20,17 @@ public sealed class AnswerTaskTests : Akka.TestKit.Xunit2.TestKit
 
     /// <summary>A failure may be retried, so only the requesting actor can determine the final outcome.</summary>
     [Fact]
-    public async Task Who_waits_has_an_answer_before_the_asker_handles_it_but_no_failure()
+    public async Task Task_is_completed_directly_by_a_successful_response_but_not_by_a_failure()
     {
-        var asker = CreateTestProbe();
-        var task = new AnswerTask(asker, static answer => answer is not RaftFailure);
-        var answers = new AnswerRef(asker, "a request", AnswerRef.NameClient(asker, "client"), task);
-        answers.Tell(new ShuttingDown(Outcome.NotDone), asker);
-        Assert.False(task.Answer.IsCompleted);
-        answers.Tell("a response", asker);
-        Assert.Equal("a response", await task.Answer.WaitAsync(TimeSpan.FromSeconds(10)));
+        var requester = CreateTestProbe();
+        var task = new ResponseTask(requester, static response => response is not RaftFailure);
+        var responseRef = new ResponseRef(requester, "a request", ResponseRef.GetClientPath(requester, "client"), task);
+        responseRef.Tell(new ShuttingDown(Outcome.NotDone), requester);
+        Assert.False(task.Response.IsCompleted);
+        responseRef.Tell("a response", requester);
+        Assert.Equal("a response", await task.Response.WaitAsync(TimeSpan.FromSeconds(10)));
 
-        await asker.ExpectMsgAsync(new Answered("a request", new ShuttingDown(Outcome.NotDone)));
-        await asker.ExpectMsgAsync(new Answered("a request", "a response"));
+        await requester.ExpectMsgAsync(new ReplyReceived("a request", new ShuttingDown(Outcome.NotDone)));
+        await requester.ExpectMsgAsync(new ReplyReceived("a request", "a response"));
     }
 }

@@ -7,7 +7,7 @@ namespace Raft.Tests.Dispatch;
 
 public sealed class DedicatedThreadSchedulerTests : IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(20);
 
     private readonly DedicatedThreadScheduler _scheduler = new(Akka.Configuration.Config.Empty, NoLogger.Instance);
     private readonly BlockingCollection<string> _fired = [];
@@ -19,13 +19,13 @@ public sealed class DedicatedThreadSchedulerTests : IDisposable
     }
 
     [Fact]
-    public void Timers_fire_in_the_order_of_their_times_and_never_early()
+    public void Timers_fire_in_due_time_order_and_never_early()
     {
         var start = _scheduler.MonotonicClock;
-        Fire("third", 60);
-        Fire("first", 20);
-        Fire("second", 40);
-        Fire("second too", 40);
+        Schedule("third", 60);
+        Schedule("first", 20);
+        Schedule("second", 40);
+        Schedule("second too", 40);
 
         Assert.Equal("first", Next());
         Assert.Equal("second", Next());
@@ -35,15 +35,15 @@ public sealed class DedicatedThreadSchedulerTests : IDisposable
     }
 
     [Fact]
-    public void A_later_timer_does_not_hold_up_an_earlier_one_that_comes_after_it()
+    public void Long_timer_does_not_delay_a_short_timer_scheduled_after_it()
     {
-        Fire("an hour later", 3_600_000);
-        Fire("soon", 1);
+        Schedule("an hour later", 3_600_000);
+        Schedule("soon", 1);
         Assert.Equal("soon", Next());
     }
 
     [Fact]
-    public void A_timer_that_repeats_goes_on_until_it_is_cancelled()
+    public void Repeating_timer_fires_until_it_is_cancelled()
     {
         using var cancelable = new Cancelable((IActionScheduler)_scheduler);
         ((IAdvancedScheduler)_scheduler)
@@ -51,17 +51,17 @@ public sealed class DedicatedThreadSchedulerTests : IDisposable
         Assert.All(Enumerable.Range(0, 5), _ => Assert.Equal("again", Next()));
 
         cancelable.Cancel();
-        Fire("last", 50);
+        Schedule("last", 50);
         while (Next() != "last")
         {
         }
 
-        Fire("behind it", 50);
+        Schedule("behind it", 50);
         Assert.Equal("behind it", Next());
     }
 
     [Fact]
-    public void Timers_fire_at_the_end_of_the_step_in_which_they_are_due()
+    public void Timers_fire_at_the_end_of_the_tick_in_which_they_are_due()
     {
         using var scheduler = new DedicatedThreadScheduler(
             Akka.Configuration.ConfigurationFactory.ParseString("akka.scheduler.tick-duration = 500ms"), NoLogger.Instance);
@@ -69,27 +69,27 @@ public sealed class DedicatedThreadSchedulerTests : IDisposable
         for (var i = 1; i <= 100; i++)
         {
             var due = scheduler.MonotonicClock + TimeSpan.FromMilliseconds(i);
-            var endOfStep = TimeSpan.FromMilliseconds(500 * Math.Ceiling(due / TimeSpan.FromMilliseconds(500)));
+            var endOfTick = TimeSpan.FromMilliseconds(500 * Math.Ceiling(due / TimeSpan.FromMilliseconds(500)));
             ((IAdvancedScheduler)scheduler)
-                .ScheduleOnce(TimeSpan.FromMilliseconds(i), () => fired.Add(scheduler.MonotonicClock - endOfStep));
+                .ScheduleOnce(TimeSpan.FromMilliseconds(i), () => fired.Add(scheduler.MonotonicClock - endOfTick));
         }
 
         Assert.All(Enumerable.Range(0, 100), _ =>
         {
-            Assert.True(fired.TryTake(out var late, Patience));
+            Assert.True(fired.TryTake(out var late, Timeout));
             Assert.True(late >= TimeSpan.Zero, $"fired {-late} before the end of its tick");
         });
     }
 
     [Fact]
-    public void Repeated_timers_of_one_interval_fire_together_whenever_they_were_begun()
+    public void Repeating_timers_with_the_same_interval_fire_together_regardless_of_start_time()
     {
         // Two groups elect their leaders at different times, but their heartbeats should wake the other servers only once.
         var beats = new ConcurrentQueue<(string Name, TimeSpan At)>();
         Repeat("first");
         Thread.Sleep(50);
         Repeat("second");
-        Assert.True(SpinWait.SpinUntil(() => beats.Count >= 12, Patience));
+        Assert.True(SpinWait.SpinUntil(() => beats.Count >= 12, Timeout));
 
         // Unaligned timers would fire half an interval apart.
         var late = beats.Skip(4).ToArray();
@@ -106,7 +106,7 @@ public sealed class DedicatedThreadSchedulerTests : IDisposable
     }
 
     [Fact]
-    public async Task An_actor_on_the_chained_dispatcher_runs_on_the_timer_s_thread()
+    public async Task Actor_on_the_chained_dispatcher_runs_on_the_scheduler_thread()
     {
         var config = Akka.Configuration.ConfigurationFactory.ParseString(
             """akka.scheduler.implementation = "Raft.Actors.Dispatch.DedicatedThreadScheduler, Raft.Actors" """)
@@ -114,19 +114,19 @@ public sealed class DedicatedThreadSchedulerTests : IDisposable
         using var system = ActorSystem.Create("timers", config);
         var ranOn = new TaskCompletionSource<string?>(TaskCreationOptions.RunContinuationsAsynchronously);
         var actor = system.ActorOf(
-            Props.Create(() => new Teller(ranOn)).WithDispatcher("raft.chained-dispatcher"), "teller");
+            Props.Create(() => new ThreadNameReporter(ranOn)).WithDispatcher("raft.chained-dispatcher"), "teller");
 
         // Wait until the actor has started, because its first run is on another thread.
-        await actor.Ask<ActorIdentity>(new Identify(1), Patience);
+        await actor.Ask<ActorIdentity>(new Identify(1), Timeout);
         system.Scheduler.ScheduleTellOnce(TimeSpan.FromMilliseconds(50), actor, "now", ActorRefs.NoSender);
-        Assert.Equal("raft-scheduler", await ranOn.Task.WaitAsync(Patience));
+        Assert.Equal("raft-scheduler", await ranOn.Task.WaitAsync(Timeout));
         await system.Terminate();
     }
 
     [Theory]
     [InlineData("0ms")]
     [InlineData("2s")]
-    public void A_step_that_makes_no_sense_is_refused(string step)
+    public void Out_of_range_tick_duration_is_rejected(string step)
     {
         var config = Akka.Configuration.ConfigurationFactory.ParseString($"akka.scheduler.tick-duration = {step}");
         var refused = Assert.Throws<RaftConfigurationException>(() => new DedicatedThreadScheduler(config, NoLogger.Instance));
@@ -134,7 +134,7 @@ public sealed class DedicatedThreadSchedulerTests : IDisposable
     }
 
     [Fact]
-    public void Cancelled_timers_do_not_gather()
+    public void Cancelled_timers_do_not_accumulate()
     {
         for (var i = 0; i < 100_000; i++)
         {
@@ -147,25 +147,25 @@ public sealed class DedicatedThreadSchedulerTests : IDisposable
     }
 
     [Fact]
-    public void An_action_that_throws_takes_no_other_with_it()
+    public void Action_that_throws_does_not_affect_other_timers()
     {
         ((IAdvancedScheduler)_scheduler)
             .ScheduleOnce(TimeSpan.Zero, static () => throw new InvalidOperationException("thrown on purpose"));
-        Fire("goes on", 5);
+        Schedule("goes on", 5);
         Assert.Equal("goes on", Next());
     }
 
-    private sealed class Teller(TaskCompletionSource<string?> ranOn) : UntypedActor
+    private sealed class ThreadNameReporter(TaskCompletionSource<string?> ranOn) : UntypedActor
     {
         protected override void OnReceive(object message) => ranOn.TrySetResult(Thread.CurrentThread.Name);
     }
 
-    private void Fire(string name, int milliseconds) =>
+    private void Schedule(string name, int milliseconds) =>
         ((IAdvancedScheduler)_scheduler).ScheduleOnce(TimeSpan.FromMilliseconds(milliseconds), () => _fired.Add(name));
 
     private string Next()
     {
-        Assert.True(_fired.TryTake(out var name, Patience));
+        Assert.True(_fired.TryTake(out var name, Timeout));
         return name;
     }
 }

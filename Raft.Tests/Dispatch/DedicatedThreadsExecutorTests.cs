@@ -8,7 +8,7 @@ namespace Raft.Tests.Dispatch;
 /// </summary>
 public sealed class DedicatedThreadsExecutorTests : IAsyncLifetime
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(20);
 
     private readonly ActorSystem _system = ActorSystem.Create("threads", """
         two-threads {
@@ -34,46 +34,46 @@ public sealed class DedicatedThreadsExecutorTests : IAsyncLifetime
     public Task DisposeAsync() => _system.Terminate();
 
     [Fact]
-    public async Task Actors_run_on_so_many_threads_as_are_asked_for_and_no_others()
+    public async Task Actors_run_only_on_the_configured_number_of_dedicated_threads()
     {
         var actors = Enumerable.Range(0, 8).Select(_ => Start()).ToArray();
         var names = new ConcurrentDictionary<string, bool>();
         await Task.WhenAll(Enumerable.Range(0, 400).Select(async i =>
-            names.TryAdd(await actors[i % actors.Length].Ask<string>("where", Patience), true)));
+            names.TryAdd(await actors[i % actors.Length].Ask<string>("where", Timeout), true)));
         Assert.Equal(2, names.Count);
         Assert.All(names.Keys, static name => Assert.StartsWith("two-threads-", name, StringComparison.Ordinal));
     }
 
     [Fact]
-    public async Task Actors_that_come_when_its_threads_have_ended_get_new_ones()
+    public async Task Dispatcher_starts_new_threads_after_an_idle_shutdown()
     {
         var (first, thread) = (Start(), new TaskCompletionSource<Thread>());
         first.Tell(thread);
-        var ended = await thread.Task.WaitAsync(Patience);
-        await first.GracefulStop(Patience);
-        Assert.True(ended.Join(Patience), "the thread of a dispatcher without actors did not exit");
-        Assert.StartsWith("two-threads-", await Start().Ask<string>("where", Patience), StringComparison.Ordinal);
+        var ended = await thread.Task.WaitAsync(Timeout);
+        await first.GracefulStop(Timeout);
+        Assert.True(ended.Join(Timeout), "the thread of a dispatcher without actors did not exit");
+        Assert.StartsWith("two-threads-", await Start().Ask<string>("where", Timeout), StringComparison.Ordinal);
     }
 
     [Theory]
     [InlineData("no-threads", "count = 0")]
     [InlineData("long-loans", "borrow-below = 2ms")]
-    public void A_setting_that_makes_no_sense_is_refused(string dispatcher, string setting)
+    public void Out_of_range_setting_is_rejected(string dispatcher, string setting)
     {
         var refused = Assert.ThrowsAny<Exception>(
-            () => _system.ActorOf(Props.Create(() => new WhereActor()).WithDispatcher(dispatcher)));
+            () => _system.ActorOf(Props.Create(() => new ThreadReportingActor()).WithDispatcher(dispatcher)));
         Assert.Contains(setting, refused.ToString(), StringComparison.Ordinal);
     }
 
-    private IActorRef Start() => _system.ActorOf(Props.Create(() => new WhereActor()).WithDispatcher("two-threads"));
+    private IActorRef Start() => _system.ActorOf(Props.Create(() => new ThreadReportingActor()).WithDispatcher("two-threads"));
 
-    private sealed class WhereActor : UntypedActor
+    private sealed class ThreadReportingActor : UntypedActor
     {
         protected override void OnReceive(object message)
         {
-            if (message is TaskCompletionSource<Thread> asked)
+            if (message is TaskCompletionSource<Thread> request)
             {
-                asked.SetResult(Thread.CurrentThread);
+                request.SetResult(Thread.CurrentThread);
             }
             else
             {

@@ -6,17 +6,17 @@ namespace Raft.Tests.Dispatch;
 public sealed class EarlyCompilationTests
 {
     [Fact]
-    public void It_compiles_all_that_it_names()
+    public void All_selected_methods_are_compiled_without_failures()
     {
-        var log = new RefusalCounter();
+        var log = new CountingLogger();
 
         Assert.InRange(EarlyCompilation.Compile(log), 5_000, 50_000);
-        Assert.Equal(0, log.Refusals);
+        Assert.Equal(0, log.Count);
     }
 
-    private sealed class RefusalCounter() : LoggingAdapterBase(DefaultLogMessageFormatter.Instance)
+    private sealed class CountingLogger() : LoggingAdapterBase(DefaultLogMessageFormatter.Instance)
     {
-        public int Refusals { get; private set; }
+        public int Count { get; private set; }
 
         public override bool IsDebugEnabled => true;
 
@@ -26,6 +26,6 @@ public sealed class EarlyCompilationTests
 
         public override bool IsErrorEnabled => true;
 
-        protected override void NotifyLog(LogLevel logLevel, object message, Exception? cause = null) => Refusals++;
+        protected override void NotifyLog(LogLevel logLevel, object message, Exception? cause = null) => Count++;
     }
 }

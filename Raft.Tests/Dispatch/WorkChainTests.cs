@@ -8,7 +8,7 @@ public sealed class WorkChainTests : IAsyncLifetime
 {
     private const string Chained = "chained";
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
     private readonly ActorSystem _system = ActorSystem.Create("chains", """
         chained {
@@ -31,7 +31,7 @@ public sealed class WorkChainTests : IAsyncLifetime
     public Task DisposeAsync() => _system.Terminate();
 
     [Fact]
-    public async Task What_comes_of_work_is_done_by_the_same_thread()
+    public async Task Follow_up_work_runs_on_the_same_thread()
     {
         var (first, second) = (Start("one-chained-thread"), Start(Chained));
         var isSame = false;
@@ -39,7 +39,7 @@ public sealed class WorkChainTests : IAsyncLifetime
         {
             var thread = new TaskCompletionSource<string?>(TaskCreationOptions.RunContinuationsAsynchronously);
             first.Tell(() => second.Tell(() => thread.SetResult(Thread.CurrentThread.Name)));
-            isSame = await thread.Task.WaitAsync(Patience) == "one-chained-thread-1";
+            isSame = await thread.Task.WaitAsync(Timeout) == "one-chained-thread-1";
         }
 
         Assert.True(isSame, "each message woke another thread");
@@ -49,7 +49,7 @@ public sealed class WorkChainTests : IAsyncLifetime
     [Theory]
     [InlineData("one-thread")]
     [InlineData("one-chained-thread")]
-    public async Task Who_goes_on_for_long_after_a_message_does_not_keep_its_recipient_waiting(string dispatcher)
+    public async Task Sender_that_keeps_running_after_a_send_does_not_block_the_recipient(string dispatcher)
     {
         var (first, second) = (Start(dispatcher), Start(Chained));
         for (var time = 0; time < 3; time++)
@@ -59,7 +59,7 @@ public sealed class WorkChainTests : IAsyncLifetime
             {
                 using var reached = new ManualResetEventSlim();
                 second.Tell(reached.Set);
-                wasReached.SetResult(reached.Wait(Patience));
+                wasReached.SetResult(reached.Wait(Timeout));
             });
 
             Assert.True(await wasReached.Task, "the recipient waited for the end of the sender's work");
@@ -70,7 +70,7 @@ public sealed class WorkChainTests : IAsyncLifetime
     /// For example, the leader's journal: waking its thread takes longer than sending to the followers first.
     /// </summary>
     [Fact]
-    public async Task A_thread_that_waits_for_disks_is_woken_after_the_rest_of_the_chain()
+    public async Task Disk_thread_is_woken_after_the_rest_of_the_chain_has_run()
     {
         var (first, second, journal) = (Start(Chained), Start(Chained), Start("one-chained-thread"));
         var isLast = false;
@@ -85,8 +85,8 @@ public sealed class WorkChainTests : IAsyncLifetime
                 second.Tell(() => waited.SetResult(!writes.Wait(TimeSpan.FromMilliseconds(50))));
             });
 
-            isLast = await waited.Task.WaitAsync(Patience);
-            Assert.True(writes.Wait(Patience));
+            isLast = await waited.Task.WaitAsync(Timeout);
+            Assert.True(writes.Wait(Timeout));
         }
 
         Assert.True(isLast, "the journal thread was woken before the rest of the chain had run");

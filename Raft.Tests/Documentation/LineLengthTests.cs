@@ -3,39 +3,39 @@ namespace Raft.Tests.Documentation;
 /// <summary>Enforces line lengths: at most 120 columns in documentation and configuration files, and 130 in code.</summary>
 public sealed class LineLengthTests
 {
-    private const int LongestOfDocs = 120;
-    private const int LongestOfCode = 130;
+    private const int MaxDocumentationColumns = 120;
+    private const int MaxCodeColumns = 130;
 
     [Fact]
-    public void No_line_of_the_docs_is_over_120_columns()
+    public void Documentation_lines_are_at_most_120_columns()
     {
         var files = RepositoryFiles.Documents.Concat(RepositoryFiles.All.Where(IsConfiguration)).ToArray();
 
         Assert.True(files.Length > 10, $"only {files.Length} documentation files were found");
-        AssertShort(files, LongestOfDocs, MayBeLong);
+        AssertShort(files, MaxDocumentationColumns, MayBeLong);
     }
 
     [Fact]
-    public void No_line_of_the_code_is_over_130_columns()
+    public void Code_lines_are_at_most_130_columns()
     {
         var files = RepositoryFiles.Code;
 
         Assert.True(files.Count > 500, $"only {files.Count} source files were found");
-        AssertShort(files, LongestOfCode, static _ => false);
+        AssertShort(files, MaxCodeColumns, static _ => false);
     }
 
-    private static void AssertShort(IEnumerable<string> files, int longest, Func<string, bool> mayBeLong)
+    private static void AssertShort(IEnumerable<string> files, int maxColumns, Func<string, bool> mayBeLong)
     {
         var tooLong = files
             .SelectMany(static file => RepositoryFiles.Lines(file)
                 .Select((line, index) => (File: file, Number: index + 1, Line: line)))
-            .Where(place => place.Line.Length > longest && !mayBeLong(place.Line))
-            .Select(static place => $"{place.File}:{place.Number} has {place.Line.Length} columns")
+            .Where(location => location.Line.Length > maxColumns && !mayBeLong(location.Line))
+            .Select(static location => $"{location.File}:{location.Number} has {location.Line.Length} columns")
             .ToArray();
 
         Assert.True(
             tooLong.Length == 0,
-            $"{tooLong.Length} lines exceed {longest} columns; wrap them:\n{string.Join('\n', tooLong.Take(50))}");
+            $"{tooLong.Length} lines exceed {maxColumns} columns; wrap them:\n{string.Join('\n', tooLong.Take(50))}");
     }
 
     /// <summary>

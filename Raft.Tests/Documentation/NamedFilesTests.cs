@@ -15,12 +15,12 @@ public sealed partial class NamedFilesTests
 
     [Theory]
     [MemberData(nameof(Documents))]
-    public void Every_path_that_a_document_names_exists(string document) =>
+    public void Every_path_mentioned_in_a_document_exists(string document) =>
         AssertAll(document, Markdown.Code(RepositoryFiles.Lines(document)), static text => Paths(text).All(Exists));
 
     [Theory]
     [MemberData(nameof(Documents))]
-    public void Every_test_that_a_document_names_exists(string document) =>
+    public void Every_test_mentioned_in_a_document_exists(string document) =>
         AssertAll(document, Markdown.Code(RepositoryFiles.Lines(document)), static text =>
             (TestPattern().Match(text) is not { Success: true } test
                 || Tests.Value.Contains(test.Groups[1].Value, StringComparison.Ordinal))
@@ -29,8 +29,8 @@ public sealed partial class NamedFilesTests
 
     [Theory]
     [MemberData(nameof(Documents))]
-    public void Every_link_of_a_document_leads_somewhere(string document) =>
-        AssertAll(document, Markdown.Links(RepositoryFiles.Lines(document)), link => LeadsSomewhere(document, link));
+    public void Every_relative_link_in_a_document_resolves(string document) =>
+        AssertAll(document, Markdown.Links(RepositoryFiles.Lines(document)), link => LinkResolves(document, link));
 
     [Theory]
     [InlineData("Log/LogMatching.cs", true)]
@@ -47,7 +47,7 @@ public sealed partial class NamedFilesTests
     [InlineData("docs/no-such.md", false)]
     [InlineData("no-such.scenario", false)]
     [InlineData("Processes/NoSuchTests", false)]
-    public void A_path_is_told_by_its_looks_and_looked_up(string text, bool exists)
+    public void Repository_path_is_recognized_and_checked_for_existence(string text, bool exists)
     {
         Assert.NotEmpty(Paths(text));
         Assert.Equal(exists, Paths(text).All(Exists));
@@ -60,10 +60,10 @@ public sealed partial class NamedFilesTests
     [InlineData("journal.db")]
     [InlineData("Applied(index, term, result)")]
     [InlineData("Raft.Actors.dll")]
-    public void What_is_no_path_of_the_repository_is_left_alone(string text) => Assert.Empty(Paths(text));
+    public void Text_that_is_not_a_repository_path_is_ignored(string text) => Assert.Empty(Paths(text));
 
     [Fact]
-    public void Anchors_are_those_of_GitHub() => Assert.Equal(
+    public void Heading_anchors_match_GitHub() => Assert.Equal(
         ["hashicorprafts-tests-recovery", "the-life-of-an-apply"],
         Markdown.Anchors(["## hashicorp/raft's tests: recovery", "```", "# no heading", "```", "# The life of an Apply"]));
 
@@ -83,10 +83,10 @@ public sealed partial class NamedFilesTests
     /// </summary>
     private static IEnumerable<string> Paths(string text) =>
         !PathPattern().IsMatch(text) ? [] : Expand(text).Where(static path =>
-            EndingPattern().IsMatch(path)
-            || (path.Contains('/') && (BeginsInTheRoot(path) || FoldersPattern().IsMatch(path))));
+            ExtensionPattern().IsMatch(path)
+            || (path.Contains('/') && (StartsWithTopLevelFolder(path) || FoldersPattern().IsMatch(path))));
 
-    private static bool BeginsInTheRoot(string path) => RepositoryFiles.Folders.Contains(path[..path.IndexOf('/')]);
+    private static bool StartsWithTopLevelFolder(string path) => RepositoryFiles.Folders.Contains(path[..path.IndexOf('/')]);
 
     /// <summary>
     /// Returns whether a path exists. It may be relative to any folder, because some sections give paths within a project.
@@ -94,11 +94,11 @@ public sealed partial class NamedFilesTests
     private static bool Exists(string path)
     {
         var end = path.TrimEnd('/');
-        return Ends(RepositoryFiles.Folders, end)
-            || (!path.EndsWith('/') && (Ends(RepositoryFiles.All, end) || Ends(RepositoryFiles.All, end + ".cs")));
+        return AnyEndsWith(RepositoryFiles.Folders, end)
+            || (!path.EndsWith('/') && (AnyEndsWith(RepositoryFiles.All, end) || AnyEndsWith(RepositoryFiles.All, end + ".cs")));
     }
 
-    private static bool Ends(IEnumerable<string> paths, string end) =>
+    private static bool AnyEndsWith(IEnumerable<string> paths, string end) =>
         paths.Any(path => path == end || path.EndsWith("/" + end, StringComparison.Ordinal));
 
     private static IEnumerable<string> Expand(string text)
@@ -112,7 +112,7 @@ public sealed partial class NamedFilesTests
         return braces.Groups[1].Value.Split(',').SelectMany(part => Expand(before + part + after));
     }
 
-    private static bool LeadsSomewhere(string document, string link)
+    private static bool LinkResolves(string document, string link)
     {
         if (link.Contains("://", StringComparison.Ordinal))
         {
@@ -134,7 +134,7 @@ public sealed partial class NamedFilesTests
     private static partial Regex FoldersPattern();
 
     [GeneratedRegex(@"\w\.(cs|csproj|sln|props|scenario|md)$")]
-    private static partial Regex EndingPattern();
+    private static partial Regex ExtensionPattern();
 
     [GeneratedRegex(@"\{([^{}]*)\}")]
     private static partial Regex BracesPattern();

@@ -39,7 +39,7 @@ public sealed class ReadmeTests
     [InlineData("docs/coordination.md", "InvoicesExample.cs", "lock")]
     [InlineData("docs/coordination.md", "InvoicesExample.cs", "leader")]
     [InlineData("docs/coordination.md", "InvoicesExample.cs", "cluster")]
-    public void A_document_shows_the_example_that_is_compiled(string document, string file, string part)
+    public void Document_snippet_matches_the_compiled_example(string document, string file, string part)
     {
         var lines = RepositoryFiles.Lines($"Raft.Tests/Documentation/{file}")
             .SkipWhile(line => line.Trim() != $"// {document}: {part}")
@@ -55,7 +55,7 @@ public sealed class ReadmeTests
     [Theory]
     [InlineData("docs/aspnetcore.md", "service/Program.cs")]
     [InlineData("docs/aspire.md", "apphost/AppHost.cs")]
-    public void A_document_begins_with_code_of_the_stock_sample(string document, string file)
+    public void First_snippet_of_the_document_matches_the_stock_sample(string document, string file)
     {
         var code = string.Join('\n', RepositoryFiles.Lines(document)
             .SkipWhile(static line => line != "```csharp").Skip(1).TakeWhile(static line => line != "```"));
@@ -64,7 +64,7 @@ public sealed class ReadmeTests
     }
 
     [Fact]
-    public async Task The_example_runs()
+    public async Task Counter_example_runs()
     {
         using var directory = new TemporaryDirectory();
         Assert.Equal(5, await CounterExample.RunAsync($$"""
@@ -85,7 +85,7 @@ public sealed class ReadmeTests
     }
 
     [Fact]
-    public async Task The_examples_loop_ends_on_a_command_that_can_never_be_taken()
+    public async Task Counter_example_stops_retrying_after_a_permanent_failure()
     {
         using var directory = new TemporaryDirectory();
         var run = CounterExample.RunAsync($$"""
@@ -107,7 +107,7 @@ public sealed class ReadmeTests
     }
 
     [Fact]
-    public async Task The_hosted_example_runs()
+    public async Task Hosted_example_runs()
     {
         using var directory = new TemporaryDirectory();
         await using var app = HostedCounterExample.Build(
@@ -120,7 +120,7 @@ public sealed class ReadmeTests
     }
 
     [Fact]
-    public async Task The_example_with_a_lock_runs()
+    public async Task Lock_example_runs()
     {
         using var directory = new TemporaryDirectory();
         using var host = InvoicesExample.Build(HostedHocon(directory));
@@ -138,7 +138,7 @@ public sealed class ReadmeTests
     [Theory]
     [InlineData("dotnet run -c Release --project Raft.Host")]
     [InlineData("dotnet test -c Release")]
-    public void The_readme_names_the_two_commands(string command) =>
+    public void Readme_contains_the_run_and_test_commands(string command) =>
         Assert.Contains($"\n{command}\n", Readme, StringComparison.Ordinal);
 
     private static string HostedHocon(TemporaryDirectory directory) => HostedHocon(directory, HostGroup.FreePorts(1)[0]);

@@ -5,7 +5,7 @@ namespace Raft.Tests.Documentation;
 /// <summary>The repository files that tests read, excluding build output and runtime data.</summary>
 public static class RepositoryFiles
 {
-    private static readonly string[] Left =
+    private static readonly string[] ExcludedFolders =
         ["bin", "obj", "artifacts", ".git", ".vs", "data", "TestResults", "BenchmarkDotNet.Artifacts"];
 
     /// <summary>The absolute path of the repository root.</summary>
@@ -40,7 +40,7 @@ public static class RepositoryFiles
 
     private static IEnumerable<string> Under(string folder) =>
         Directory.EnumerateFiles(folder).Concat(Directory.EnumerateDirectories(folder)
-            .Where(static inner => !Left.Contains(Path.GetFileName(inner)))
+            .Where(static inner => !ExcludedFolders.Contains(Path.GetFileName(inner)))
             .SelectMany(Under));
 
     private static IEnumerable<string> FoldersOf(string file)

@@ -16,7 +16,7 @@ namespace Raft.Tests.Durable;
 /// </summary>
 public sealed class StateOnDiskTests : IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
     private readonly TemporaryDirectory _directory = new();
 
@@ -34,7 +34,7 @@ public sealed class StateOnDiskTests : IDisposable
     public void Dispose() => _directory.Dispose();
 
     [Fact]
-    public async Task A_checkpoint_is_not_exported_and_nothing_is_restored_by_hand() => await RunAsync(async server =>
+    public async Task On_disk_state_rejects_snapshot_export_and_manual_restore() => await RunAsync(async server =>
     {
         await VisitAsync(server, 1);
 
@@ -43,7 +43,7 @@ public sealed class StateOnDiskTests : IDisposable
     });
 
     [Fact]
-    public async Task A_state_without_its_journal_is_neither_served_nor_changed()
+    public async Task On_disk_state_without_its_journal_is_neither_served_nor_changed()
     {
         await RunAsync(server => VisitAsync(server, 1));
         Directory.Move(_directory["data"], _directory["old"]);
@@ -58,7 +58,7 @@ public sealed class StateOnDiskTests : IDisposable
     }
 
     [Fact]
-    public async Task A_release_moves_a_state_to_disk_and_the_release_before_does_not_take_it_for_empty()
+    public async Task Upgrade_moves_the_state_to_disk_and_a_downgrade_does_not_treat_it_as_empty()
     {
         await RunAsync(server => VisitAsync(server, 1), static () => new VisitsInMemory());
         await RunAsync(server => VisitAsync(server, 2));
@@ -70,7 +70,7 @@ public sealed class StateOnDiskTests : IDisposable
     }
 
     [Fact]
-    public async Task A_group_is_recovered_with_its_state()
+    public async Task Recovered_group_keeps_its_on_disk_state()
     {
         await RunAsync(server => VisitAsync(server, 1));
 
@@ -83,10 +83,10 @@ public sealed class StateOnDiskTests : IDisposable
     /// Otherwise the state machine would skip the next entries as already applied, and acknowledged writes would be lost.
     /// </summary>
     [Fact]
-    public async Task A_state_that_is_ahead_of_a_recovered_log_is_given_up()
+    public async Task On_disk_state_that_is_ahead_of_a_recovered_log_is_not_served()
     {
         await RunAsync(server => VisitAsync(server, 1));
-        DirectoryCopy.Make(_directory["data"], _directory["short"]);
+        DirectoryCopy.Create(_directory["data"], _directory["short"]);
         await RunAsync(async server =>
         {
             for (var count = 2; count < 6; count++)
@@ -113,18 +113,18 @@ public sealed class StateOnDiskTests : IDisposable
     private static Task<RaftStatus> UntilNotServingAsync(IActorRef server, string reason) =>
         UntilAsync<RaftStatus>(server, new GetStatus(), status => status.NotServing?.Contains(reason) == true);
 
-    private static async Task<T> UntilAsync<T>(IActorRef server, IRaftRequest request, Func<T, bool>? holds = null)
+    private static async Task<T> UntilAsync<T>(IActorRef server, IRaftRequest request, Func<T, bool>? condition = null)
     {
-        using var patience = new CancellationTokenSource(Patience);
+        using var timeout = new CancellationTokenSource(Timeout);
         while (true)
         {
-            var answer = await server.Ask<object>(request, Patience);
-            if (answer is T wanted && holds?.Invoke(wanted) != false)
+            var response = await server.Ask<object>(request, Timeout);
+            if (response is T typed && condition?.Invoke(typed) != false)
             {
-                return wanted;
+                return typed;
             }
 
-            Assert.False(patience.IsCancellationRequested || answer is RaftFailure { Outcome: Outcome.Unknown }, $"{answer}");
+            Assert.False(timeout.IsCancellationRequested || response is RaftFailure { Outcome: Outcome.Unknown }, $"{response}");
             await Task.Delay(20);
         }
     }
@@ -132,7 +132,7 @@ public sealed class StateOnDiskTests : IDisposable
     private async Task RecoverAsync()
     {
         using var stopped = StoppedServer.Open(RaftStorageSettings.Create(Config), Server1, "g");
-        var plan = RecoveryPlan.Make(Server1, stopped.Read(), RaftSettings.Create(Config).InitialConfiguration);
+        var plan = RecoveryPlan.Create(Server1, stopped.Read(), RaftSettings.Create(Config).InitialConfiguration);
         await stopped.RecoverAsync(plan, TimeProvider.System);
     }
 

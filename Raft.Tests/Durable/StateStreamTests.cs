@@ -12,7 +12,7 @@ public sealed class StateStreamTests
     private static readonly PeerHeader Header = new(ProtocolVersion.Current, "g", Server1, Server2, 1);
 
     [Fact]
-    public void A_state_of_any_length_arrives_through_losses_copies_and_disorder()
+    public void State_of_any_length_is_transferred_despite_lost_duplicated_and_reordered_chunks()
     {
         for (var length = 0; length < 200; length++)
         {
@@ -24,13 +24,13 @@ public sealed class StateStreamTests
                 _ => new StreamRestore(stream => restored = ((MemoryStream)stream).ToArray()));
             for (var round = 0; round < 1000 && !incoming.IsComplete; round++)
             {
-                var sent = outgoing.PiecesFor(Wanted(incoming.Offset, isRepeated: round % 2 == 1)).ToArray();
+                var sent = outgoing.ChunksFor(RequestFrom(incoming.Offset, isRepeated: round % 2 == 1)).ToArray();
                 Assert.InRange(sent.Length, 0, 4);
-                StatePiece[] arriving = [.. sent.SelectMany(piece => Enumerable.Repeat(piece, random.Next(3)))];
+                StateChunk[] arriving = [.. sent.SelectMany(chunk => Enumerable.Repeat(chunk, random.Next(3)))];
                 random.Shuffle(arriving);
-                foreach (var piece in arriving.TakeWhile(_ => !incoming.IsComplete))
+                foreach (var chunk in arriving.TakeWhile(_ => !incoming.IsComplete))
                 {
-                    incoming.Take(piece);
+                    incoming.Accept(chunk);
                 }
             }
 
@@ -40,29 +40,29 @@ public sealed class StateStreamTests
     }
 
     [Fact]
-    public void Pieces_of_two_views_do_not_mix()
+    public void Chunk_from_a_different_snapshot_is_rejected()
     {
         using var one = Outgoing(new byte[40]);
         using var other = Outgoing([1, .. new byte[39]]);
         using var incoming = new IncomingState(_ => throw new InvalidOperationException("no block may reach the state machine"));
-        Assert.All(one.PiecesFor(Wanted(0)).Take(2), piece => Assert.True(incoming.Take(piece)));
+        Assert.All(one.ChunksFor(RequestFrom(0)).Take(2), chunk => Assert.True(incoming.Accept(chunk)));
 
-        Assert.Throws<MalformedMessageException>(() => incoming.Take(other.PiecesFor(Wanted(0)).ElementAt(2)));
+        Assert.Throws<MalformedMessageException>(() => incoming.Accept(other.ChunksFor(RequestFrom(0)).ElementAt(2)));
     }
 
     [Fact]
-    public void A_slow_view_is_sent_before_a_piece_is_full()
+    public void Slow_snapshot_sends_a_partial_chunk()
     {
         var (now, view) = (TimeSpan.Zero, new StreamSnapshot(static stream => stream.WriteByte(1)));
-        using var outgoing = new OutgoingState(Header, 1, [1], view, pieceBytes: 1000, window: 1, () => now += Milliseconds(60));
+        using var outgoing = new OutgoingState(Header, 1, [1], view, chunkBytes: 1000, window: 1, () => now += Milliseconds(60));
 
-        var piece = Assert.Single(outgoing.PiecesFor(Wanted(0)));
+        var chunk = Assert.Single(outgoing.ChunksFor(RequestFrom(0)));
 
-        Assert.False(piece.IsLast || piece.Bytes.IsEmpty);
+        Assert.False(chunk.IsLast || chunk.Bytes.IsEmpty);
     }
 
     [Fact]
-    public void A_bookmark_keeps_its_bytes_for_ever_and_shows_damage()
+    public void Bookmark_encoding_is_pinned_and_corruption_is_detected()
     {
         var bookmark = new Bookmark(new GroupIdentity(7), 300, 5, 2, 40);
         var bytes = bookmark.Write(new SessionTable(new PayloadCodec([])));
@@ -75,8 +75,8 @@ public sealed class StateStreamTests
     }
 
     private static OutgoingState Outgoing(byte[] state) =>
-        new(Header, 1, [1, 2, 3], new StreamSnapshot(stream => stream.Write(state)), pieceBytes: 16, window: 4, () => default);
+        new(Header, 1, [1, 2, 3], new StreamSnapshot(stream => stream.Write(state)), chunkBytes: 16, window: 4, () => default);
 
-    private static StateWanted Wanted(long offset, bool isRepeated = false) =>
+    private static StateTransferRequest RequestFrom(long offset, bool isRepeated = false) =>
         new(Header, 1, offset, isRepeated, default, default);
 }

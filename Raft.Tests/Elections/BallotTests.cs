@@ -15,7 +15,7 @@ public sealed class BallotTests
     [InlineData(5, 3)]
     [InlineData(6, 4)]
     [InlineData(7, 4)]
-    public void A_majority_wins_and_nothing_less(int size, int quorum)
+    public void Ballot_is_won_exactly_when_a_majority_has_granted_its_vote(int size, int quorum)
     {
         var ballot = new Ballot(Voters(size));
         for (var votes = 1; votes <= size; votes++)
@@ -25,7 +25,7 @@ public sealed class BallotTests
     }
 
     [Fact]
-    public void Refusals_do_not_win()
+    public void Denied_votes_do_not_win_the_ballot()
     {
         var ballot = new Ballot(Voters(3));
         foreach (var voter in Voters(3))
@@ -35,7 +35,7 @@ public sealed class BallotTests
     }
 
     [Fact]
-    public void A_voter_counts_once_and_its_first_answer_holds()
+    public void Only_the_first_response_of_each_voter_counts()
     {
         var ballot = new Ballot(Voters(3));
         Assert.False(ballot.Record(Server1, granted: true));
@@ -46,7 +46,7 @@ public sealed class BallotTests
     }
 
     [Fact]
-    public void Answers_of_servers_that_do_not_vote_do_not_count()
+    public void Votes_from_servers_that_are_not_voters_are_ignored()
     {
         var ballot = new Ballot(Voters(3));
         ballot.Record(Server1, granted: true);
@@ -55,7 +55,7 @@ public sealed class BallotTests
     }
 
     [Fact]
-    public void Without_voters_nobody_wins()
+    public void Ballot_without_voters_is_never_won()
     {
         Assert.False(new Ballot([]).IsWon);
         Assert.False(new Ballot([]).Record(Server1, granted: true));

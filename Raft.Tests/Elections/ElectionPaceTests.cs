@@ -2,17 +2,17 @@ using Raft.Actors.Elections;
 
 namespace Raft.Tests.Elections;
 
-public sealed class ElectionPaceTests
+public sealed class ElectionRateLimiterTests
 {
     [Fact]
-    public void A_seconds_elections_may_begin_at_once_and_a_long_calm_saves_no_more()
+    public void Burst_is_capped_at_one_second_of_elections_even_after_a_long_idle_period()
     {
-        var pace = new ElectionPace();
+        var limiter = new ElectionRateLimiter();
 
-        Assert.Equal(ElectionPace.PerSecond, Begun(100));
-        Assert.Equal(ElectionPace.PerSecond / 2, Begun(100.5));
-        Assert.Equal(ElectionPace.PerSecond, Begun(1000));
+        Assert.Equal(ElectionRateLimiter.PerSecond, AllowedAt(100));
+        Assert.Equal(ElectionRateLimiter.PerSecond / 2, AllowedAt(100.5));
+        Assert.Equal(ElectionRateLimiter.PerSecond, AllowedAt(1000));
 
-        int Begun(double second) => Enumerable.Range(0, 1000).Count(_ => pace.TryBegin(TimeSpan.FromSeconds(second)));
+        int AllowedAt(double second) => Enumerable.Range(0, 1000).Count(_ => limiter.TryAcquire(TimeSpan.FromSeconds(second)));
     }
 }

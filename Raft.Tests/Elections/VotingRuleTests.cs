@@ -16,16 +16,16 @@ public sealed class VotingRuleTests
     [InlineData(4, 100, 5, 9, false)]
     [InlineData(0, 0, 0, 0, true)]
     [InlineData(0, 0, 1, 1, false)]
-    public void The_later_term_counts_first_and_the_length_second(
+    public void Up_to_date_check_compares_the_last_term_and_then_the_last_index(
         long term, long index, long ownTerm, long ownIndex, bool upToDate) =>
         Assert.Equal(upToDate, VotingRule.IsUpToDate(term, index, ownTerm, ownIndex));
 
     [Fact]
-    public void A_vote_is_free_until_it_is_given_and_may_be_repeated()
+    public void Vote_can_be_granted_only_if_not_yet_cast_or_cast_for_the_same_candidate()
     {
-        Assert.True(VotingRule.IsFree(default, Server1));
-        Assert.True(VotingRule.IsFree(Server1, Server1));
-        Assert.False(VotingRule.IsFree(Server2, Server1));
+        Assert.True(VotingRule.CanVoteFor(default, Server1));
+        Assert.True(VotingRule.CanVoteFor(Server1, Server1));
+        Assert.False(VotingRule.CanVoteFor(Server2, Server1));
     }
 
     [Theory]
@@ -34,7 +34,7 @@ public sealed class VotingRuleTests
     [InlineData(5, "n1", true)]
     [InlineData(5, "n2", false)]
     [InlineData(4, "", false)]
-    public void A_pre_vote_compares_the_term_that_the_election_would_have(long campaignTerm, string votedFor, bool granted) =>
+    public void Pre_vote_is_decided_by_the_term_of_the_prospective_election(long campaignTerm, string votedFor, bool granted) =>
         Assert.Equal(granted, VotingRule.MayPreVote(
             campaignTerm, currentTerm: 5, votedFor.Length == 0 ? default : new ServerId(votedFor), Server1));
 
@@ -42,10 +42,10 @@ public sealed class VotingRuleTests
     [InlineData(5, 9, 5, 10, true)]
     [InlineData(5, 9, 6, 1, true)]
     [InlineData(5, 9, 5, 9, false)]
-    public void Of_two_that_stand_at_once_the_longer_log_wins_and_then_the_greater_id(
+    public void Simultaneous_candidate_yields_to_the_more_up_to_date_log_and_then_to_the_greater_id(
         long ownTerm, long ownIndex, long otherTerm, long otherIndex, bool yieldsToLesserId)
     {
-        Assert.Equal(yieldsToLesserId, VotingRule.Yields(Server2, ownTerm, ownIndex, Server1, otherTerm, otherIndex));
-        Assert.True(VotingRule.Yields(Server1, ownTerm, ownIndex, Server2, otherTerm, otherIndex));
+        Assert.Equal(yieldsToLesserId, VotingRule.ShouldYield(Server2, ownTerm, ownIndex, Server1, otherTerm, otherIndex));
+        Assert.True(VotingRule.ShouldYield(Server1, ownTerm, ownIndex, Server2, otherTerm, otherIndex));
     }
 }

@@ -16,20 +16,20 @@ internal static class FileDamage
         var names = files.Where(static file => file.Value.Length > 0).Select(static file => file.Key).ToArray();
         var name = names[random.Next(names.Length)];
         var bytes = (byte[])files[name].Clone();
-        var words = string.Empty;
-        var at = Place(random, bytes);
+        var description = string.Empty;
+        var at = RandomOffset(random, bytes);
         switch (random.Next(9))
         {
             case 0:
                 bytes[at] ^= (byte)(1 << random.Next(8));
-                words = $"flipped a bit in byte {at}";
+                description = $"flipped a bit in byte {at}";
                 break;
             case 1:
                 for (var flip = random.Next(2, 9); flip > 0; flip--)
                 {
-                    at = Place(random, bytes);
+                    at = RandomOffset(random, bytes);
                     bytes[at] ^= (byte)(1 << random.Next(8));
-                    words += $"flipped a bit in byte {at}; ";
+                    description += $"flipped a bit in byte {at}; ";
                 }
 
                 break;
@@ -37,27 +37,27 @@ internal static class FileDamage
                 var unit = random.Next(2) == 0 ? Sector : Page;
                 (at, var zeroed) = (at / unit * unit, unit * random.Next(1, 4));
                 bytes.AsSpan(at, Math.Min(zeroed, bytes.Length - at)).Clear();
-                words = $"zeroed {zeroed} bytes at offset {at}";
+                description = $"zeroed {zeroed} bytes at offset {at}";
                 break;
             case 3:
                 bytes = bytes[..at];
-                words = $"truncated to {at} bytes";
+                description = $"truncated to {at} bytes";
                 break;
             case 4:
-                var (from, to) = (Place(random, bytes) / Sector * Sector, at / Sector * Sector);
+                var (from, to) = (RandomOffset(random, bytes) / Sector * Sector, at / Sector * Sector);
                 var length = Math.Min(Sector, bytes.Length - Math.Max(from, to));
                 bytes.AsSpan(from, length).CopyTo(bytes.AsSpan(to));
-                words = $"copied the sector at {from} to {to}";
+                description = $"copied the sector at {from} to {to}";
                 break;
             case 5:
                 var tail = new byte[random.Next(1, 2 * Page)];
                 random.NextBytes(tail);
                 bytes = [.. bytes, .. tail];
-                words = $"appended {tail.Length} bytes of garbage";
+                description = $"appended {tail.Length} bytes of garbage";
                 break;
             case 6:
                 random.NextBytes(bytes.AsSpan(at, Math.Min(random.Next(1, Page), bytes.Length - at)));
-                words = $"wrote garbage at offset {at}";
+                description = $"wrote garbage at offset {at}";
                 break;
             case 7:
                 var other = names[random.Next(names.Length)];
@@ -69,11 +69,11 @@ internal static class FileDamage
                 return (files.Remove(name), name, $"deleted {name}");
         }
 
-        return (files.SetItem(name, bytes), name, string.Create(CultureInfo.InvariantCulture, $"{name}: {words}"));
+        return (files.SetItem(name, bytes), name, string.Create(CultureInfo.InvariantCulture, $"{name}: {description}"));
     }
 
     // Prefer offsets that hold data over the trailing zeros.
-    private static int Place(Random random, byte[] bytes)
+    private static int RandomOffset(Random random, byte[] bytes)
     {
         var used = Math.Max(1, Array.FindLastIndex(bytes, static octet => octet != 0) + 1);
         return random.Next(random.Next(5) == 0 ? bytes.Length : used);

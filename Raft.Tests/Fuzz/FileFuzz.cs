@@ -19,14 +19,14 @@ namespace Raft.Tests.Fuzz;
 /// </summary>
 internal sealed class FileFuzz(Action<string> report)
 {
-    private const long MostBytes = 256 * 1024 * 1024;
+    private const long MaxAllocatedBytes = 256 * 1024 * 1024;
 
-    private readonly Dictionary<string, int> _ends = [];
+    private readonly Dictionary<string, int> _outcomes = [];
 
     /// <summary>The number of runs per outcome.</summary>
     public string Summary =>
         string.Join(
-            ", ", _ends.OrderBy(static end => end.Key, StringComparer.Ordinal).Select(static end => $"{end.Key} {end.Value}"));
+            ", ", _outcomes.OrderBy(static outcome => outcome.Key, StringComparer.Ordinal).Select(static outcome => $"{outcome.Key} {outcome.Value}"));
 
     /// <summary>Runs a number of damage iterations.</summary>
     /// <param name="seed">The seed of the first iteration. Each later iteration increments it.</param>
@@ -36,8 +36,8 @@ internal sealed class FileFuzz(Action<string> report)
         var kinds = new List<StoredFiles>();
         foreach (var journal in (JournalKind[])[JournalKind.Segments, JournalKind.Sql])
         {
-            kinds.Add(await StoredFiles.MakeAsync(journal, isStopped: true));
-            kinds.Add(await StoredFiles.MakeAsync(journal, isStopped: false));
+            kinds.Add(await StoredFiles.CreateAsync(journal, isStopped: true));
+            kinds.Add(await StoredFiles.CreateAsync(journal, isStopped: false));
         }
 
         var snapshot = await SnapshotAsync();
@@ -47,52 +47,52 @@ internal sealed class FileFuzz(Action<string> report)
             var current = unchecked(seed + done);
             var random = new Random(current);
             var kind = random.Next(10);
-            var (end, words) = kind == 9
+            var (outcome, description) = kind == 9
                 ? await SnapshotAsync(random, snapshot)
                 : Run(random, kinds[kind < 6 ? kind % 2 : 2 + (kind % 2)], directory.Path);
-            _ends[end] = _ends.GetValueOrDefault(end) + 1;
-            if (end.StartsWith("WRONG", StringComparison.Ordinal))
+            _outcomes[outcome] = _outcomes.GetValueOrDefault(outcome) + 1;
+            if (outcome.StartsWith("WRONG", StringComparison.Ordinal))
             {
-                report(string.Create(CultureInfo.InvariantCulture, $"seed {current}: {end} ({words})"));
+                report(string.Create(CultureInfo.InvariantCulture, $"seed {current}: {outcome} ({description})"));
             }
         }
     }
 
     private static (string End, string Words) Run(Random random, StoredFiles kind, string root)
     {
-        var (files, hit, words) = FileDamage.Apply(random, kind.Files);
+        var (files, hit, description) = FileDamage.Apply(random, kind.Files);
         if (random.Next(4) == 0)
         {
             var (twice, second, more) = FileDamage.Apply(random, files);
-            (files, hit, words) = (twice, $"{hit} {second}", $"{words}; {more}");
+            (files, hit, description) = (twice, $"{hit} {second}", $"{description}; {more}");
         }
 
-        words = $"{kind.Name}: {words}";
+        description = $"{kind.Name}: {description}";
         StoredFiles.LayOut(root, files);
         var before = GC.GetAllocatedBytesForCurrentThread();
         try
         {
             var read = Read(kind, root);
-            if (!Same(files, StoredFiles.Take(root)))
+            if (!Same(files, StoredFiles.Capture(root)))
             {
-                return ("WRONG: inspection changed a file", words);
+                return ("WRONG: inspection changed a file", description);
             }
 
-            var started = Open(kind, root);
-            var isKept = started is null || SameJournal(files, StoredFiles.Take(root));
+            var startError = Open(kind, root);
+            var isUnchanged = startError is null || SameJournal(files, StoredFiles.Capture(root));
             var rows = ImmutableArray<JournalRow>.Empty;
-            started ??= ReadRows(kind, root, out rows);
+            startError ??= ReadRows(kind, root, out rows);
             var allocated = GC.GetAllocatedBytesForCurrentThread() - before;
-            return (allocated > MostBytes ? $"WRONG: {allocated} bytes were allocated"
-                : !isKept ? $"WRONG: a refused start changed a file: {started}"
-                : started is null && rows.IsEmpty && IsGone(files) ? "starts empty, because no journal file is left"
-                : (read is null) != (started is null) ? $"WRONG: inspection reported '{read}', but the start reported '{started}'"
-                : started is not null ? "refused"
-                : Judge(kind, hit, rows), words);
+            return (allocated > MaxAllocatedBytes ? $"WRONG: {allocated} bytes were allocated"
+                : !isUnchanged ? $"WRONG: a refused start changed a file: {startError}"
+                : startError is null && rows.IsEmpty && HasNoJournal(files) ? "starts empty, because no journal file is left"
+                : (read is null) != (startError is null) ? $"WRONG: inspection reported '{read}', but the start reported '{startError}'"
+                : startError is not null ? "refused"
+                : Classify(kind, hit, rows), description);
         }
         catch (Exception unexpected)
         {
-            return ($"WRONG: {unexpected.GetType().Name}: {unexpected.Message}", words + unexpected.StackTrace);
+            return ($"WRONG: {unexpected.GetType().Name}: {unexpected.Message}", description + unexpected.StackTrace);
         }
     }
 
@@ -151,7 +151,7 @@ internal sealed class FileFuzz(Action<string> report)
         return null;
     }
 
-    private static string Judge(StoredFiles kind, string hit, ImmutableArray<JournalRow> rows)
+    private static string Classify(StoredFiles kind, string hit, ImmutableArray<JournalRow> rows)
     {
         for (var at = 0; at < rows.Length; at++)
         {
@@ -183,23 +183,23 @@ internal sealed class FileFuzz(Action<string> report)
         return bytes;
     }
 
-    private static async Task<(string End, string Words)> SnapshotAsync(Random random, byte[] whole)
+    private static async Task<(string End, string Words)> SnapshotAsync(Random random, byte[] original)
     {
-        var files = ImmutableSortedDictionary<string, byte[]>.Empty.Add("snapshot", whole);
-        var (damaged, _, words) = FileDamage.Apply(random, files);
+        var files = ImmutableSortedDictionary<string, byte[]>.Empty.Add("snapshot", original);
+        var (damaged, _, description) = FileDamage.Apply(random, files);
         try
         {
             var bytes = damaged.GetValueOrDefault("snapshot", []);
             await SnapshotFile.VerifyAsync(new MemoryStream(bytes));
-            return (bytes.AsSpan().SequenceEqual(whole) ? "intact" : "WRONG: a damaged snapshot file was accepted", words);
+            return (bytes.AsSpan().SequenceEqual(original) ? "intact" : "WRONG: a damaged snapshot file was accepted", description);
         }
         catch (InvalidDataException)
         {
-            return ("refused", words);
+            return ("refused", description);
         }
         catch (Exception unexpected)
         {
-            return ($"WRONG: {unexpected.GetType().Name}: {unexpected.Message}", words);
+            return ($"WRONG: {unexpected.GetType().Name}: {unexpected.Message}", description);
         }
     }
 
@@ -207,7 +207,7 @@ internal sealed class FileFuzz(Action<string> report)
         one.Count == other.Count
             && one.All(file => other.TryGetValue(file.Key, out var bytes) && bytes.AsSpan().SequenceEqual(file.Value));
 
-    private static bool IsGone(ImmutableSortedDictionary<string, byte[]> files) =>
+    private static bool HasNoJournal(ImmutableSortedDictionary<string, byte[]> files) =>
         !files.Keys.Any(static name => name.StartsWith("journal", StringComparison.Ordinal) && !name.EndsWith(
             "-shm", StringComparison.Ordinal));
 

@@ -12,18 +12,18 @@ public sealed class FileFuzzTests(ITestOutputHelper output)
     [Fact]
     [Trait("Category", TestSeed.Category)]
     [Trait("Category", LongTest.Category)]
-    public async Task No_damage_of_a_file_makes_a_server_start_wrongly()
+    public async Task Server_never_starts_with_incorrect_data_from_damaged_files()
     {
-        var wanted = Environment.GetEnvironmentVariable("RAFT_FILE_FUZZ")?.Split(' ')
+        var arguments = Environment.GetEnvironmentVariable("RAFT_FILE_FUZZ")?.Split(' ')
             .Select(static word => int.Parse(word, CultureInfo.InvariantCulture)).ToArray();
-        var count = wanted is [var given, ..] ? given : 200;
-        var seed = wanted is [_, var first] ? first : TestSeed.Value;
-        var wrong = new List<string>();
-        var fuzz = new FileFuzz(wrong.Add);
+        var count = arguments is [var given, ..] ? given : 200;
+        var seed = arguments is [_, var first] ? first : TestSeed.Value;
+        var failures = new List<string>();
+        var fuzz = new FileFuzz(failures.Add);
 
         await fuzz.RunAsync(seed, count);
 
         output.WriteLine($"{count} iterations starting at seed {seed}: {fuzz.Summary}");
-        Assert.True(wrong.Count == 0, string.Join('\n', wrong.Take(20)));
+        Assert.True(failures.Count == 0, string.Join('\n', failures.Take(20)));
     }
 }

@@ -22,7 +22,7 @@ public sealed class HostileInputTests(ITestOutputHelper output)
     [InlineData("wire", 1000)]
     [InlineData("http", 1000)]
     [Trait("Category", LongTest.Category)]
-    public async Task No_input_does_what_no_input_may_do(string name, int inputs)
+    public async Task Fuzz_target_reports_no_finding(string name, int inputs)
     {
         await using var targets = new TargetList();
         var target = await targets.FindAsync(name);
@@ -32,10 +32,10 @@ public sealed class HostileInputTests(ITestOutputHelper output)
         output.WriteLine(report.ToString());
         Assert.True(report.Finding is null, report.ToString());
         Assert.Equal(inputs, report.Inputs);
-        if (target is DoorTarget door)
+        if (target is InboundFilterTarget filter)
         {
             // A filter that accepted nothing would leave nothing to compare, and would pass vacuously.
-            Assert.InRange(door.LetIn, report.Inputs / 100, report.Inputs);
+            Assert.InRange(filter.AdmittedCount, report.Inputs / 100, report.Inputs);
         }
     }
 }

@@ -42,7 +42,7 @@ public sealed class RandomDamageTests(ITestOutputHelper output)
     [Trait("Category", LongTest.Category)]
     public async Task Damage_to_any_stored_file_is_harmless_or_detected()
     {
-        List<Subject> subjects = [.. await EntitySubjectsAsync(), .. await ServerSubjectsAsync()];
+        List<FileSet> subjects = [.. await EntitySubjectsAsync(), .. await ServerSubjectsAsync()];
         var targets = (
             from subject in subjects
             from file in subject.Files.Keys.Where(subject.IsTarget).Order(StringComparer.Ordinal)
@@ -56,7 +56,7 @@ public sealed class RandomDamageTests(ITestOutputHelper output)
             using var directory = new TemporaryDirectory();
             StateFiles.Write(directory.Path, new Dictionary<string, byte[]>(subject.Files) { [file] = bytes });
             var kind = Path.GetExtension(file) is ".seg" or ".chunk" ? $"*{Path.GetExtension(file)}" : Path.GetFileName(file);
-            results.Add((kind, await subject.Judge(directory.Path), $"seed {seed}: {subject.Name}, {file}, {damage}"));
+            results.Add((kind, await subject.Classify(directory.Path), $"seed {seed}: {subject.Name}, {file}, {damage}"));
         }
 
         foreach (var kind in results.GroupBy(static result => result.Kind))
@@ -76,11 +76,11 @@ public sealed class RandomDamageTests(ITestOutputHelper output)
 
     private static bool IsSnapshot(string file) => file.Contains("snapshots", StringComparison.Ordinal);
 
-    private static (byte[] Bytes, string Description) Damage(SeededRandom random, byte[] whole)
+    private static (byte[] Bytes, string Description) Damage(SeededRandom random, byte[] original)
     {
         // Segments end in preallocated zeros, where damage tests little.
-        var used = whole.AsSpan().LastIndexOfAnyExcept((byte)0) + 1;
-        var (bytes, offset) = (whole.ToArray(), random.Next(used > 0 && random.Chance(0.9) ? used : whole.Length));
+        var used = original.AsSpan().LastIndexOfAnyExcept((byte)0) + 1;
+        var (bytes, offset) = (original.ToArray(), random.Next(used > 0 && random.Chance(0.9) ? used : original.Length));
         switch (random.Next(5))
         {
             case 0:
@@ -100,10 +100,10 @@ public sealed class RandomDamageTests(ITestOutputHelper output)
     /// <summary>
     /// Creates entity states after crashes before, during and after a checkpoint, after a graceful stop, and as a backup.
     /// </summary>
-    private static async Task<List<Subject>> EntitySubjectsAsync()
+    private static async Task<List<FileSet>> EntitySubjectsAsync()
     {
         using var replica = new Replica(new StoreLimits(Backlog: 20_000, Cleaning: 1, CleaningFactor: 0));
-        var (subjects, expected) = (new List<Subject>(), new Dictionary<int, string?[]>());
+        var (subjects, expected) = (new List<FileSet>(), new Dictionary<int, string?[]>());
         using (var checkpointer = new Database(replica.File, isReadOnly: false))
         {
             Write(0, 12);
@@ -155,11 +155,11 @@ public sealed class RandomDamageTests(ITestOutputHelper output)
         void AddState(string name)
         {
             var (last, files) = (replica.Applied, StateFiles.Read(replica.Directory.Path));
-            subjects.Add(new(name, files, directory => Task.FromResult(JudgeState(directory, last, expected))));
+            subjects.Add(new(name, files, directory => Task.FromResult(ClassifyState(directory, last, expected))));
         }
     }
 
-    private static Outcome JudgeState(string directory, int last, Dictionary<int, string?[]> expected)
+    private static Outcome ClassifyState(string directory, int last, Dictionary<int, string?[]> expected)
     {
         using var log = new EntityLog();
         var applied = 0;
@@ -212,13 +212,13 @@ public sealed class RandomDamageTests(ITestOutputHelper output)
     }
 
     /// <summary>Creates journals of both kinds, snapshots of real hosts in both stores, and an exported snapshot.</summary>
-    private static async Task<List<Subject>> ServerSubjectsAsync()
+    private static async Task<List<FileSet>> ServerSubjectsAsync()
     {
-        var subjects = new List<Subject>();
+        var subjects = new List<FileSet>();
         foreach (var kind in (JournalKind[])[JournalKind.Segments, JournalKind.Sql])
         {
             using var directory = new TemporaryDirectory();
-            StoredFiles.LayOut(directory.Path, (await StoredFiles.MakeAsync(kind, isStopped: true, writes: 15)).Files);
+            StoredFiles.LayOut(directory.Path, (await StoredFiles.CreateAsync(kind, isStopped: true, writes: 15)).Files);
             var journal = await ExactAsync($"{kind} journal", directory.Path, static root => Task.FromResult(ReadJournal(root)));
             subjects.Add(journal with { IsTarget = static file => !IsSnapshot(file) });
         }
@@ -278,7 +278,7 @@ public sealed class RandomDamageTests(ITestOutputHelper output)
             {
                 var response = await store.Ask(keys.Load(snapshot.Number, reader.Next), TimeSpan.FromMinutes(1));
                 var loaded = response as Akka.Persistence.LoadSnapshotResult ?? throw new InvalidDataException($"{response}");
-                chunks.Add(reader.Take(loaded).ToArray());
+                chunks.Add(reader.Accept(loaded).ToArray());
             }
 
             return Digest(chunks);
@@ -292,7 +292,7 @@ public sealed class RandomDamageTests(ITestOutputHelper output)
     /// <summary>
     /// Creates a file set that, once damaged, must either produce the same result as before or be rejected.
     /// </summary>
-    private static async Task<Subject> ExactAsync(string name, string directory, Func<string, Task<string>> read)
+    private static async Task<FileSet> ExactAsync(string name, string directory, Func<string, Task<string>> read)
     {
         var files = StateFiles.Read(directory);
         var expected = await read(directory);
@@ -313,7 +313,7 @@ public sealed class RandomDamageTests(ITestOutputHelper output)
     private static string Digest(IEnumerable<byte[]> parts) =>
         string.Concat(parts.Select(static part => Convert.ToHexString(SHA256.HashData(part))));
 
-    private sealed record Subject(string Name, Dictionary<string, byte[]> Files, Func<string, Task<Outcome>> Judge)
+    private sealed record FileSet(string Name, Dictionary<string, byte[]> Files, Func<string, Task<Outcome>> Classify)
     {
         public Func<string, bool> IsTarget { get; init; } = static _ => true;
     }

@@ -35,17 +35,17 @@ internal sealed record StoredFiles(
     /// <param name="isStopped">Whether the second incarnation stopped gracefully rather than being killed.</param>
     /// <param name="writes">The number of writes per incarnation.</param>
     /// <param name="largest">The maximum size of a command, in bytes.</param>
-    public static async Task<StoredFiles> MakeAsync(JournalKind journal, bool isStopped, int writes = 40, int largest = 6000)
+    public static async Task<StoredFiles> CreateAsync(JournalKind journal, bool isStopped, int writes = 40, int largest = 6000)
     {
         using var directory = new TemporaryDirectory();
         var settings = new StoredFiles(string.Empty, journal, ImmutableSortedDictionary<string, byte[]>.Empty, [], 0)
             .Settings(directory["data"]);
-        var lives = Enumerable.Range(0, 2)
-            .Select(life => Enumerable.Range(life * writes, writes).Select(write => Write(write, largest)).ToArray()).ToArray();
-        await LiveAsync(settings, lives[0], static () => { });
+        var incarnations = Enumerable.Range(0, 2)
+            .Select(incarnation => Enumerable.Range(incarnation * writes, writes).Select(write => Write(write, largest)).ToArray()).ToArray();
+        await RunIncarnationAsync(settings, incarnations[0], static () => { });
         var files = ImmutableSortedDictionary<string, byte[]>.Empty;
-        await LiveAsync(settings, lives[1], () => files = Take(settings.Directory));
-        files = isStopped ? Take(settings.Directory) : files;
+        await RunIncarnationAsync(settings, incarnations[1], () => files = Capture(settings.Directory));
+        files = isStopped ? Capture(settings.Directory) : files;
 
         // Drop the origin and lock files, so that each fresh layout is not mistaken for a copied directory.
         files = files.RemoveRange(["origin", "lock"]);
@@ -74,7 +74,7 @@ internal sealed record StoredFiles(
     }
 
     /// <summary>Reads all files in the directory except the lock file, which cannot be read while it is held.</summary>
-    public static ImmutableSortedDictionary<string, byte[]> Take(string root) => Directory.GetFiles(Folder(root))
+    public static ImmutableSortedDictionary<string, byte[]> Capture(string root) => Directory.GetFiles(Folder(root))
         .Where(static file => Path.GetFileName(file) != "lock")
         .ToImmutableSortedDictionary(file => Path.GetFileName(file), ReadShared, StringComparer.Ordinal);
 
@@ -101,8 +101,8 @@ internal sealed record StoredFiles(
         return before + part + (number % 10 == 0 ? 0 : 1);
     }
 
-    private static async Task LiveAsync(
-        RaftStorageSettings settings, IEnumerable<ImmutableArray<IJournalEvent>> writes, Action beforeTheEnd)
+    private static async Task RunIncarnationAsync(
+        RaftStorageSettings settings, IEnumerable<ImmutableArray<IJournalEvent>> writes, Action beforeStop)
     {
         using var storage = RaftStorage.Open(settings, Server, Group);
         var config = ConfigurationFactory.ParseString("akka { loglevel = OFF, stdout-loglevel = OFF }")
@@ -117,7 +117,7 @@ internal sealed record StoredFiles(
                 await writer.Ask<JournalSeed.Done>(write, Limit);
             }
 
-            beforeTheEnd();
+            beforeStop();
         }
         finally
         {

@@ -7,25 +7,25 @@ namespace Raft.Tests.Groups;
 /// Tests that every request receives exactly one accurate response, whatever happens to the node while thousands are in
 /// flight.
 /// </summary>
-public sealed class AnswerTests(ITestOutputHelper output) : GroupTest(output, TestTime.Real)
+public sealed class ResponseTests(ITestOutputHelper output) : GroupTest(output, TestTime.Real)
 {
-    private const int Flood = 3000;
+    private const int RequestCount = 3000;
 
     protected override RaftSettings SettingsOf(int number, int size) => base.SettingsOf(number, size) with
     {
-        Intake = new IntakeSettings { MaxCommandsInFlight = 500, MaxCommandsWaiting = 500 },
+        Admission = new AdmissionSettings { MaxCommandsInFlight = 500, MaxCommandsWaiting = 500 },
     };
 
     [Fact]
-    public async Task Every_request_is_answered_once_when_leadership_is_lost()
+    public async Task Every_request_gets_one_response_when_leadership_is_lost()
     {
         StartGroup(3);
         var leader = await Leader();
-        var inquiries = await FloodWith(leader, () => Network.Isolate(leader.Id));
+        var requests = await FloodWith(leader, () => Network.Isolate(leader.Id));
         await LeaderAmong([.. Servers.Where(server => server != leader)]);
         Network.Heal();
-        await Check(inquiries);
-        Assert.Contains(inquiries, static inquiry => inquiry.Answer.Result is LeadershipLost);
+        await Check(requests);
+        Assert.Contains(requests, static request => request.Response.Result is LeadershipLost);
     }
 
     [Theory]
@@ -34,24 +34,24 @@ public sealed class AnswerTests(ITestOutputHelper output) : GroupTest(output, Te
     [InlineData(JournalFault.Reject)]
     [InlineData(JournalFault.Hang)]
     [Trait("Category", LongTest.Category)]
-    public async Task Every_request_is_answered_once_when_the_leaders_journal_breaks(JournalFault fault)
+    public async Task Every_request_gets_one_response_when_the_leaders_journal_fails(JournalFault fault)
     {
         StartGroup(3);
         var leader = await Leader();
-        var inquiries = await FloodWith(leader, () => leader.Journal.Break(fault));
+        var requests = await FloodWith(leader, () => leader.Journal.Break(fault));
         await LeaderAmong([.. Servers.Where(server => server != leader)]);
         leader.Journal.Heal();
-        await Check(inquiries);
+        await Check(requests);
     }
 
     [Fact]
-    public async Task Every_request_is_answered_once_when_the_state_machine_throws()
+    public async Task Every_request_gets_one_response_when_the_state_machine_throws()
     {
         StartGroup(1);
         var leader = await Leader();
-        var inquiries = await FloodWith(
-            leader, () => Send(leader, "throw", new Apply(Bytes("throw")) { EnqueueTimeout = Patience }));
-        await AllAnswered(inquiries);
+        var requests = await FloodWith(
+            leader, () => Send(leader, "throw", new Apply(Bytes("throw")) { EnqueueTimeout = WaitTimeout }));
+        await WaitForAllResponses(requests);
 
         // Once the node's next incarnation has voted for itself (it then throws again), the previous one has sent all its
         // responses.
@@ -61,68 +61,68 @@ public sealed class AnswerTests(ITestOutputHelper output) : GroupTest(output, Te
             Assert.True(leader.Journal.Writes > writes, "the node has not restarted");
             return Task.CompletedTask;
         });
-        Assert.DoesNotContain(inquiries, static inquiry => inquiry.Answers.Length != 1);
-        Assert.Contains(inquiries, static inquiry => inquiry.Answer.Result is StateMachineFailed);
+        Assert.DoesNotContain(requests, static request => request.Responses.Length != 1);
+        Assert.Contains(requests, static request => request.Response.Result is StateMachineFailed);
     }
 
     [Fact]
-    public async Task Every_request_is_answered_once_when_the_node_shuts_down()
+    public async Task Every_request_gets_one_response_when_the_node_shuts_down()
     {
         StartGroup(3);
         var leader = await Leader();
         var shutdown = Task.CompletedTask;
-        var inquiries = await FloodWith(leader, () => shutdown = Ask<ShutdownComplete>(leader, new Shutdown()), isLast: true);
-        await AllAnswered(inquiries);
+        var requests = await FloodWith(leader, () => shutdown = Ask<ShutdownComplete>(leader, new Shutdown()), injectAtEnd: true);
+        await WaitForAllResponses(requests);
         await shutdown;
-        await GoneAsync(leader);
+        await AwaitServerTerminated(leader);
         StartServer(leader.Settings);
-        await Check(inquiries);
+        await Check(requests);
     }
 
     /// <summary>
     /// Sends a flood of commands, linearizable and stale reads, barriers and leader verifications, and injects a fault
     /// halfway through or at the end.
     /// </summary>
-    private async Task<ImmutableArray<Inquiry>> FloodWith(TestServer leader, Action happens, bool isLast = false)
+    private async Task<ImmutableArray<TrackedRequest>> FloodWith(TestServer leader, Action injectFault, bool injectAtEnd = false)
     {
-        var inquiries = ImmutableArray.CreateBuilder<Inquiry>(Flood);
-        for (var number = 0; number < Flood; number++)
+        var requests = ImmutableArray.CreateBuilder<TrackedRequest>(RequestCount);
+        for (var number = 0; number < RequestCount; number++)
         {
-            if (!isLast && number == Flood / 2)
+            if (!injectAtEnd && number == RequestCount / 2)
             {
                 // Inject the fault after the first response, so that there are requests in every stage of the pipeline.
-                await AnswerTo(inquiries[0]);
-                happens();
+                await ResponseTo(requests[0]);
+                injectFault();
             }
 
-            inquiries.Add(Send(leader, $"c{number}", (number % 10) switch
+            requests.Add(Send(leader, $"c{number}", (number % 10) switch
             {
                 7 => new Read(Bytes("all")),
                 8 => new Read(Bytes("all"), ReadConsistency.Stale),
                 9 => number % 20 == 9 ? new VerifyLeader() : new ApplyBarrier(),
-                _ => new Apply(Bytes($"c{number}")) { EnqueueTimeout = number % 2 == 0 ? Patience : null },
+                _ => new Apply(Bytes($"c{number}")) { EnqueueTimeout = number % 2 == 0 ? WaitTimeout : null },
             }));
         }
 
-        if (isLast)
+        if (injectAtEnd)
         {
-            happens();
+            injectFault();
         }
 
-        return inquiries.MoveToImmutable();
+        return requests.MoveToImmutable();
     }
 
-    private Task AllAnswered(ImmutableArray<Inquiry> inquiries) => Eventually(() =>
+    private Task WaitForAllResponses(ImmutableArray<TrackedRequest> requests) => Eventually(() =>
     {
-        Assert.DoesNotContain(inquiries, static inquiry => inquiry.Answers.IsEmpty);
+        Assert.DoesNotContain(requests, static request => request.Responses.IsEmpty);
         return Task.CompletedTask;
     });
 
-    private async Task Check(ImmutableArray<Inquiry> inquiries)
+    private async Task Check(ImmutableArray<TrackedRequest> requests)
     {
-        await AllAnswered(inquiries);
-        var commands = inquiries.Where(static (_, number) => number % 10 < 7).ToArray();
-        await EveryAnswerIsTrue(commands);
-        Assert.DoesNotContain(inquiries, static inquiry => inquiry.Answers.Length != 1);
+        await WaitForAllResponses(requests);
+        var commands = requests.Where(static (_, number) => number % 10 < 7).ToArray();
+        await AssertResponsesMatchState(commands);
+        Assert.DoesNotContain(requests, static request => request.Responses.Length != 1);
     }
 }

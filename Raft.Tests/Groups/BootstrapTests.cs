@@ -6,17 +6,17 @@ namespace Raft.Tests.Groups;
 public sealed class BootstrapTests(ITestOutputHelper output) : MembershipTest(output)
 {
     [Fact]
-    public async Task One_server_that_is_bootstrapped_makes_the_group_and_only_once()
+    public async Task Bootstrapping_one_server_creates_the_group_and_a_second_bootstrap_is_rejected()
     {
         for (var number = 1; number <= 3; number++)
         {
-            await Waiting(number);
+            await StartEmptyAndWait(number);
         }
 
         var bootstrap = new Bootstrap(ConfigurationOf(3));
         Assert.Equal(1, (await Ask<ConfigurationChanged>(this[1], bootstrap)).Index);
         await Apply(await Leader(), "a");
-        await EveryoneApplied("a");
+        await AwaitAllApplied("a");
         foreach (var server in Servers)
         {
             Assert.Contains("already has state", ReasonOf(await Ask<object>(server, bootstrap)), StringComparison.Ordinal);
@@ -28,24 +28,24 @@ public sealed class BootstrapTests(ITestOutputHelper output) : MembershipTest(ou
     {
         for (var number = 1; number <= 3; number++)
         {
-            await Waiting(number);
+            await StartEmptyAndWait(number);
         }
 
         // A server may already have joined the group through another server before it handles its own request.
-        var inquiries = Servers.Select(server => Send(server, string.Empty, new Bootstrap(ConfigurationOf(3)))).ToArray();
-        var answers = await Task.WhenAll(inquiries.Select(AnswerTo));
-        Assert.Contains(answers, static answer => answer is ConfigurationChanged { Index: 1 });
+        var requests = Servers.Select(server => Send(server, string.Empty, new Bootstrap(ConfigurationOf(3)))).ToArray();
+        var responses = await Task.WhenAll(requests.Select(ResponseTo));
+        Assert.Contains(responses, static response => response is ConfigurationChanged { Index: 1 });
         Assert.All(
-            answers.Where(static answer => answer is not ConfigurationChanged),
-            static answer => Assert.Contains("already has state", ReasonOf(answer), StringComparison.Ordinal));
+            responses.Where(static response => response is not ConfigurationChanged),
+            static response => Assert.Contains("already has state", ReasonOf(response), StringComparison.Ordinal));
         await Apply(await Leader(), "a");
-        await EveryoneApplied("a");
+        await AwaitAllApplied("a");
     }
 
     [Fact]
-    public async Task A_nonvoter_bootstraps_nothing_and_waits()
+    public async Task Server_rejects_a_bootstrap_configuration_in_which_it_is_not_a_voter()
     {
-        var server = await Waiting(1);
+        var server = await StartEmptyAndWait(1);
         var configuration = new Configuration(
             [new Server(Id(1), AddressOf(1), Suffrage.Nonvoter), new Server(Id(2), AddressOf(2))]);
         Assert.Contains(
@@ -56,9 +56,9 @@ public sealed class BootstrapTests(ITestOutputHelper output) : MembershipTest(ou
     }
 
     [Fact]
-    public async Task A_journal_that_fails_leaves_the_outcome_open()
+    public async Task Journal_failure_during_bootstrap_has_an_unknown_outcome()
     {
-        var server = await Waiting(1);
+        var server = await StartEmptyAndWait(1);
         server.Journal.Break(JournalFault.Fail);
         var failed = Assert.IsType<StorageFailed>(await Ask<object>(server, new Bootstrap(ConfigurationOf(1))));
         Assert.Equal(Outcome.Unknown, failed.Outcome);
@@ -66,64 +66,64 @@ public sealed class BootstrapTests(ITestOutputHelper output) : MembershipTest(ou
     }
 
     [Fact]
-    public async Task A_pledge_is_given_to_one_coordinator_for_ever_and_only_that_one_may_begin()
+    public async Task Bootstrap_vote_is_permanent_and_only_its_coordinator_may_bootstrap()
     {
         for (var number = 1; number <= 4; number++)
         {
-            await Waiting(number);
+            await StartEmptyAndWait(number);
         }
 
         var configuration = ConfigurationOf(3);
         for (var number = 1; number <= 3; number++)
         {
             Assert.Equal(
-                Id(1), (await Ask<BootstrapPledged>(this[number], new PledgeBootstrap(Id(1), configuration))).Coordinator);
-            Assert.IsType<BootstrapPledged>(await Ask<object>(this[number], new PledgeBootstrap(Id(1), configuration)));
+                Id(1), (await Ask<DiscoveryVoteGranted>(this[number], new DiscoveryVoteRequest(Id(1), configuration))).Coordinator);
+            Assert.IsType<DiscoveryVoteGranted>(await Ask<object>(this[number], new DiscoveryVoteRequest(Id(1), configuration)));
         }
 
         // An overlapping configuration cannot be bootstrapped, even after a shared server restarts.
         var other = new Configuration([.. new[] { 2, 3, 4 }.Select(number => new Server(Id(number), AddressOf(number)))]);
-        Assert.IsType<BootstrapPledged>(await Ask<object>(this[4], new PledgeBootstrap(Id(2), other)));
+        Assert.IsType<DiscoveryVoteGranted>(await Ask<object>(this[4], new DiscoveryVoteRequest(Id(2), other)));
         await StopAsync(this[2]);
-        await Waiting(2);
+        await StartEmptyAndWait(2);
         Assert.Contains(
             "already cast its bootstrap vote for n1",
-            ReasonOf(await Ask<object>(this[2], new PledgeBootstrap(Id(2), other))),
+            ReasonOf(await Ask<object>(this[2], new DiscoveryVoteRequest(Id(2), other))),
             StringComparison.Ordinal);
         Assert.Contains(
             "already cast its bootstrap vote for n1", ReasonOf(await Ask<object>(this[2], new Bootstrap(other))), StringComparison.Ordinal);
         Assert.Contains(
             "is not a voter in it",
-            ReasonOf(await Ask<object>(this[4], new PledgeBootstrap(Id(1), configuration))),
+            ReasonOf(await Ask<object>(this[4], new DiscoveryVoteRequest(Id(1), configuration))),
             StringComparison.Ordinal);
 
         // The coordinator can still bootstrap after a restart.
         await StopAsync(this[1]);
-        await Waiting(1);
+        await StartEmptyAndWait(1);
         Assert.Equal(1, (await Ask<ConfigurationChanged>(this[1], new Bootstrap(configuration))).Index);
         await StopAsync(this[4]);
         await Apply(await Leader(), "a");
-        await EveryoneApplied("a");
+        await AwaitAllApplied("a");
         Assert.Contains(
             "already has state",
-            ReasonOf(await Ask<object>(this[2], new PledgeBootstrap(Id(1), configuration))),
+            ReasonOf(await Ask<object>(this[2], new DiscoveryVoteRequest(Id(1), configuration))),
             StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task A_pledge_counts_when_it_is_on_the_disk()
+    public async Task Bootstrap_vote_is_granted_only_once_it_is_durable()
     {
-        var server = await Waiting(1);
+        var server = await StartEmptyAndWait(1);
         server.Journal.Break(JournalFault.Hang);
-        var pledge = Send(server, "pledge", new PledgeBootstrap(Id(1), ConfigurationOf(3)));
+        var bootstrapVote = Send(server, "pledge", new DiscoveryVoteRequest(Id(1), ConfigurationOf(3)));
         await Eventually(async () => Assert.Equal(Id(1), (await StatusOf(server)).VotedFor));
-        Assert.Empty(pledge.Answers);
+        Assert.Empty(bootstrapVote.Responses);
         server.Journal.Heal();
-        Assert.IsType<BootstrapPledged>(await AnswerTo(pledge));
+        Assert.IsType<DiscoveryVoteGranted>(await ResponseTo(bootstrapVote));
     }
 
     /// <summary>Starts a server and waits until it has recovered from its empty journal.</summary>
-    private async Task<TestServer> Waiting(int number)
+    private async Task<TestServer> StartEmptyAndWait(int number)
     {
         var server = StartEmpty(number);
         await Eventually(async () => Assert.IsType<RaftStatus>(await Ask<object>(server, new GetStatus())));

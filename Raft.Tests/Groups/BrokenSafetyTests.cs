@@ -8,7 +8,7 @@ namespace Raft.Tests.Groups;
 /// </summary>
 public sealed class BrokenSafetyTests(ITestOutputHelper output) : GroupTest(output)
 {
-    public static TheoryData<string, string> Breaks => new()
+    public static TheoryData<string, string> Violations => new()
     {
         { "a committed entry is to be replaced", "tried to replace entry 3" },
         { "a committed entry has another term", "entry 3 with term" },
@@ -17,21 +17,21 @@ public sealed class BrokenSafetyTests(ITestOutputHelper output) : GroupTest(outp
         { "a snapshot of another history", "entry 3 with term" },
     };
 
-    protected override bool ArePeersProven => true;
+    protected override bool ArePeersAuthenticated => true;
 
     [Theory]
-    [MemberData(nameof(Breaks))]
-    public async Task A_server_that_sees_broken_safety_stays_out_until_an_operator_decides(string what, string reason)
+    [MemberData(nameof(Violations))]
+    public async Task Server_that_detects_a_safety_violation_stays_excluded_until_an_operator_readmits_it(string violation, string reason)
     {
         StartGroup(3);
         await Apply(await Leader(), "a");
-        await EveryoneApplied("a");
+        await AwaitAllApplied("a");
         var leader = await Leader();
         var server = Servers.First(other => other != leader);
         await Eventually(async () => Assert.Equal(3, (await StatusOf(server)).CommitIndex));
 
-        await BreakAsync(server, leader, what);
-        await StaysOut(server, reason);
+        await InjectViolationAsync(server, leader, violation);
+        await AssertExcluded(server, reason);
         Network.Heal();
         Assert.Equal("a", Assert.Single(server.Applied));
         await Apply(await LeaderAmong([.. Servers.Where(other => other != server)]), "b");
@@ -39,25 +39,25 @@ public sealed class BrokenSafetyTests(ITestOutputHelper output) : GroupTest(outp
         // The restart loses the commit index, but the exclusion is durable.
         await StopAsync(server);
         server = StartServer(server.Settings);
-        await StaysOut(server, reason);
-        var silent = CreateTestProbe();
-        TellNode(server, new RequestVote(await HeaderTo(server, Id(7), 99), 99, 99, LeadershipTransfer: true), silent);
-        await StaysOut(server, reason);
-        Assert.Empty(silent.Messages);
+        await AssertExcluded(server, reason);
+        var candidate = CreateTestProbe();
+        TellNode(server, new RequestVote(await HeaderTo(server, Id(7), 99), 99, 99, LeadershipTransfer: true), candidate);
+        await AssertExcluded(server, reason);
+        Assert.Empty(candidate.Messages);
 
         await StopAsync(server);
         await Append(server, new SafetyRestored());
         StartServer(server.Settings);
-        await EveryoneApplied("a", "b");
+        await AwaitAllApplied("a", "b");
     }
 
     [Fact]
-    public async Task A_leader_that_is_excluded_while_it_hands_over_still_shuts_down()
+    public async Task Leader_that_is_excluded_during_its_leadership_transfer_still_shuts_down()
     {
         StartGroup(3);
         var leader = await Leader();
         await Apply(leader, "a");
-        await EveryoneApplied("a");
+        await AwaitAllApplied("a");
         var rival = await HeaderTo(leader, Servers.First(other => other != leader).Id, (await StatusOf(leader)).Term);
         Network.Drop(message =>
         {
@@ -73,32 +73,32 @@ public sealed class BrokenSafetyTests(ITestOutputHelper output) : GroupTest(outp
     }
 
     [Fact]
-    public async Task A_server_that_sees_broken_safety_stays_out_even_if_its_journal_fails_to_record_it()
+    public async Task Server_stays_excluded_even_if_its_journal_fails_to_record_the_safety_violation()
     {
         StartGroup(3);
         await Apply(await Leader(), "a");
-        await EveryoneApplied("a");
+        await AwaitAllApplied("a");
         var leader = await Leader();
         var server = Servers.First(other => other != leader);
         await Eventually(async () => Assert.Equal(3, (await StatusOf(server)).CommitIndex));
         server.Journal.Break(JournalFault.Fail);
 
-        await BreakAsync(server, leader, "a second leader in one term");
+        await InjectViolationAsync(server, leader, "a second leader in one term");
         await Eventually(async () => Assert.IsType<Unavailable>(await Ask<object>(server, new GetStatus())));
         server.Journal.Heal();
 
-        await StaysOut(server, "claims to be the leader of term");
+        await AssertExcluded(server, "claims to be the leader of term");
         await StopAsync(server);
         server = StartServer(server.Settings);
-        await StaysOut(server, "claims to be the leader of term");
+        await AssertExcluded(server, "claims to be the leader of term");
     }
 
-    private async Task BreakAsync(TestServer server, TestServer leader, string what)
+    private async Task InjectViolationAsync(TestServer server, TestServer leader, string violation)
     {
         var term = (await StatusOf(server)).Term;
         var later = await HeaderTo(server, leader.Id, term + 1);
         var other = await HeaderTo(server, Servers.Single(third => third != server && third != leader).Id, term);
-        IPeerMessage message = what switch
+        IPeerMessage message = violation switch
         {
             "a committed entry is to be replaced" => new AppendEntries(
                 later, 1, 2, term, [new LogEntry(3, term + 1, EntryKind.Noop, EncodedPayload.None, default, 0)], 3),
@@ -107,7 +107,7 @@ public sealed class BrokenSafetyTests(ITestOutputHelper output) : GroupTest(outp
                 later, 1, new SnapshotDescriptor(3, term + 1, ConfigurationOf(3), 1, 10, 0), 0, new byte[5]),
             _ => new Heartbeat(other, 1),
         };
-        if (what.EndsWith("silent", StringComparison.Ordinal))
+        if (violation.EndsWith("silent", StringComparison.Ordinal))
         {
             Network.Isolate(server.Id);
             await Eventually(async () => Assert.Equal(default, (await StatusOf(server)).LeaderId));
@@ -116,7 +116,7 @@ public sealed class BrokenSafetyTests(ITestOutputHelper output) : GroupTest(outp
         TellNode(server, message, CreateTestProbe());
     }
 
-    private Task StaysOut(TestServer server, string reason) => Eventually(async () =>
+    private Task AssertExcluded(TestServer server, string reason) => Eventually(async () =>
     {
         var status = Assert.IsType<RaftStatus>(await Ask<object>(server, new GetStatus()));
         Assert.Contains("the group's safety is broken", status.NotServing, StringComparison.Ordinal);

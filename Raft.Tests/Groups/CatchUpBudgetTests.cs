@@ -14,7 +14,7 @@ public sealed class CatchUpBudgetTests(ITestOutputHelper output) : MembershipTes
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task A_new_server_gets_a_megabyte_in_five_seconds(bool asSnapshot)
+    public async Task Catch_up_of_a_new_server_is_limited_to_the_configured_byte_rate(bool asSnapshot)
     {
         await StartFirst();
         for (var count = 0; count < 50; count++)
@@ -29,9 +29,9 @@ public sealed class CatchUpBudgetTests(ITestOutputHelper output) : MembershipTes
         }
 
         StartEmpty(2);
-        var began = Now;
+        var startedAt = Now;
         await Change(new AddVoter(Id(2), AddressOf(2)));
 
-        Assert.InRange((Now - began).TotalSeconds, 4.5, 7);
+        Assert.InRange((Now - startedAt).TotalSeconds, 4.5, 7);
     }
 }

@@ -12,7 +12,7 @@ namespace Raft.Tests.Groups;
 /// </summary>
 public sealed class CommandVersionTests(ITestOutputHelper output) : MembershipTest(output)
 {
-    private readonly ConcurrentDictionary<ServerId, int> _software = [];
+    private readonly ConcurrentDictionary<ServerId, int> _supportedVersions = [];
     private readonly ConcurrentDictionary<ServerId, bool> _broken = [];
 
     protected override RaftSettings SettingsOf(int number, int size) => base.SettingsOf(number, size) with
@@ -22,13 +22,13 @@ public sealed class CommandVersionTests(ITestOutputHelper output) : MembershipTe
 
     protected override IStateMachine StateMachineOf(
         ServerId server, ConcurrentQueue<string> applied) => new VersionedStateMachine(
-        applied, _software.GetValueOrDefault(server), _broken.ContainsKey(server));
+        applied, _supportedVersions.GetValueOrDefault(server), _broken.ContainsKey(server));
 
     [Fact]
-    public async Task The_version_is_raised_with_the_last_server_and_tells_a_command_what_it_means()
+    public async Task Version_is_raised_when_the_last_server_is_upgraded_and_is_passed_with_each_command()
     {
-        SetSoftware(1, 2, 3);
-        SetSoftware(0, 1);
+        SetSupportedVersion(1, 2, 3);
+        SetSupportedVersion(0, 1);
         StartGroup(3);
         await Apply(await Leader(), "a");
         var refused = Assert.IsType<Unavailable>(await Ask<object>(await Leader(), NewCommand(1, "too early")));
@@ -39,32 +39,32 @@ public sealed class CommandVersionTests(ITestOutputHelper output) : MembershipTe
             StringComparison.Ordinal);
 
         await RestartAs(1, software: 2);
-        await EveryoneIsAt(1);
+        await WaitForVersion(1);
         await Eventually(async () => Assert.IsType<Applied>(await Ask<object>(await Leader(), NewCommand(1, "b"))));
         Assert.IsType<Unavailable>(await Ask<object>(await Leader(), NewCommand(2, "too early")));
         await RestartAs(2, software: 2);
         await RestartAs(3, software: 2);
-        await EveryoneIsAt(2);
+        await WaitForVersion(2);
         await Apply(await Leader(), "c");
-        await EveryoneApplied("a v0", "b v1", "c v2");
+        await AwaitAllApplied("a v0", "b v1", "c v2");
         Assert.Equal([2, 2, 2], (await Members(await Leader())).Select(static member => member.StateMachineVersion));
 
         // Old entries keep their version when the log is replayed.
         await RestartAs(3, software: 2);
-        await EveryoneApplied("a v0", "b v1", "c v2");
+        await AwaitAllApplied("a v0", "b v1", "c v2");
     }
 
     [Fact]
-    public async Task A_member_that_is_down_or_does_not_vote_holds_the_version_back()
+    public async Task Stopped_nonvoter_prevents_raising_the_version_until_it_is_removed()
     {
-        SetSoftware(1, 1, 2, 3);
+        SetSupportedVersion(1, 1, 2, 3);
         await StartFirst();
-        await EveryoneIsAt(1);
+        await WaitForVersion(1);
         StartEmpty(2);
         await Change(new AddVoter(Id(2), AddressOf(2)));
         StartEmpty(3);
         await Change(new AddNonvoter(Id(3), AddressOf(3)));
-        await EveryoneKnows("n1 n2 n3?");
+        await AwaitCommittedMembers("n1 n2 n3?");
         await StopAsync(this[3]);
         await RestartAs(1, software: 2);
         await RestartAs(2, software: 2);
@@ -76,108 +76,108 @@ public sealed class CommandVersionTests(ITestOutputHelper output) : MembershipTe
         Assert.Equal(1, (await ConfigurationAt(leader)).Configuration.StateMachineVersion);
 
         await Change(new RemoveServer(Id(3)));
-        await EveryoneIsAt(2);
+        await WaitForVersion(2);
     }
 
     [Fact]
-    public async Task A_server_that_goes_back_applies_nothing_serves_nobody_and_confirms()
+    public async Task Downgraded_server_acknowledges_entries_but_neither_applies_them_nor_serves_clients()
     {
-        SetSoftware(1, 1, 2, 3);
+        SetSupportedVersion(1, 1, 2, 3);
         StartGroup(3);
-        await EveryoneIsAt(1);
+        await WaitForVersion(1);
         await Apply(await Leader(), "a");
-        await EveryoneApplied("a v1");
-        var back = Other(await Leader());
-        await Logs<Error>(
+        await AwaitAllApplied("a v1");
+        var downgraded = Other(await Leader());
+        await ExpectLogLines<Error>(
             1,
             "cannot apply entries or serve clients: the group's command version is 1, but this server's state machine "
                 + "supports version 0",
-            () => RestartAs(NumberOf(back.Id), software: 0));
-        back = this[NumberOf(back.Id)];
-        var leader = await LeaderAmong([.. Servers.Where(server => server != back)]);
+            () => RestartAs(NumberOf(downgraded.Id), software: 0));
+        downgraded = this[NumberOf(downgraded.Id)];
+        var leader = await LeaderAmong([.. Servers.Where(server => server != downgraded)]);
         await Apply(leader, "b");
-        await Eventually(async () => Assert.Equal((await StatusOf(leader)).CommitIndex, (await StatusOf(back)).CommitIndex));
-        Assert.Empty(back.Applied);
-        Assert.Contains("command version is 1", (await StatusOf(back)).NotServing, StringComparison.Ordinal);
-        Assert.IsType<Unavailable>(await Ask<object>(back, new Read(Bytes("?"), ReadConsistency.Stale)));
-        Assert.IsType<Unavailable>(await Ask<object>(back, new Read(Bytes("?"), ReadConsistency.Follower)));
+        await Eventually(async () => Assert.Equal((await StatusOf(leader)).CommitIndex, (await StatusOf(downgraded)).CommitIndex));
+        Assert.Empty(downgraded.Applied);
+        Assert.Contains("command version is 1", (await StatusOf(downgraded)).NotServing, StringComparison.Ordinal);
+        Assert.IsType<Unavailable>(await Ask<object>(downgraded, new Read(Bytes("?"), ReadConsistency.Stale)));
+        Assert.IsType<Unavailable>(await Ask<object>(downgraded, new Read(Bytes("?"), ReadConsistency.Follower)));
         await Eventually(
             async () => Assert.Contains(
                 "command version is 1",
-                (await Members(leader)).Single(member => member.ServerId == back.Id).NotServing,
+                (await Members(leader)).Single(member => member.ServerId == downgraded.Id).NotServing,
                 StringComparison.Ordinal));
 
         // Its log still counts toward the quorum, so the group commits with another server down.
-        await StopAsync(Other(leader, back));
+        await StopAsync(Other(leader, downgraded));
         await Apply(leader, "c");
-        await RestartAs(NumberOf(back.Id), software: 1);
+        await RestartAs(NumberOf(downgraded.Id), software: 1);
         await Eventually(() =>
         {
-            Assert.Equal(["a v1", "b v1", "c v1"], this[NumberOf(back.Id)].Applied.AsEnumerable());
+            Assert.Equal(["a v1", "b v1", "c v1"], this[NumberOf(downgraded.Id)].Applied.AsEnumerable());
             return Task.CompletedTask;
         });
     }
 
     [Fact]
-    public async Task A_snapshot_of_a_version_is_stored_and_not_shown_to_a_state_machine_that_does_not_support_it()
+    public async Task Snapshot_of_an_unsupported_version_is_stored_but_restored_only_after_an_upgrade()
     {
-        SetSoftware(1, 1, 2, 3);
+        SetSupportedVersion(1, 1, 2, 3);
         StartGroup(3);
-        await EveryoneIsAt(1);
+        await WaitForVersion(1);
         var leader = await Leader();
-        var back = Other(leader);
+        var downgraded = Other(leader);
         await Apply(leader, "a");
-        await StopAsync(back);
+        await StopAsync(downgraded);
         for (var i = 0; i < 5; i++)
         {
             await Apply(leader, $"{i}");
         }
 
         Assert.IsType<SnapshotTaken>(await Ask<object>(leader, new TakeSnapshot()));
-        _software[back.Id] = 0;
-        back = StartServer(back.Settings);
-        await Eventually(async () => Assert.InRange((await StatusOf(back)).Snapshot.Index, 1, long.MaxValue));
+        _supportedVersions[downgraded.Id] = 0;
+        downgraded = StartServer(downgraded.Settings);
+        await Eventually(async () => Assert.InRange((await StatusOf(downgraded)).Snapshot.Index, 1, long.MaxValue));
         await Apply(leader, "after");
-        await Eventually(async () => Assert.Equal((await StatusOf(leader)).CommitIndex, (await StatusOf(back)).CommitIndex));
-        Assert.Empty(back.Applied);
-        Assert.NotNull((await StatusOf(back)).NotServing);
+        await Eventually(async () => Assert.Equal((await StatusOf(leader)).CommitIndex, (await StatusOf(downgraded)).CommitIndex));
+        Assert.Empty(downgraded.Applied);
+        Assert.NotNull((await StatusOf(downgraded)).NotServing);
 
-        await RestartAs(NumberOf(back.Id), software: 1);
+        await RestartAs(NumberOf(downgraded.Id), software: 1);
         await Eventually(async () =>
         {
             var read = Assert.IsType<ReadResult>(
-                await Ask<object>(this[NumberOf(back.Id)], new Read(Bytes("?"), ReadConsistency.Stale)));
+                await Ask<object>(this[NumberOf(downgraded.Id)], new Read(Bytes("?"), ReadConsistency.Stale)));
             Assert.Equal("a,0,1,2,3,4,after", Text(read.Result));
         });
-        Assert.Equal("after v1", this[NumberOf(back.Id)].Applied[^1]);
+        Assert.Equal("after v1", this[NumberOf(downgraded.Id)].Applied[^1]);
     }
 
     [Fact]
-    public async Task A_new_server_that_does_not_support_the_version_stays_a_nonvoter_and_the_reason_is_seen()
+    public async Task New_server_that_does_not_support_the_version_stays_a_nonvoter_with_a_reported_reason()
     {
-        SetSoftware(1, 1);
+        SetSupportedVersion(1, 1);
         var first = await StartFirst();
-        await EveryoneIsAt(1);
+        await WaitForVersion(1);
         await Apply(first, "a");
         StartEmpty(2);
-        var asked = Send(first, string.Empty, new AddVoter(Id(2), AddressOf(2)));
+        var addVoter = Send(first, string.Empty, new AddVoter(Id(2), AddressOf(2)));
         await Eventually(async () => Assert.Contains(
-            "version", (await Members(first)).Single(member => member.ServerId == Id(2)).WaitsToVote, StringComparison.Ordinal));
+            "version", (await Members(first)).Single(member => member.ServerId == Id(2)).PendingPromotionReason, StringComparison.Ordinal));
         Assert.Equal([Id(1)], (await ConfigurationAt(first)).Configuration.Voters.AsEnumerable());
         Assert.Empty(this[2].Applied);
 
         await RestartAs(2, software: 1);
-        Assert.IsType<ConfigurationChanged>(await AnswerTo(asked));
-        await EveryoneApplied("a v1");
+        Assert.IsType<ConfigurationChanged>(await ResponseTo(addVoter));
+        await AwaitAllApplied("a v1");
     }
 
     /// <summary>Its vote would count toward a majority that cannot apply what it commits.</summary>
     [Fact]
-    public async Task A_server_without_a_state_is_not_promoted_and_the_reason_is_seen()
+    public async Task Server_that_cannot_restore_the_snapshot_is_not_promoted_and_the_reason_is_reported()
     {
-        SetSoftware(1, 1, 2);
+        SetSupportedVersion(1, 1, 2);
         var first = await StartFirst();
-        await EveryoneIsAt(1);
+        await WaitForVersion(1);
         for (var i = 0; i < 5; i++)
         {
             await Apply(first, $"{i}");
@@ -195,7 +195,7 @@ public sealed class CommandVersionTests(ITestOutputHelper output) : MembershipTe
     }
 
     [Fact]
-    public async Task A_server_that_does_not_read_a_type_in_the_log_is_not_promoted()
+    public async Task Server_that_cannot_deserialize_a_type_in_the_log_is_not_promoted()
     {
         var codec = new PayloadCodec([typeof(Note)]);
         StartServer(SettingsOf(1, 1) with { InitialConfiguration = Configuration.Empty }, codec);
@@ -213,11 +213,11 @@ public sealed class CommandVersionTests(ITestOutputHelper output) : MembershipTe
 
     private static Apply NewCommand(int minimumVersion, string text) => new(Bytes(text)) { MinimumVersion = minimumVersion };
 
-    private void SetSoftware(int version, params int[] servers)
+    private void SetSupportedVersion(int version, params int[] servers)
     {
         foreach (var server in servers)
         {
-            _software[Id(server)] = version;
+            _supportedVersions[Id(server)] = version;
         }
     }
 
@@ -225,13 +225,13 @@ public sealed class CommandVersionTests(ITestOutputHelper output) : MembershipTe
     {
         var settings = this[number].Settings;
         await StopAsync(this[number]);
-        _software[Id(number)] = software;
+        _supportedVersions[Id(number)] = software;
         StartServer(settings);
     }
 
     private async Task<IReadOnlyList<MemberStatus>> Members(TestServer leader) => (await ConfigurationAt(leader)).Members;
 
-    private Task EveryoneIsAt(int version) => Eventually(async () =>
+    private Task WaitForVersion(int version) => Eventually(async () =>
     {
         foreach (var server in Servers)
         {

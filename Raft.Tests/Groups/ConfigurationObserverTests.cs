@@ -12,7 +12,7 @@ public sealed class ConfigurationObserverTests(ITestOutputHelper output) : Membe
     protected override IStateMachine StateMachineOf(ServerId server, ConcurrentQueue<string> applied) => new Observer(applied);
 
     [Fact]
-    public async Task Each_configuration_comes_in_its_place_on_every_server()
+    public async Task Every_state_machine_observes_each_configuration_in_log_order()
     {
         await StartFirst();
         await Apply(await Leader(), "a");
@@ -20,12 +20,12 @@ public sealed class ConfigurationObserverTests(ITestOutputHelper output) : Membe
         await Change(new AddVoter(Id(2), AddressOf(2)));
         await Apply(await Leader(), "b");
         await Change(new DemoteVoter(Id(2)));
-        await EveryoneApplied("[n1]", "a", "[n1 n2?]", "[n1 n2]", "b", "[n1 n2?]");
+        await AwaitAllApplied("[n1]", "a", "[n1 n2?]", "[n1 n2]", "b", "[n1 n2?]");
 
         // The order is the same when the log is replayed.
         await StopAsync(this[1]);
         StartEmpty(1);
-        await EveryoneApplied("[n1]", "a", "[n1 n2?]", "[n1 n2]", "b", "[n1 n2?]");
+        await AwaitAllApplied("[n1]", "a", "[n1 n2?]", "[n1 n2]", "b", "[n1 n2?]");
     }
 
     private sealed class Observer(ConcurrentQueue<string> applied) : IStateMachine, IConfigurationObserver

@@ -10,7 +10,7 @@ public sealed class CrashTests(ITestOutputHelper output) : GroupTest(output, Tes
 {
     [Fact]
     [Trait("Category", LongTest.Category)]
-    public async Task Each_server_killed_in_turn_under_load_loses_nothing_acknowledged()
+    public async Task Killing_each_server_in_turn_under_load_loses_no_acknowledged_command()
     {
         StartGroup(3);
         await Leader();
@@ -18,46 +18,46 @@ public sealed class CrashTests(ITestOutputHelper output) : GroupTest(output, Tes
         for (var round = 0; round < 9; round++)
         {
             var server = this[(round % 3) + 1];
-            await Progress(load);
+            await WaitForProgress(load);
             await StopAsync(server);
-            await Progress(load);
+            await WaitForProgress(load);
             StartServer(server.Settings);
         }
 
-        await EveryAnswerIsTrue(await load.StopAsync());
+        await AssertResponsesMatchState(await load.StopAsync());
     }
 
     [Fact]
     [Trait("Category", LongTest.Category)]
-    public async Task The_leader_killed_again_and_again_under_load_loses_nothing_acknowledged()
+    public async Task Killing_the_leader_repeatedly_under_load_loses_no_acknowledged_command()
     {
         StartGroup(5);
         var load = StartLoad();
         for (var round = 0; round < 4; round++)
         {
             var leader = await Leader();
-            await Progress(load);
+            await WaitForProgress(load);
             await StopAsync(leader);
-            await Progress(load);
+            await WaitForProgress(load);
             StartServer(leader.Settings);
         }
 
-        await EveryAnswerIsTrue(await load.StopAsync());
+        await AssertResponsesMatchState(await load.StopAsync());
     }
 
     [Fact]
-    public async Task All_servers_killed_at_once_under_load_lose_nothing_acknowledged()
+    public async Task Killing_all_servers_at_once_under_load_loses_no_acknowledged_command()
     {
         StartGroup(3);
         var load = StartLoad();
         for (var round = 0; round < 3; round++)
         {
-            await Progress(load);
+            await WaitForProgress(load);
             var all = Servers;
             await Task.WhenAll(all.Select(KillAndRestart));
         }
 
-        await EveryAnswerIsTrue(await load.StopAsync());
+        await AssertResponsesMatchState(await load.StopAsync());
 
         Task KillAndRestart(TestServer server)
         {
@@ -67,7 +67,7 @@ public sealed class CrashTests(ITestOutputHelper output) : GroupTest(output, Tes
     }
 
     [Fact]
-    public async Task Journals_that_break_in_turn_under_load_lose_nothing_acknowledged()
+    public async Task Failing_each_journal_in_turn_under_load_loses_no_acknowledged_command()
     {
         StartGroup(3);
         await Leader();
@@ -76,26 +76,26 @@ public sealed class CrashTests(ITestOutputHelper output) : GroupTest(output, Tes
         for (var round = 0; round < 8; round++)
         {
             var journal = this[(round % 3) + 1].Journal;
-            await Progress(load);
+            await WaitForProgress(load);
             journal.Break(faults[round % faults.Length]);
-            await Progress(load);
+            await WaitForProgress(load);
             journal.Heal();
         }
 
-        var inquiries = await load.StopAsync();
-        await EveryAnswerIsTrue(inquiries);
-        Assert.DoesNotContain(inquiries, static inquiry => inquiry.Answers.Length != 1);
+        var requests = await load.StopAsync();
+        await AssertResponsesMatchState(requests);
+        Assert.DoesNotContain(requests, static request => request.Responses.Length != 1);
     }
 
     private async Task Restart(TestServer server)
     {
-        await EndOf(server.Supervisor);
-        server.SetGone();
+        await AwaitActorTerminated(server.Supervisor);
+        server.SetTerminated();
         StartServer(server.Settings);
     }
 
     /// <summary>Waits until 50 more commands have been acknowledged, by any leader.</summary>
-    private Task Progress(TestLoad load)
+    private Task WaitForProgress(TestLoad load)
     {
         var before = load.Acknowledged;
         return Eventually(() =>

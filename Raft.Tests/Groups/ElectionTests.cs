@@ -20,7 +20,7 @@ public sealed partial class ElectionTests(ITestOutputHelper output) : GroupTest(
     };
 
     [Fact]
-    public async Task A_follower_of_a_live_leader_refuses_its_vote_and_does_not_take_up_the_term()
+    public async Task Servers_with_a_live_leader_deny_votes_and_pre_votes_without_adopting_the_term()
     {
         // Long enough that pauses on a busy machine do not make the leader appear dead.
         _heartbeatTimeout = TimeSpan.FromSeconds(3);
@@ -48,7 +48,7 @@ public sealed partial class ElectionTests(ITestOutputHelper output) : GroupTest(
     }
 
     [Fact]
-    public async Task A_later_term_in_an_answer_ends_leadership_and_its_actors()
+    public async Task Leader_steps_down_and_stops_its_child_actors_on_a_higher_term_in_a_response()
     {
         StartGroup(3);
         var leader = await Leader();
@@ -76,19 +76,19 @@ public sealed partial class ElectionTests(ITestOutputHelper output) : GroupTest(
         // The current leader has its own actors for each follower, whose names contain the term and a random token.
         await Eventually(async () =>
         {
-            var now = await Leader();
-            var (newTerm, names) = ((await StatusOf(now)).Term, ActorsOf(now));
+            var currentLeader = await Leader();
+            var (newTerm, names) = ((await StatusOf(currentLeader)).Term, ActorsOf(currentLeader));
             Assert.Equal(
-                Servers.Where(server => server != now)
+                Servers.Where(server => server != currentLeader)
                     .SelectMany(server => new[] { $"heartbeat-{server.Id}-{newTerm}", $"replicator-{server.Id}-{newTerm}" })
                     .Order(StringComparer.Ordinal),
                 names.Select(static name => Secret().Replace(name, "-")));
-            Assert.All(Servers.Where(server => server != now), server => Assert.Empty(ActorsOf(server)));
+            Assert.All(Servers.Where(server => server != currentLeader), server => Assert.Empty(ActorsOf(server)));
         });
     }
 
     [Fact]
-    public async Task Idle_followers_learn_of_a_commit_by_the_commit_timeout_and_not_by_luck()
+    public async Task Idle_followers_learn_of_a_commit_through_the_commit_timeout()
     {
         // With such slow heartbeats and no second command, only the commit timeout can deliver the commit index in time.
         _heartbeatTimeout = TimeSpan.FromSeconds(8);
@@ -99,7 +99,7 @@ public sealed partial class ElectionTests(ITestOutputHelper output) : GroupTest(
             await Task.WhenAll(Servers.Select(StatusOf)), static status => Assert.Equal(2, status.CommitIndex)));
         var started = Now;
         await Apply(leader, "a");
-        await EveryoneApplied("a");
+        await AwaitAllApplied("a");
         Assert.InRange(Now - started, TimeSpan.Zero, leader.Settings.Replication.ResponseTimeout / 2);
         var index = (await StatusOf(leader)).CommitIndex;
         foreach (var server in Servers)
@@ -114,7 +114,7 @@ public sealed partial class ElectionTests(ITestOutputHelper output) : GroupTest(
         StartGroup(3);
         var leader = await Leader();
         var applied = await Apply(leader, "a");
-        await EveryoneApplied("a");
+        await AwaitAllApplied("a");
         await Eventually(async () =>
         {
             var status = await StatusOf(leader);
@@ -132,7 +132,7 @@ public sealed partial class ElectionTests(ITestOutputHelper output) : GroupTest(
             Assert.All(status.Followers, follower =>
             {
                 Assert.Equal((applied.Index, applied.Index + 1), (follower.MatchIndex, follower.NextIndex));
-                Assert.InRange(follower.LastContact!.Value, TimeSpan.Zero, Patience);
+                Assert.InRange(follower.LastContact!.Value, TimeSpan.Zero, WaitTimeout);
             });
         });
         foreach (var follower in Servers.Where(server => server != leader))
@@ -142,7 +142,7 @@ public sealed partial class ElectionTests(ITestOutputHelper output) : GroupTest(
                 (RaftRole.Follower, leader.Id, $"akka.test://raft@{leader.Id}:1"),
                 (status.Role, status.LeaderId, status.LeaderAddress));
             Assert.Equal((applied.Term, applied.Index), (status.Term, status.LastLogIndex));
-            Assert.InRange(status.LastLeaderContact!.Value, TimeSpan.Zero, Patience);
+            Assert.InRange(status.LastLeaderContact!.Value, TimeSpan.Zero, WaitTimeout);
             Assert.Empty(status.Followers);
             Assert.Equal(
                 new LeaderInfo(applied.Term, leader.Id, $"akka.test://raft@{leader.Id}:1"),

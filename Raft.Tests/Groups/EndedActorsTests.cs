@@ -4,24 +4,24 @@ using Raft.Tests.Infrastructure;
 namespace Raft.Tests.Groups;
 
 /// <summary>Tests a server whose essential actors were stopped by other code in its process.</summary>
-public sealed class EndedActorsTests(ITestOutputHelper output) : GroupTest(output)
+public sealed class StoppedActorsTests(ITestOutputHelper output) : GroupTest(output)
 {
     /// <summary>
     /// A write sent to a stopped journal actor neither completes nor fails, so the node would wait forever.
     /// </summary>
     [Fact]
-    public async Task A_server_whose_journal_was_stopped_says_that_only_a_restart_of_the_process_helps()
+    public async Task Server_whose_journal_actor_was_stopped_reports_that_the_process_must_restart()
     {
         StartGroup(3);
         var leader = await Leader();
         await Apply(leader, "a");
-        await EveryoneApplied("a");
+        await AwaitAllApplied("a");
         Sys.Stop(Akka.Persistence.Persistence.Instance.Apply(Sys).JournalFor(leader.Settings.Journal.Plugin));
         await Eventually(async () =>
         {
-            var answer = Assert.IsType<Unavailable>(await Ask<object>(leader, new GetStatus()));
-            Assert.True(answer.OnlyRestartHelps);
-            Assert.Contains("only a process restart", answer.Reason, StringComparison.Ordinal);
+            var response = Assert.IsType<Unavailable>(await Ask<object>(leader, new GetStatus()));
+            Assert.True(response.OnlyRestartHelps);
+            Assert.Contains("only a process restart", response.Reason, StringComparison.Ordinal);
         });
         var others = Servers.Where(server => server != leader).ToArray();
         await Apply(await LeaderAmong(others), "b");
@@ -30,7 +30,7 @@ public sealed class EndedActorsTests(ITestOutputHelper output) : GroupTest(outpu
     }
 
     [Fact]
-    public async Task A_server_whose_state_machine_was_stopped_makes_another()
+    public async Task Server_whose_state_machine_actor_was_stopped_creates_a_new_one()
     {
         StartGroup(1);
         var server = await Leader();

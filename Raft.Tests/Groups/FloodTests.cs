@@ -19,57 +19,57 @@ public sealed class FloodTests(ITestOutputHelper output) : GroupTest(output, Tes
 
     protected override RaftSettings SettingsOf(int number, int size) => base.SettingsOf(number, size) with
     {
-        Intake = new IntakeSettings { MaxCommandsInFlight = 2000, MaxBytesInFlight = 1024 * 1024, MaxBytesWaiting = 1024 * 1024 },
+        Admission = new AdmissionSettings { MaxCommandsInFlight = 2000, MaxBytesInFlight = 1024 * 1024, MaxBytesWaiting = 1024 * 1024 },
     };
 
     [Fact]
-    public async Task Each_command_of_a_flood_is_answered_and_another_sender_gets_its_share()
+    public async Task Every_command_of_a_flood_gets_a_response_and_another_sender_is_not_starved()
     {
         StartGroup(3);
         var leader = await Leader();
         leader.Journal.WriteTime = DiskTime;
         var before = GC.GetTotalMemory(forceFullCollection: true);
-        var counting = new ConcurrentDictionary<Type, int>();
-        var flood = Sys.ActorOf(Props.Create(() => new Counter(counting)), "flood");
+        var responseCounts = new ConcurrentDictionary<Type, int>();
+        var flood = Sys.ActorOf(Props.Create(() => new Counter(responseCounts)), "flood");
         var term = (await StatusOf(leader)).Term;
         using var watching = new CancellationTokenSource();
         var longest = LongestSilenceAsync(leader, watching.Token);
-        var node = await Sys.ActorSelection(leader.Supervisor.Path / RaftSupervisor.NodeName).ResolveOne(Patience);
-        var most = 0;
+        var node = await Sys.ActorSelection(leader.Supervisor.Path / RaftSupervisor.NodeName).ResolveOne(WaitTimeout);
+        var peakMailboxSize = 0;
         for (var number = 0; number < Commands; number++)
         {
             // Allocate a separate buffer per command, so that every queued command counts toward memory.
             leader.Supervisor.Tell(new Apply(new byte[1024]), flood);
-            most = Math.Max(most, Math.Max(WaitingAt(leader.Supervisor), WaitingAt(node)));
+            peakMailboxSize = Math.Max(peakMailboxSize, Math.Max(MailboxSizeOf(leader.Supervisor), MailboxSizeOf(node)));
         }
 
         // Another sender is rejected only occasionally, during and after the flood.
         var other = Sys.ActorOf(Props.Create(() => new Writer(leader.Supervisor)), "other");
-        var taken = await other.Ask<Written>(new Write(50), Patience * 3);
+        var written = await other.Ask<Written>(new Write(50), WaitTimeout * 3);
         await Eventually(() =>
         {
-            Assert.Equal(Commands, counting.Values.Sum());
+            Assert.Equal(Commands, responseCounts.Values.Sum());
             return Task.CompletedTask;
         });
         Output.WriteLine(
-            $"{string.Join(", ", counting.Select(static pair => $"{pair.Key.Name} {pair.Value}"))}; the other sender had "
-                + $"{taken.Refused} of {taken.Refused + 50} commands rejected");
-        Assert.Equal([nameof(Applied), nameof(Overloaded)], counting.Keys.Select(static type => type.Name).Order());
-        Assert.True(taken.Refused <= 5, $"{taken.Refused} commands were rejected");
+            $"{string.Join(", ", responseCounts.Select(static pair => $"{pair.Key.Name} {pair.Value}"))}; the other sender had "
+                + $"{written.Refused} of {written.Refused + 50} commands rejected");
+        Assert.Equal([nameof(Applied), nameof(Overloaded)], responseCounts.Keys.Select(static type => type.Name).Order());
+        Assert.True(written.Refused <= 5, $"{written.Refused} commands were rejected");
 
         await watching.CancelAsync();
         Output.WriteLine(
-            $"peak mailbox size: {most} messages; longest time without leader contact: {(await longest).TotalMilliseconds:0} ms");
-        Assert.InRange(most, 1, 16384 + 1000);
+            $"peak mailbox size: {peakMailboxSize} messages; longest time without leader contact: {(await longest).TotalMilliseconds:0} ms");
+        Assert.InRange(peakMailboxSize, 1, 16384 + 1000);
         leader.Journal.WriteTime = TimeSpan.Zero;
         await Apply(leader, "after");
-        var held = GC.GetTotalMemory(forceFullCollection: true) - before;
-        Assert.True(held < 200_000_000, $"{held} bytes are retained");
+        var retained = GC.GetTotalMemory(forceFullCollection: true) - before;
+        Assert.True(retained < 200_000_000, $"{retained} bytes are retained");
         Assert.Equal((leader.Id, term), ((await Leader()).Id, (await StatusOf(leader)).Term));
         Assert.Equal(0, (await StatusOf(leader)).InFlight);
     }
 
-    private static int WaitingAt(IActorRef actor) => ((ActorRefWithCell)actor).Underlying.NumberOfMessages;
+    private static int MailboxSizeOf(IActorRef actor) => ((ActorRefWithCell)actor).Underlying.NumberOfMessages;
 
     /// <summary>Measures the longest time that any follower went without contact from the leader.</summary>
     private async Task<TimeSpan> LongestSilenceAsync(TestServer leader, CancellationToken until)
@@ -95,16 +95,16 @@ public sealed class FloodTests(ITestOutputHelper output) : GroupTest(output, Tes
 
     private sealed class Counter : ReceiveActor
     {
-        public Counter(ConcurrentDictionary<Type, int> counting) =>
-            ReceiveAny(answer => counting.AddOrUpdate(answer.GetType(), 1, static (_, count) => count + 1));
+        public Counter(ConcurrentDictionary<Type, int> responseCounts) =>
+            ReceiveAny(response => responseCounts.AddOrUpdate(response.GetType(), 1, static (_, count) => count + 1));
     }
 
     /// <summary>Sends commands one at a time, and retries each until it is applied.</summary>
     private sealed class Writer : ReceiveActor, IWithTimers
     {
         private readonly IActorRef _raft;
-        private IActorRef _asker = ActorRefs.Nobody;
-        private int _left;
+        private IActorRef _requester = ActorRefs.Nobody;
+        private int _remaining;
         private int _refused;
 
         public Writer(IActorRef raft)
@@ -112,12 +112,12 @@ public sealed class FloodTests(ITestOutputHelper output) : GroupTest(output, Tes
             _raft = raft;
             Receive<Write>(write =>
             {
-                (_asker, _left) = (Sender, write.Commands);
+                (_requester, _remaining) = (Sender, write.Commands);
                 Next();
             });
             Receive<Applied>(_ =>
             {
-                _left--;
+                _remaining--;
                 Next();
             });
             Receive<RaftFailure>(failure =>
@@ -132,13 +132,13 @@ public sealed class FloodTests(ITestOutputHelper output) : GroupTest(output, Tes
 
         private void Next()
         {
-            if (_left > 0)
+            if (_remaining > 0)
             {
                 _raft.Tell(new Apply(new byte[1024]));
             }
             else
             {
-                _asker.Tell(new Written(_refused));
+                _requester.Tell(new Written(_refused));
             }
         }
     }

@@ -11,27 +11,27 @@ public sealed class ForgedMessagesTests(ITestOutputHelper output) : ScenarioTest
 {
     private const string TheLeader = "the leader";
     private const string Member = "another member";
-    private const string Stranger = "a non-member";
+    private const string NonMember = "a non-member";
 
     private static readonly long[] Numbers = [0, 1, 2, 3, 4, 1000, long.MaxValue - 1, long.MaxValue];
 
-    public static TheoryData<RaftRole, string> Places
+    public static TheoryData<RaftRole, string> RolesAndSenders
     {
         get
         {
-            var places = new TheoryData<RaftRole, string>();
+            var cases = new TheoryData<RaftRole, string>();
             foreach (var role in new[] { RaftRole.Leader, RaftRole.Follower, RaftRole.PreCandidate })
             {
-                foreach (var name in new[] { TheLeader, Member, Stranger })
+                foreach (var name in new[] { TheLeader, Member, NonMember })
                 {
                     if (role != RaftRole.Leader || name != TheLeader)
                     {
-                        places.Add(role, name);
+                        cases.Add(role, name);
                     }
                 }
             }
 
-            return places;
+            return cases;
         }
     }
 
@@ -40,12 +40,12 @@ public sealed class ForgedMessagesTests(ITestOutputHelper output) : ScenarioTest
     /// unchanged.
     /// </summary>
     [Theory]
-    [MemberData(nameof(Places))]
-    public async Task No_message_of_the_present_term_ends_or_deposes_anybody(RaftRole role, string name)
+    [MemberData(nameof(RolesAndSenders))]
+    public async Task Forged_messages_in_the_current_term_neither_crash_a_server_nor_depose_the_leader(RaftRole role, string name)
     {
         StartGroup(3);
         await Apply(await Leader(), "a");
-        await EveryoneApplied("a");
+        await AwaitAllApplied("a");
         var leader = await Leader();
         var receiver = role == RaftRole.Leader ? leader : Servers.First(server => server != leader);
         var member = Servers.First(server => server != leader && server != receiver);
@@ -61,7 +61,7 @@ public sealed class ForgedMessagesTests(ITestOutputHelper output) : ScenarioTest
         var forger = CreateTestProbe();
         await WithoutRestarts(async () =>
         {
-            foreach (var message in AllOf(header, before, leads: name == TheLeader))
+            foreach (var message in ForgedMessages(header, before, isFromLeader: name == TheLeader))
             {
                 TellNode(receiver, message, forger);
                 receiver.Supervisor.Tell(message, forger);
@@ -78,7 +78,7 @@ public sealed class ForgedMessagesTests(ITestOutputHelper output) : ScenarioTest
             Network.Heal();
             await Eventually(async () => Assert.Null((await StatusOf(receiver)).NotServing));
             await Apply(await Leader(), "b");
-            await EveryoneApplied("a", "b");
+            await AwaitAllApplied("a", "b");
         });
     }
 
@@ -87,13 +87,13 @@ public sealed class ForgedMessagesTests(ITestOutputHelper output) : ScenarioTest
     /// the second leader of a term.
     /// </summary>
     [Fact]
-    public async Task Votes_that_nobody_gave_elect_nobody()
+    public async Task Forged_votes_do_not_elect_a_leader()
     {
         await SeedJournal(1, 1, default, [LogBuilder.ConfigurationEntry(1, 1, ConfigurationOf(3))]);
-        var alone = StartServer(SettingsOf(1, 3));
-        var asked = ProbeAs(2);
-        await Next<RequestPreVote>(asked);
-        await Logs<Warning>(2, "it is an unsolicited response", async () =>
+        var isolated = StartServer(SettingsOf(1, 3));
+        var peer = ProbeAs(2);
+        await Next<RequestPreVote>(peer);
+        await ExpectLogLines<Warning>(2, "it is an unsolicited response", async () =>
         {
             for (var round = 0; round < 50; round++)
             {
@@ -102,38 +102,38 @@ public sealed class ForgedMessagesTests(ITestOutputHelper output) : ScenarioTest
                     for (var term = 1; term < 4; term++)
                     {
                         var header = Header(NumberOf(from), 1, term);
-                        TellNode(alone, new PreVoteResponse(header, term, Granted: true), TestActor);
-                        alone.Supervisor.Tell(new VoteResponse(header, Granted: true), TestActor);
+                        TellNode(isolated, new PreVoteResponse(header, term, Granted: true), TestActor);
+                        isolated.Supervisor.Tell(new VoteResponse(header, Granted: true), TestActor);
                     }
                 }
 
-                Assert.Equal((RaftRole.PreCandidate, 1), ((await StatusOf(alone)).Role, (await StatusOf(alone)).Term));
+                Assert.Equal((RaftRole.PreCandidate, 1), ((await StatusOf(isolated)).Role, (await StatusOf(isolated)).Term));
             }
         });
 
         // Responses to the server's own requests are accepted.
-        await Elect(asked);
-        Assert.Equal(RaftRole.Leader, (await StatusOf(alone)).Role);
+        await Elect(peer);
+        Assert.Equal(RaftRole.Leader, (await StatusOf(isolated)).Role);
     }
 
     [Fact]
-    public async Task Pledges_that_nobody_gave_begin_no_group()
+    public async Task Forged_bootstrap_votes_do_not_bootstrap_a_group()
     {
-        var founder = StartServer(SettingsOf(1, 3));
-        var asked = ProbeAs(2);
-        var request = await Next<RequestPledge>(asked);
+        var coordinator = StartServer(SettingsOf(1, 3));
+        var peer = ProbeAs(2);
+        var request = await Next<RequestBootstrapVote>(peer);
         foreach (var from in new[] { 2, 3 })
         {
-            TellNode(founder, new PledgeResponse(Header(from, 1, 1), Refusal: null), TestActor);
+            TellNode(coordinator, new BootstrapVoteResponse(Header(from, 1, 1), Refusal: null), TestActor);
         }
 
-        Assert.Equal(0, (await StatusOf(founder)).LastLogIndex);
+        Assert.Equal(0, (await StatusOf(coordinator)).LastLogIndex);
 
         // Votes sent to the response endpoint count: one is not enough, but two are.
-        asked.Reply(new PledgeResponse(Header(2, 1, 1), Refusal: null));
-        Assert.Equal(0, (await StatusOf(founder)).LastLogIndex);
-        asked.Reply(new PledgeResponse(Header(3, 1, 1), Refusal: null));
-        await Eventually(async () => Assert.Equal(1, (await StatusOf(founder)).LastLogIndex));
+        peer.Reply(new BootstrapVoteResponse(Header(2, 1, 1), Refusal: null));
+        Assert.Equal(0, (await StatusOf(coordinator)).LastLogIndex);
+        peer.Reply(new BootstrapVoteResponse(Header(3, 1, 1), Refusal: null));
+        await Eventually(async () => Assert.Equal(1, (await StatusOf(coordinator)).LastLogIndex));
         Assert.Equal(3, request.Configuration.Servers.Length);
     }
 
@@ -142,15 +142,15 @@ public sealed class ForgedMessagesTests(ITestOutputHelper output) : ScenarioTest
     /// with an unsolicited response.
     /// </summary>
     [Fact]
-    public async Task Answers_to_what_was_not_sent_crash_and_depose_nobody_and_commit_nothing()
+    public async Task Responses_to_unsent_requests_neither_crash_nor_depose_the_leader_and_commit_nothing()
     {
         await SeedJournal(1, 1, default, [LogBuilder.ConfigurationEntry(1, 1, ConfigurationOf(3))]);
-        var leader = StartServer(SettingsOf(1, 3) with { LeaderLeaseTimeout = Patience });
+        var leader = StartServer(SettingsOf(1, 3) with { LeaderLeaseTimeout = WaitTimeout });
         var follower = ProbeAs(2);
         var append = await Elect(follower);
         var replicator = follower.LastSender;
         await Next<Heartbeat>(follower);
-        var pulse = follower.LastSender;
+        var heartbeatActor = follower.LastSender;
         var term = append.Header.Term;
         var header = append.Header with { From = Id(2), To = Id(1) };
         var later = header with { Term = term + 5 };
@@ -162,8 +162,8 @@ public sealed class ForgedMessagesTests(ITestOutputHelper output) : ScenarioTest
                 replicator.Tell(new AppendEntriesResponse(header, number, true, 1, 0, 0), follower);
                 replicator.Tell(new AppendEntriesResponse(later, number, true, 1, 0, 0), follower);
                 replicator.Tell(new AppendEntriesResponse(later, number, false, 0, number, number), follower);
-                pulse.Tell(new HeartbeatResponse(later, number), follower);
-                pulse.Tell(new HeartbeatResponse(header, number), follower);
+                heartbeatActor.Tell(new HeartbeatResponse(later, number), follower);
+                heartbeatActor.Tell(new HeartbeatResponse(header, number), follower);
                 foreach (var other in Numbers)
                 {
                     replicator.Tell(new AppendEntriesResponse(header, append.Sequence, false, 0, number, other), follower);
@@ -182,25 +182,25 @@ public sealed class ForgedMessagesTests(ITestOutputHelper output) : ScenarioTest
 
     /// <summary>The entries appear to come from the leader, but no correct leader could have sent them.</summary>
     [Fact]
-    public async Task Entries_that_cannot_be_are_refused_and_change_nothing()
+    public async Task Invalid_AppendEntries_is_rejected_and_changes_nothing()
     {
-        var server = await StartAlone(SettingsOf(1, 3) with { HeartbeatTimeout = Patience, ElectionTimeout = Patience }, 3);
+        var server = await StartWithoutPeers(SettingsOf(1, 3) with { HeartbeatTimeout = WaitTimeout, ElectionTimeout = WaitTimeout }, 3);
         var header = Header(2, 1, 5);
         TellNode(server, new Heartbeat(header, 1), TestActor);
         await Eventually(async () => Assert.Equal(Id(2), (await StatusOf(server)).LeaderId));
         var before = await StatusOf(server);
         await WithoutRestarts(async () =>
         {
-            await Logs<Warning>(1, "rejected AppendEntries", () =>
+            await ExpectLogLines<Warning>(1, "rejected AppendEntries", () =>
             {
-                foreach (var message in Senseless(header))
+                foreach (var message in InvalidAppends(header))
                 {
                     TellNode(server, message, TestActor);
                 }
 
                 return Task.CompletedTask;
             });
-            Assert.Equal((before.LastLogIndex, before.Term, before.LeaderId), await Where(server));
+            Assert.Equal((before.LastLogIndex, before.Term, before.LeaderId), await LogPositionOf(server));
         });
     }
 
@@ -214,13 +214,13 @@ public sealed class ForgedMessagesTests(ITestOutputHelper output) : ScenarioTest
         Assert.DoesNotContain(warnings.Messages, static line => $"{line}".Contains("will restart in", StringComparison.Ordinal));
     }
 
-    private async Task<(long LastLogIndex, long Term, ServerId LeaderId)> Where(TestServer server)
+    private async Task<(long LastLogIndex, long Term, ServerId LeaderId)> LogPositionOf(TestServer server)
     {
         var status = await StatusOf(server);
         return (status.LastLogIndex, status.Term, status.LeaderId);
     }
 
-    private static IEnumerable<IPeerMessage> Senseless(PeerHeader header)
+    private static IEnumerable<IPeerMessage> InvalidAppends(PeerHeader header)
     {
         LogEntry Of(long index, long term, EntryKind kind = EntryKind.Noop) =>
             new(index, term, kind, new EncodedPayload(PayloadFormat.Bytes, new byte[] { 77, 1 }), default, 0);
@@ -234,7 +234,7 @@ public sealed class ForgedMessagesTests(ITestOutputHelper output) : ScenarioTest
         yield return new AppendEntries(header, 1, long.MaxValue, 1, [], 1);
     }
 
-    private static IEnumerable<IPeerMessage> AllOf(PeerHeader header, RaftStatus known, bool leads)
+    private static IEnumerable<IPeerMessage> ForgedMessages(PeerHeader header, RaftStatus known, bool isFromLeader)
     {
         var configuration = ConfigurationOf(3);
         var entry = new LogEntry(known.CommitIndex, header.Term + 1, EntryKind.Noop, EncodedPayload.None, default, 0);
@@ -242,19 +242,19 @@ public sealed class ForgedMessagesTests(ITestOutputHelper output) : ScenarioTest
         yield return new RequestVote(header, 100, header.Term, LeadershipTransfer: true);
         yield return new AppendEntries(header, 1, known.CommitIndex, header.Term - 1, [], known.CommitIndex);
         yield return new AppendEntries(header, 1, known.CommitIndex - 1, header.Term, [entry], known.CommitIndex);
-        yield return new RequestPledge(header, configuration);
-        yield return new RequestFounding(header, configuration);
-        yield return new BeginGroup(header, configuration);
+        yield return new RequestBootstrapVote(header, configuration);
+        yield return new RequestBootstrap(header, configuration);
+        yield return new BootstrapEntryWritten(header, configuration);
         yield return new ForwardedRequest(header, new VerifyLeader());
-        if (!leads)
+        if (!isFromLeader)
         {
             yield return new Heartbeat(header, 1);
             yield return new TimeoutNow(header);
         }
 
-        foreach (var senseless in Senseless(header))
+        foreach (var invalid in InvalidAppends(header))
         {
-            yield return senseless;
+            yield return invalid;
         }
 
         foreach (var number in Numbers)
@@ -270,12 +270,12 @@ public sealed class ForgedMessagesTests(ITestOutputHelper output) : ScenarioTest
             yield return new InstallSnapshotResponse(header, number, InstallStatus.Installed, number);
             yield return new ReadIndexResponse(header, number, number);
             yield return new RequestReadIndex(header, number);
-            yield return new PledgeResponse(header, null);
+            yield return new BootstrapVoteResponse(header, null);
             yield return new AppendEntries(header, number, number, header.Term + 1, [], number);
             yield return new InstallSnapshot(
                 header, 1, new SnapshotDescriptor(number, header.Term + 1, configuration, number, number, 0), number,
                 new byte[5]);
-            if (leads)
+            if (isFromLeader)
             {
                 yield return new InstallSnapshot(
                     header, 1,

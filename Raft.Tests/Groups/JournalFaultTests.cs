@@ -19,7 +19,7 @@ public sealed class JournalFaultTests(ITestOutputHelper output) : GroupTest(outp
     [InlineData(JournalFault.Fail, "a write failed: the test's disk fails")]
     [InlineData(JournalFault.FailAfterWrite, "a write failed: the test's disk fails after writing")]
     [InlineData(JournalFault.Reject, "a write was rejected: the test's journal rejects")]
-    public async Task A_leader_that_cannot_write_says_so_and_the_others_go_on(JournalFault fault, string reason)
+    public async Task Leader_that_cannot_write_reports_StorageFailed_and_the_others_elect_a_new_leader(JournalFault fault, string reason)
     {
         StartGroup(3);
         var leader = await Leader();
@@ -28,8 +28,8 @@ public sealed class JournalFaultTests(ITestOutputHelper output) : GroupTest(outp
         // The entry does not reach any follower either, so its outcome is unknown.
         Network.Drop(static message => message is AppendEntries { Entries.IsEmpty: false });
         leader.Journal.Break(fault);
-        var open = Send(leader, "open");
-        var failure = Assert.IsType<StorageFailed>(await AnswerTo(open));
+        var pending = Send(leader, "open");
+        var failure = Assert.IsType<StorageFailed>(await ResponseTo(pending));
         Assert.Equal((reason, Outcome.Unknown), (failure.Reason, failure.Outcome));
         Network.Heal();
         await Eventually(
@@ -38,7 +38,7 @@ public sealed class JournalFaultTests(ITestOutputHelper output) : GroupTest(outp
         var newLeader = await LeaderAmong([.. Servers.Where(server => server != leader)]);
         await Apply(newLeader, "after");
         leader.Journal.Heal();
-        await EveryAnswerIsTrue([open]);
+        await AssertResponsesMatchState([pending]);
         Assert.Equal(["before", "after"], leader.Applied[..2].AsEnumerable());
     }
 
@@ -47,7 +47,7 @@ public sealed class JournalFaultTests(ITestOutputHelper output) : GroupTest(outp
     [InlineData(JournalFault.FailAfterWrite)]
     [InlineData(JournalFault.Reject)]
     [InlineData(JournalFault.Hang)]
-    public async Task A_follower_that_cannot_write_holds_nobody_up_and_comes_back(JournalFault fault)
+    public async Task Follower_that_cannot_write_does_not_block_commits_and_later_catches_up(JournalFault fault)
     {
         StartGroup(3);
         var leader = await Leader();
@@ -61,13 +61,13 @@ public sealed class JournalFaultTests(ITestOutputHelper output) : GroupTest(outp
 
         Assert.Empty(follower.Applied);
         follower.Journal.Heal();
-        await EveryoneApplied(commands);
+        await AwaitAllApplied(commands);
     }
 
     [Fact]
-    public async Task While_its_journal_hangs_a_server_gives_no_vote_and_does_not_campaign()
+    public async Task Server_with_a_hung_journal_neither_grants_votes_nor_starts_an_election()
     {
-        var server = await StartAlone(SettingsOf(1, 3), 3);
+        var server = await StartWithoutPeers(SettingsOf(1, 3), 3);
         await Eventually(
             async () => Assert.True(Assert.IsType<RaftStatus>(await Ask<object>(server, new GetStatus())).DurableIndex > 0));
         server.Journal.Break(JournalFault.Hang);
@@ -88,12 +88,12 @@ public sealed class JournalFaultTests(ITestOutputHelper output) : GroupTest(outp
             Assert.False((await preVotes.ExpectMsgAsync<PreVoteResponse>()).Granted);
         });
         Network.Records = static message => message is RequestPreVote or RequestVote;
-        var asked = 0;
+        var polls = 0;
         await Eventually(async () =>
         {
             // The election timer has fired by now, but the server requests no votes while its journal hangs.
             Assert.Equal(RaftRole.Follower, (await StatusOf(server)).Role);
-            Assert.True(++asked > 10);
+            Assert.True(++polls > 10);
         });
         Assert.Empty(Network.Delivered);
         Assert.Empty(voter.Messages);
@@ -108,7 +108,7 @@ public sealed class JournalFaultTests(ITestOutputHelper output) : GroupTest(outp
     }
 
     [Fact]
-    public async Task The_pauses_between_restarts_grow_up_to_their_bound()
+    public async Task Restart_backoff_grows_up_to_its_maximum()
     {
         var server = StartServer(
             SettingsOf(1, 1) with
@@ -119,7 +119,7 @@ public sealed class JournalFaultTests(ITestOutputHelper output) : GroupTest(outp
         await Leader();
         server.Journal.OnRead = static _ => throw new IOException("the test's disk cannot be read");
         server.Journal.Break(JournalFault.Fail);
-        await AnswerTo(Send(server, "x"));
+        await ResponseTo(Send(server, "x"));
         await Eventually(() =>
         {
             Assert.True(server.Journal.Reads.Length >= 8, $"{server.Journal.Reads.Length} incarnations");
@@ -129,11 +129,11 @@ public sealed class JournalFaultTests(ITestOutputHelper output) : GroupTest(outp
         // A delay may be longer on a busy machine, but is never shorter than the backoff minus 20% and the clock's
         // resolution.
         var reads = server.Journal.Reads;
-        double[] least = [50, 100, 200, 400, 400, 400];
-        for (var life = 1; life <= least.Length; life++)
+        double[] backoffs = [50, 100, 200, 400, 400, 400];
+        for (var incarnation = 1; incarnation <= backoffs.Length; incarnation++)
         {
             Assert.True(
-                (reads[life + 1] - reads[life]).TotalMilliseconds >= (least[life - 1] * 0.8) - 20 || life == 1,
+                (reads[incarnation + 1] - reads[incarnation]).TotalMilliseconds >= (backoffs[incarnation - 1] * 0.8) - 20 || incarnation == 1,
                 string.Join(' ', reads));
         }
 

@@ -8,7 +8,7 @@ namespace Raft.Tests.Groups;
 /// </summary>
 public sealed class LogBoundTests(ITestOutputHelper output) : GroupTest(output)
 {
-    private const int Bound = 4000;
+    private const int LogByteLimit = 4000;
 
     protected override RaftSettings SettingsOf(int number, int size)
     {
@@ -21,14 +21,14 @@ public sealed class LogBoundTests(ITestOutputHelper output) : GroupTest(output)
                 ThresholdBytes = 1000,
                 TrailingBytes = 200,
                 Interval = TimeSpan.FromMilliseconds(100),
-                MaxLogBytes = Bound,
+                MaxLogBytes = LogByteLimit,
             },
             Replication = settings.Replication with { MaxEntriesPerMessage = 5 },
         };
     }
 
     [Fact]
-    public async Task A_leader_takes_no_more_commands_until_a_snapshot_is_stored()
+    public async Task Leader_with_a_full_log_admits_no_commands_until_a_snapshot_is_stored()
     {
         StartGroup(1);
         var leader = await Leader();
@@ -37,19 +37,19 @@ public sealed class LogBoundTests(ITestOutputHelper output) : GroupTest(output)
         var accepted = 0;
         while (await Ask<object>(leader, new Apply(new byte[100])) is Applied)
         {
-            Assert.InRange(++accepted, 0, Bound / 100);
+            Assert.InRange(++accepted, 0, LogByteLimit / 100);
         }
 
-        Assert.InRange(accepted, 20, Bound / 100);
+        Assert.InRange(accepted, 20, LogByteLimit / 100);
         Assert.IsType<Overloaded>(await Ask<object>(leader, new Apply(new byte[100])));
-        var waits = Send(leader, "waits", new Apply(Bytes("waits")) { EnqueueTimeout = Patience });
+        var queued = Send(leader, "waits", new Apply(Bytes("waits")) { EnqueueTimeout = WaitTimeout });
         leader.Snapshots.OnSave = null;
-        Assert.IsType<Applied>(await AnswerTo(waits));
+        Assert.IsType<Applied>(await ResponseTo(queued));
         Assert.IsType<Applied>(await Ask<object>(leader, new Apply(new byte[100])));
     }
 
     [Fact]
-    public async Task A_follower_takes_no_more_entries_until_a_snapshot_is_stored_and_nobody_waits_for_it()
+    public async Task Follower_with_a_full_log_accepts_no_entries_until_a_snapshot_and_does_not_block_commits()
     {
         StartGroup(3);
         var leader = await Leader();
@@ -59,7 +59,7 @@ public sealed class LogBoundTests(ITestOutputHelper output) : GroupTest(output)
         // The leader may also have to wait for its own snapshot.
         for (var i = 0; i < 200; i++)
         {
-            Assert.IsType<Applied>(await Ask<object>(leader, new Apply(new byte[100]) { EnqueueTimeout = Patience }));
+            Assert.IsType<Applied>(await Ask<object>(leader, new Apply(new byte[100]) { EnqueueTimeout = WaitTimeout }));
         }
 
         var (ahead, behind) = (await StatusOf(leader), await StatusOf(follower));

@@ -9,12 +9,12 @@ namespace Raft.Tests.Groups;
 /// </summary>
 public sealed class LostDiskTests(ITestOutputHelper output) : MembershipTest(output)
 {
-    private bool _replaces = true;
+    private bool _replaceLostJournals = true;
 
     protected override RaftSettings SettingsOf(int number, int size)
     {
         var settings = base.SettingsOf(number, size);
-        return settings with { Membership = settings.Membership with { ReplaceLostJournals = _replaces } };
+        return settings with { Membership = settings.Membership with { ReplaceLostJournals = _replaceLostJournals } };
     }
 
     /// <summary>
@@ -22,40 +22,40 @@ public sealed class LostDiskTests(ITestOutputHelper output) : MembershipTest(out
     /// acknowledged. Until it has caught up, its vote must not count, or it could elect a leader that lacks those entries.
     /// </summary>
     [Fact]
-    public async Task A_voter_that_forgot_the_end_of_its_journal_loses_its_vote_until_it_has_it_again()
+    public async Task Voter_that_lost_the_tail_of_its_journal_is_demoted_until_it_has_caught_up()
     {
         StartGroup(3);
         var leader = await Leader();
         await Apply(leader, "a");
-        await EveryoneApplied("a");
-        var forgetful = Other(leader);
-        var journal = (await StatusOf(forgetful)).Journal;
+        await AwaitAllApplied("a");
+        var truncated = Other(leader);
+        var journal = (await StatusOf(truncated)).Journal;
         var before = await ConfigurationAt(leader);
-        var keeps = (await StatusOf(forgetful)).LastLogIndex;
+        var lastKeptIndex = (await StatusOf(truncated)).LastLogIndex;
         await Apply(leader, "b");
-        await EveryoneApplied("a", "b");
-        await StopAsync(forgetful);
-        forgetful.Journal.OnRead = row => row is EntriesAppended appended && appended.FirstIndex > keeps
+        await AwaitAllApplied("a", "b");
+        await StopAsync(truncated);
+        truncated.Journal.OnRead = row => row is EntriesAppended appended && appended.FirstIndex > lastKeptIndex
             ? new SafetyRestored()
             : row;
-        StartServer(forgetful.Settings);
+        StartServer(truncated.Settings);
         await Eventually(async () =>
         {
             var now = await ConfigurationAt(leader);
-            var known = now.Configuration.Find(forgetful.Id)!;
+            var known = now.Configuration.Find(truncated.Id)!;
             Assert.Equal((Suffrage.Voter, journal), (known.Suffrage, known.Journal));
 
             // One entry demoted it, and another promoted it again.
             Assert.True(now.Index >= before.Index + 2, $"{now.Index}");
         });
-        await EveryoneApplied("a", "b");
+        await AwaitAllApplied("a", "b");
     }
 
     /// <summary>
     /// With two voters, the leader has every committed entry, so it can continue alone and catch the follower up.
     /// </summary>
     [Fact]
-    public async Task A_follower_of_two_voters_may_lose_its_disk_while_the_leader_lives()
+    public async Task Two_voter_group_recovers_when_the_follower_loses_its_disk()
     {
         StartGroup(2);
         var leader = await Leader();
@@ -63,7 +63,7 @@ public sealed class LostDiskTests(ITestOutputHelper output) : MembershipTest(out
         var lost = Other(leader);
         await StopAsync(lost);
         StartServer(WithEmptyDisk(lost.Settings));
-        await EveryoneApplied("a");
+        await AwaitAllApplied("a");
         await Eventually(async () => Assert.Equal(2, (await ConfigurationAt(leader)).Configuration.Voters.Length));
     }
 
@@ -72,17 +72,17 @@ public sealed class LostDiskTests(ITestOutputHelper output) : MembershipTest(out
     /// <c>recover</c>.
     /// </summary>
     [Fact]
-    public async Task A_leader_of_two_voters_may_not_lose_its_disk()
+    public async Task Two_voter_group_elects_no_leader_after_the_leader_loses_its_disk()
     {
         StartGroup(2);
         var leader = await Leader();
         await Apply(leader, "a");
-        await EveryoneApplied("a");
-        var left = Other(leader);
+        await AwaitAllApplied("a");
+        var survivor = Other(leader);
         await StopAsync(leader);
         StartServer(WithEmptyDisk(leader.Settings));
-        await Logs<Warning>(1, $"{left.Id} does not count {leader.Id} toward a quorum", () => Task.CompletedTask);
-        Assert.Equal((RaftRole.PreCandidate, 3), ((await StatusOf(left)).Role, (await StatusOf(left)).LastLogIndex));
+        await ExpectLogLines<Warning>(1, $"{survivor.Id} does not count {leader.Id} toward a quorum", () => Task.CompletedTask);
+        Assert.Equal((RaftRole.PreCandidate, 3), ((await StatusOf(survivor)).Role, (await StatusOf(survivor)).LastLogIndex));
         Assert.Equal(0, (await StatusOf(this[NumberOf(leader.Id)])).LastLogIndex);
     }
 
@@ -91,17 +91,17 @@ public sealed class LostDiskTests(ITestOutputHelper output) : MembershipTest(out
     /// lost.
     /// </summary>
     [Fact]
-    public async Task A_voter_that_lost_its_disk_counts_for_nothing_while_it_is_not_replaced()
+    public async Task Voter_that_lost_its_disk_does_not_count_toward_a_quorum_until_it_is_replaced()
     {
-        _replaces = false;
+        _replaceLostJournals = false;
         StartGroup(3);
         var leader = await Leader();
-        await EveryoneApplied();
+        await AwaitAllApplied();
         var (lost, behind) = (Other(leader), Other(leader, Other(leader)));
         Network.Drop(message => message is AppendEntries { Entries.IsEmpty: false } && message.Header.To == behind.Id);
         await Apply(leader, "acknowledged");
         await StopAsync(lost);
-        await Logs<Error>(1, "lost all or the tail of its journal", async () =>
+        await ExpectLogLines<Error>(1, "lost all or the tail of its journal", async () =>
         {
             lost = StartServer(WithEmptyDisk(lost.Settings));
             await Eventually(
@@ -109,16 +109,16 @@ public sealed class LostDiskTests(ITestOutputHelper output) : MembershipTest(out
         });
 
         // It acknowledges the whole log, but that commits nothing.
-        var open = Send(leader, "not committed");
+        var pending = Send(leader, "not committed");
         await Eventually(async () => Assert.Equal((await StatusOf(leader)).LastLogIndex, (await StatusOf(lost)).DurableIndex));
         var committed = (await StatusOf(leader)).CommitIndex;
-        var heard = (await StatusOf(lost)).Term;
-        await Eventually(async () => Assert.Equal(heard, (await StatusOf(behind)).Term));
-        Assert.Equal(((await StatusOf(leader)).LastLogIndex - 1, false), (committed, open.Answer.IsCompleted));
+        var term = (await StatusOf(lost)).Term;
+        await Eventually(async () => Assert.Equal(term, (await StatusOf(behind)).Term));
+        Assert.Equal(((await StatusOf(leader)).LastLogIndex - 1, false), (committed, pending.Response.IsCompleted));
 
         // Its vote does not elect a leader either.
         await StopAsync(leader);
-        Assert.Equal(Outcome.Unknown, Assert.IsAssignableFrom<RaftFailure>(await AnswerTo(open)).Outcome);
+        Assert.Equal(Outcome.Unknown, Assert.IsAssignableFrom<RaftFailure>(await ResponseTo(pending)).Outcome);
         await Eventually(
             async () => Assert.True((await StatusOf(behind)).LastLeaderContact > behind.Settings.ElectionTimeout * 4));
         Assert.NotEqual(RaftRole.Leader, (await StatusOf(behind)).Role);
@@ -135,7 +135,7 @@ public sealed class LostDiskTests(ITestOutputHelper output) : MembershipTest(out
     }
 
     [Fact]
-    public async Task A_group_does_not_begin_before_each_of_its_first_voters_is_up()
+    public async Task Group_does_not_bootstrap_until_every_initial_voter_is_running()
     {
         StartServer(SettingsOf(1, 3));
         StartServer(SettingsOf(2, 3));
@@ -151,11 +151,11 @@ public sealed class LostDiskTests(ITestOutputHelper output) : MembershipTest(out
     }
 
     [Fact]
-    public async Task Two_servers_that_lost_their_disks_begin_nothing_beside_the_third()
+    public async Task Two_of_three_servers_that_lost_their_disks_do_not_bootstrap_a_second_group()
     {
         StartGroup(3);
         await Apply(await Leader(), "acknowledged");
-        await EveryoneApplied("acknowledged");
+        await AwaitAllApplied("acknowledged");
         foreach (var server in Servers.ToArray())
         {
             await StopAsync(server);
@@ -176,11 +176,11 @@ public sealed class LostDiskTests(ITestOutputHelper output) : MembershipTest(out
         StartServer(SettingsOf(1, 3));
         StartServer(SettingsOf(2, 3));
         await Leader();
-        await EveryoneApplied("acknowledged");
+        await AwaitAllApplied("acknowledged");
     }
 
     [Fact]
-    public async Task A_server_that_would_begin_a_group_alone_gets_no_company()
+    public async Task Server_that_lists_only_itself_in_raft_servers_refuses_to_add_voters()
     {
         StartGroup(1);
         await Leader();
@@ -195,12 +195,12 @@ public sealed class LostDiskTests(ITestOutputHelper output) : MembershipTest(out
         StartServer(SettingsOf(1, 2));
         await LeaderAmong(this[1]);
         await Change(new AddVoter(Id(2), AddressOf(2)));
-        await EveryoneKnows("n1 n2");
+        await AwaitCommittedMembers("n1 n2");
 
         // If the list is changed back, the server logs a warning while it still has its journal. (Groups that grew under
         // older versions have such lists.)
         await StopAsync(this[1]);
-        await Logs<Warning>(
+        await ExpectLogLines<Warning>(
             1,
             "if it lost its disk, it would bootstrap a second group by itself",
             () => Task.FromResult(StartServer(SettingsOf(1, 1))));
@@ -214,7 +214,7 @@ public sealed class LostDiskTests(ITestOutputHelper output) : MembershipTest(out
     }
 
     [Fact]
-    public async Task A_list_that_names_none_of_the_voters_any_more_is_warned_of_once()
+    public async Task Server_list_that_contains_no_current_voter_causes_one_warning_per_server()
     {
         StartGroup(2);
         await Leader();
@@ -225,7 +225,7 @@ public sealed class LostDiskTests(ITestOutputHelper output) : MembershipTest(out
         }
 
         // Logged by n1 and n2, which have this list; the other servers have none.
-        await Logs<Warning>(2, "raft.servers lists the voters n1, n2, but the group's voters are n3, n4", async () =>
+        await ExpectLogLines<Warning>(2, "raft.servers lists the voters n1, n2, but the group's voters are n3, n4", async () =>
         {
             await Change(new DemoteVoter(Id(1)));
             await Change(new DemoteVoter(Id(2)));
@@ -233,11 +233,11 @@ public sealed class LostDiskTests(ITestOutputHelper output) : MembershipTest(out
     }
 
     [Fact]
-    public async Task Data_of_another_group_of_the_same_name_are_neither_followed_nor_changed()
+    public async Task Server_with_data_of_another_group_of_the_same_name_neither_follows_nor_changes_it()
     {
         StartGroup(3);
         await Apply(await Leader(), "ours");
-        await EveryoneApplied("ours");
+        await AwaitAllApplied("ours");
         var ours = (await StatusOf(this[1])).Identity;
         foreach (var server in Servers.ToArray())
         {
@@ -250,7 +250,7 @@ public sealed class LostDiskTests(ITestOutputHelper output) : MembershipTest(out
         StartServer(WithEmptyDisk(SettingsOf(2, 3), 6));
         StartServer(WithEmptyDisk(SettingsOf(3, 3), 7));
         await Apply(await Leader(), "theirs");
-        await EveryoneApplied("theirs");
+        await AwaitAllApplied("theirs");
         await StopAsync(this[3]);
         var foreign = StartServer(SettingsOf(3, 3));
         await Apply(await LeaderAmong(this[1], this[2]), "more");

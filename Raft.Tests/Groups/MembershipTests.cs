@@ -10,15 +10,15 @@ namespace Raft.Tests.Groups;
 public sealed class MembershipTests(ITestOutputHelper output) : MembershipTest(output)
 {
     [Fact]
-    public async Task A_server_that_is_added_catches_up_and_votes()
+    public async Task Added_server_catches_up_and_votes()
     {
         await StartFirst();
         await Apply(await Leader(), "a");
         StartEmpty(2);
         var changed = await Change(new AddVoter(Id(2), AddressOf(2)));
         Assert.Equal([Id(1), Id(2)], changed.Configuration.Voters.AsEnumerable());
-        await EveryoneKnows("n1 n2");
-        Assert.Equal(["a"], (await Settled())[..1]);
+        await AwaitCommittedMembers("n1 n2");
+        Assert.Equal(["a"], (await AwaitConvergence())[..1]);
         StartEmpty(3);
         await Change(new AddVoter(Id(3), AddressOf(3)));
 
@@ -28,15 +28,15 @@ public sealed class MembershipTests(ITestOutputHelper output) : MembershipTest(o
     }
 
     [Fact]
-    public async Task A_follower_that_is_removed_learns_of_it_and_disturbs_nobody()
+    public async Task Removed_follower_learns_of_its_removal_and_does_not_disrupt_the_group()
     {
         StartGroup(3);
         var leader = await Leader();
         var removed = Other(leader);
         var term = (await StatusOf(leader)).Term;
-        await Logs<Warning>(
+        await ExpectLogLines<Warning>(
             1, $"/{removed.Id} was removed from its group by entry ", () => Change(new RemoveServer(removed.Id)));
-        await EveryoneKnows(string.Join(' ', Servers.Where(server => server != removed).Select(static server => server.Id)));
+        await AwaitCommittedMembers(string.Join(' ', Servers.Where(server => server != removed).Select(static server => server.Id)));
         await Eventually(async () => Assert.True((await StatusOf(removed)).LeaderId.IsNone));
         await Eventually(
             async () => Assert.True((await StatusOf(removed)).LastLeaderContact > removed.Settings.ElectionTimeout * 4));
@@ -44,12 +44,12 @@ public sealed class MembershipTests(ITestOutputHelper output) : MembershipTest(o
         Assert.Equal((RaftRole.Follower, term), ((await StatusOf(removed)).Role, (await StatusOf(removed)).Term));
 
         // A client receives the reason, and can try another server.
-        var answer = Assert.IsType<Unavailable>(await Ask<object>(removed, new Apply(Bytes("a"))));
-        Assert.Contains($"server {removed.Id} is not in the group's configuration", answer.Message, StringComparison.Ordinal);
+        var response = Assert.IsType<Unavailable>(await Ask<object>(removed, new Apply(Bytes("a"))));
+        Assert.Contains($"server {removed.Id} is not in the group's configuration", response.Message, StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task A_server_that_is_removed_shuts_down_if_it_is_set_to()
+    public async Task Removed_server_shuts_down_if_ShutdownOnRemove_is_set()
     {
         for (var number = 1; number <= 3; number++)
         {
@@ -59,11 +59,11 @@ public sealed class MembershipTests(ITestOutputHelper output) : MembershipTest(o
         var leader = await Leader();
         var removed = Other(leader);
         await Change(new RemoveServer(removed.Id));
-        await GoneAsync(removed);
+        await AwaitServerTerminated(removed);
         await Apply(leader, "a");
         var last = Other(leader);
         await Change(new RemoveServer(leader.Id));
-        await GoneAsync(leader);
+        await AwaitServerTerminated(leader);
         await Apply(await LeaderAmong(last), "b");
     }
 
@@ -72,7 +72,7 @@ public sealed class MembershipTests(ITestOutputHelper output) : MembershipTest(o
     /// other has the entry (dissertation 4.2.2).
     /// </summary>
     [Fact]
-    public async Task A_leader_that_dies_while_it_removes_itself_is_still_needed()
+    public async Task Leader_that_crashes_while_removing_itself_completes_the_removal_after_a_restart()
     {
         StartGroup(2);
         var leader = await Leader();
@@ -86,15 +86,15 @@ public sealed class MembershipTests(ITestOutputHelper output) : MembershipTest(o
         Network.Heal();
         var again = StartServer(leader.Settings);
         await Apply(await LeaderAmong(other), "a");
-        await EveryoneKnows(other.Id.Value);
+        await AwaitCommittedMembers(other.Id.Value);
         Assert.Equal(RaftRole.Follower, (await StatusOf(again)).Role);
         Assert.All(
-            removal.Answers,
-            static answer => Assert.Equal(Outcome.Unknown, Assert.IsAssignableFrom<RaftFailure>(answer).Outcome));
+            removal.Responses,
+            static response => Assert.Equal(Outcome.Unknown, Assert.IsAssignableFrom<RaftFailure>(response).Outcome));
     }
 
     [Fact]
-    public async Task A_voter_that_is_demoted_counts_no_more_and_may_vote_again()
+    public async Task Demoted_voter_does_not_count_toward_the_quorum_and_can_be_promoted_again()
     {
         StartGroup(2);
         var leader = await Leader();
@@ -104,14 +104,14 @@ public sealed class MembershipTests(ITestOutputHelper output) : MembershipTest(o
         await Apply(leader, "alone");
         Network.Heal();
         await Change(new AddVoter(other.Id, $"akka.test://raft@{other.Id}:1"));
-        await EveryoneKnows("n1 n2");
+        await AwaitCommittedMembers("n1 n2");
         await Change(new DemoteVoter(leader.Id));
         await Apply(await LeaderAmong(other), "led by the other");
         Assert.Equal(RaftRole.Follower, (await StatusOf(leader)).Role);
     }
 
     [Fact]
-    public async Task A_server_that_is_known_is_not_added_again()
+    public async Task Adding_an_existing_voter_does_not_change_the_configuration()
     {
         StartGroup(3);
         await Leader();
@@ -120,7 +120,7 @@ public sealed class MembershipTests(ITestOutputHelper output) : MembershipTest(o
     }
 
     [Fact]
-    public async Task A_change_that_breaks_a_rule_is_refused_with_the_reason()
+    public async Task Invalid_configuration_change_is_rejected_with_the_reason()
     {
         StartGroup(3);
         var leader = await Leader();
@@ -145,7 +145,7 @@ public sealed class MembershipTests(ITestOutputHelper output) : MembershipTest(o
     }
 
     [Fact]
-    public async Task One_change_at_a_time_and_none_before_the_first_commit_of_the_term()
+    public async Task Change_is_rejected_while_another_is_uncommitted_or_before_the_terms_first_commit()
     {
         StartGroup(3);
         var first = await Leader();
@@ -156,7 +156,7 @@ public sealed class MembershipTests(ITestOutputHelper output) : MembershipTest(o
         Assert.Contains(
             "not committed yet", ReasonOf(await Ask<object>(first, new RemoveServer(Other(first).Id))), StringComparison.Ordinal);
         await StopAsync(first);
-        Assert.Equal(Outcome.Unknown, Assert.IsAssignableFrom<RaftFailure>(await AnswerTo(pending)).Outcome);
+        Assert.Equal(Outcome.Unknown, Assert.IsAssignableFrom<RaftFailure>(await ResponseTo(pending)).Outcome);
 
         // No entries are delivered, so the new leader cannot commit the first entry of its term.
         var second = Servers[0];
@@ -178,7 +178,7 @@ public sealed class MembershipTests(ITestOutputHelper output) : MembershipTest(o
     }
 
     [Fact]
-    public async Task A_new_voter_that_does_not_answer_stays_a_nonvoter_and_commits_go_on()
+    public async Task Unresponsive_new_voter_stays_a_nonvoter_and_commits_continue()
     {
         await StartFirst();
         var leader = await Leader();
@@ -191,21 +191,21 @@ public sealed class MembershipTests(ITestOutputHelper output) : MembershipTest(o
             "has to catch up first",
             ReasonOf(await Ask<object>(leader, new AddNonvoter(Id(3), AddressOf(3)))),
             StringComparison.Ordinal);
-        Assert.Contains("did not catch up", ReasonOf(await AnswerTo(adding)), StringComparison.Ordinal);
-        await EveryoneKnows("n1 n2?");
+        Assert.Contains("did not catch up", ReasonOf(await ResponseTo(adding)), StringComparison.Ordinal);
+        await AwaitCommittedMembers("n1 n2?");
         await Apply(leader, "b");
 
         // Removing the server abandons its catch-up.
         var again = Send(leader, string.Empty, new AddVoter(Id(2), AddressOf(2)));
         await Change(new RemoveServer(Id(2)));
-        Assert.Contains("removed before", ReasonOf(await AnswerTo(again)), StringComparison.Ordinal);
+        Assert.Contains("removed before", ReasonOf(await ResponseTo(again)), StringComparison.Ordinal);
         StartEmpty(2);
         await Change(new AddVoter(Id(2), AddressOf(2)));
-        await Settled();
+        await AwaitConvergence();
     }
 
     [Fact]
-    public async Task A_server_that_moved_is_found_by_all_once_its_address_is_changed()
+    public async Task Moved_server_is_reachable_by_all_peers_after_its_address_is_updated()
     {
         StartGroup(3);
         var leader = await Leader();
@@ -215,7 +215,7 @@ public sealed class MembershipTests(ITestOutputHelper output) : MembershipTest(o
         StartServer(moved.Settings);
         await Apply(leader, "while it is not found");
         await Change(new AddVoter(moved.Id, "akka.test://raft@elsewhere:2"));
-        await Settled();
+        await AwaitConvergence();
 
         // The other follower reaches it too: with the leader isolated, the remaining two need each other for a quorum.
         Network.Isolate(leader.Id);
@@ -223,7 +223,7 @@ public sealed class MembershipTests(ITestOutputHelper output) : MembershipTest(o
     }
 
     [Fact]
-    public async Task A_server_that_is_removed_and_added_again_within_a_term_follows_again()
+    public async Task Server_that_is_removed_and_added_again_within_a_term_resumes_following()
     {
         StartGroup(3);
         var leader = await Leader();
@@ -235,7 +235,7 @@ public sealed class MembershipTests(ITestOutputHelper output) : MembershipTest(o
             await Change(new AddVoter(server.Id, $"akka.test://raft@{server.Id}:1"));
         }
 
-        await Settled();
+        await AwaitConvergence();
         Assert.Equal(term, (await StatusOf(leader)).Term);
     }
 
@@ -244,23 +244,23 @@ public sealed class MembershipTests(ITestOutputHelper output) : MembershipTest(o
     /// vote of the server that knows neither of them.
     /// </summary>
     [Fact]
-    public async Task A_server_that_slept_through_many_changes_votes_for_servers_it_does_not_know()
+    public async Task Server_that_missed_many_changes_votes_for_a_candidate_outside_its_configuration()
     {
         StartGroup(3);
         var leader = await Leader();
-        var asleep = Other(leader);
-        Network.Isolate(asleep.Id);
+        var isolated = Other(leader);
+        Network.Isolate(isolated.Id);
         StartEmpty(4);
         StartEmpty(5);
         await Change(new AddVoter(Id(4), AddressOf(4)));
         await Change(new AddVoter(Id(5), AddressOf(5)));
-        foreach (var old in Servers.Where(server => server != asleep && server.Id != Id(4) && server.Id != Id(5)))
+        foreach (var old in Servers.Where(server => server != isolated && server.Id != Id(4) && server.Id != Id(5)))
         {
             await Change(new RemoveServer(old.Id));
         }
 
-        await EveryoneKnows($"{asleep.Id} n4 n5", this[4], this[5]);
-        foreach (var old in Servers.Where(server => server != asleep && server.Id != Id(4) && server.Id != Id(5)))
+        await AwaitCommittedMembers($"{isolated.Id} n4 n5", this[4], this[5]);
+        foreach (var old in Servers.Where(server => server != isolated && server.Id != Id(4) && server.Id != Id(5)))
         {
             await StopAsync(old);
         }
@@ -268,16 +268,16 @@ public sealed class MembershipTests(ITestOutputHelper output) : MembershipTest(o
         await StopAsync(this[5]);
         Network.Heal();
         await Apply(await LeaderAmong(this[4]), "with the vote of one that slept");
-        await EveryoneKnows($"{asleep.Id} n4 n5");
+        await AwaitCommittedMembers($"{isolated.Id} n4 n5");
     }
 
     [Fact]
-    public async Task A_server_that_nobody_finds_is_not_taken_in_unless_that_is_forced()
+    public async Task Unreachable_server_is_not_added_unless_the_change_is_forced()
     {
         var first = StartServer(SettingsOf(1, 1) with
         {
             InitialConfiguration = Raft.Actors.Model.Configuration.Empty,
-            Membership = new MembershipSettings { AnswerTimeout = TimeSpan.FromMilliseconds(500) },
+            Membership = new MembershipSettings { ResponseTimeout = TimeSpan.FromMilliseconds(500) },
         });
         await Eventually(
             async () => Assert.IsType<ConfigurationChanged>(await Ask<object>(first, new Bootstrap(ConfigurationOf(1)))));
@@ -291,20 +291,20 @@ public sealed class MembershipTests(ITestOutputHelper output) : MembershipTest(o
                 $"no response at {AddressOf(2)} from server n2",
                 ReasonOf(await Ask<object>(first, request)),
                 StringComparison.Ordinal);
-            await EveryoneKnows("n1");
+            await AwaitCommittedMembers("n1");
         }
 
         // Only one change runs at a time. This one is still probing the server, and a removal abandons it.
-        var asked = Send(first, string.Empty, new AddVoter(Id(2), AddressOf(2)));
+        var addVoter = Send(first, string.Empty, new AddVoter(Id(2), AddressOf(2)));
         Assert.Contains(
             "is waiting for a response from n2",
             ReasonOf(await Ask<object>(first, new AddNonvoter(Id(3), AddressOf(3)))),
             StringComparison.Ordinal);
         Assert.Contains("not a member", ReasonOf(await Ask<object>(first, new RemoveServer(Id(2)))), StringComparison.Ordinal);
-        Assert.Contains("was requested before it responded", ReasonOf(await AnswerTo(asked)), StringComparison.Ordinal);
+        Assert.Contains("was requested before it responded", ReasonOf(await ResponseTo(addVoter)), StringComparison.Ordinal);
 
         await Change(new AddNonvoter(Id(2), AddressOf(2)) { Force = true });
-        await EveryoneKnows("n1 n2?");
+        await AwaitCommittedMembers("n1 n2?");
         StartEmpty(2);
         Network.Move(Id(2), AddressOf(2));
         await Change(new AddVoter(Id(2), AddressOf(2)));
@@ -315,12 +315,12 @@ public sealed class MembershipTests(ITestOutputHelper output) : MembershipTest(o
     }
 
     [Fact]
-    public async Task A_leader_that_loses_its_office_while_it_waits_for_a_new_server_says_that_nothing_was_done()
+    public async Task Leader_that_steps_down_while_probing_a_new_server_reports_NotDone()
     {
         StartGroup(3);
         var leader = await Leader();
-        var asked = Send(leader, string.Empty, new AddVoter(Id(7), AddressOf(7)));
+        var addVoter = Send(leader, string.Empty, new AddVoter(Id(7), AddressOf(7)));
         Network.Isolate(leader.Id);
-        Assert.Equal(Outcome.NotDone, Assert.IsType<NotLeader>(await AnswerTo(asked)).Outcome);
+        Assert.Equal(Outcome.NotDone, Assert.IsType<NotLeader>(await ResponseTo(addVoter)).Outcome);
     }
 }

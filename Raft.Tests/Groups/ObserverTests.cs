@@ -21,7 +21,7 @@ public sealed class ObserverTests(ITestOutputHelper output) : MembershipTest(out
     };
 
     [Fact]
-    public async Task An_election_is_seen_from_the_first_state_on_and_a_late_observer_begins_with_the_present()
+    public async Task Early_observer_sees_the_election_and_a_late_observer_gets_the_current_state()
     {
         var server = StartEmpty(1);
         var (early, state) = await Observer(server, ObservationKinds.All);
@@ -45,26 +45,26 @@ public sealed class ObserverTests(ITestOutputHelper output) : MembershipTest(out
     }
 
     [Fact]
-    public async Task Followers_that_fall_silent_and_answer_again_are_told_once_each()
+    public async Task Heartbeat_failure_and_resumption_are_each_reported_once()
     {
         StartGroup(3);
         var leader = await Leader();
-        var cut = Other(leader);
+        var disconnected = Other(leader);
         var (probe, state) = await Observer(leader, ObservationKinds.Heartbeats);
         Assert.Empty(state.Silent);
-        Network.Cut(leader.Id, cut.Id);
+        Network.Cut(leader.Id, disconnected.Id);
         var failed = await probe.ExpectMsgAsync<HeartbeatFailed>();
-        Assert.Equal(cut.Id, failed.Follower);
+        Assert.Equal(disconnected.Id, failed.Follower);
         Assert.True(failed.SilentFor > leader.Settings.HeartbeatTimeout);
 
         var (_, late) = await Observer(leader, ObservationKinds.None);
-        Assert.Equal(cut.Id, Assert.Single(late.Silent));
+        Assert.Equal(disconnected.Id, Assert.Single(late.Silent));
         Network.Heal();
-        Assert.Equal(cut.Id, (await probe.ExpectMsgAsync<HeartbeatResumed>()).Follower);
+        Assert.Equal(disconnected.Id, (await probe.ExpectMsgAsync<HeartbeatResumed>()).Follower);
     }
 
     [Fact]
-    public async Task Changes_of_the_configuration_and_snapshots_are_told_on_both_sides()
+    public async Task Membership_changes_and_snapshot_progress_are_reported_on_sender_and_receiver()
     {
         await StartFirst();
         var leader = await Leader();
@@ -89,7 +89,7 @@ public sealed class ObserverTests(ITestOutputHelper output) : MembershipTest(out
     }
 
     [Fact]
-    public async Task A_node_that_goes_down_and_comes_back_keeps_its_observers()
+    public async Task Observers_stay_registered_across_a_node_restart()
     {
         StartGroup(1);
         var server = await Leader();
@@ -103,7 +103,7 @@ public sealed class ObserverTests(ITestOutputHelper output) : MembershipTest(out
     }
 
     [Fact]
-    public async Task Observers_are_limited_and_those_that_end_make_room()
+    public async Task Observer_count_is_limited_and_stopped_observers_free_their_slots()
     {
         StartGroup(1);
         var server = await Leader();
@@ -135,15 +135,15 @@ public sealed class ObserverTests(ITestOutputHelper output) : MembershipTest(out
     }
 
     [Fact]
-    public void An_observer_in_another_process_is_refused()
+    public void Observer_in_another_process_is_rejected()
     {
         using var remote = ActorSystem.Create(
             "elsewhere",
             "akka.actor.provider = remote\nakka.remote.dot-netty.tcp { hostname = \"127.0.0.1\", port = 0 "
                 + "}\nakka.stdout-loglevel = OFF\nakka.loglevel = OFF");
-        var far = ((ExtendedActorSystem)remote).Provider.ResolveActorRef("akka.tcp://other@127.0.0.1:1/user/observer");
+        var remoteObserver = ((ExtendedActorSystem)remote).Provider.ResolveActorRef("akka.tcp://other@127.0.0.1:1/user/observer");
         var list = new ObserverList("test", Id(1), 2);
-        Assert.Contains("another process", list.Add(new Observe(far)), StringComparison.Ordinal);
+        Assert.Contains("another process", list.Add(new Observe(remoteObserver)), StringComparison.Ordinal);
         Assert.Equal(0, list.Count);
     }
 

@@ -15,9 +15,9 @@ public sealed class PoisonTests(ITestOutputHelper output) : GroupTest(output)
     private const string Poison = "poison";
 
     private readonly ConcurrentDictionary<ServerId, bool> _immune = new();
-    private Func<RaftSettings, RaftSettings> _change = static settings => settings;
+    private Func<RaftSettings, RaftSettings> _customizeSettings = static settings => settings;
 
-    protected override RaftSettings SettingsOf(int number, int size) => _change(base.SettingsOf(number, size) with
+    protected override RaftSettings SettingsOf(int number, int size) => _customizeSettings(base.SettingsOf(number, size) with
     {
         Snapshots = new SnapshotSettings { Plugin = $"test-snapshots.n{number}", TrailingEntries = 2 },
     });
@@ -37,20 +37,20 @@ public sealed class PoisonTests(ITestOutputHelper output) : GroupTest(output)
     [Theory]
     [InlineData(1)]
     [InlineData(3)]
-    public async Task The_group_goes_on_behind_an_entry_that_an_operator_has_it_skip(int size)
+    public async Task Group_resumes_after_an_operator_skips_a_poison_entry(int size)
     {
         StartGroup(size);
         await Apply(await Leader(), "a");
-        await EveryoneApplied("a");
+        await AwaitAllApplied("a");
         var poison = await PoisonAsync();
         var leader = await LeaderWithoutState(poison.Index);
-        var place =
+        var expectedReason =
             $"the state machine threw at entry {poison.Index} of term {poison.Term}: the test's state machine cannot take this";
-        Assert.Contains(place, (await StatusOf(leader)).NotServing, StringComparison.Ordinal);
+        Assert.Contains(expectedReason, (await StatusOf(leader)).NotServing, StringComparison.Ordinal);
         foreach (var request in new IRaftRequest[] { new Apply(Bytes("b")), new ApplyBarrier(), new RegisterSession() })
         {
             Assert.Contains(
-                place, Assert.IsType<Unavailable>(await Ask<object>(leader, request)).Reason, StringComparison.Ordinal);
+                expectedReason, Assert.IsType<Unavailable>(await Ask<object>(leader, request)).Reason, StringComparison.Ordinal);
         }
 
         foreach (var consistency in Enum.GetValues<ReadConsistency>())
@@ -58,37 +58,37 @@ public sealed class PoisonTests(ITestOutputHelper output) : GroupTest(output)
             // The read fails immediately instead of waiting for its timeout.
             var refused = await Ask<object>(
                 leader, new Read(Bytes("all")) { Consistency = consistency, Timeout = TimeSpan.FromHours(1) });
-            Assert.Contains(place, Assert.IsType<Unavailable>(refused).Reason, StringComparison.Ordinal);
+            Assert.Contains(expectedReason, Assert.IsType<Unavailable>(refused).Reason, StringComparison.Ordinal);
         }
 
         var noSnapshot = Assert.IsType<SnapshotNotTaken>(await Ask<object>(leader, new TakeSnapshot()));
-        Assert.Contains(place, noSnapshot.Message, StringComparison.Ordinal);
-        Assert.Contains("has already applied the entries up to", await WhyRefused(leader, new SkipEntry(1, 1)), StringComparison.Ordinal);
+        Assert.Contains(expectedReason, noSnapshot.Message, StringComparison.Ordinal);
+        Assert.Contains("has already applied the entries up to", await SkipRejectionReason(leader, new SkipEntry(1, 1)), StringComparison.Ordinal);
         Assert.Contains(
-            $"has term {poison.Term}, not", await WhyRefused(leader, poison with { Term = 99 }), StringComparison.Ordinal);
-        Assert.Contains("is not committed", await WhyRefused(leader, poison with { Index = 99 }), StringComparison.Ordinal);
+            $"has term {poison.Term}, not", await SkipRejectionReason(leader, poison with { Term = 99 }), StringComparison.Ordinal);
+        Assert.Contains("is not committed", await SkipRejectionReason(leader, poison with { Index = 99 }), StringComparison.Ordinal);
         var skipped = await SkipEventually(poison);
         Assert.Equal((poison.Index, poison.Term), (skipped.Index, skipped.Term));
 
         await ApplyEventually("b");
-        await EveryoneApplied("a", "b");
+        await AwaitAllApplied("a", "b");
         Assert.All(await Task.WhenAll(Servers.Select(StatusOf)), static status => Assert.Null(status.Failure));
 
         // The skip is idempotent, even on a leader that knows of it only from its log.
         Assert.Equal(skipped, await Ask<object>(await Leader(), poison));
         await RestartAllAsync();
         await ApplyEventually("c");
-        await EveryoneApplied("a", "b", "c");
+        await AwaitAllApplied("a", "b", "c");
     }
 
     [Fact]
-    public async Task The_failure_names_the_same_entry_in_every_life_also_out_of_a_batch()
+    public async Task Failure_within_a_batch_identifies_the_same_entry_after_a_restart()
     {
         StartGroup(1);
         var leader = await Leader();
         await Apply(leader, "a");
-        var inquiries = Enumerable.Range(0, 20).Select(number => Send(leader, number == 10 ? Poison : $"c{number}")).ToArray();
-        await Task.WhenAll(inquiries.Select(AnswerTo));
+        var requests = Enumerable.Range(0, 20).Select(number => Send(leader, number == 10 ? Poison : $"c{number}")).ToArray();
+        await Task.WhenAll(requests.Select(ResponseTo));
         var failed = await LeaderWithoutState(0);
         var failure = (await StatusOf(failed)).Failure!;
 
@@ -101,26 +101,26 @@ public sealed class PoisonTests(ITestOutputHelper output) : GroupTest(output)
     }
 
     [Fact]
-    public async Task A_leader_that_fails_alone_makes_way_and_nothing_is_skipped()
+    public async Task Leader_whose_state_machine_alone_fails_transfers_leadership_and_nothing_is_skipped()
     {
         StartGroup(3);
-        var sick = await Leader();
-        foreach (var server in Servers.Where(server => server.Id != sick.Id))
+        var faulty = await Leader();
+        foreach (var server in Servers.Where(server => server.Id != faulty.Id))
         {
             _immune[server.Id] = true;
         }
 
         var poison = await PoisonAsync();
         await ApplyEventually("b");
-        await Eventually(async () => Assert.Equal(poison.Index, (await StatusOf(sick)).Failure?.Index));
-        var well = await LeaderAmong([.. Servers.Where(server => server.Id != sick.Id)]);
-        Assert.Contains("has already applied the entries up to", await WhyRefused(well, poison), StringComparison.Ordinal);
+        await Eventually(async () => Assert.Equal(poison.Index, (await StatusOf(faulty)).Failure?.Index));
+        var healthy = await LeaderAmong([.. Servers.Where(server => server.Id != faulty.Id)]);
+        Assert.Contains("has already applied the entries up to", await SkipRejectionReason(healthy, poison), StringComparison.Ordinal);
 
         // If it becomes the leader anyway, it transfers leadership again.
-        Assert.IsType<LeadershipTransferred>(await Ask<object>(await Leader(), new TransferLeadership(sick.Id)));
-        await LeaderAmong([.. Servers.Where(server => server.Id != sick.Id)]);
-        _immune[sick.Id] = true;
-        await EveryoneApplied(Poison, "b");
+        Assert.IsType<LeadershipTransferred>(await Ask<object>(await Leader(), new TransferLeadership(faulty.Id)));
+        await LeaderAmong([.. Servers.Where(server => server.Id != faulty.Id)]);
+        _immune[faulty.Id] = true;
+        await AwaitAllApplied(Poison, "b");
     }
 
     /// <summary>
@@ -128,9 +128,9 @@ public sealed class PoisonTests(ITestOutputHelper output) : GroupTest(output)
     /// grow to hold them all.
     /// </summary>
     [Fact]
-    public async Task A_server_that_stops_alone_takes_no_more_than_its_log_may_have_and_gets_the_others_state()
+    public async Task Server_whose_state_machine_alone_fails_gets_a_snapshot_when_its_log_is_full()
     {
-        _change = static settings => settings with
+        _customizeSettings = static settings => settings with
         {
             // Prevent an automatic restart during the test.
             RestartMaxBackoff = TimeSpan.FromMinutes(10),
@@ -144,8 +144,8 @@ public sealed class PoisonTests(ITestOutputHelper output) : GroupTest(output)
         };
         StartGroup(3);
         var leader = await Leader();
-        var sick = Servers.First(server => server.Id != leader.Id);
-        foreach (var server in Servers.Where(server => server.Id != sick.Id))
+        var faulty = Servers.First(server => server.Id != leader.Id);
+        foreach (var server in Servers.Where(server => server.Id != faulty.Id))
         {
             _immune[server.Id] = true;
         }
@@ -155,7 +155,7 @@ public sealed class PoisonTests(ITestOutputHelper output) : GroupTest(output)
         RaftStatus? stopped = null;
         await Eventually(async () =>
         {
-            stopped = await StatusOf(sick);
+            stopped = await StatusOf(faulty);
             Assert.NotNull(stopped.Failure);
         });
         await Eventually(async () =>
@@ -166,16 +166,16 @@ public sealed class PoisonTests(ITestOutputHelper output) : GroupTest(output)
                 Assert.IsType<SessionKeptAlive>(await Ask<object>(leading, new KeepSessionAlive(session, 1)));
             }
 
-            Assert.InRange((await StatusOf(sick)).LastApplied, stopped!.Failure!.Index, long.MaxValue);
+            Assert.InRange((await StatusOf(faulty)).LastApplied, stopped!.Failure!.Index, long.MaxValue);
         });
     }
 
     [Fact]
-    public async Task A_server_that_had_applied_the_entry_gives_that_state_up_and_its_snapshots_with_it()
+    public async Task Server_that_applied_a_skipped_entry_discards_its_state_and_snapshots()
     {
         StartGroup(3);
         await Apply(await Leader(), "a");
-        await EveryoneApplied("a");
+        await AwaitAllApplied("a");
         var poison = await PoisonAsync();
         var leader = await LeaderWithoutState(poison.Index);
         var other = Servers.First(server => server.Id != leader.Id);
@@ -199,18 +199,18 @@ public sealed class PoisonTests(ITestOutputHelper output) : GroupTest(output)
         await SkipEventually(poison);
         Network.Heal();
         await ApplyEventually("b");
-        await EveryoneApplied("a", "b");
+        await AwaitAllApplied("a", "b");
         await RestartAllAsync();
         await ApplyEventually("c");
-        await EveryoneApplied("a", "b", "c");
+        await AwaitAllApplied("a", "b", "c");
     }
 
     [Fact]
-    public async Task A_skip_is_refused_while_a_member_has_not_told_that_it_reads_one()
+    public async Task Skip_is_rejected_while_a_member_has_not_announced_its_capabilities()
     {
         StartGroup(3);
         await Apply(await Leader(), "a");
-        await EveryoneApplied("a");
+        await AwaitAllApplied("a");
         Network.Drop(message => message is HeartbeatResponse && message.Header.From == Id(4));
         StartServer(SettingsOf(4, 3) with { InitialConfiguration = Configuration.Empty });
         await Ask<ConfigurationChanged>(await Leader(), new AddNonvoter(Id(4), "akka.test://raft@n4:1"));
@@ -218,29 +218,29 @@ public sealed class PoisonTests(ITestOutputHelper output) : GroupTest(output)
 
         await Eventually(async () => Assert.Contains(
             "server n4 has not announced its capabilities",
-            await WhyRefused(await LeaderWithoutState(poison.Index), poison),
+            await SkipRejectionReason(await LeaderWithoutState(poison.Index), poison),
             StringComparison.Ordinal));
         Network.Heal();
         await SkipEventually(poison);
         await ApplyEventually("b");
-        await EveryoneApplied("a", "b");
+        await AwaitAllApplied("a", "b");
     }
 
     [Theory]
     [InlineData(0, "server {0} has not announced its capabilities")]
     [InlineData(9, "server {0} (version 0.9.9) does not support skip entries")]
-    public async Task A_skip_is_refused_while_a_server_of_an_older_version_is_in_the_group(byte highestEntryKind, string expected)
+    public async Task Skip_is_rejected_while_a_server_of_an_older_version_is_in_the_group(byte highestEntryKind, string expected)
     {
         // Rewrite the responses from the start, so that no leader ever learns the servers' real capabilities.
-        var older = highestEntryKind == 0 ? null : new Abilities("0.9.9", highestEntryKind, []);
-        Network.Rewrites = message => message is HeartbeatResponse { AbilitiesDigest: not null } response
-            ? response with { AbilitiesDigest = older?.Digest, Abilities = older, State = older is null ? null : response.State }
+        var older = highestEntryKind == 0 ? null : new Capabilities("0.9.9", highestEntryKind, []);
+        Network.Rewrites = message => message is HeartbeatResponse { CapabilitiesDigest: not null } response
+            ? response with { CapabilitiesDigest = older?.Digest, Capabilities = older, State = older is null ? null : response.State }
             : message;
         StartGroup(3);
         var poison = await PoisonAsync();
         await Eventually(async () =>
         {
-            var reason = await WhyRefused(await LeaderWithoutState(poison.Index), poison);
+            var reason = await SkipRejectionReason(await LeaderWithoutState(poison.Index), poison);
             Assert.Contains(Servers, server => reason.Contains(
                 string.Format(CultureInfo.InvariantCulture, expected, server.Id), StringComparison.Ordinal));
         });
@@ -248,25 +248,25 @@ public sealed class PoisonTests(ITestOutputHelper output) : GroupTest(output)
         Network.Rewrites = static message => message;
         await SkipEventually(poison);
         await ApplyEventually("b");
-        await EveryoneApplied("b");
+        await AwaitAllApplied("b");
     }
 
     [Fact]
-    public async Task Two_such_commands_in_a_row_are_skipped_one_by_one()
+    public async Task Two_consecutive_poison_commands_are_skipped_one_at_a_time()
     {
         StartGroup(3);
         var leader = await Leader();
-        Inquiry[] both = [Send(leader, Poison), Send(leader, Poison)];
-        await Task.WhenAll(both.Select(AnswerTo));
+        TrackedRequest[] both = [Send(leader, Poison), Send(leader, Poison)];
+        await Task.WhenAll(both.Select(ResponseTo));
         var failure = (await StatusOf(await LeaderWithoutState(0))).Failure!;
         var first = new SkipEntry(failure.Index, failure.Term);
         await SkipEventually(first);
         await SkipEventually(first with { Index = first.Index + 1 });
         await ApplyEventually("b");
-        await EveryoneApplied("b");
+        await AwaitAllApplied("b");
     }
 
-    private async Task<string> WhyRefused(TestServer server, SkipEntry skip) =>
+    private async Task<string> SkipRejectionReason(TestServer server, SkipEntry skip) =>
         Assert.IsType<SkipRefused>(await Ask<object>(server, skip)).Reason;
 
     /// <summary>Skips an entry, retrying until every server has reached it.</summary>
@@ -285,8 +285,8 @@ public sealed class PoisonTests(ITestOutputHelper output) : GroupTest(output)
         SkipEntry? skip = null;
         await Eventually(async () =>
         {
-            var answers = await Task.WhenAll(Servers.Select(server => Ask<object>(server, new GetStatus())));
-            var found = answers.OfType<RaftStatus>().Select(static status => status.Failure)
+            var responses = await Task.WhenAll(Servers.Select(server => Ask<object>(server, new GetStatus())));
+            var found = responses.OfType<RaftStatus>().Select(static status => status.Failure)
                 .First(static found => found is not null)!;
             Assert.Equal(failure.Index, found.Index);
             skip = new SkipEntry(found.Index, found.Term);

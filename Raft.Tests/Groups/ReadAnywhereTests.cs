@@ -19,7 +19,7 @@ public sealed class ReadAnywhereTests(ITestOutputHelper output) : GroupTest(outp
     };
 
     [Fact]
-    public async Task A_read_on_a_follower_shows_every_acknowledged_write()
+    public async Task Follower_read_sees_every_acknowledged_write()
     {
         StartGroup(3);
         var leader = await Leader();
@@ -42,42 +42,42 @@ public sealed class ReadAnywhereTests(ITestOutputHelper output) : GroupTest(outp
     }
 
     [Fact]
-    public async Task Reads_on_a_follower_share_their_questions_to_the_leader()
+    public async Task Concurrent_follower_reads_share_read_index_requests()
     {
         StartGroup(3);
         var leader = await Leader();
         await Apply(leader, "a");
-        await EveryoneApplied("a");
+        await AwaitAllApplied("a");
         var follower = Servers.First(server => server != leader);
         Network.Records = static message => message is RequestReadIndex;
-        var answers = await AskAtOnce<ReadResult>(
+        var responses = await AskConcurrently<ReadResult>(
             follower, Enumerable.Repeat(new Read(Bytes("all"), ReadConsistency.Follower), 5000));
-        Assert.All(answers, answer => Assert.Equal("a", Text(answer.Result)));
+        Assert.All(responses, response => Assert.Equal("a", Text(response.Result)));
         Assert.InRange(Network.Delivered.Count, 1, 2500);
     }
 
     [Fact]
-    public async Task A_read_on_a_follower_waits_until_what_it_must_show_is_applied_there()
+    public async Task Follower_read_waits_until_the_follower_has_applied_the_read_index()
     {
         StartGroup(3);
         var leader = await Leader();
         await Apply(leader, "a");
-        await EveryoneApplied("a");
+        await AwaitAllApplied("a");
         var follower = Servers.First(server => server != leader);
         Network.Drop(message => message is AppendEntries append && append.Header.To == follower.Id);
         await Apply(leader, "b");
         var read = Send(follower, "read", new Read(Bytes("all"), ReadConsistency.Follower));
-        var timedOut = Assert.IsType<ReadTimedOut>(await AnswerTo(read));
+        var timedOut = Assert.IsType<ReadTimedOut>(await ResponseTo(read));
         Assert.True(timedOut.Waited >= follower.Settings.Reads.Timeout);
         Assert.Equal("a", Text((await Ask<ReadResult>(follower, new Read(Bytes("all"), ReadConsistency.Stale))).Result));
 
         read = Send(follower, "read", new Read(Bytes("all"), ReadConsistency.Follower));
         Network.Heal();
-        Assert.Equal("a,b", Text(Assert.IsType<ReadResult>(await AnswerTo(read)).Result));
+        Assert.Equal("a,b", Text(Assert.IsType<ReadResult>(await ResponseTo(read)).Result));
     }
 
     [Fact]
-    public async Task A_lost_question_is_asked_again()
+    public async Task Lost_read_index_request_is_retried()
     {
         StartGroup(3);
         var leader = await Leader();
@@ -94,12 +94,12 @@ public sealed class ReadAnywhereTests(ITestOutputHelper output) : GroupTest(outp
     [InlineData(ReadConsistency.Lease)]
     [InlineData(ReadConsistency.Follower)]
     [InlineData(ReadConsistency.Bounded)]
-    public async Task A_read_on_a_server_that_is_cut_off_fails_and_says_so(ReadConsistency consistency)
+    public async Task Read_on_an_isolated_server_fails_as_NotDone(ReadConsistency consistency)
     {
         StartGroup(3);
         var leader = await Leader();
         await Apply(leader, "a");
-        await EveryoneApplied("a");
+        await AwaitAllApplied("a");
         foreach (var server in Servers)
         {
             Network.Isolate(server.Id);
@@ -115,7 +115,7 @@ public sealed class ReadAnywhereTests(ITestOutputHelper output) : GroupTest(outp
     }
 
     [Fact]
-    public async Task A_leader_that_cannot_commit_gives_its_reads_up_at_their_deadline()
+    public async Task Read_times_out_on_a_leader_that_cannot_commit_an_entry_of_its_term()
     {
         StartGroup(3);
         var old = await Leader();
@@ -134,27 +134,27 @@ public sealed class ReadAnywhereTests(ITestOutputHelper output) : GroupTest(outp
 
         // Followers respond to its heartbeats, so it stays the leader, but it never learns the commit index.
         var read = Send(leader!, "read", new Read(Bytes("all")) { Timeout = TimeSpan.FromMilliseconds(300) });
-        var timedOut = Assert.IsType<ReadTimedOut>(await AnswerTo(read));
+        var timedOut = Assert.IsType<ReadTimedOut>(await ResponseTo(read));
         Assert.InRange(timedOut.Waited, TimeSpan.FromMilliseconds(300), TimeSpan.FromSeconds(2));
     }
 
     [Fact]
-    public async Task A_read_of_bounded_staleness_is_answered_within_its_bound_and_without_asking_again()
+    public async Task Bounded_reads_within_their_bound_need_no_further_read_index_requests()
     {
         StartGroup(3);
         var leader = await Leader();
         await Apply(leader, "a");
-        await EveryoneApplied("a");
+        await AwaitAllApplied("a");
         Network.Records = static message => message is RequestReadIndex;
         foreach (var server in Servers)
         {
             for (var number = 0; number < 100; number++)
             {
                 var bound = TimeSpan.FromSeconds(30);
-                var answer = await Ask<ReadResult>(
+                var response = await Ask<ReadResult>(
                     server, new Read(Bytes("all"), ReadConsistency.Bounded) { MaxStaleness = bound });
-                Assert.Equal("a", Text(answer.Result));
-                Assert.InRange(answer.Staleness!.Value, TimeSpan.Zero, bound);
+                Assert.Equal("a", Text(response.Result));
+                Assert.InRange(response.Staleness!.Value, TimeSpan.Zero, bound);
             }
         }
 
@@ -162,12 +162,12 @@ public sealed class ReadAnywhereTests(ITestOutputHelper output) : GroupTest(outp
     }
 
     [Fact]
-    public async Task A_server_that_is_cut_off_answers_bounded_reads_until_it_is_too_far_behind()
+    public async Task Isolated_server_serves_bounded_reads_until_it_exceeds_the_staleness_bound()
     {
         StartGroup(3);
         var leader = await Leader();
         await Apply(leader, "a");
-        await EveryoneApplied("a");
+        await AwaitAllApplied("a");
         var follower = Servers.First(server => server != leader);
         var bound = TimeSpan.FromSeconds(3);
         await Ask<ReadResult>(follower, new Read(Bytes("all"), ReadConsistency.Bounded) { MaxStaleness = bound });
@@ -175,14 +175,14 @@ public sealed class ReadAnywhereTests(ITestOutputHelper output) : GroupTest(outp
         var last = TimeSpan.Zero;
         await Eventually(async () =>
         {
-            var answer = await Ask<object>(follower, new Read(Bytes("all"), ReadConsistency.Bounded) { MaxStaleness = bound });
-            if (answer is ReadResult { Staleness: { } staleness })
+            var response = await Ask<object>(follower, new Read(Bytes("all"), ReadConsistency.Bounded) { MaxStaleness = bound });
+            if (response is ReadResult { Staleness: { } staleness })
             {
                 Assert.InRange(staleness, last, bound);
                 last = staleness;
             }
 
-            var refused = Assert.IsType<TooStale>(answer);
+            var refused = Assert.IsType<TooStale>(response);
             Assert.True(refused.Staleness > bound);
         });
         var bounded = new Read(Bytes("all"), ReadConsistency.Bounded) { MaxStaleness = TimeSpan.FromHours(1) };
@@ -190,13 +190,13 @@ public sealed class ReadAnywhereTests(ITestOutputHelper output) : GroupTest(outp
     }
 
     [Fact]
-    public async Task A_leader_with_a_lease_answers_without_a_round_and_no_longer_than_the_lease_lasts()
+    public async Task Lease_read_needs_no_heartbeat_round_until_the_leader_lease_expires()
     {
         _hasLease = true;
         StartGroup(3);
         var leader = await Leader();
         await Apply(leader, "a");
-        await EveryoneApplied("a");
+        await AwaitAllApplied("a");
         await Ask<ReadResult>(leader, new Read(Bytes("all"), ReadConsistency.Lease));
 
         Network.Drop(static message => message is HeartbeatResponse);
@@ -206,7 +206,7 @@ public sealed class ReadAnywhereTests(ITestOutputHelper output) : GroupTest(outp
     }
 
     [Fact]
-    public async Task Without_leases_a_lease_read_asks_the_group_as_any_other()
+    public async Task Lease_read_requires_a_quorum_when_leader_leases_are_disabled()
     {
         StartGroup(3);
         var leader = await Leader();

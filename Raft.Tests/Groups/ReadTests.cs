@@ -6,7 +6,7 @@ namespace Raft.Tests.Groups;
 public sealed class ReadTests(ITestOutputHelper output) : GroupTest(output)
 {
     [Fact]
-    public async Task A_linearizable_read_shows_every_acknowledged_write()
+    public async Task Linearizable_read_sees_every_acknowledged_write()
     {
         StartGroup(3);
         var leader = await Leader();
@@ -20,31 +20,31 @@ public sealed class ReadTests(ITestOutputHelper output) : GroupTest(output)
     }
 
     [Fact]
-    public async Task Reads_share_rounds_and_write_no_entry()
+    public async Task Concurrent_reads_share_heartbeat_rounds_and_append_no_entry()
     {
         StartGroup(3);
         var leader = await Leader();
         await Apply(leader, "a");
-        await EveryoneApplied("a");
+        await AwaitAllApplied("a");
         var before = await StatusOf(leader);
         var writes = Servers.Select(static server => server.Journal.Writes).ToArray();
 
         Network.Records = static message => message is Heartbeat;
         var started = Now;
-        var answers = await AskAtOnce<ReadResult>(leader, Enumerable.Repeat(new Read(Bytes("all")), 5000));
+        var responses = await AskConcurrently<ReadResult>(leader, Enumerable.Repeat(new Read(Bytes("all")), 5000));
         var periodic = 2 * (((Now - started) / leader.Settings.HeartbeatInterval) + 1);
-        Assert.All(answers, answer => Assert.Equal("a", Text(answer.Result)));
-        Assert.True(Network.Delivered.Count - periodic < 2 * answers.Length / 10, $"{Network.Delivered.Count} heartbeats");
+        Assert.All(responses, response => Assert.Equal("a", Text(response.Result)));
+        Assert.True(Network.Delivered.Count - periodic < 2 * responses.Length / 10, $"{Network.Delivered.Count} heartbeats");
         var after = await StatusOf(leader);
         Assert.Equal((before.LastLogIndex, before.CommitIndex, before.Term), (after.LastLogIndex, after.CommitIndex, after.Term));
         Assert.Equal(writes, Servers.Select(static server => server.Journal.Writes));
     }
 
     [Fact]
-    public async Task More_reads_than_may_wait_are_refused()
+    public async Task Reads_above_the_pending_read_limit_are_rejected()
     {
-        await StartAlone(SettingsOf(1, 3) with { Intake = new() { MaxReadsWaiting = 3 } }, 3);
-        await StartAlone(SettingsOf(2, 3) with { Intake = new() { MaxReadsWaiting = 3 } }, 3);
+        await StartWithoutPeers(SettingsOf(1, 3) with { Admission = new() { MaxReadsWaiting = 3 } }, 3);
+        await StartWithoutPeers(SettingsOf(2, 3) with { Admission = new() { MaxReadsWaiting = 3 } }, 3);
         var leader = await Leader();
         Network.Drop(static message => message is HeartbeatResponse);
         var waiting = Enumerable.Range(0, 3).Select(_ => Send(leader, "read", new Read(Bytes("all")))).ToArray();
@@ -54,21 +54,21 @@ public sealed class ReadTests(ITestOutputHelper output) : GroupTest(output)
         Network.Heal();
         foreach (var read in waiting)
         {
-            await AnswerTo(read);
+            await ResponseTo(read);
         }
     }
 
     [Fact]
-    public async Task Any_server_answers_a_stale_read()
+    public async Task Any_server_serves_a_stale_read()
     {
         StartGroup(3);
         await Apply(await Leader(), "a");
-        await EveryoneApplied("a");
+        await AwaitAllApplied("a");
         foreach (var server in Servers)
         {
-            var answer = await Ask<ReadResult>(server, new Read(Bytes("all"), ReadConsistency.Stale));
-            Assert.Equal("a", Text(answer.Result));
-            Assert.True(answer.Index > 0);
+            var response = await Ask<ReadResult>(server, new Read(Bytes("all"), ReadConsistency.Stale));
+            Assert.Equal("a", Text(response.Result));
+            Assert.True(response.Index > 0);
         }
     }
 }

@@ -11,7 +11,7 @@ namespace Raft.Tests.Groups;
 /// </summary>
 public sealed class RefusalTests(ITestOutputHelper output) : GroupTest(output)
 {
-    public static TheoryData<string> Strangers => [.. Headers.Keys];
+    public static TheoryData<string> InvalidHeaderCases => [.. Headers.Keys];
 
     private static Dictionary<string, (PeerHeader Header, string Reason)> Headers { get; } = new()
     {
@@ -31,11 +31,11 @@ public sealed class RefusalTests(ITestOutputHelper output) : GroupTest(output)
     private ApplyOnFollower _onFollower;
 
     [Theory]
-    [MemberData(nameof(Strangers))]
-    public async Task A_message_that_is_not_for_this_node_is_logged_and_changes_nothing(string stranger)
+    [MemberData(nameof(InvalidHeaderCases))]
+    public async Task Peer_message_with_an_invalid_header_is_logged_and_changes_nothing(string headerCase)
     {
-        var (header, reason) = Headers[stranger];
-        var node = await StartAlone(SettingsOf(1, 3) with { HeartbeatTimeout = Patience, ElectionTimeout = Patience }, 3);
+        var (header, reason) = Headers[headerCase];
+        var node = await StartWithoutPeers(SettingsOf(1, 3) with { HeartbeatTimeout = WaitTimeout, ElectionTimeout = WaitTimeout }, 3);
         await Eventually(async () => Assert.Equal(2, (await Ask<object>(node, new GetStatus()) as RaftStatus)?.DurableIndex + 1));
 
         // Give the node a leader. Without one, it would accept messages from an unknown server, which might have been added
@@ -57,11 +57,11 @@ public sealed class RefusalTests(ITestOutputHelper output) : GroupTest(output)
             new UnknownVersionMessage(header, "p.future"),
         ];
         var probe = CreateTestProbe();
-        await Logs<Warning>(1, reason, async () =>
+        await ExpectLogLines<Warning>(1, reason, async () =>
         {
             // The unknown message is rejected for a different reason, so send it only in the unsupported-version case.
             foreach (var message in messages.Where(
-                message => stranger == "another version" || message is not UnknownVersionMessage))
+                message => headerCase == "another version" || message is not UnknownVersionMessage))
             {
                 TellNode(node, message, probe);
             }
@@ -85,7 +85,7 @@ public sealed class RefusalTests(ITestOutputHelper output) : GroupTest(output)
     }
 
     [Fact]
-    public async Task A_follower_names_the_leader_and_its_address()
+    public async Task Follower_responds_with_NotLeader_and_the_leaders_id_and_address()
     {
         StartGroup(3);
         var leader = await Leader();
@@ -97,29 +97,29 @@ public sealed class RefusalTests(ITestOutputHelper output) : GroupTest(output)
                 new Apply(Bytes("x")), new ApplyBarrier(), new VerifyLeader(), new Read(Bytes("x")),
             })
             {
-                var answer = Assert.IsType<NotLeader>(await Ask<object>(follower, request));
+                var response = Assert.IsType<NotLeader>(await Ask<object>(follower, request));
                 Assert.Equal(
                     (leader.Id, $"akka.test://raft@{leader.Id}:1", Outcome.NotDone),
-                    (answer.LeaderId, answer.LeaderAddress, answer.Outcome));
-                Assert.Contains($"send the request to {leader.Id}", answer.Message, StringComparison.Ordinal);
+                    (response.LeaderId, response.LeaderAddress, response.Outcome));
+                Assert.Contains($"send the request to {leader.Id}", response.Message, StringComparison.Ordinal);
             }
         }
     }
 
     [Fact]
-    public async Task A_follower_that_forwards_has_the_leader_answer()
+    public async Task Forwarding_follower_returns_the_leaders_response()
     {
         _onFollower = ApplyOnFollower.Forward;
         StartGroup(3);
         var leader = await Leader();
         var follower = Servers.First(server => server != leader);
         await Eventually(async () => Assert.Equal(leader.Id, (await StatusOf(follower)).LeaderId));
-        var answer = await Ask<Applied>(follower, new Apply(Bytes("a")) { Extensions = Bytes("beside") });
-        Assert.Equal("applied a", Text(answer.Result));
+        var response = await Ask<Applied>(follower, new Apply(Bytes("a")) { Extensions = Bytes("beside") });
+        Assert.Equal("applied a", Text(response.Result));
         Assert.IsType<Applied>(await Ask<object>(follower, new ApplyBarrier()));
         Assert.Equal("a", Text((await Ask<ReadResult>(follower, new Read(Bytes("all")))).Result));
         Assert.IsType<InvalidRequest>(await Ask<object>(follower, new Apply(null!)));
-        await EveryoneApplied("a");
+        await AwaitAllApplied("a");
 
         // Administrative requests are forwarded too. The last one makes the follower the leader.
         Assert.IsType<ConfigurationRefused>(await Ask<object>(follower, new RemoveServer(new ServerId("n9"))));
@@ -131,7 +131,7 @@ public sealed class RefusalTests(ITestOutputHelper output) : GroupTest(output)
     [Theory]
     [InlineData(ApplyOnFollower.Forward)]
     [InlineData(ApplyOnFollower.Redirect)]
-    public async Task A_type_that_is_not_listed_is_refused_in_this_process_as_it_is_over_the_wire(ApplyOnFollower onFollower)
+    public async Task Unlisted_type_is_rejected_in_process_as_it_is_over_the_network(ApplyOnFollower onFollower)
     {
         _onFollower = onFollower;
         StartGroup(3);
@@ -145,8 +145,8 @@ public sealed class RefusalTests(ITestOutputHelper output) : GroupTest(output)
                 StringComparison.Ordinal);
             foreach (var consistency in Enum.GetValues<ReadConsistency>())
             {
-                var answer = await Ask<object>(server, new Read(new Uri("http://unlisted"), consistency));
-                Assert.Contains("not listed", Assert.IsType<InvalidRequest>(answer).Message, StringComparison.Ordinal);
+                var response = await Ask<object>(server, new Read(new Uri("http://unlisted"), consistency));
+                Assert.Contains("not listed", Assert.IsType<InvalidRequest>(response).Message, StringComparison.Ordinal);
             }
         }
     }
@@ -158,7 +158,7 @@ public sealed class RefusalTests(ITestOutputHelper output) : GroupTest(output)
     [Theory]
     [InlineData(ApplyOnFollower.Forward)]
     [InlineData(ApplyOnFollower.Redirect)]
-    public async Task A_command_that_cannot_be_read_again_is_refused_in_this_process_too(ApplyOnFollower onFollower)
+    public async Task Command_that_cannot_be_deserialized_is_rejected_in_process_too(ApplyOnFollower onFollower)
     {
         _onFollower = onFollower;
         var codec = new PayloadCodec([typeof(Positive)]);
@@ -171,20 +171,20 @@ public sealed class RefusalTests(ITestOutputHelper output) : GroupTest(output)
         await Eventually(async () => Assert.All(Servers, server => Assert.Equal(leader.Id, StatusOf(server).Result.LeaderId)));
         foreach (var server in Servers)
         {
-            var answer = await Ask<object>(server, new Apply(new Positive(1) with { Value = 0 }));
-            Assert.Contains("Positive", Assert.IsType<InvalidRequest>(answer).Message, StringComparison.Ordinal);
+            var response = await Ask<object>(server, new Apply(new Positive(1) with { Value = 0 }));
+            Assert.Contains("Positive", Assert.IsType<InvalidRequest>(response).Message, StringComparison.Ordinal);
         }
 
         await Apply(leader, "a");
-        await EveryoneApplied("a");
+        await AwaitAllApplied("a");
     }
 
     [Fact]
-    public async Task A_forwarded_request_is_not_forwarded_again_by_two_who_think_that_the_other_leads()
+    public async Task Request_is_forwarded_only_once_when_two_servers_consider_each_other_the_leader()
     {
         _onFollower = ApplyOnFollower.Forward;
-        await StartAlone(SettingsOf(1, 3) with { HeartbeatTimeout = Patience, ElectionTimeout = Patience }, 3);
-        await StartAlone(SettingsOf(2, 3) with { HeartbeatTimeout = Patience, ElectionTimeout = Patience }, 3);
+        await StartWithoutPeers(SettingsOf(1, 3) with { HeartbeatTimeout = WaitTimeout, ElectionTimeout = WaitTimeout }, 3);
+        await StartWithoutPeers(SettingsOf(2, 3) with { HeartbeatTimeout = WaitTimeout, ElectionTimeout = WaitTimeout }, 3);
 
         // Each server receives a forged heartbeat from the other as the leader, in different terms.
         await Eventually(async () =>
@@ -195,10 +195,10 @@ public sealed class RefusalTests(ITestOutputHelper output) : GroupTest(output)
             Assert.Equal(Id(1), Assert.IsType<LeaderInfo>(await Ask<object>(this[2], new GetLeader())).LeaderId);
         });
         Network.Records = static message => message is ForwardedRequest;
-        var inquiry = Send(this[1], "a");
-        Assert.Equal(Id(1), Assert.IsType<NotLeader>(await AnswerTo(inquiry)).LeaderId);
+        var request = Send(this[1], "a");
+        Assert.Equal(Id(1), Assert.IsType<NotLeader>(await ResponseTo(request)).LeaderId);
         Assert.Single(Network.Delivered);
-        Assert.Single(inquiry.Answers);
+        Assert.Single(request.Responses);
     }
 
     private sealed record Positive

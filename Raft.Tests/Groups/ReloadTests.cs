@@ -15,7 +15,7 @@ public sealed class ReloadTests(ITestOutputHelper output) : GroupTest(output)
 
     /// <summary>Corresponds to hashicorp/raft's TestRaft_ReloadConfig.</summary>
     [Fact]
-    public async Task Thresholds_of_snapshots_count_at_once_and_outlive_the_node()
+    public async Task Reloaded_snapshot_thresholds_apply_immediately_and_survive_a_node_restart()
     {
         StartGroup(1);
         var server = await Leader();
@@ -63,12 +63,12 @@ public sealed class ReloadTests(ITestOutputHelper output) : GroupTest(output)
 
     /// <summary>Corresponds to hashicorp/raft's TestRaft_ReloadConfigValidates.</summary>
     [Fact]
-    public async Task An_invalid_reload_is_refused_as_a_whole_with_the_reason()
+    public async Task Invalid_reload_is_rejected_as_a_whole_and_names_the_setting()
     {
         StartGroup(1);
         var server = await Leader();
         var before = (await Ask<SettingsReloaded>(server, new ReloadSettings())).InForce;
-        foreach (var (wrong, setting) in new (ReloadSettings Settings, string Named)[]
+        foreach (var (invalid, setting) in new (ReloadSettings Settings, string Named)[]
         {
             (new() { ElectionTimeout = TimeSpan.FromMilliseconds(1), TrailingEntries = 7 }, "raft.election-timeout"),
             (new() { HeartbeatTimeout = TimeSpan.FromMilliseconds(9), LeaderLeaseTimeout = TimeSpan.FromMilliseconds(9) },
@@ -83,7 +83,7 @@ public sealed class ReloadTests(ITestOutputHelper output) : GroupTest(output)
             (new() { TrailingBytes = long.MinValue }, "raft.snapshots.trailing-bytes"),
         })
         {
-            var refused = Assert.IsType<SettingsRefused>(await Ask<object>(server, wrong));
+            var refused = Assert.IsType<SettingsRefused>(await Ask<object>(server, invalid));
             Assert.Contains(setting, refused.Reason, StringComparison.Ordinal);
             Assert.Equal(Outcome.NotDone, refused.Outcome);
         }
@@ -94,23 +94,23 @@ public sealed class ReloadTests(ITestOutputHelper output) : GroupTest(output)
 
     /// <summary>Corresponds to hashicorp/raft's TestRaft_runFollower_ReloadTimeoutConfigs.</summary>
     [Fact]
-    public async Task A_follower_that_would_wait_for_hours_campaigns_when_its_timeouts_are_shortened()
+    public async Task Follower_starts_an_election_when_its_long_timeouts_are_shortened()
     {
-        var settings = Timeouts(SettingsOf(1, 1), Forever);
+        var settings = WithTimeouts(SettingsOf(1, 1), Forever);
         StartServer(settings with { InitialConfiguration = ConfigurationOf(2) });
-        StartServer(Timeouts(SettingsOf(2, 2), Forever));
+        StartServer(WithTimeouts(SettingsOf(2, 2), Forever));
         await Eventually(
             async () => Assert.All(await Task.WhenAll(Servers.Select(StatusOf)), static status => Assert.Equal(1, status.Term)));
 
         // The other server keeps its one-hour timeouts and only votes.
-        await Ask<SettingsReloaded>(this[1], Short());
+        await Ask<SettingsReloaded>(this[1], ShortTimeouts());
         await Eventually(async () => Assert.Equal(RaftRole.Leader, (await StatusOf(this[1])).Role));
         Assert.Equal(RaftRole.Follower, (await StatusOf(this[2])).Role);
         await Apply(this[1], "a");
     }
 
     [Fact]
-    public async Task A_leader_that_is_given_other_timeouts_sends_at_the_new_pace_and_stays_leader()
+    public async Task Leader_with_reloaded_timeouts_uses_the_new_heartbeat_interval_and_stays_leader()
     {
         StartGroup(3);
         var leader = await Leader();
@@ -124,7 +124,7 @@ public sealed class ReloadTests(ITestOutputHelper output) : GroupTest(output)
 
         // Only the leader returns to short timeouts, so it sends heartbeats more often than the followers need.
         await Apply(leader, "a");
-        await Ask<SettingsReloaded>(leader, Short());
+        await Ask<SettingsReloaded>(leader, ShortTimeouts());
         Network.Records = static message => message is Heartbeat;
         await Eventually(() =>
         {
@@ -132,16 +132,16 @@ public sealed class ReloadTests(ITestOutputHelper output) : GroupTest(output)
             return Task.CompletedTask;
         });
         Assert.Equal((RaftRole.Leader, term), ((await StatusOf(leader)).Role, (await StatusOf(leader)).Term));
-        await Settled();
+        await AwaitConvergence();
     }
 
-    private ReloadSettings Short() => new()
+    private ReloadSettings ShortTimeouts() => new()
     {
         HeartbeatTimeout = TimeSpan.FromMilliseconds(700),
         ElectionTimeout = TimeSpan.FromMilliseconds(700),
         LeaderLeaseTimeout = TimeSpan.FromMilliseconds(700),
     };
 
-    private static RaftSettings Timeouts(RaftSettings settings, TimeSpan timeout) =>
+    private static RaftSettings WithTimeouts(RaftSettings settings, TimeSpan timeout) =>
         settings with { HeartbeatTimeout = timeout, ElectionTimeout = timeout, LeaderLeaseTimeout = timeout };
 }

@@ -11,10 +11,10 @@ namespace Raft.Tests.Groups;
 /// </summary>
 public sealed class RestartedNodeTests(ITestOutputHelper output) : Akka.TestKit.Xunit2.TestKit(Config.Empty, "watcher", output)
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(20);
 
     [Fact]
-    public async Task A_node_whose_journal_failed_follows_again()
+    public async Task Node_that_restarts_after_a_journal_failure_resumes_following()
     {
         var systems = Enumerable.Range(1, 3).Select(static number => ActorSystem.Create("raft", $$"""
             akka {
@@ -48,14 +48,14 @@ public sealed class RestartedNodeTests(ITestOutputHelper output) : Akka.TestKit.
                     Assert.False(Assert.Single(views.Select(static view => view.LeaderId).Distinct()).IsNone);
                     victim = Array.FindIndex(views, static view => view.Role == RaftRole.Follower);
                 },
-                Patience);
+                Timeout);
 
             // Akka.Remote caches resolved actor paths per thread. Send enough traffic that every thread has cached the node.
             var leader = rafts[
                 Array.FindIndex(await Task.WhenAll(rafts.Select(StatusOf)), static view => view.Role == RaftRole.Leader)];
             for (var i = 0; i < 500; i++)
             {
-                await leader.Ask<object>(new Apply(new byte[] { 1 }), Patience);
+                await leader.Ask<object>(new Apply(new byte[] { 1 }), Timeout);
             }
 
             var journal = FaultyJournal.Control.Of(systems[victim], $"n{victim + 1}");
@@ -64,9 +64,9 @@ public sealed class RestartedNodeTests(ITestOutputHelper output) : Akka.TestKit.
                 async () =>
                 {
                     Array.ForEach(rafts, static raft => raft.Tell(new Apply(new byte[] { 1 })));
-                    Assert.IsType<Unavailable>(await rafts[victim].Ask<object>(new GetStatus(), Patience));
+                    Assert.IsType<Unavailable>(await rafts[victim].Ask<object>(new GetStatus(), Timeout));
                 },
-                Patience);
+                Timeout);
             journal.Heal();
 
             await AwaitAssertAsync(
@@ -76,7 +76,7 @@ public sealed class RestartedNodeTests(ITestOutputHelper output) : Akka.TestKit.
                     Assert.False(views[victim].LeaderId.IsNone);
                     Assert.Equal(views.Max(static view => view.CommitIndex), views[victim].CommitIndex);
                 },
-                Patience);
+                Timeout);
         }
         finally
         {
@@ -85,5 +85,5 @@ public sealed class RestartedNodeTests(ITestOutputHelper output) : Akka.TestKit.
     }
 
     private static async Task<RaftStatus> StatusOf(IActorRef raft) =>
-        Assert.IsType<RaftStatus>(await raft.Ask<object>(new GetStatus(), Patience));
+        Assert.IsType<RaftStatus>(await raft.Ask<object>(new GetStatus(), Timeout));
 }

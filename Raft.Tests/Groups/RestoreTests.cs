@@ -20,7 +20,7 @@ public sealed class RestoreTests(ITestOutputHelper output) : GroupTest(output)
     };
 
     [Fact]
-    public async Task The_state_is_replaced_on_every_server_and_the_group_goes_on_from_it()
+    public async Task Restore_replaces_the_state_on_every_server_and_later_commands_build_on_it()
     {
         StartGroup(3);
         var leader = await Leader();
@@ -31,7 +31,7 @@ public sealed class RestoreTests(ITestOutputHelper output) : GroupTest(output)
 
         Assert.Equal((await StatusOf(leader)).LastApplied, restored.Index);
         Assert.Equal(Content.Length, restored.Size);
-        await EveryoneHas(["old 1", "old 2", "old 3", "after"], leader, "after");
+        await ApplyAndAwaitState(["old 1", "old 2", "old 3", "after"], leader, "after");
         Assert.Equal(configuration, (await StatusOf(leader)).Configuration);
     }
 
@@ -41,7 +41,7 @@ public sealed class RestoreTests(ITestOutputHelper output) : GroupTest(output)
         StartGroup(1);
         var leader = await Leader();
         var begun = await Ask<RestoreBegun>(leader, new BeginRestore(Content.Length, Crc32C.Of(Content)));
-        await Ask<RestoreBlockTaken>(leader, new RestoreBlock(begun.RestoreId, 0, Content));
+        await Ask<RestoreBlockAccepted>(leader, new RestoreBlock(begun.RestoreId, 0, Content));
 
         await Apply(leader, "meanwhile");
 
@@ -54,7 +54,7 @@ public sealed class RestoreTests(ITestOutputHelper output) : GroupTest(output)
     }
 
     [Fact]
-    public async Task A_restarted_server_and_one_that_was_away_take_the_restored_state()
+    public async Task Restarted_and_previously_isolated_servers_get_the_restored_state()
     {
         StartGroup(3);
         var leader = await Leader();
@@ -69,11 +69,11 @@ public sealed class RestoreTests(ITestOutputHelper output) : GroupTest(output)
         StartServer(other.Settings);
         Network.Heal();
 
-        await EveryoneHas(["old 1", "old 2", "old 3", "after", "last"], await Leader(), "last");
+        await ApplyAndAwaitState(["old 1", "old 2", "old 3", "after", "last"], await Leader(), "last");
     }
 
     [Fact]
-    public async Task A_restore_goes_on_under_the_next_leader_even_from_a_snapshot_taken_halfway()
+    public async Task Restore_resumes_under_the_next_leader_even_from_a_snapshot_taken_halfway()
     {
         _snapshots = _snapshots with { TrailingEntries = 0 };
         StartGroup(3);
@@ -82,7 +82,7 @@ public sealed class RestoreTests(ITestOutputHelper output) : GroupTest(output)
         var begun = await Ask<RestoreBegun>(first, new BeginRestore(Content.Length, Crc32C.Of(Content)));
         var half = Content.Length / 2;
         Assert.Equal(
-            half, (await Ask<RestoreBlockTaken>(first, new RestoreBlock(begun.RestoreId, 0, Content.AsMemory(0, half)))).Offset);
+            half, (await Ask<RestoreBlockAccepted>(first, new RestoreBlock(begun.RestoreId, 0, Content.AsMemory(0, half)))).Offset);
         foreach (var server in Servers)
         {
             await Eventually(async () => Assert.Equal((await StatusOf(first)).LastApplied, (await StatusOf(server)).LastApplied));
@@ -104,36 +104,36 @@ public sealed class RestoreTests(ITestOutputHelper output) : GroupTest(output)
         Assert.Equal(
             new RestoreBegun(begun.RestoreId, half),
             await Ask<object>(next, new BeginRestore(Content.Length, Crc32C.Of(Content))));
-        await Ask<RestoreBlockTaken>(next, new RestoreBlock(begun.RestoreId, half, Content.AsMemory(half)));
+        await Ask<RestoreBlockAccepted>(next, new RestoreBlock(begun.RestoreId, half, Content.AsMemory(half)));
         await Ask<SnapshotRestored>(next, new CompleteRestore(begun.RestoreId));
-        await EveryoneHas(["old 1", "old 2", "old 3", "last"], next, "last");
+        await ApplyAndAwaitState(["old 1", "old 2", "old 3", "last"], next, "last");
     }
 
     [Fact]
-    public async Task When_the_leader_dies_midway_the_state_is_the_old_one_or_the_new_one()
+    public async Task Restore_is_atomic_when_the_leader_dies_while_completing_it()
     {
         StartGroup(3);
         var leader = await Leader();
         await Apply(leader, "before");
         var begun = await Ask<RestoreBegun>(leader, new BeginRestore(Content.Length, Crc32C.Of(Content)));
-        await Ask<RestoreBlockTaken>(leader, new RestoreBlock(begun.RestoreId, 0, Content));
+        await Ask<RestoreBlockAccepted>(leader, new RestoreBlock(begun.RestoreId, 0, Content));
         var complete = Send(leader, "complete", new CompleteRestore(begun.RestoreId));
         await StopAsync(leader);
 
         var next = await LeaderAmong([.. Servers]);
         var state = await State(next);
         Assert.Matches("^(before|old 1,old 2,old 3)$", string.Join(',', state));
-        Assert.DoesNotContain(complete.Answers, answer => answer is SnapshotRestored && state[0] == "before");
+        Assert.DoesNotContain(complete.Responses, response => response is SnapshotRestored && state[0] == "before");
 
         // A retry returns the restore's result, and the restore is applied only once.
         var restored = await Ask<SnapshotRestored>(next, new CompleteRestore(begun.RestoreId));
         Assert.Equal(restored, await Ask<object>(next, new CompleteRestore(begun.RestoreId)));
         StartServer(leader.Settings);
-        await EveryoneHas(["old 1", "old 2", "old 3", "last"], await Leader(), "last");
+        await ApplyAndAwaitState(["old 1", "old 2", "old 3", "last"], await Leader(), "last");
     }
 
     [Fact]
-    public async Task A_restore_keeps_the_sessions()
+    public async Task Restore_preserves_client_sessions()
     {
         StartGroup(1);
         var leader = await Leader();
@@ -149,7 +149,7 @@ public sealed class RestoreTests(ITestOutputHelper output) : GroupTest(output)
     }
 
     [Fact]
-    public async Task A_restore_that_breaks_a_rule_is_refused_and_changes_nothing()
+    public async Task Invalid_restore_request_is_rejected_and_changes_nothing()
     {
         StartGroup(3);
         var leader = await Leader();
@@ -169,21 +169,21 @@ public sealed class RestoreTests(ITestOutputHelper output) : GroupTest(output)
             Assert.IsType<RestoreRefused>(await Ask<object>(leader, new BeginRestore(5, 5))).Reason,
             StringComparison.Ordinal);
         Assert.IsType<InvalidRequest>(await Ask<object>(leader, new RestoreBlock(begun.RestoreId, 0, default)));
-        Assert.Equal(0, (await Ask<RestoreBlockTaken>(leader, new RestoreBlock(begun.RestoreId, 7, Content))).Offset);
+        Assert.Equal(0, (await Ask<RestoreBlockAccepted>(leader, new RestoreBlock(begun.RestoreId, 7, Content))).Offset);
         Assert.IsType<Unavailable>(await Ask<object>(leader, new CompleteRestore(begun.RestoreId)));
-        await Ask<RestoreBlockTaken>(leader, new RestoreBlock(begun.RestoreId, 0, Content));
+        await Ask<RestoreBlockAccepted>(leader, new RestoreBlock(begun.RestoreId, 0, Content));
         Assert.Contains(
             "checksum",
             Assert.IsType<RestoreRefused>(await Ask<object>(leader, new CompleteRestore(begun.RestoreId))).Reason,
             StringComparison.Ordinal);
 
-        await EveryoneHas(["before", "last"], leader, "last");
+        await ApplyAndAwaitState(["before", "last"], leader, "last");
     }
 
     [Theory]
     [InlineData("the data is not a valid snapshot")]
     [InlineData("the state machine cannot read the snapshot")]
-    public async Task Content_that_is_no_state_stops_no_server(string expected)
+    public async Task Restoring_invalid_content_is_rejected_and_stops_no_server(string expected)
     {
         StartGroup(3);
         var leader = await Leader();
@@ -191,16 +191,16 @@ public sealed class RestoreTests(ITestOutputHelper output) : GroupTest(output)
         var content = expected == "the data is not a valid snapshot" ? Bytes("not a snapshot") : ContentOf("throw");
 
         var begun = await Ask<RestoreBegun>(leader, new BeginRestore(content.Length, Crc32C.Of(content)));
-        await Ask<RestoreBlockTaken>(leader, new RestoreBlock(begun.RestoreId, 0, content));
+        await Ask<RestoreBlockAccepted>(leader, new RestoreBlock(begun.RestoreId, 0, content));
         var refused = Assert.IsType<RestoreRefused>(await Ask<object>(leader, new CompleteRestore(begun.RestoreId)));
 
         Assert.StartsWith(expected, refused.Reason, StringComparison.Ordinal);
         Assert.Equal(Outcome.NotDone, refused.Outcome);
-        await EveryoneHas(["before", "last"], leader, "last");
+        await ApplyAndAwaitState(["before", "last"], leader, "last");
     }
 
     [Fact]
-    public async Task A_snapshot_that_is_copied_is_kept_meanwhile_and_brings_its_state_back()
+    public async Task Snapshot_is_retained_while_it_is_exported_and_restores_its_state()
     {
         _snapshots = _snapshots with { Retain = 1 };
         StartGroup(1);
@@ -213,8 +213,8 @@ public sealed class RestoreTests(ITestOutputHelper output) : GroupTest(output)
 
         var expected = await State(leader);
         await Ask<SnapshotTaken>(leader, new TakeSnapshot());
-        var piece = await Ask<SnapshotPiece>(leader, new ReadSnapshot(0, 0));
-        List<byte> content = [.. piece.Bytes.Span];
+        var chunk = await Ask<SnapshotChunkRead>(leader, new ReadSnapshot(0, 0));
+        List<byte> content = [.. chunk.Bytes.Span];
         for (var i = 0; i < 3; i++)
         {
             await Apply(leader, $"later {i}");
@@ -222,15 +222,15 @@ public sealed class RestoreTests(ITestOutputHelper output) : GroupTest(output)
         }
 
         // Newer snapshots exist by now, so the exported one would otherwise have been deleted.
-        while (content.Count < piece.Content.Bytes)
+        while (content.Count < chunk.Content.Bytes)
         {
-            content.AddRange((await Ask<SnapshotPiece>(leader, new ReadSnapshot(piece.Number, content.Count))).Bytes.Span);
+            content.AddRange((await Ask<SnapshotChunkRead>(leader, new ReadSnapshot(chunk.Number, content.Count))).Bytes.Span);
         }
 
-        Assert.NotEqual(piece.Number, (await Ask<SnapshotPiece>(leader, new ReadSnapshot(0, 0))).Number);
-        Assert.Equal(piece.Content.Checksum, Crc32C.Of([.. content]));
-        Assert.True((await Ask<SnapshotPiece>(leader, new ReadSnapshot(piece.Number, content.Count))).Bytes.IsEmpty);
-        Assert.IsType<SnapshotNotFound>(await Ask<object>(leader, new ReadSnapshot(piece.Number, content.Count + 1)));
+        Assert.NotEqual(chunk.Number, (await Ask<SnapshotChunkRead>(leader, new ReadSnapshot(0, 0))).Number);
+        Assert.Equal(chunk.Content.Checksum, Crc32C.Of([.. content]));
+        Assert.True((await Ask<SnapshotChunkRead>(leader, new ReadSnapshot(chunk.Number, content.Count))).Bytes.IsEmpty);
+        Assert.IsType<SnapshotNotFound>(await Ask<object>(leader, new ReadSnapshot(chunk.Number, content.Count + 1)));
         Assert.IsType<SnapshotNotFound>(await Ask<object>(leader, new ReadSnapshot(99, 0)));
         await Restore(leader, [.. content]);
         Assert.Equal(expected, await State(leader));
@@ -238,7 +238,7 @@ public sealed class RestoreTests(ITestOutputHelper output) : GroupTest(output)
 
     private static byte[] ContentOf(params string[] commands) =>
         [.. SnapshotFrames.Write([], [], commands.Select(static command => (ReadOnlyMemory<byte>)Bytes(command))).SelectMany(
-            static piece => piece.ToArray())];
+            static chunk => chunk.ToArray())];
 
     private async Task<SnapshotRestored> Restore(TestServer leader, byte[] content)
     {
@@ -247,7 +247,7 @@ public sealed class RestoreTests(ITestOutputHelper output) : GroupTest(output)
         {
             var length = Math.Min(5, content.Length - offset);
             var block = new RestoreBlock(begun.RestoreId, offset, content.AsMemory(offset, length));
-            offset = (int)(await Ask<RestoreBlockTaken>(leader, block)).Offset;
+            offset = (int)(await Ask<RestoreBlockAccepted>(leader, block)).Offset;
         }
 
         return await Ask<SnapshotRestored>(leader, new CompleteRestore(begun.RestoreId));
@@ -256,7 +256,7 @@ public sealed class RestoreTests(ITestOutputHelper output) : GroupTest(output)
     private async Task<string[]> State(TestServer server) =>
         Text(Assert.IsType<ReadResult>(await Ask<object>(server, new Read(Bytes(""), ReadConsistency.Stale))).Result).Split(',');
 
-    private async Task EveryoneHas(string[] expected, TestServer leader, string last)
+    private async Task ApplyAndAwaitState(string[] expected, TestServer leader, string last)
     {
         await Apply(leader, last);
         await Eventually(async () =>

@@ -13,18 +13,18 @@ public sealed class SessionTests(ITestOutputHelper output) : GroupTest(output)
         };
 
     [Fact]
-    public async Task A_retry_gets_the_first_answer_from_the_same_leader_the_next_one_and_after_restarts()
+    public async Task Retry_gets_the_original_result_from_the_same_leader_a_new_leader_and_after_restarts()
     {
         StartGroup(3);
         var leader = await Leader();
         var session = await Register(leader);
         var first = await Send(leader, session, 1, "a");
         await Apply(leader, "other");
-        Same(first, await Send(leader, session, 1, "a"));
+        AssertSameResult(first, await Send(leader, session, 1, "a"));
 
         await StopAsync(leader);
         var next = await Leader();
-        Same(first, await Send(next, session, 1, "a"));
+        AssertSameResult(first, await Send(next, session, 1, "a"));
         StartServer(leader.Settings);
 
         foreach (var server in Servers)
@@ -33,8 +33,8 @@ public sealed class SessionTests(ITestOutputHelper output) : GroupTest(output)
             StartServer(server.Settings);
         }
 
-        Same(first, await Send(await Leader(), session, 1, "a"));
-        var applied = await Settled();
+        AssertSameResult(first, await Send(await Leader(), session, 1, "a"));
+        var applied = await AwaitConvergence();
         Assert.Equal(["a", "other"], applied.Take(2));
         Assert.Single(applied, "a");
     }
@@ -50,28 +50,28 @@ public sealed class SessionTests(ITestOutputHelper output) : GroupTest(output)
                 number => (number, Inquiry: base.Send(leader, $"c{number}", Command(session, number, $"c{number}")))).ToList();
         foreach (var pair in sent.GroupBy(static one => one.number, static one => one.Inquiry))
         {
-            Same(Assert.IsType<Applied>(await AnswerTo(pair.First())), Assert.IsType<Applied>(await AnswerTo(pair.Last())));
+            AssertSameResult(Assert.IsType<Applied>(await ResponseTo(pair.First())), Assert.IsType<Applied>(await ResponseTo(pair.Last())));
         }
 
-        Assert.Equal(201, (await Settled()).Length);
+        Assert.Equal(201, (await AwaitConvergence()).Length);
     }
 
     [Fact]
-    public async Task A_session_that_has_ended_says_so_and_applies_nothing()
+    public async Task Command_in_a_closed_session_fails_with_SessionExpired_and_is_not_applied()
     {
         StartGroup(1);
         var leader = await Leader();
         var session = await Register(leader);
         Assert.IsType<SessionKeptAlive>(await Ask<object>(leader, new KeepSessionAlive(session, 1)));
         Assert.IsType<SessionClosed>(await Ask<object>(leader, new CloseSession(session)));
-        var answer = Assert.IsType<SessionExpired>(await Ask<object>(leader, Command(session, 1, "late")));
-        Assert.Equal(session, answer.SessionId);
+        var response = Assert.IsType<SessionExpired>(await Ask<object>(leader, Command(session, 1, "late")));
+        Assert.Equal(session, response.SessionId);
         Assert.IsType<SessionExpired>(await Ask<object>(leader, new KeepSessionAlive(session, 1)));
-        Assert.Single(await Settled());
+        Assert.Single(await AwaitConvergence());
     }
 
     [Fact]
-    public async Task More_sessions_than_there_may_be_are_refused()
+    public async Task Registration_above_the_session_limit_is_rejected()
     {
         StartGroup(1);
         var leader = await Leader();
@@ -81,7 +81,7 @@ public sealed class SessionTests(ITestOutputHelper output) : GroupTest(output)
     }
 
     [Fact]
-    public async Task Requests_that_make_no_sense_and_servers_that_do_not_lead_refuse()
+    public async Task Session_requests_with_an_invalid_id_or_sent_to_a_follower_are_rejected()
     {
         StartGroup(3);
         var leader = await Leader();
@@ -96,7 +96,7 @@ public sealed class SessionTests(ITestOutputHelper output) : GroupTest(output)
     private static Apply Command(long session, long sequence, string command) =>
         new(Bytes(command)) { Session = new CommandSession(session, sequence, 1) };
 
-    private static void Same(Applied first, Applied retry) =>
+    private static void AssertSameResult(Applied first, Applied retry) =>
         Assert.Equal((first.Index, first.Term, Text(first.Result)), (retry.Index, retry.Term, Text(retry.Result)));
 
     private async Task<long> Register(TestServer server) =>

@@ -6,7 +6,7 @@ namespace Raft.Tests.Groups;
 public sealed class ShutdownTests(ITestOutputHelper output) : GroupTest(output)
 {
     [Fact]
-    public async Task A_shutdown_answers_waiting_requests_then_its_own_and_then_ends_the_supervisor()
+    public async Task Shutdown_fails_pending_requests_then_responds_and_then_stops_the_supervisor()
     {
         StartGroup(3);
         var leader = await Leader();
@@ -17,19 +17,19 @@ public sealed class ShutdownTests(ITestOutputHelper output) : GroupTest(output)
 
         var first = Send(leader, "shutdown", new Shutdown());
         var second = Send(leader, "shutdown", new Shutdown());
-        Assert.IsType<ShutdownComplete>(await AnswerTo(first));
-        Assert.IsType<ShutdownComplete>(await AnswerTo(second));
-        Assert.Equal(Outcome.Unknown, Assert.IsType<ShuttingDown>(Assert.Single(uncommitted.Answers)).Outcome);
-        await GoneAsync(leader);
+        Assert.IsType<ShutdownComplete>(await ResponseTo(first));
+        Assert.IsType<ShutdownComplete>(await ResponseTo(second));
+        Assert.Equal(Outcome.Unknown, Assert.IsType<ShuttingDown>(Assert.Single(uncommitted.Responses)).Outcome);
+        await AwaitServerTerminated(leader);
 
         Network.Heal();
         StartServer(leader.Settings);
-        await EveryAnswerIsTrue([uncommitted]);
+        await AssertResponsesMatchState([uncommitted]);
         Assert.Equal("before", Servers[0].Applied[0]);
     }
 
     [Fact]
-    public async Task A_node_that_shuts_down_takes_no_more_requests()
+    public async Task Node_that_is_shutting_down_rejects_new_requests()
     {
         StartGroup(3);
         var leader = await Leader();
@@ -37,43 +37,43 @@ public sealed class ShutdownTests(ITestOutputHelper output) : GroupTest(output)
         var last = Send(leader, "last");
         var shutdown = Send(leader, "shutdown", new Shutdown());
         var late = Send(leader, "late");
-        Assert.Equal(Outcome.NotDone, Assert.IsType<ShuttingDown>(await AnswerTo(late)).Outcome);
-        await Pass(leader.Settings.Journal.StallTimeout / 10);
-        Assert.Empty(shutdown.Answers);
+        Assert.Equal(Outcome.NotDone, Assert.IsType<ShuttingDown>(await ResponseTo(late)).Outcome);
+        await ElapseTime(leader.Settings.Journal.StallTimeout / 10);
+        Assert.Empty(shutdown.Responses);
         leader.Journal.Heal();
-        Assert.IsType<ShutdownComplete>(await AnswerTo(shutdown));
-        await GoneAsync(leader);
+        Assert.IsType<ShutdownComplete>(await ResponseTo(shutdown));
+        await AwaitServerTerminated(leader);
         StartServer(leader.Settings);
-        await EveryAnswerIsTrue([last, late]);
+        await AssertResponsesMatchState([last, late]);
     }
 
     [Fact]
-    public async Task A_journal_that_hangs_does_not_keep_a_node_for_ever()
+    public async Task Hung_journal_does_not_block_shutdown_indefinitely()
     {
         StartGroup(1);
         var leader = await Leader();
         leader.Journal.Break(JournalFault.Hang);
         var pending = Send(leader, "pending");
         Assert.IsType<ShutdownComplete>(await Ask<object>(leader, new Shutdown()));
-        Assert.Equal(Outcome.Unknown, Assert.IsType<ShuttingDown>(Assert.Single(pending.Answers)).Outcome);
-        await GoneAsync(leader);
+        Assert.Equal(Outcome.Unknown, Assert.IsType<ShuttingDown>(Assert.Single(pending.Responses)).Outcome);
+        await AwaitServerTerminated(leader);
         leader.Journal.Heal();
         StartServer(leader.Settings);
-        await EveryAnswerIsTrue([pending]);
+        await AssertResponsesMatchState([pending]);
     }
 
     [Fact]
-    public async Task A_node_that_is_down_or_reads_its_journal_shuts_down_too()
+    public async Task Node_that_is_down_or_recovering_still_shuts_down()
     {
         StartGroup(1);
         var server = await Leader();
         server.Journal.OnRead = static _ => throw new IOException("the test's disk cannot be read");
         server.Journal.Break(JournalFault.Fail);
-        await AnswerTo(Send(server, "x"));
+        await ResponseTo(Send(server, "x"));
         await Eventually(async () => Assert.Contains(
             "cannot be read", Assert.IsType<Unavailable>(await Ask<object>(server, new GetStatus())).Reason,
             StringComparison.Ordinal));
         Assert.IsType<ShutdownComplete>(await Ask<object>(server, new Shutdown()));
-        await GoneAsync(server);
+        await AwaitServerTerminated(server);
     }
 }

@@ -22,7 +22,7 @@ public sealed class SnapshotTests(ITestOutputHelper output) : GroupTest(output)
     }
 
     [Fact]
-    public async Task A_snapshot_is_taken_on_request_and_says_what_it_holds()
+    public async Task Requested_snapshot_reports_its_index_term_and_size_and_compacts_the_log()
     {
         StartGroup(1);
         await ApplyMany(await Leader(), 10);
@@ -38,7 +38,7 @@ public sealed class SnapshotTests(ITestOutputHelper output) : GroupTest(output)
     }
 
     [Fact]
-    public async Task Without_anything_new_there_is_no_second_snapshot()
+    public async Task Snapshot_is_not_taken_without_new_entries()
     {
         StartGroup(1);
         await ApplyMany(await Leader(), 3);
@@ -51,7 +51,7 @@ public sealed class SnapshotTests(ITestOutputHelper output) : GroupTest(output)
     }
 
     [Fact]
-    public async Task Snapshots_are_taken_by_themselves_when_entries_or_bytes_are_enough()
+    public async Task Snapshot_is_taken_automatically_at_the_entry_or_byte_threshold()
     {
         _snapshots = _snapshots with { ThresholdEntries = 20, Interval = TimeSpan.FromMilliseconds(50) };
         StartGroup(1);
@@ -67,7 +67,7 @@ public sealed class SnapshotTests(ITestOutputHelper output) : GroupTest(output)
     }
 
     [Fact]
-    public async Task A_restarted_server_has_its_state_from_the_snapshot_and_what_follows_it()
+    public async Task Restarted_server_restores_the_snapshot_and_replays_only_later_entries()
     {
         StartGroup(1);
         await ApplyMany(await Leader(), 10);
@@ -80,11 +80,11 @@ public sealed class SnapshotTests(ITestOutputHelper output) : GroupTest(output)
 
         // This incarnation applied only the entries after the snapshot, but its state includes all commands.
         Assert.Equal(["after", "later"], this[1].Applied.AsEnumerable());
-        await HasState(this[1], [.. Many(10), "after", "later"]);
+        await AssertState(this[1], [.. Commands(10), "after", "later"]);
     }
 
     [Fact]
-    public async Task Nothing_is_restored_where_the_state_machine_keeps_its_own_state()
+    public async Task Snapshot_is_not_restored_at_startup_when_RestoreOnStart_is_off()
     {
         _snapshots = _snapshots with { RestoreOnStart = false };
         StartGroup(1);
@@ -95,11 +95,11 @@ public sealed class SnapshotTests(ITestOutputHelper output) : GroupTest(output)
         StartServer(SettingsOf(1, 1));
         await Apply(await Leader(), "later");
 
-        await HasState(this[1], ["later"]);
+        await AssertState(this[1], ["later"]);
     }
 
     [Fact]
-    public async Task The_set_number_of_snapshots_is_kept()
+    public async Task Only_the_configured_number_of_snapshots_is_retained()
     {
         StartGroup(1);
         var leader = await Leader();
@@ -117,7 +117,7 @@ public sealed class SnapshotTests(ITestOutputHelper output) : GroupTest(output)
     }
 
     [Fact]
-    public async Task A_follower_that_is_too_far_behind_gets_the_snapshot_and_the_entries_behind_it()
+    public async Task Follower_behind_the_compacted_log_gets_the_snapshot_and_the_later_entries()
     {
         StartGroup(3);
         var leader = await Leader();
@@ -131,7 +131,7 @@ public sealed class SnapshotTests(ITestOutputHelper output) : GroupTest(output)
 
         await Eventually(async () => Assert.Equal((await StatusOf(leader)).CommitIndex, (await StatusOf(behind)).LastApplied));
 
-        await HasState(behind, [.. Many(40), "after"]);
+        await AssertState(behind, [.. Commands(40), "after"]);
         Assert.InRange(Network.Delivered.Count, 5, int.MaxValue);
         var status = await StatusOf(behind);
         Assert.Equal((taken.Index, taken.Index + 1), (status.Snapshot.Index, status.FirstLogIndex));
@@ -139,11 +139,11 @@ public sealed class SnapshotTests(ITestOutputHelper output) : GroupTest(output)
             async () => Assert.Equal(
                 ProgressState.Replicate,
                 (await StatusOf(leader)).Followers.Single(follower => follower.ServerId == behind.Id).State));
-        await EveryoneHas([.. Many(40), "after", "last"], leader, "last");
+        await ApplyAndAwaitState([.. Commands(40), "after", "last"], leader, "last");
     }
 
     [Fact]
-    public async Task The_transfer_is_seen_in_the_status_and_goes_on_where_it_was_cut_off()
+    public async Task Snapshot_transfer_appears_in_the_status_and_resumes_after_an_interruption()
     {
         StartGroup(3);
         var leader = await Leader();
@@ -155,7 +155,7 @@ public sealed class SnapshotTests(ITestOutputHelper output) : GroupTest(output)
         Network.Drop(message => message is InstallSnapshot install && install.Offset > taken.Size / 2);
         foreach (var other in Servers.Where(server => server.Id != behind.Id))
         {
-            Network.Mend(other.Id, behind.Id);
+            Network.Reconnect(other.Id, behind.Id);
         }
 
         await Eventually(async () =>
@@ -168,7 +168,7 @@ public sealed class SnapshotTests(ITestOutputHelper output) : GroupTest(output)
         var delivered = Network.Delivered.Count;
         Network.Heal();
 
-        await EveryoneHas([.. Many(200), "last"], leader, "last");
+        await ApplyAndAwaitState([.. Commands(200), "last"], leader, "last");
         Assert.All(
             Network.Delivered.Skip(delivered).Cast<InstallSnapshot>(),
             install => Assert.InRange(install.Offset, before - 400, taken.Size));
@@ -176,7 +176,7 @@ public sealed class SnapshotTests(ITestOutputHelper output) : GroupTest(output)
     }
 
     [Fact]
-    public async Task Heartbeats_and_other_followers_do_not_wait_for_a_snapshot()
+    public async Task Slow_snapshot_transfer_delays_neither_heartbeats_nor_other_followers()
     {
         StartGroup(3);
         var leader = await Leader();
@@ -184,8 +184,8 @@ public sealed class SnapshotTests(ITestOutputHelper output) : GroupTest(output)
         Network.Isolate(behind.Id);
         await ApplyMany(leader, 40);
         await TakeSnapshot(leader);
-        var opens = new TaskCompletionSource();
-        behind.Snapshots.OnSave = _ => opens.Task.EndInline();
+        var saveGate = new TaskCompletionSource();
+        behind.Snapshots.OnSave = _ => saveGate.Task.EndInline();
         Network.Heal();
         await Eventually(async () => Assert.NotNull(
             (await StatusOf(leader)).Followers.Single(follower => follower.ServerId == behind.Id).Transfer));
@@ -199,13 +199,13 @@ public sealed class SnapshotTests(ITestOutputHelper output) : GroupTest(output)
         var follower = (await StatusOf(leader)).Followers.Single(other => other.ServerId == behind.Id);
         Assert.InRange(follower.LastContact!.Value, TimeSpan.Zero, leader.Settings.HeartbeatTimeout);
         Assert.NotNull(follower.Transfer);
-        opens.CompleteIn(Sys);
-        await EveryoneHas([.. Many(40), .. Enumerable.Range(0, 10).Select(static i => $"during {i}"), "last"], leader, "last");
+        saveGate.CompleteIn(Sys);
+        await ApplyAndAwaitState([.. Commands(40), .. Enumerable.Range(0, 10).Select(static i => $"during {i}"), "last"], leader, "last");
         Assert.Equal(term, (await StatusOf(leader)).Term);
     }
 
     [Fact]
-    public async Task A_follower_that_lost_its_disk_gets_all_of_it_from_the_leader()
+    public async Task Follower_that_lost_its_disk_gets_the_full_state_from_the_leader()
     {
         StartGroup(3);
         var leader = await Leader();
@@ -223,13 +223,13 @@ public sealed class SnapshotTests(ITestOutputHelper output) : GroupTest(output)
             Snapshots = settings.Snapshots with { Plugin = "test-snapshots.n7" },
         });
 
-        await EveryoneHas([.. Many(40), "last"], leader, "last");
+        await ApplyAndAwaitState([.. Commands(40), "last"], leader, "last");
     }
 
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task A_damaged_snapshot_falls_back_to_an_older_one(bool isLost)
+    public async Task Server_falls_back_to_an_older_snapshot_if_the_newest_is_damaged(bool isLost)
     {
         _snapshots = _snapshots with { TrailingEntries = 100 };
         StartGroup(1);
@@ -246,14 +246,14 @@ public sealed class SnapshotTests(ITestOutputHelper output) : GroupTest(output)
         await Apply(await Leader(), "later");
 
         Assert.Equal(["between", "after", "later"], this[1].Applied.AsEnumerable());
-        await HasState(this[1], [.. Many(10), "between", "after", "later"]);
+        await AssertState(this[1], [.. Commands(10), "between", "after", "later"]);
         Assert.Equal(older.Index, (await StatusOf(this[1])).Snapshot.Index);
     }
 
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task A_server_whose_only_snapshot_is_damaged_serves_nobody_and_asks_the_leader(bool isLost)
+    public async Task Server_whose_only_snapshot_is_damaged_serves_no_reads_until_the_leader_sends_one(bool isLost)
     {
         StartGroup(3);
         var leader = await Leader();
@@ -275,11 +275,11 @@ public sealed class SnapshotTests(ITestOutputHelper output) : GroupTest(output)
         Assert.Equal(0, (await StatusOf(this[number])).LastApplied);
 
         Network.Heal();
-        await EveryoneHas([.. Many(40), "meanwhile", "last"], leader, "last");
+        await ApplyAndAwaitState([.. Commands(40), "meanwhile", "last"], leader, "last");
     }
 
     [Fact]
-    public async Task A_snapshot_that_cannot_be_stored_fails_alone_and_leaves_nothing_behind()
+    public async Task Failure_to_store_a_snapshot_leaves_no_partial_snapshot_and_the_node_continues()
     {
         StartGroup(1);
         var leader = await Leader();
@@ -302,7 +302,7 @@ public sealed class SnapshotTests(ITestOutputHelper output) : GroupTest(output)
     }
 
     [Fact]
-    public async Task A_snapshot_without_voters_is_refused()
+    public async Task InstallSnapshot_without_voters_is_rejected()
     {
         StartGroup(3);
         var leader = await Leader();
@@ -317,11 +317,11 @@ public sealed class SnapshotTests(ITestOutputHelper output) : GroupTest(output)
 
         Assert.Equal(InstallStatus.Refused, (await probe.ExpectMsgAsync<InstallSnapshotResponse>()).Status);
         Assert.Equal(status.Configuration, (await StatusOf(follower)).Configuration);
-        await EveryoneHas([.. Many(3), "last"], leader, "last");
+        await ApplyAndAwaitState([.. Commands(3), "last"], leader, "last");
     }
 
     [Fact]
-    public async Task A_snapshot_holds_the_configuration_of_its_index()
+    public async Task Installed_snapshot_carries_the_configuration_at_its_index()
     {
         StartGroup(3);
         var leader = await Leader();
@@ -336,16 +336,16 @@ public sealed class SnapshotTests(ITestOutputHelper output) : GroupTest(output)
 
         await Eventually(async () => Assert.True((await StatusOf(behind)).Configuration.Contains(Id(5))));
         var expected = (await StatusOf(leader)).Configuration;
-        await EveryoneHas([.. Many(40), "last"], leader, "last");
+        await ApplyAndAwaitState([.. Commands(40), "last"], leader, "last");
         Assert.Equal(expected, (await StatusOf(behind)).Configuration);
         Assert.Equal(expected, (await StatusOf(other)).Configuration);
     }
 
-    private static ImmutableArray<string> Many(int count) => [.. Enumerable.Range(0, count).Select(static i => $"command {i}")];
+    private static ImmutableArray<string> Commands(int count) => [.. Enumerable.Range(0, count).Select(static i => $"command {i}")];
 
     private async Task ApplyMany(TestServer leader, int count)
     {
-        foreach (var command in Many(count))
+        foreach (var command in Commands(count))
         {
             await Apply(leader, command);
         }
@@ -354,7 +354,7 @@ public sealed class SnapshotTests(ITestOutputHelper output) : GroupTest(output)
     private async Task<SnapshotTaken> TakeSnapshot(TestServer server) =>
         Assert.IsType<SnapshotTaken>(await Ask<object>(server, new TakeSnapshot()));
 
-    private async Task HasState(TestServer server, string[] expected) => Assert.Equal(expected, await State(server));
+    private async Task AssertState(TestServer server, string[] expected) => Assert.Equal(expected, await State(server));
 
     private async Task<string[]> State(TestServer server)
     {
@@ -362,7 +362,7 @@ public sealed class SnapshotTests(ITestOutputHelper output) : GroupTest(output)
         return Text(result.Result).Split(',');
     }
 
-    private async Task EveryoneHas(string[] expected, TestServer leader, string last)
+    private async Task ApplyAndAwaitState(string[] expected, TestServer leader, string last)
     {
         await Apply(leader, last);
         await Eventually(async () =>

@@ -7,7 +7,7 @@ namespace Raft.Tests.Groups;
 /// Tests that application code that blocks the .NET thread pool causes no election when the node and the scheduler have
 /// dedicated threads.
 /// </summary>
-[Collection(Alone.Name)]
+[Collection(NonParallelTests.Name)]
 [Trait("Category", LongTest.Category)]
 public sealed class StarvedThreadPoolTests(ITestOutputHelper output) : GroupTest(output, TestTime.Real)
 {
@@ -15,7 +15,7 @@ public sealed class StarvedThreadPoolTests(ITestOutputHelper output) : GroupTest
         base.SettingsOf(number, size) with { Dispatcher = "raft.node-dispatcher" };
 
     [Fact]
-    public async Task A_starved_thread_pool_costs_no_election()
+    public async Task Thread_pool_starvation_causes_no_election()
     {
         StartGroup(3);
         var leader = await LeaderAmong([.. Servers]);
@@ -24,7 +24,7 @@ public sealed class StarvedThreadPoolTests(ITestOutputHelper output) : GroupTest
 
         using (var blocked = new BlockedPool())
         {
-            blocked.KeepFor(TimeSpan.FromSeconds(4));
+            blocked.BlockFor(TimeSpan.FromSeconds(4));
         }
 
         var after = await StatusOf(leader);

@@ -11,11 +11,11 @@ namespace Raft.Tests.Groups;
 public sealed class StateMachineTests(ITestOutputHelper output) : GroupTest(output, TestTime.Real)
 {
     private readonly Gate _gate = new();
-    private readonly ConcurrentDictionary<ServerId, int> _lives = new();
+    private readonly ConcurrentDictionary<ServerId, int> _incarnations = new();
     private readonly ConcurrentQueue<long> _batches = new();
-    private Func<ServerId, int, IStateMachine, IStateMachine> _make = static (_, _, machine) => machine;
+    private Func<ServerId, int, IStateMachine, IStateMachine> _decorate = static (_, _, machine) => machine;
     private Func<string, object?>? _resultOf;
-    private Func<string, object?>? _answerOf;
+    private Func<string, object?>? _queryResultOf;
     private TimeSpan? _timeout;
 
     protected override RaftSettings SettingsOf(int number, int size)
@@ -28,34 +28,34 @@ public sealed class StateMachineTests(ITestOutputHelper output) : GroupTest(outp
 
     protected override IStateMachine StateMachineOf(ServerId server, ConcurrentQueue<string> applied)
     {
-        var life = _lives.AddOrUpdate(server, 1, static (_, lives) => lives + 1);
-        return _make(server, life, new TestStateMachine(applied)
+        var incarnation = _incarnations.AddOrUpdate(server, 1, static (_, incarnations) => incarnations + 1);
+        return _decorate(server, incarnation, new TestStateMachine(applied)
         {
             BeforeApply = _ => _gate.Pass(),
             ResultOf = _resultOf,
-            AnswerOf = _answerOf,
+            QueryResultOf = _queryResultOf,
             OnBatch = indexes => indexes.ToList().ForEach(_batches.Enqueue),
         });
     }
 
     [Fact]
-    public async Task A_command_that_throws_stops_every_replica_at_its_entry_and_none_skips_it()
+    public async Task Command_that_throws_stops_every_replica_at_its_entry_and_none_skips_it()
     {
         StartGroup(3);
         var leader = await Leader();
         await Apply(leader, "a");
-        await EveryoneApplied("a");
+        await AwaitAllApplied("a");
         var poison = Send(leader, "throw");
         var behind = Send(leader, "behind");
-        var failure = Assert.IsType<StateMachineFailed>(await AnswerTo(poison));
+        var failure = Assert.IsType<StateMachineFailed>(await ResponseTo(poison));
         Assert.Equal(Outcome.Unknown, failure.Outcome);
         Assert.Contains("the test's state machine throws", failure.Message, StringComparison.Ordinal);
-        Assert.Equal(Outcome.Unknown, Assert.IsAssignableFrom<RaftFailure>(await AnswerTo(behind)).Outcome);
+        Assert.Equal(Outcome.Unknown, Assert.IsAssignableFrom<RaftFailure>(await ResponseTo(behind)).Outcome);
 
         // Each replica restarts, replays the log, and fails at the same index until the software is fixed.
         await Eventually(() =>
         {
-            Assert.All(Servers, server => Assert.True(_lives[server.Id] >= 2, $"{server.Id} is in incarnation {_lives[server.Id]}"));
+            Assert.All(Servers, server => Assert.True(_incarnations[server.Id] >= 2, $"{server.Id} is in incarnation {_incarnations[server.Id]}"));
             return Task.CompletedTask;
         });
         foreach (var server in Servers)
@@ -70,9 +70,9 @@ public sealed class StateMachineTests(ITestOutputHelper output) : GroupTest(outp
     }
 
     [Fact]
-    public async Task A_replica_that_throws_by_itself_comes_back_equal_to_the_others()
+    public async Task Replica_that_throws_on_a_local_fault_restarts_and_converges_with_the_others()
     {
-        _make = static (server, life, machine) => server == Id(2) && life == 1 ? new ThrowsAt("c5", machine) : machine;
+        _decorate = static (server, incarnation, machine) => server == Id(2) && incarnation == 1 ? new ThrowsAt("c5", machine) : machine;
         StartGroup(3);
         var commands = Enumerable.Range(0, 10).Select(static number => $"c{number}").ToArray();
         foreach (var command in commands)
@@ -91,15 +91,15 @@ public sealed class StateMachineTests(ITestOutputHelper output) : GroupTest(outp
             Assert.All(Servers, server => Assert.Equal(commands, server.Applied.Distinct()));
             return Task.CompletedTask;
         });
-        Assert.True(_lives[Id(2)] >= 2);
+        Assert.True(_incarnations[Id(2)] >= 2);
         Assert.Equal(Servers[0].Applied.AsEnumerable(), Servers[1].Applied.AsEnumerable());
     }
 
     [Fact]
-    public async Task A_factory_that_throws_is_tried_again_and_its_reason_is_told()
+    public async Task State_machine_factory_that_throws_is_retried_and_its_error_is_reported()
     {
         var broken = false;
-        _make = (server, _, machine) => server == Id(3) && Volatile.Read(ref broken)
+        _decorate = (server, _, machine) => server == Id(3) && Volatile.Read(ref broken)
             ? throw new InvalidOperationException("the test's factory throws")
             : machine;
         StartGroup(3);
@@ -113,24 +113,24 @@ public sealed class StateMachineTests(ITestOutputHelper output) : GroupTest(outp
             Assert.IsType<Unavailable>(await Ask<object>(this[3], new GetStatus())).Reason,
             StringComparison.Ordinal));
         Volatile.Write(ref broken, false);
-        await EveryoneApplied("a");
+        await AwaitAllApplied("a");
     }
 
     [Fact]
-    public async Task Batches_bring_every_command_once_and_in_order()
+    public async Task Batches_deliver_every_command_once_and_in_order()
     {
         StartServer(SettingsOf(1, 1) with { StateMachineMaxBatchSize = 16 });
         var leader = await Leader();
-        var answers = await Task.WhenAll(Enumerable.Range(0, 500).Select(number => Apply(leader, $"c{number}")));
-        Assert.Equal(answers.Select(static answer => answer.Index), _batches);
+        var responses = await Task.WhenAll(Enumerable.Range(0, 500).Select(number => Apply(leader, $"c{number}")));
+        Assert.Equal(responses.Select(static response => response.Index), _batches);
         Assert.Equal(
             Enumerable.Range(0, 500).Select(static number => $"applied c{number}"),
-            answers.Select(static answer => Text(answer.Result)));
+            responses.Select(static response => Text(response.Result)));
     }
 
     [Fact]
     [Trait("Category", LongTest.Category)]
-    public async Task A_slow_state_machine_costs_no_election()
+    public async Task Slow_state_machine_causes_no_election()
     {
         _timeout = TimeSpan.FromSeconds(2);
         StartGroup(3);
@@ -154,19 +154,19 @@ public sealed class StateMachineTests(ITestOutputHelper output) : GroupTest(outp
         var behind = Send(leader, "behind");
         await Eventually(
             async () => Assert.True((await StatusOf(leader)).CommitIndex > (await StatusOf(leader)).LastApplied + 1));
-        Assert.Empty(slow.Answers);
+        Assert.Empty(slow.Responses);
         Assert.Equal((term, RaftRole.Leader), ((await StatusOf(leader)).Term, (await StatusOf(leader)).Role));
 
         _gate.Open();
-        Assert.IsType<Applied>(await AnswerTo(slow));
-        Assert.IsType<Applied>(await AnswerTo(behind));
-        await EveryoneApplied("slow", "behind");
+        Assert.IsType<Applied>(await ResponseTo(slow));
+        Assert.IsType<Applied>(await ResponseTo(behind));
+        await AwaitAllApplied("slow", "behind");
     }
 
     [Fact]
-    public async Task A_query_that_throws_is_reported_to_its_client_and_harms_nothing()
+    public async Task Query_that_throws_fails_for_its_client_without_restarting_the_state_machine()
     {
-        _answerOf = static query => query == "bad" ? throw new InvalidOperationException("a bad query") : Bytes("good");
+        _queryResultOf = static query => query == "bad" ? throw new InvalidOperationException("a bad query") : Bytes("good");
         StartGroup(1);
         var leader = await Leader();
         foreach (var consistency in Enum.GetValues<ReadConsistency>())
@@ -177,11 +177,11 @@ public sealed class StateMachineTests(ITestOutputHelper output) : GroupTest(outp
             Assert.Equal("good", Text((await Ask<ReadResult>(leader, new Read(Bytes("ok"), consistency))).Result));
         }
 
-        Assert.Equal(1, _lives[leader.Id]);
+        Assert.Equal(1, _incarnations[leader.Id]);
     }
 
     [Fact]
-    public async Task A_result_may_be_null_bytes_or_an_object()
+    public async Task Result_may_be_null_bytes_or_an_object()
     {
         _resultOf = static command => command switch
         {

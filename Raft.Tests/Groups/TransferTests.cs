@@ -10,7 +10,7 @@ public sealed class TransferTests(ITestOutputHelper output) : MembershipTest(out
     [Theory]
     [InlineData(3)]
     [InlineData(7)]
-    public async Task The_named_server_leads(int size)
+    public async Task Transfer_makes_the_target_the_leader_of_the_next_term(int size)
     {
         StartGroup(size);
         var leader = await Leader();
@@ -23,7 +23,7 @@ public sealed class TransferTests(ITestOutputHelper output) : MembershipTest(out
     }
 
     [Fact]
-    public async Task Without_a_name_the_server_with_the_longest_log_leads()
+    public async Task Transfer_without_a_target_chooses_the_server_with_the_longest_log()
     {
         StartGroup(3);
         var leader = await Leader();
@@ -36,7 +36,7 @@ public sealed class TransferTests(ITestOutputHelper output) : MembershipTest(out
     }
 
     [Fact]
-    public async Task A_server_that_cannot_lead_is_refused()
+    public async Task Transfer_to_the_leader_a_non_member_or_a_nonvoter_is_rejected()
     {
         StartGroup(3);
         var leader = await Leader();
@@ -50,8 +50,8 @@ public sealed class TransferTests(ITestOutputHelper output) : MembershipTest(out
 
         // A transfer without a target does not choose a nonvoter either.
         await Change(new RemoveServer(Other(leader, nonvoter).Id));
-        var nobody = Assert.IsType<LeadershipTransferFailed>(await Ask<object>(leader, new TransferLeadership()));
-        Assert.Equal((Outcome.NotDone, "no other voter has responded recently"), (nobody.Outcome, nobody.Reason));
+        var noTarget = Assert.IsType<LeadershipTransferFailed>(await Ask<object>(leader, new TransferLeadership()));
+        Assert.Equal((Outcome.NotDone, "no other voter has responded recently"), (noTarget.Outcome, noTarget.Reason));
 
         async Task<string> Failure(string to) =>
             Assert.IsType<LeadershipTransferFailed>(
@@ -59,7 +59,7 @@ public sealed class TransferTests(ITestOutputHelper output) : MembershipTest(out
     }
 
     [Fact]
-    public async Task During_a_transfer_no_command_is_taken_and_after_its_time_the_leader_goes_on()
+    public async Task Leader_rejects_commands_during_a_transfer_and_resumes_after_it_times_out()
     {
         StartGroup(3);
         var leader = await Leader();
@@ -77,7 +77,7 @@ public sealed class TransferTests(ITestOutputHelper output) : MembershipTest(out
         }
 
         Assert.IsType<ReadResult>(await Ask<object>(leader, new Read(Bytes("all"))));
-        var failed = Assert.IsType<LeadershipTransferFailed>(await AnswerTo(transfer));
+        var failed = Assert.IsType<LeadershipTransferFailed>(await ResponseTo(transfer));
         Assert.Equal(Outcome.NotDone, failed.Outcome);
         Assert.Contains("did not catch up in time", failed.Reason, StringComparison.Ordinal);
         await Apply(leader, "b");
@@ -85,7 +85,7 @@ public sealed class TransferTests(ITestOutputHelper output) : MembershipTest(out
     }
 
     [Fact]
-    public async Task A_server_that_is_told_and_does_not_answer_leaves_the_outcome_open()
+    public async Task Transfer_has_an_unknown_outcome_if_TimeoutNow_is_lost()
     {
         StartGroup(3);
         var leader = await Leader();
@@ -102,7 +102,7 @@ public sealed class TransferTests(ITestOutputHelper output) : MembershipTest(out
     }
 
     [Fact]
-    public async Task A_stranger_or_an_old_leader_cannot_make_a_server_call_for_an_election()
+    public async Task TimeoutNow_is_ignored_unless_it_is_from_the_current_leader_in_the_current_term()
     {
         StartGroup(3);
         var leader = await Leader();
@@ -127,7 +127,7 @@ public sealed class TransferTests(ITestOutputHelper output) : MembershipTest(out
 
     /// <summary>No follower has to wait for its election timeout, so none requests a pre-vote.</summary>
     [Fact]
-    public async Task A_leader_that_shuts_down_hands_over_first()
+    public async Task Leader_transfers_leadership_before_it_shuts_down()
     {
         StartGroup(3);
         var leader = await Leader();
@@ -137,14 +137,14 @@ public sealed class TransferTests(ITestOutputHelper output) : MembershipTest(out
         // Ignore pre-vote requests with an empty log: they are only warm-up requests from the new leader's followers.
         Network.Records = static message => message is TimeoutNow or RequestPreVote { LastLogIndex: > 0 };
         Assert.IsType<ShutdownComplete>(await Ask<object>(leader, new Shutdown()));
-        await GoneAsync(leader);
+        await AwaitServerTerminated(leader);
         await Apply(await LeaderAmong([.. Servers]), "b");
         Assert.IsType<TimeoutNow>(Network.Delivered[0]);
         Assert.DoesNotContain(Network.Delivered, static message => message is RequestPreVote);
     }
 
     [Fact]
-    public async Task A_leader_that_removes_itself_names_its_successor()
+    public async Task Leader_that_removes_itself_transfers_leadership()
     {
         StartGroup(3);
         Network.Records = static message => message is TimeoutNow or RequestPreVote;

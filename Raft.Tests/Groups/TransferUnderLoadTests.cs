@@ -6,7 +6,7 @@ namespace Raft.Tests.Groups;
 public sealed class TransferUnderLoadTests(ITestOutputHelper output) : GroupTest(output, TestTime.Real)
 {
     [Fact]
-    public async Task Every_command_that_was_taken_is_answered_across_transfers()
+    public async Task Every_admitted_command_has_a_known_outcome_across_leadership_transfers()
     {
         StartGroup(3);
         var load = StartLoad();
@@ -25,9 +25,9 @@ public sealed class TransferUnderLoadTests(ITestOutputHelper output) : GroupTest
                 Assert.IsType<LeadershipTransferred>(await Ask<object>(await Leader(), new TransferLeadership())));
         }
 
-        var inquiries = await load.StopAsync();
-        Assert.Contains(inquiries, static inquiry => inquiry.Outcome == Outcome.Done);
-        Assert.DoesNotContain(inquiries, static inquiry => inquiry.Outcome == Outcome.Unknown);
-        await EveryAnswerIsTrue(inquiries);
+        var requests = await load.StopAsync();
+        Assert.Contains(requests, static request => request.Outcome == Outcome.Done);
+        Assert.DoesNotContain(requests, static request => request.Outcome == Outcome.Unknown);
+        await AssertResponsesMatchState(requests);
     }
 }

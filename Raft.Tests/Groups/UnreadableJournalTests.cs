@@ -21,13 +21,13 @@ public sealed class UnreadableJournalTests(ITestOutputHelper output) : GroupTest
 
     [Theory]
     [MemberData(nameof(Damages))]
-    public async Task A_damaged_journal_is_refused_with_its_reason_and_the_others_go_on(string damage, string reason)
+    public async Task Server_with_a_damaged_journal_reports_the_reason_and_the_others_continue(string damage, string reason)
     {
         StartGroup(3);
         await Apply(await Leader(), "a");
-        await EveryoneApplied("a");
+        await AwaitAllApplied("a");
         await Apply(await Leader(), "b");
-        await EveryoneApplied("a", "b");
+        await AwaitAllApplied("a", "b");
         var server = Servers.Last();
         await StopAsync(server);
 
@@ -47,7 +47,7 @@ public sealed class UnreadableJournalTests(ITestOutputHelper output) : GroupTest
         Assert.Empty(server.Applied);
 
         server.Journal.OnRead = null;
-        await EveryoneApplied("a", "b", "c");
+        await AwaitAllApplied("a", "b", "c");
     }
 
     private Func<object, object?> Damage(string damage)

@@ -12,37 +12,37 @@ public sealed class UpgradeTests(ITestOutputHelper output) : GroupTest(output)
     private static readonly PayloadCodec Newer = new([typeof(Deposit), typeof(Transfer)]);
 
     [Fact]
-    public async Task A_command_that_a_voter_cannot_read_is_refused_until_it_can()
+    public async Task Command_type_unsupported_by_a_voter_is_rejected_until_the_voter_is_upgraded()
     {
         StartServer(SettingsOf(1, 3), Newer);
         StartServer(SettingsOf(2, 3), Newer);
         var older = StartServer(SettingsOf(3, 3), Older);
         var leader = await LeaderOtherThan(older);
-        await FirstTyped(leader, new Deposit(5));
+        await ApplyFirstTypedCommand(leader, new Deposit(5));
         await Eventually(async () =>
         {
             var status = await StatusOf(leader);
             Assert.Equal(
-                typeof(Abilities).Assembly.GetName().Version?.Major,
+                typeof(Capabilities).Assembly.GetName().Version?.Major,
                 int.Parse(status.Software!.Split('.')[0], System.Globalization.CultureInfo.InvariantCulture));
             Assert.All(status.Followers, follower => Assert.Equal(status.Software, follower.Software));
-            Assert.True(status.Followers.Single(follower => follower.ServerId == older.Id).LacksTypes > 0);
-            Assert.Equal(0, status.Followers.Single(follower => follower.ServerId != older.Id).LacksTypes);
+            Assert.True(status.Followers.Single(follower => follower.ServerId == older.Id).UnsupportedTypeCount > 0);
+            Assert.Equal(0, status.Followers.Single(follower => follower.ServerId != older.Id).UnsupportedTypeCount);
         });
 
-        var refused = Assert.IsType<Unavailable>(await Typed(leader, new Transfer(5)));
+        var refused = Assert.IsType<Unavailable>(await SendTypedCommand(leader, new Transfer(5)));
         Assert.Equal((Outcome.NotDone, false), (refused.Outcome, refused.IsPermanent));
         Assert.Contains($"server {older.Id} does not support the type", refused.Message, StringComparison.Ordinal);
         Assert.Contains(nameof(Transfer), refused.Message, StringComparison.Ordinal);
 
         // Types that all servers support still work. Once the server is upgraded, the new type is accepted within the same
         // term.
-        Assert.IsType<Applied>(await Typed(leader, new Deposit(6)));
+        Assert.IsType<Applied>(await SendTypedCommand(leader, new Deposit(6)));
         await Apply(leader, "bytes");
         await StopAsync(older);
-        Assert.IsType<Unavailable>(await Typed(leader, new Transfer(5)));
+        Assert.IsType<Unavailable>(await SendTypedCommand(leader, new Transfer(5)));
         StartServer(SettingsOf(3, 3), Newer);
-        await Eventually(async () => Assert.IsType<Applied>(await Typed(leader, new Transfer(5))));
+        await Eventually(async () => Assert.IsType<Applied>(await SendTypedCommand(leader, new Transfer(5))));
         await Eventually(() =>
         {
             Assert.All(
@@ -56,7 +56,7 @@ public sealed class UpgradeTests(ITestOutputHelper output) : GroupTest(output)
     /// Types nested in a supported command count too, because an older server would fail to deserialize them.
     /// </summary>
     [Fact]
-    public async Task A_command_that_holds_an_object_of_a_type_that_a_voter_cannot_read_is_refused()
+    public async Task Command_with_a_nested_type_unsupported_by_a_voter_is_rejected()
     {
         PayloadCodec older = new([typeof(Envelope), typeof(Deposit)], formats: PayloadFormat.Hyperion), newer = new(
             [typeof(Envelope), typeof(Deposit), typeof(Transfer)], formats: PayloadFormat.Hyperion);
@@ -64,15 +64,15 @@ public sealed class UpgradeTests(ITestOutputHelper output) : GroupTest(output)
         StartServer(SettingsOf(2, 3), newer);
         var behind = StartServer(SettingsOf(3, 3), older);
         var leader = await LeaderOtherThan(behind);
-        await FirstTyped(leader, new Envelope(new Deposit(5)));
-        await Eventually(async () => Assert.Single((await MemberOf(leader, behind)).LackedTypes));
+        await ApplyFirstTypedCommand(leader, new Envelope(new Deposit(5)));
+        await Eventually(async () => Assert.Single((await MemberOf(leader, behind)).UnsupportedTypes));
 
         foreach (object content in new object[]
         {
             new Transfer(5), new Transfer[] { new(5) }, new List<Transfer> { new(5) }, new Envelope(new Transfer(5)),
         })
         {
-            var refused = Assert.IsType<Unavailable>(await Typed(leader, new Envelope(content)));
+            var refused = Assert.IsType<Unavailable>(await SendTypedCommand(leader, new Envelope(content)));
             Assert.Contains($"server {behind.Id} does not support the type", refused.Message, StringComparison.Ordinal);
             Assert.Contains(nameof(Transfer), refused.Message, StringComparison.Ordinal);
         }
@@ -81,7 +81,7 @@ public sealed class UpgradeTests(ITestOutputHelper output) : GroupTest(output)
         await StopAsync(behind);
         await StopAsync(Servers.First(server => server != leader));
         StartServer(SettingsOf(3, 3), older);
-        await Eventually(async () => Assert.IsNotType<NotLeader>(await Typed(leader, new Envelope(new Deposit(6)))));
+        await Eventually(async () => Assert.IsNotType<NotLeader>(await SendTypedCommand(leader, new Envelope(new Deposit(6)))));
         await StopAsync(leader);
         foreach (var number in Enumerable.Range(1, 3).Where(number => Servers.All(server => server.Id != Id(number))))
         {
@@ -89,7 +89,7 @@ public sealed class UpgradeTests(ITestOutputHelper output) : GroupTest(output)
         }
 
         var last = await Leader();
-        var unread = Assert.IsType<Unavailable>(await Typed(last, newer.Encode(new Envelope(new Transfer(5)))));
+        var unread = Assert.IsType<Unavailable>(await SendTypedCommand(last, newer.Encode(new Envelope(new Transfer(5)))));
         Assert.Contains("the leader, does not support the type", unread.Message, StringComparison.Ordinal);
         Assert.All(
             Servers,
@@ -98,7 +98,7 @@ public sealed class UpgradeTests(ITestOutputHelper output) : GroupTest(output)
     }
 
     [Fact]
-    public async Task The_leader_reports_what_its_members_announced()
+    public async Task Leader_reports_the_capabilities_announced_by_each_member()
     {
         StartServer(SettingsOf(1, 2), Newer);
         var behind = StartServer(SettingsOf(2, 2), Older);
@@ -107,9 +107,9 @@ public sealed class UpgradeTests(ITestOutputHelper output) : GroupTest(output)
         {
             var (own, other) = (await MemberOf(leader, leader), await MemberOf(leader, behind));
             Assert.Equal((own.Software, own.HighestEntryKind), (other.Software, other.HighestEntryKind));
-            Assert.Equal((0, 0), (own.LacksTypes, own.LackedTypes.Length));
-            Assert.InRange(other.LacksTypes, 1, 5);
-            Assert.EndsWith($"+{nameof(Transfer)}", Assert.Single(other.LackedTypes), StringComparison.Ordinal);
+            Assert.Equal((0, 0), (own.UnsupportedTypeCount, own.UnsupportedTypes.Length));
+            Assert.InRange(other.UnsupportedTypeCount, 1, 5);
+            Assert.EndsWith($"+{nameof(Transfer)}", Assert.Single(other.UnsupportedTypes), StringComparison.Ordinal);
         });
         var atFollower = await Ask<ConfigurationInfo>(behind, new GetConfiguration());
         Assert.Equal([behind.Id], atFollower.Members.Select(static member => member.ServerId));
@@ -119,16 +119,16 @@ public sealed class UpgradeTests(ITestOutputHelper output) : GroupTest(output)
     /// After a rollback, the upgraded leader learns within the same term that the server supports fewer types.
     /// </summary>
     [Fact]
-    public async Task A_server_that_goes_back_to_an_older_version_is_noticed_within_the_term()
+    public async Task Leader_detects_a_downgraded_server_within_the_same_term()
     {
         StartServer(SettingsOf(1, 3), Newer);
         StartServer(SettingsOf(2, 3), Newer);
-        var back = StartServer(SettingsOf(3, 3), Newer);
-        var leader = await LeaderOtherThan(back);
-        await StopAsync(back);
-        await FirstTyped(leader, new Deposit(5));
+        var downgraded = StartServer(SettingsOf(3, 3), Newer);
+        var leader = await LeaderOtherThan(downgraded);
+        await StopAsync(downgraded);
+        await ApplyFirstTypedCommand(leader, new Deposit(5));
         StartServer(SettingsOf(3, 3), Older);
-        await Eventually(async () => Assert.IsType<Unavailable>(await Typed(leader, new Transfer(5))));
+        await Eventually(async () => Assert.IsType<Unavailable>(await SendTypedCommand(leader, new Transfer(5))));
     }
 
     /// <summary>
@@ -136,17 +136,17 @@ public sealed class UpgradeTests(ITestOutputHelper output) : GroupTest(output)
     /// majority.
     /// </summary>
     [Fact]
-    public async Task A_leader_whose_voters_have_not_answered_takes_no_typed_command()
+    public async Task Leader_rejects_typed_commands_until_voters_announce_their_capabilities()
     {
         StartServer(SettingsOf(1, 2), Newer);
         var older = StartServer(SettingsOf(2, 2), Older);
         await LeaderOtherThan(older);
         Network.Drop(static message => message is HeartbeatResponse);
         await StopAsync(this[1]);
-        var again = StartServer(SettingsOf(1, 2), Newer);
+        var restarted = StartServer(SettingsOf(1, 2), Newer);
         await LeaderOtherThan(older);
-        Assert.IsNotType<Applied>(await Typed(again, new Transfer(5)));
-        Assert.DoesNotContain("Transfer 5", again.Applied);
+        Assert.IsNotType<Applied>(await SendTypedCommand(restarted, new Transfer(5)));
+        Assert.DoesNotContain("Transfer 5", restarted.Applied);
     }
 
     protected override IStateMachine StateMachineOf(ServerId server, ConcurrentQueue<string> applied) =>
@@ -158,14 +158,14 @@ public sealed class UpgradeTests(ITestOutputHelper output) : GroupTest(output)
     /// <summary>
     /// Retries the first typed command, which a new leader rejects until the followers have announced their capabilities.
     /// </summary>
-    private Task FirstTyped(TestServer leader, object command) => Eventually(async () =>
+    private Task ApplyFirstTypedCommand(TestServer leader, object command) => Eventually(async () =>
     {
-        var answer = await Typed(leader, command);
-        Assert.True(answer is Applied or Unavailable { Outcome: Outcome.NotDone }, $"{answer}");
-        Assert.IsType<Applied>(answer);
+        var response = await SendTypedCommand(leader, command);
+        Assert.True(response is Applied or Unavailable { Outcome: Outcome.NotDone }, $"{response}");
+        Assert.IsType<Applied>(response);
     });
 
-    private Task<object> Typed(TestServer server, object command) => Ask<object>(server, new Apply(command));
+    private Task<object> SendTypedCommand(TestServer server, object command) => Ask<object>(server, new Apply(command));
 
     private async Task<TestServer> LeaderOtherThan(TestServer server)
     {

@@ -6,10 +6,10 @@ namespace Raft.Tests.Health;
 /// <summary>Tests the rules that decide when a server is reported as unhealthy.</summary>
 public sealed class HealthRulesTests
 {
-    private static RaftStatus Status => HttpFrontFixture.Status with { LastLogIndex = 100, CommitIndex = 100, LastApplied = 100 };
+    private static RaftStatus Status => HttpApiFixture.Status with { LastLogIndex = 100, CommitIndex = 100, LastApplied = 100 };
 
     [Fact]
-    public void Whoever_is_too_far_behind_is_named()
+    public void Lag_report_names_followers_and_unapplied_entries_beyond_the_threshold()
     {
         var status = Status with
         {
@@ -22,8 +22,8 @@ public sealed class HealthRulesTests
         };
 
         Assert.Equal(
-            "n3 is 80 entries behind; 50 committed entries are waiting to be applied", HealthRules.WhyBehind(status, 10));
-        Assert.Null(HealthRules.WhyBehind(status, 80));
+            "n3 is 80 entries behind; 50 committed entries are waiting to be applied", HealthRules.FindReplicationProblem(status, 10));
+        Assert.Null(HealthRules.FindReplicationProblem(status, 80));
     }
 
     [Theory]
@@ -32,13 +32,13 @@ public sealed class HealthRulesTests
     [InlineData(0, 11, 49, false)]
     [InlineData(0, 9, 49, true)]
     [InlineData(50, 11, 49, true)]
-    public void A_missing_snapshot_is_told_once_it_is_due_and_the_newest_is_old(long index, int? age, int threshold, bool isWell)
+    public void Missing_snapshot_is_reported_only_when_one_is_due_and_the_latest_is_too_old(long index, int? age, int threshold, bool isHealthy)
     {
         var status = Status with { Snapshot = new SnapshotStatus(index, 1, 1) };
 
-        var reason = HealthRules.WhyWithoutSnapshot(
+        var reason = HealthRules.FindSnapshotProblem(
             status, age is { } minutes ? TimeSpan.FromMinutes(minutes) : null, threshold, TimeSpan.FromMinutes(10));
 
-        Assert.Equal(isWell, reason is null);
+        Assert.Equal(isHealthy, reason is null);
     }
 }

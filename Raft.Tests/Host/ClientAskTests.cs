@@ -8,36 +8,36 @@ namespace Raft.Tests.Host;
 public sealed class ClientAskTests() : Akka.TestKit.Xunit2.TestKit("akka.test.single-expect-default = 10s", "asks")
 {
     [Fact]
-    public async Task Requests_from_one_address_share_a_sender_and_other_addresses_have_others()
+    public async Task Each_client_address_maps_to_its_own_sender()
     {
         var (first, again) = (await SenderOf("10.0.0.1"), await SenderOf("10.0.0.1"));
         var other = await SenderOf("10.0.0.2");
-        var six = await SenderOf("fe80::1%3");
+        var ipv6 = await SenderOf("fe80::1%3");
         Assert.Equal(first, again);
-        Assert.Equal(4, new HashSet<ActorPath> { first, other, six, await SenderOf(null) }.Count);
+        Assert.Equal(4, new HashSet<ActorPath> { first, other, ipv6, await SenderOf(null) }.Count);
     }
 
     [Fact]
-    public async Task A_request_without_an_answer_times_out()
+    public async Task Request_without_a_response_times_out_or_can_be_cancelled()
     {
         await Assert.ThrowsAsync<AskTimeoutException>(
             () => ClientAsk.AskAsync(Sys, TestActor, "silence", null, TimeSpan.FromMilliseconds(50), default));
         using var cancelled = new CancellationTokenSource();
-        var asked = ClientAsk.AskAsync(Sys, TestActor, "silence", null, TimeSpan.FromSeconds(30), cancelled.Token);
+        var request = ClientAsk.AskAsync(Sys, TestActor, "silence", null, TimeSpan.FromSeconds(30), cancelled.Token);
         await cancelled.CancelAsync();
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => asked);
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => request);
     }
 
     private async Task<ActorPath> SenderOf(string? address)
     {
-        var answer = ClientAsk.AskAsync(
+        var response = ClientAsk.AskAsync(
             Sys, TestActor, "question", address is null ? null : IPAddress.Parse(address), TimeSpan.FromSeconds(10), default);
         await ExpectMsgAsync<string>();
         var sender = LastSender;
 
         // The sender must also be resolvable by path, which is how a response from another server reaches it.
         ((ExtendedActorSystem)Sys).Provider.ResolveActorRef(sender.Path.ToString()).Tell("answer");
-        Assert.Equal("answer", await answer);
+        Assert.Equal("answer", await response);
         return ProposalSender.Of(sender);
     }
 }

@@ -10,7 +10,7 @@ namespace Raft.Tests.Host;
 public sealed class CommandLineTests
 {
     [Fact]
-    public async Task A_later_configuration_file_wins()
+    public async Task Later_configuration_file_overrides_an_earlier_one()
     {
         using var directory = new TemporaryDirectory();
         await File.WriteAllTextAsync(directory["a"], "raft.server-id = \"not a\"");
@@ -27,7 +27,7 @@ public sealed class CommandLineTests
     [InlineData(2, "--url", "http://127.0.0.1:2", "member", "list")]
     [InlineData(2, "member", "--url", "http://127.0.0.1:2", "transfer")]
     [InlineData(2, "transfer", "-u", "http://127.0.0.1:2", "n1")]
-    public async Task The_url_may_stand_anywhere_and_wins_over_the_environment(int port, params string[] arguments)
+    public async Task Url_option_is_accepted_in_any_position_and_overrides_the_environment(int port, params string[] arguments)
     {
         var environment = new Dictionary<string, string> { ["RAFT_URL"] = "http://127.0.0.1:1" };
 
@@ -68,14 +68,14 @@ public sealed class CommandLineTests
     [InlineData("lock", "l", "--wiat", "5", "--", "true")]
     [InlineData("lock", "l", "--ttl", "0", "--", "true")]
     [InlineData("lock", "--", "sleep", "1")]
-    public Task A_wrong_argument_is_named(params string[] arguments) => HostCommands.RefusedAsync(arguments);
+    public Task Invalid_arguments_produce_a_usage_error(params string[] arguments) => HostCommands.AssertUsageErrorAsync(arguments);
 
     [Theory]
     [InlineData("certificates", "--help")]
     [InlineData("--insecure", "node", "--help")]
     [InlineData("certificates", "help")]
     [InlineData("--nonvoter", "help", "member", "add")]
-    public async Task Help_is_printed_wherever_the_option_stands(string expected, params string[] arguments)
+    public async Task Help_is_printed_for_the_root_command_and_for_subcommands(string expected, params string[] arguments)
     {
         var (code, output, _) = await HostCommands.RunAsync(arguments);
 
@@ -84,7 +84,7 @@ public sealed class CommandLineTests
     }
 
     [Fact]
-    public async Task Help_lists_every_variable()
+    public async Task Help_lists_every_environment_variable()
     {
         var (_, help, _) = await HostCommands.RunAsync("--help");
 
@@ -97,7 +97,7 @@ public sealed class CommandLineTests
     [InlineData(null, "http://[::1]:81", "http://[::1]:81/health/ready")]
     [InlineData("http://a:82", null, "http://a:82/health/ready")]
     [InlineData("http://a:82/health/live", null, "http://a:82/health/live")]
-    public void The_health_check_asks_the_server_of_the_configuration(string? url, string? variable, string expected)
+    public void Healthcheck_targets_the_given_url_or_else_the_configured_one(string? url, string? variable, string expected)
     {
         Dictionary<string, string> environment = variable is null ? [] : new() { ["RAFT_HTTP_URL"] = variable };
 
@@ -105,7 +105,7 @@ public sealed class CommandLineTests
     }
 
     [Fact]
-    public async Task The_health_check_fails_in_one_line_where_nobody_answers()
+    public async Task Healthcheck_fails_with_a_one_line_error_when_the_server_is_unreachable()
     {
         var (code, _, error) = await HostCommands.RunAsync("healthcheck", "http://127.0.0.1:1");
 
@@ -114,15 +114,15 @@ public sealed class CommandLineTests
     }
 
     [Fact]
-    public async Task The_health_check_passes_before_a_ready_server()
+    public async Task Healthcheck_succeeds_against_a_ready_server()
     {
-        await using var fixture = await HttpFrontFixture.StartWithStateMachineAsync();
+        await using var fixture = await HttpApiFixture.StartWithStateMachineAsync();
 
         Assert.Equal(0, (await HostCommands.RunAsync("healthcheck", $"{fixture.Client.BaseAddress}")).Code);
     }
 
     [Fact]
-    public void A_port_in_use_is_named()
+    public void Port_in_use_is_reported_in_a_one_line_error()
     {
         using var listener = new TcpListener(IPAddress.Loopback, 0);
         listener.Start();
@@ -135,5 +135,5 @@ public sealed class CommandLineTests
     }
 
     [Fact]
-    public void Any_message_becomes_one_line() => Assert.Equal("a b c", OneLine.Of("a\r\n  b\n\nc\n"));
+    public void Multiline_message_is_collapsed_into_one_line() => Assert.Equal("a b c", OneLine.Of("a\r\n  b\n\nc\n"));
 }

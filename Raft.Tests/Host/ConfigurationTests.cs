@@ -21,7 +21,7 @@ public sealed class ConfigurationTests
     };
 
     [Fact]
-    public void The_environment_alone_makes_a_node()
+    public void Node_can_be_configured_from_environment_variables_alone()
     {
         var node = FromEnvironment([]);
 
@@ -33,11 +33,11 @@ public sealed class ConfigurationTests
         Assert.Equal(("b.example", 4063), (node.RemoteHost, node.RemotePort));
         Assert.Equal("http://127.0.0.1:8080", node.Host.Http.ToString());
         Assert.Equal(ApplyOnFollower.Forward, node.Raft.ApplyOnFollower);
-        Assert.True(node.Raft.Intake.MaxCommandBytes >= KeyValueLimits.MaxCommandBytes);
+        Assert.True(node.Raft.Admission.MaxCommandBytes >= KeyValueLimits.MaxCommandBytes);
     }
 
     [Fact]
-    public void Akka_Remote_trusts_nobody_but_for_the_groups_paths()
+    public void Akka_Remote_runs_in_untrusted_mode_with_only_group_and_cluster_paths_trusted()
     {
         var remote = FromEnvironment([]).System.GetConfig("akka.remote");
         Assert.True(remote.GetBoolean("untrusted-mode"));
@@ -47,7 +47,7 @@ public sealed class ConfigurationTests
     }
 
     [Fact]
-    public void Every_variable_reaches_its_setting()
+    public void Environment_variables_map_to_their_settings()
     {
         var node = FromEnvironment(new()
         {
@@ -69,7 +69,7 @@ public sealed class ConfigurationTests
         Assert.Equal("raft.example.com *.svc.cluster.local", string.Join(' ', node.Host.AllowedHosts));
         Assert.Equal(
             ["*.svc.cluster.local", "a.example", "b.example", "raft.example.com"],
-            HttpFrontSettings.Create(node).Names.Remove(System.Net.Dns.GetHostName()).Distinct().Order(StringComparer.Ordinal));
+            HttpApiSettings.Create(node).AllowedHosts.Remove(System.Net.Dns.GetHostName()).Distinct().Order(StringComparer.Ordinal));
         Assert.Equal(WritesOnFollower.Redirect, node.Host.WritesOnFollower);
         Assert.Equal(ApplyOnFollower.Redirect, node.Raft.ApplyOnFollower);
         Assert.Equal(new Uri("http://b.example"), node.Host.HttpAddresses["n2"]);
@@ -105,7 +105,7 @@ public sealed class ConfigurationTests
     [InlineData("RAFT_HTTP_ALLOWED_HOSTS", "raft.example.com:80", "host.http.allowed-hosts")]
     [InlineData("RAFT_HTTP_ALLOWED_HOSTS", "*", "host.http.allowed-hosts")]
     [InlineData("RAFT_HTTP_ADDRESSES", "n1=ftp://a", "host.http-addresses.n1")]
-    public void A_bad_value_is_refused_by_name(string variable, string value, string named)
+    public void Invalid_environment_variable_is_rejected_with_an_error_that_identifies_it(string variable, string value, string named)
     {
         var refused = Assert.Throws<RaftConfigurationException>(() => FromEnvironment(new() { [variable] = value }));
 
@@ -113,17 +113,17 @@ public sealed class ConfigurationTests
     }
 
     [Fact]
-    public void An_empty_variable_counts_as_none() =>
+    public void Empty_environment_variable_is_treated_as_unset() =>
         Assert.Equal("kv", FromEnvironment(new() { ["RAFT_PORT"] = string.Empty }).Raft.Group);
 
     [Fact]
-    public void A_misspelt_variable_is_found() => Assert.Equal(
+    public void Misspelled_environment_variable_is_reported_as_unknown() => Assert.Equal(
         ["RAFT_SERVER"],
         EnvironmentOverrides.Unknown(
             new Dictionary<string, string> { ["RAFT_SERVER"] = "n1", ["RAFT_PORT"] = "1", ["PATH"] = "x" }));
 
     [Fact]
-    public void Tls_changes_the_scheme_of_the_servers()
+    public void Enabling_TLS_changes_the_scheme_of_server_addresses()
     {
         var config = ConfigurationFactory.ParseString("akka.remote.dot-netty.tcp.enable-ssl = true")
             .WithFallback(NodeConfiguration.Defaults());
@@ -145,7 +145,7 @@ public sealed class ConfigurationTests
     [InlineData("host.system-name = \"a b\"", "host.system-name")]
     [InlineData("akka.remote.dot-netty.tcp.port = many", "akka.remote.dot-netty.tcp.port")]
     [InlineData("akka.remote.dot-netty.tcp.maximum-frame-size = 128000b", "maximum-frame-size")]
-    public void A_bad_setting_is_refused_by_name(string hocon, string named)
+    public void Invalid_setting_is_rejected_with_an_error_that_names_it(string hocon, string named)
     {
         var config = ConfigurationFactory.ParseString(hocon).WithFallback(NodeConfiguration.Defaults());
 
@@ -156,7 +156,7 @@ public sealed class ConfigurationTests
     }
 
     [Fact]
-    public void The_file_of_a_node_makes_one()
+    public void Shipped_node_conf_configures_one_of_three_voters()
     {
         var config = NodeConfiguration.WithFiles(NodeConfiguration.Defaults(), [HoconFiles.PathOf("node.conf")]);
 
@@ -167,7 +167,7 @@ public sealed class ConfigurationTests
     }
 
     [Fact]
-    public void Servers_that_find_one_another_need_no_more_than_the_seed_nodes()
+    public void Shipped_discovery_conf_needs_no_server_id_or_server_list()
     {
         var file = NodeConfiguration.WithFiles(NodeConfiguration.Defaults(), [HoconFiles.PathOf("discovery.conf")]);
         var environment = new Dictionary<string, string>
@@ -194,7 +194,7 @@ public sealed class ConfigurationTests
     }
 
     [Fact]
-    public void A_mistake_that_only_akkas_parser_finds_is_reported_with_its_line()
+    public void Syntax_error_found_only_by_the_Akka_parser_is_reported_with_its_line()
     {
         using var directory = new TemporaryDirectory();
         File.WriteAllText(directory["bad.conf"], "a = 1\nb { c { d = 1 }, e = 2 }\n");
@@ -210,7 +210,7 @@ public sealed class ConfigurationTests
     [InlineData("host.http-uri = x", "host.http-url")]
     [InlineData("host.development.http-port = 3", "host.development.http-ports")]
     [InlineData("host.http.allowed-host = []", "host.http.allowed-hosts")]
-    public void A_misspelt_key_is_refused_with_the_nearest(string hocon, string nearest)
+    public void Misspelled_key_is_rejected_with_the_closest_match(string hocon, string nearest)
     {
         var config = ConfigurationFactory.ParseString(hocon).WithFallback(NodeConfiguration.Defaults());
 
@@ -221,7 +221,7 @@ public sealed class ConfigurationTests
     }
 
     [Fact]
-    public void A_file_that_is_missing_is_named()
+    public void Missing_configuration_file_is_reported_with_its_path()
     {
         var refused = Assert.Throws<RaftConfigurationException>(
             () => NodeConfiguration.WithFiles(Config.Empty, ["/no/such.conf"]));
@@ -230,7 +230,7 @@ public sealed class ConfigurationTests
     }
 
     [Fact]
-    public void The_development_cluster_has_three_servers_that_know_each_other()
+    public void Development_cluster_has_three_voters_on_consecutive_ports()
     {
         var servers = DevelopmentGroup.Configurations(
             NodeConfiguration.Development().WithFallback(NodeConfiguration.Defaults()));
@@ -246,7 +246,7 @@ public sealed class ConfigurationTests
     [InlineData("host.development.http-ports = [4053, 2, 3]")]
     [InlineData("host.development.http-ports = [1, 2, x]")]
     [InlineData("host.development.http-ports = [1, 2, 70000]")]
-    public void Development_ports_must_fit(string hocon) => Assert.Throws<RaftConfigurationException>(
+    public void Invalid_development_ports_are_rejected(string hocon) => Assert.Throws<RaftConfigurationException>(
         () => DevelopmentGroup.Configurations(
         ConfigurationFactory.ParseString(hocon).WithFallback(NodeConfiguration.Development())
             .WithFallback(NodeConfiguration.Defaults())));
@@ -255,7 +255,7 @@ public sealed class ConfigurationTests
     [InlineData(128000, 100 * 1024, true)]
     [InlineData(104 * 1024, 100 * 1024, true)]
     [InlineData((104 * 1024) - 1, 100 * 1024, false)]
-    public void A_command_must_fit_into_a_frame(int frame, int command, bool fits)
+    public void Maximum_command_size_must_fit_into_a_remoting_frame(int frame, int command, bool fits)
     {
         var config = ConfigurationFactory.ParseString(
             $"akka.remote {{ enabled-transports = [\"akka.remote.dot-netty.tcp\"], dot-netty.tcp.maximum-frame-size = {frame}b "
@@ -264,7 +264,7 @@ public sealed class ConfigurationTests
         {
             Group = "kv",
             ServerId = new("n1"),
-            Intake = new IntakeSettings { MaxCommandBytes = command },
+            Admission = new AdmissionSettings { MaxCommandBytes = command },
         };
 
         var refused = Record.Exception(() => FrameSizeCheck.Validate(config, settings));
@@ -275,7 +275,7 @@ public sealed class ConfigurationTests
     }
 
     [Fact]
-    public void Messages_of_many_entries_must_fit_into_a_frame_too()
+    public void Maximum_replication_message_size_must_fit_into_a_remoting_frame()
     {
         var config = ConfigurationFactory.ParseString(
             "akka.remote { enabled-transports = [\"akka.remote.dot-netty.tcp\"], dot-netty.tcp.maximum-frame-size = 128000b }");
@@ -292,7 +292,7 @@ public sealed class ConfigurationTests
     }
 
     [Fact]
-    public void A_local_actor_system_has_no_frames() => FrameSizeCheck.Validate(
+    public void Frame_size_check_passes_without_remoting() => FrameSizeCheck.Validate(
         ConfigurationFactory.ParseString("akka.actor.provider = local"), new RaftSettings { Group = "kv", ServerId = new("n1") });
 
     private static NodeConfiguration FromEnvironment(Dictionary<string, string> more)

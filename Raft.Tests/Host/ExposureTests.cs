@@ -4,9 +4,9 @@ using Raft.Host.Hosting;
 
 namespace Raft.Tests.Host;
 
-public sealed class ExposureTests
+public sealed class ExposureCheckTests
 {
-    private const string Everywhere = "akka.remote.dot-netty.tcp { hostname = \"0.0.0.0\", public-hostname = \"127.0.0.1\" }";
+    private const string AllInterfaces = "akka.remote.dot-netty.tcp { hostname = \"0.0.0.0\", public-hostname = \"127.0.0.1\" }";
     private const string Tls = "akka.remote.dot-netty.tcp { enable-ssl = on, ssl { require-mutual-authentication = on } }";
 
     [Theory]
@@ -19,16 +19,16 @@ public sealed class ExposureTests
     [InlineData("host.http-url = \"http://[::]:80\"", "host.insecure = http")]
     [InlineData("host { insecure = http, http-url = \"http://*:80\" }", null)]
     [InlineData("host { insecure = on, http-url = \"http://*:80\" }", null)]
-    [InlineData(Everywhere, "host.insecure = on")]
-    [InlineData(Everywhere + "\nhost.insecure = http", "host.insecure = on")]
-    [InlineData(Everywhere + "\nhost.insecure = on", null)]
-    [InlineData(Everywhere + "\n" + Tls, null)]
-    [InlineData(Everywhere + "\n" + Tls + "\nakka.remote.dot-netty.tcp.ssl.suppress-validation = on", "host.insecure = on")]
+    [InlineData(AllInterfaces, "host.insecure = on")]
+    [InlineData(AllInterfaces + "\nhost.insecure = http", "host.insecure = on")]
+    [InlineData(AllInterfaces + "\nhost.insecure = on", null)]
+    [InlineData(AllInterfaces + "\n" + Tls, null)]
+    [InlineData(AllInterfaces + "\n" + Tls + "\nakka.remote.dot-netty.tcp.ssl.suppress-validation = on", "host.insecure = on")]
     [InlineData(
-        Everywhere + "\n" + Tls + "\nakka.remote.dot-netty.tcp.ssl.require-mutual-authentication = off", "host.insecure = on")]
-    [InlineData(Everywhere + "\n" + Tls + "\nhost.http-url = \"http://*:80\"", "host.insecure = http")]
-    [InlineData(Everywhere + "\nhost.http-url = \"http://*:80\"", "host.insecure = on")]
-    public void Nothing_listens_beyond_the_machine_unless_a_setting_allows_it(string settings, string? wanted)
+        AllInterfaces + "\n" + Tls + "\nakka.remote.dot-netty.tcp.ssl.require-mutual-authentication = off", "host.insecure = on")]
+    [InlineData(AllInterfaces + "\n" + Tls + "\nhost.http-url = \"http://*:80\"", "host.insecure = http")]
+    [InlineData(AllInterfaces + "\nhost.http-url = \"http://*:80\"", "host.insecure = on")]
+    public void Unprotected_listener_on_a_non_loopback_address_requires_the_insecure_setting(string settings, string? expectedRemedy)
     {
         var configuration = NodeConfiguration.Create(ConfigurationFactory.ParseString($$"""
             {{settings}}
@@ -36,16 +36,16 @@ public sealed class ExposureTests
             akka.remote.dot-netty.tcp.port = 4053
             """).WithFallback(ConfigurationFactory.ParseString("akka.remote.dot-netty.tcp.hostname = \"127.0.0.1\""))
             .WithFallback(NodeConfiguration.Defaults()));
-        if (wanted is null)
+        if (expectedRemedy is null)
         {
             Assert.Equal(
-                settings.Contains("insecure =", StringComparison.Ordinal), Exposure.Require([configuration]) is not null);
+                settings.Contains("insecure =", StringComparison.Ordinal), ExposureCheck.Require([configuration]) is not null);
         }
         else
         {
             Assert.Contains(
-                wanted,
-                Assert.Throws<HostStartException>(() => Exposure.Require([configuration])).Message,
+                expectedRemedy,
+                Assert.Throws<HostStartException>(() => ExposureCheck.Require([configuration])).Message,
                 StringComparison.Ordinal);
         }
     }
@@ -56,6 +56,6 @@ public sealed class ExposureTests
     [InlineData("hostname = \"::1\"", false)]
     [InlineData("hostname = \"::\"", true)]
     [InlineData("hostname = \"no.such.host.invalid\"", false)]
-    public void Akka_Remote_is_open_where_it_listens_at_more_than_loopback(string tcp, bool isOpen) => Assert.Equal(
-        isOpen, RaftRemoting.ExposureOf(ConfigurationFactory.ParseString($"akka.remote.dot-netty.tcp {{ {tcp} }}")) is not null);
+    public void Akka_Remote_counts_as_exposed_when_it_listens_on_a_non_loopback_address(string tcp, bool isExposed) => Assert.Equal(
+        isExposed, RaftRemoting.ExposureOf(ConfigurationFactory.ParseString($"akka.remote.dot-netty.tcp {{ {tcp} }}")) is not null);
 }

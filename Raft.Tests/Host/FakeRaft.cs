@@ -5,9 +5,9 @@ namespace Raft.Tests.Host;
 /// </summary>
 internal sealed class FakeRaft : ReceiveActor
 {
-    public FakeRaft(Func<IRaftRequest, object?> answer) => Receive<IRaftRequest>(request =>
+    public FakeRaft(Func<IRaftRequest, object?> respond) => Receive<IRaftRequest>(request =>
     {
-        if (answer(request) is { } reply)
+        if (respond(request) is { } reply)
         {
             Sender.Tell(reply);
         }

@@ -6,42 +6,42 @@ namespace Raft.Tests.Host;
 /// <summary>Tests the recent history of a group that the dashboard shows.</summary>
 public sealed class GroupHistoryTests : Akka.TestKit.Xunit2.TestKit
 {
-    private static readonly DateTimeOffset Begin = DateTimeOffset.UnixEpoch;
+    private static readonly DateTimeOffset StartTime = DateTimeOffset.UnixEpoch;
 
     [Fact]
-    public void It_forgets_what_is_older_than_ten_minutes()
+    public void History_discards_samples_older_than_ten_minutes()
     {
         var history = GroupHistory.Empty;
         for (var i = 0; i <= 200; i++)
         {
-            history = history.Remember(Begin + (i * GroupHistory.Interval));
+            history = history.Record(StartTime + (i * GroupHistory.Interval));
         }
 
-        Assert.Equal(TimeSpan.FromMinutes(10), history.Moments[^1].Time - history.Moments[0].Time);
+        Assert.Equal(TimeSpan.FromMinutes(10), history.Samples[^1].Time - history.Samples[0].Time);
     }
 
     [Fact]
-    public void Times_of_commands_count_only_while_commands_are_committed()
+    public void Command_latencies_are_sampled_only_while_the_commit_index_advances()
     {
         var times = new CommandTimes(TimeSpan.FromMilliseconds(2), TimeSpan.FromMilliseconds(9));
-        var leading = HttpFrontFixture.Status with { Role = RaftRole.Leader, CommandTimes = times };
-        var history = (GroupHistory.Empty with { Leader = leading }).Remember(Begin);
+        var leading = HttpApiFixture.Status with { Role = RaftRole.Leader, CommandTimes = times };
+        var history = (GroupHistory.Empty with { Leader = leading }).Record(StartTime);
         history = history with { Leader = leading with { CommitIndex = leading.CommitIndex + 1 } };
-        history = history.Remember(Begin).Remember(Begin);
-        Assert.Equal([null, times, null], history.Moments.Select(static moment => moment.Times));
+        history = history.Record(StartTime).Record(StartTime);
+        Assert.Equal([null, times, null], history.Samples.Select(static moment => moment.Times));
     }
 
     [Fact]
-    public void A_resting_follower_knows_the_leader_without_asking_it()
+    public void Quiescent_follower_records_the_leader_without_querying_it()
     {
-        var resting = HttpFrontFixture.Status with { Role = RaftRole.Follower, LeaderId = new ServerId("n2"), IsResting = true };
+        var quiescent = HttpApiFixture.Status with { Role = RaftRole.Follower, LeaderId = new ServerId("n2"), IsQuiescent = true };
 
-        Assert.Equal("n2", (GroupHistory.Empty with { Own = resting }).Remember(Begin).Moments[0].Leader);
-        Assert.Null((GroupHistory.Empty with { Own = resting with { IsResting = false } }).Remember(Begin).Moments[0].Leader);
+        Assert.Equal("n2", (GroupHistory.Empty with { Own = quiescent }).Record(StartTime).Samples[0].Leader);
+        Assert.Null((GroupHistory.Empty with { Own = quiescent with { IsQuiescent = false } }).Record(StartTime).Samples[0].Leader);
     }
 
     [Fact]
-    public void It_knows_its_own_server_the_leader_and_what_happened()
+    public void History_actor_tracks_local_status_leader_status_and_events()
     {
         var (raft, leader) = (CreateTestProbe("own"), CreateTestProbe("raft-kv"));
         var time = new FakeTimeProvider();
@@ -51,9 +51,9 @@ public sealed class GroupHistoryTests : Akka.TestKit.Xunit2.TestKit
 
         history.Tell(new LeaderChanged("kv", new ServerId("n1"), 3, new ServerId("n2"), null), raft);
         history.Tell(new HeartbeatFailed("kv", new ServerId("n1"), new ServerId("n3"), TimeSpan.FromSeconds(1)), raft);
-        history.Tell(HttpFrontFixture.Status with { LeaderAddress = null }, raft);
+        history.Tell(HttpApiFixture.Status with { LeaderAddress = null }, raft);
         history.Tell(
-            HttpFrontFixture.Status with { ServerId = new ServerId("n2"), Role = RaftRole.Leader, CommitIndex = 9 }, leader);
+            HttpApiFixture.Status with { ServerId = new ServerId("n2"), Role = RaftRole.Leader, CommitIndex = 9 }, leader);
         history.Tell(GetHistory.Instance, TestActor);
         var known = ExpectMsg<GroupHistory>();
         Assert.Equal(("n1", "n2"), (known.Own!.ServerId.Value, known.Leader!.ServerId.Value));

@@ -8,7 +8,7 @@ namespace Raft.Tests.Host;
 /// Tests that invalid HOCON is reported with its line number. Akka's parser would silently accept part of such a file, or
 /// hang.
 /// </summary>
-public sealed class HoconCheckTests
+public sealed class HoconSyntaxCheckTests
 {
     [Theory]
     [InlineData("raft {\n group = kv\n", "line 1: this '{' is never closed")]
@@ -30,11 +30,11 @@ public sealed class HoconCheckTests
     [InlineData("a = [ 1 ]\na += 2", "line 2: Akka.NET ignores '+='; write a = followed by the whole list")]
     [InlineData("raft.groups {\n kv {},\n locks {}\n}", "line 2: Akka.NET does not accept a comma here; remove it, or write kv = {")]
     [InlineData("a {\n b = ${a.b} [ 2 ]\n}", "line 2: 'a.b' refers to itself")]
-    public void A_mistake_is_reported_with_its_line(string text, string expected)
+    public void Syntax_error_is_reported_with_its_line(string text, string expected)
     {
-        var wrong = Assert.Throws<RaftConfigurationException>(() => HoconCheck.Require(text, "node.conf"));
+        var exception = Assert.Throws<RaftConfigurationException>(() => HoconSyntaxCheck.Require(text, "node.conf"));
         Assert.StartsWith(
-            $"the configuration file 'node.conf' is not valid HOCON: {expected}", wrong.Message, StringComparison.Ordinal);
+            $"the configuration file 'node.conf' is not valid HOCON: {expected}", exception.Message, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -45,14 +45,14 @@ public sealed class HoconCheckTests
     [InlineData("a.b = 1, c = \"x } y\" // z }\nd = 2\ne = ${a.b}/${x} {f = 1}\ng = [1, 2\n3] [4]\nh = \"\"\"a \" {\n\"\"\"\n")]
     [InlineData("a { b = 1 }\na = ${a} { c = 2 }")]
     [InlineData("a = \"\\\"}\\\\\"\nb {\n\n}\n\"c.d\" = e f g\n")]
-    public void Correct_HOCON_is_accepted(string text) => HoconCheck.Require(text, "node.conf");
+    public void Valid_HOCON_is_accepted(string text) => HoconSyntaxCheck.Require(text, "node.conf");
 
     [Fact]
-    public void All_files_in_hocon_are_accepted()
+    public void All_shipped_configuration_files_are_accepted()
     {
         foreach (var file in HoconFiles.All)
         {
-            HoconCheck.Require(File.ReadAllText(file), file);
+            HoconSyntaxCheck.Require(File.ReadAllText(file), file);
         }
     }
 }

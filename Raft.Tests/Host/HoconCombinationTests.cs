@@ -27,7 +27,7 @@ public sealed class HoconCombinationTests
 
     [Theory]
     [MemberData(nameof(Combinations))]
-    public void Servers_that_are_listed(string files)
+    public void Static_server_list_combines_with_the_other_configuration_files(string files)
     {
         string[] all = ["node.conf", .. Split(files)];
         var environment = new Dictionary<string, string>();
@@ -45,7 +45,7 @@ public sealed class HoconCombinationTests
 
     [Theory]
     [MemberData(nameof(Combinations))]
-    public void Servers_that_find_one_another(string files)
+    public void Discovery_combines_with_the_other_configuration_files(string files)
     {
         string[] all = ["discovery.conf", .. Split(files).Where(static file => file is not "tls.conf")];
         Dictionary<string, string> environment = new() { ["RAFT_SEEDS"] = "n1:4053", ["RAFT_BIND_HOST"] = "0.0.0.0" };
@@ -63,7 +63,7 @@ public sealed class HoconCombinationTests
 
     [Theory]
     [MemberData(nameof(Combinations))]
-    public void The_development_cluster(string files)
+    public void Development_cluster_combines_with_the_other_configuration_files(string files)
     {
         string[] all = [.. Split(files).Where(static file => file is not ("tls.conf" or "postgres.conf"))];
         var config = NodeConfiguration.WithFiles(

@@ -30,14 +30,14 @@ public sealed class HttpAccessTests
     /// <summary>Checks every cell of the permission table in docs/protect.md.</summary>
     [Fact]
     [Trait("Category", LongTest.Category)]
-    public async Task Each_cell_of_the_documented_table_is_so()
+    public async Task Permissions_match_the_documented_table()
     {
-        var asked = 0;
-        await using var fixture = await HttpFrontFixture.StartAsync(
+        var nodeRequests = 0;
+        await using var fixture = await HttpApiFixture.StartAsync(
             request =>
             {
                 // After POST /verify the gateway's client probes the status in the background.
-                Interlocked.Add(ref asked, request is GetStatus ? 0 : 1);
+                Interlocked.Add(ref nodeRequests, request is GetStatus ? 0 : 1);
                 return request is VerifyReplicas ? new InvalidRequest("not in this test") : new Unavailable("not in this test");
             },
             static settings => settings with { Users = UserList.Create(Config(Users)) },
@@ -46,7 +46,7 @@ public sealed class HttpAccessTests
                 new ServedGroup(
                     "locks",
                     system.ActorOf(Props.Create(() => new FakeRaft(
-                        HttpFrontFixture.StateMachineAlone(new Coordinator(), static () => 0)))),
+                        HttpApiFixture.UnreplicatedHandler(new Coordinator(), static () => 0)))),
                     Feed: null),
             ]);
 
@@ -60,7 +60,7 @@ public sealed class HttpAccessTests
             {
                 for (var column = 0; column < Columns.Length; column++, cells++)
                 {
-                    var before = asked;
+                    var before = nodeRequests;
                     var (status, body) = await SendAsync(fixture.Client, request.Trim('`'), Columns[column]);
                     var refused = status is HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden;
                     Assert.True(refused == (parts[column + 1] == "no"), $"{request} as {Columns[column]}: {status} {body}");
@@ -68,7 +68,7 @@ public sealed class HttpAccessTests
                     {
                         Assert.Equal(Columns[column] is null, status == HttpStatusCode.Unauthorized);
                         Assert.Contains("host.http.users", body, StringComparison.Ordinal);
-                        Assert.Equal(before, asked);
+                        Assert.Equal(before, nodeRequests);
                     }
                 }
             }
@@ -78,26 +78,26 @@ public sealed class HttpAccessTests
     }
 
     [Fact]
-    public async Task Who_may_read_may_also_ask_only_for_the_head()
+    public async Task HEAD_request_requires_only_the_read_role()
     {
-        await using var fixture = await HttpFrontFixture.StartWithStateMachineAsync(
+        await using var fixture = await HttpApiFixture.StartWithStateMachineAsync(
             static settings => settings with { Users = UserList.Create(Config(Users)) });
         Assert.Equal(HttpStatusCode.NotFound, (await SendAsync(fixture.Client, "HEAD /kv/a", "reader")).Status);
         Assert.Equal(HttpStatusCode.Unauthorized, (await SendAsync(fixture.Client, "HEAD /kv/a", null)).Status);
     }
 
     [Fact]
-    public async Task A_wrong_token_is_nobody_s()
+    public async Task Unknown_token_is_rejected_with_401()
     {
-        await using var fixture = await HttpFrontFixture.StartAsync(
-            static _ => HttpFrontFixture.Status, static settings => settings with { Users = UserList.Create(Config(Users)) });
+        await using var fixture = await HttpApiFixture.StartAsync(
+            static _ => HttpApiFixture.Status, static settings => settings with { Users = UserList.Create(Config(Users)) });
         var (status, body) = await SendAsync(fixture.Client, "GET /status", "stranger");
         Assert.Equal(HttpStatusCode.Unauthorized, status);
         Assert.Contains("the token does not match any user", body, StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task Over_TLS_a_client_certificate_says_who_it_is()
+    public async Task Client_certificate_authenticates_a_user_and_stalled_handshakes_are_limited()
     {
         using var directory = new TemporaryDirectory();
         var (code, _, _) = await HostCommands.RunAsync(
@@ -109,8 +109,8 @@ public sealed class HttpAccessTests
             raft.tls.authority = {{HoconText.Quote(authority)}}
             host.http.users { anna { role = read } }
             """);
-        await using var fixture = await HttpFrontFixture.StartAsync(
-            static _ => HttpFrontFixture.Status,
+        await using var fixture = await HttpApiFixture.StartAsync(
+            static _ => HttpApiFixture.Status,
             settings => settings with
             {
                 Endpoint = new HttpEndpoint(IPAddress.Loopback, 0, IsSecure: true),
@@ -119,9 +119,9 @@ public sealed class HttpAccessTests
             },
             config: config);
 
-        Assert.Equal(HttpStatusCode.OK, await AskAsync("anna"));
-        Assert.Equal(HttpStatusCode.Unauthorized, await AskAsync("bert"));
-        Assert.Equal(HttpStatusCode.Unauthorized, await AskAsync(null));
+        Assert.Equal(HttpStatusCode.OK, await GetStatusCodeAsync("anna"));
+        Assert.Equal(HttpStatusCode.Unauthorized, await GetStatusCodeAsync("bert"));
+        Assert.Equal(HttpStatusCode.Unauthorized, await GetStatusCodeAsync(null));
 
         // Clients that never finish the TLS handshake still count toward the connection limit. Kestrel itself would close
         // them only after 10 s.
@@ -131,7 +131,7 @@ public sealed class HttpAccessTests
         Assert.True(ended.IsFaulted || await ended == 0);
         await Task.WhenAll(idle.Select(connection => connection.DisposeAsync().AsTask()));
 
-        async Task<HttpStatusCode> AskAsync(string? name)
+        async Task<HttpStatusCode> GetStatusCodeAsync(string? name)
         {
             using var client = ServerClient.Create(TimeSpan.FromSeconds(30), variable => variable switch
             {
@@ -139,8 +139,8 @@ public sealed class HttpAccessTests
                 "RAFT_TLS_CERTIFICATE" when name is not null => Path.Combine(directory.Path, name, name + ".pfx"),
                 _ => null,
             });
-            using var answer = await client.GetAsync(new Uri(fixture.Client.BaseAddress!, "/status"));
-            return answer.StatusCode;
+            using var response = await client.GetAsync(new Uri(fixture.Client.BaseAddress!, "/status"));
+            return response.StatusCode;
         }
     }
 
@@ -152,21 +152,21 @@ public sealed class HttpAccessTests
     [InlineData("a { role = read, tokn = \"0123456789abcdef\" }", "host.http.users.a.tokn is unknown")]
     [InlineData("a { role = read, token-file = \"/nowhere\" }", "host.http.users.a.token-file = '/nowhere'")]
     [InlineData("a = read", "host.http.users.a: use a name")]
-    public void A_wrong_user_is_told_why(string user, string error) => Assert.StartsWith(
+    public void Invalid_user_configuration_is_rejected_with_the_reason(string user, string error) => Assert.StartsWith(
         error,
         Assert.Throws<RaftConfigurationException>(
             () => UserList.Create(ConfigurationFactory.ParseString($"host.http.users {{ {user} }}"))).Message,
         StringComparison.Ordinal);
 
     [Fact]
-    public void The_environment_may_name_users()
+    public void Users_can_be_configured_by_an_environment_variable()
     {
         var users = UserList.Create(EnvironmentOverrides.Apply(NodeConfiguration.Defaults(), new Dictionary<string, string>
         {
             ["RAFT_HTTP_USERS"] = "shop:write:0123456789:abcdef, n.2:read:fedcba9876543210",
         }));
-        Assert.Equal("shop", users.ByToken("0123456789:abcdef")?.Name);
-        Assert.Equal(("n.2", Role.Read), (users.ByToken("fedcba9876543210")?.Name, users.ByToken("fedcba9876543210")?.Role));
+        Assert.Equal("shop", users.FindByToken("0123456789:abcdef")?.Name);
+        Assert.Equal(("n.2", Role.Read), (users.FindByToken("fedcba9876543210")?.Name, users.FindByToken("fedcba9876543210")?.Role));
     }
 
     private static Config Config(string hocon) => ConfigurationFactory.ParseString(hocon.Replace(

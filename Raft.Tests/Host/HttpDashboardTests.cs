@@ -19,16 +19,16 @@ public sealed class HttpDashboardTests
     [Theory]
     [InlineData("n1 n2", false)]
     [InlineData("n2 n3", true)]
-    public async Task A_server_knows_that_it_was_removed(string members, bool wasRemoved)
+    public async Task Dashboard_reports_whether_the_server_was_removed(string members, bool wasRemoved)
     {
-        var dashboard = await ShowAsync(members);
+        var dashboard = await GetDashboardAsync(members);
         Assert.Equal(wasRemoved, dashboard.GetProperty("wasRemoved").GetBoolean());
     }
 
     [Fact]
-    public void Each_member_has_a_link_to_its_own_page()
+    public void Member_is_linked_when_its_HTTP_address_is_configured_or_can_be_inferred()
     {
-        var settings = new HttpFrontSettings { Endpoint = new HttpEndpoint(null, 8080) };
+        var settings = new HttpApiSettings { Endpoint = new HttpEndpoint(null, 8080) };
         var group = Group("n1 n2 n3 n3b");
 
         // Two servers on the same machine cannot share the HTTP port, so their links cannot be inferred.
@@ -39,7 +39,7 @@ public sealed class HttpDashboardTests
         Assert.Equal("none none http://three:81/ none", Pages());
 
         string Pages() => string.Join(
-            ' ', group.Servers.Select(server => ServerPages.PageOf(server, group, settings)?.ToString() ?? "none"));
+            ' ', group.Servers.Select(server => DashboardLinks.UrlOf(server, group, settings)?.ToString() ?? "none"));
     }
 
     /// <summary>
@@ -48,10 +48,10 @@ public sealed class HttpDashboardTests
     private static Configuration Group(string members) => new([.. members.Split(' ').Select(static id =>
         new Server(new ServerId(id), $"akka.tcp://raft@{id[..2]}:{4053 + id.Length}"))]);
 
-    private static async Task<JsonElement> ShowAsync(string members)
+    private static async Task<JsonElement> GetDashboardAsync(string members)
     {
-        var history = GroupHistory.Empty with { Own = HttpFrontFixture.Status with { Configuration = Group(members) } };
-        await using var host = await HttpFrontFixture.StartAsync(
+        var history = GroupHistory.Empty with { Own = HttpApiFixture.Status with { Configuration = Group(members) } };
+        await using var host = await HttpApiFixture.StartAsync(
             static _ => null, static settings => settings, config: Config, others: system =>
             [
                 new ServedGroup("other", ActorRefs.Nobody, Feed: null)
@@ -59,9 +59,9 @@ public sealed class HttpDashboardTests
                     History = system.ActorOf(actor => actor.Receive<GetHistory>((_, context) => context.Sender.Tell(history))),
                 },
             ]);
-        using var answer = await host.Client.GetAsync(new Uri("/groups/other/dashboard", UriKind.Relative));
-        Assert.Equal(HttpStatusCode.OK, answer.StatusCode);
-        using var json = JsonDocument.Parse(await answer.Content.ReadAsStringAsync());
+        using var response = await host.Client.GetAsync(new Uri("/groups/other/dashboard", UriKind.Relative));
+        Assert.Equal(HttpStatusCode.OK, response.StatusCode);
+        using var json = JsonDocument.Parse(await response.Content.ReadAsStringAsync());
         return json.RootElement.Clone();
     }
 }

@@ -8,19 +8,19 @@ namespace Raft.Tests.Host;
 public sealed class HttpEntryTests
 {
     [Fact]
-    public async Task The_command_becomes_the_librarys_request_and_says_what_was_done()
+    public async Task Entry_skip_command_sends_SkipEntry_and_prints_the_result()
     {
-        IRaftRequest? seen = null;
-        await using var fixture = await HttpFrontFixture.StartAsync(request =>
+        IRaftRequest? received = null;
+        await using var fixture = await HttpApiFixture.StartAsync(request =>
         {
-            seen = request;
+            received = request;
             return new EntrySkipped(7, 3, 9);
         });
 
         var (code, output, error) = await HostCommands.RunAsync("entry", "skip", "7", "3", $"--url={fixture.Client.BaseAddress}");
 
         Assert.Equal((0, string.Empty), (code, error));
-        Assert.Equal(new SkipEntry(7, 3), seen);
+        Assert.Equal(new SkipEntry(7, 3), received);
         var root = JsonDocument.Parse(output).RootElement;
         Assert.Equal(
             (7, 3, 9),
@@ -33,9 +33,9 @@ public sealed class HttpEntryTests
     [InlineData("entries/0/skip?term=3", HttpStatusCode.BadRequest)]
     [InlineData("entries/7/skip?term=x", HttpStatusCode.BadRequest)]
     [InlineData("entries/7/skip?term=3&force=1", HttpStatusCode.BadRequest)]
-    public async Task A_refused_command_says_why_and_that_nothing_was_done(string target, HttpStatusCode status)
+    public async Task Rejected_skip_request_returns_an_error_with_outcome_notDone(string target, HttpStatusCode status)
     {
-        await using var fixture = await HttpFrontFixture.StartAsync(_ => new SkipRefused("server n2 has applied entry 7"));
+        await using var fixture = await HttpApiFixture.StartAsync(_ => new SkipRefused("server n2 has applied entry 7"));
 
         using var response = await fixture.Client.PostAsync(target, null);
 
@@ -46,9 +46,9 @@ public sealed class HttpEntryTests
     }
 
     [Fact]
-    public async Task A_server_whose_state_machine_failed_is_not_ready_and_names_the_entry()
+    public async Task Server_with_a_failed_state_machine_is_not_ready_and_reports_the_entry()
     {
-        await using var fixture = await HttpFrontFixture.StartAsync(_ => new RaftStatus(
+        await using var fixture = await HttpApiFixture.StartAsync(_ => new RaftStatus(
             "kv", new ServerId("n1"), RaftRole.Follower, 3, default, new ServerId("n2"), null, 9, 6, 1, 9, 3, 9,
             Configuration.Empty, 0, null, [])
         {
@@ -68,6 +68,6 @@ public sealed class HttpEntryTests
     [Theory]
     [InlineData("skip", "7")]
     [InlineData("drop", "7", "3")]
-    public Task A_command_that_makes_no_sense_is_named(params string[] words) =>
-        HostCommands.RefusedAsync(["entry", .. words]);
+    public Task Invalid_arguments_produce_a_usage_error(params string[] arguments) =>
+        HostCommands.AssertUsageErrorAsync(["entry", .. arguments]);
 }

@@ -28,17 +28,17 @@ public sealed class HttpFailureTests
         { new ShuttingDown(Outcome.Unknown), 504, "unknown", false },
         { new ShuttingDown(Outcome.NotDone), 503, "notDone", true },
         { new Unavailable("restarts"), 503, "notDone", true },
-        { new DeadlinePassed(Outcome.Unknown, 2, "nobody answered"), 504, "unknown", false },
-        { new DeadlinePassed(Outcome.NotDone, 2, "nobody answered"), 503, "notDone", true },
+        { new DeadlineExceeded(Outcome.Unknown, 2, "nobody answered"), 504, "unknown", false },
+        { new DeadlineExceeded(Outcome.NotDone, 2, "nobody answered"), 503, "notDone", true },
         { new SessionExpired(7), 410, "unknown", false },
         { new SessionLimitReached("too many"), 503, "notDone", true },
-        { new AnswerNotKept(7, 3, Outcome.Unknown), 410, "unknown", false },
-        { new AnswerNotKept(7, 3, Outcome.Done), 410, "done", false },
+        { new ResultNotRetained(7, 3, Outcome.Unknown), 410, "unknown", false },
+        { new ResultNotRetained(7, 3, Outcome.Done), 410, "done", false },
         { new ConfigurationRefused("the last voter"), 409, "notDone", false },
         { new LeadershipTransferFailed("nobody is up to date", Outcome.NotDone), 409, "notDone", false },
         { new LeadershipTransferFailed("it did not win in time", Outcome.Unknown), 504, "unknown", false },
         { new SnapshotNotTaken("nothing is new"), 409, "notDone", false },
-        { new ChangesForgotten(30), 410, "notDone", false },
+        { new ChangesCompacted(30), 410, "notDone", false },
         { new SnapshotNotFound("there is none"), 404, "notDone", false },
         { new RestoreRefused("another is under way", Outcome.NotDone), 409, "notDone", false },
         { new RestoreRefused("another is under way", Outcome.Unknown), 504, "unknown", false },
@@ -52,9 +52,9 @@ public sealed class HttpFailureTests
     };
 
     [Fact]
-    public async Task After_the_node_has_ended_requests_fail_at_once_and_are_not_done()
+    public async Task Requests_fail_with_503_and_outcome_notDone_after_the_node_has_stopped()
     {
-        await using var fixture = await HttpFrontFixture.StartAsync(_ => null);
+        await using var fixture = await HttpApiFixture.StartAsync(_ => null);
         await fixture.StopRaftAsync();
 
         using var write = await fixture.Client.PutAsync("/kv/a", new ByteArrayContent([1]));
@@ -68,9 +68,9 @@ public sealed class HttpFailureTests
 
     [Theory]
     [MemberData(nameof(Failures))]
-    public async Task A_failed_write_says_what_became_of_it(object failure, int status, string outcome, bool retry)
+    public async Task Failed_write_returns_the_status_outcome_and_retry_hint_of_its_failure(object failure, int status, string outcome, bool retry)
     {
-        await using var fixture = await HttpFrontFixture.StartAsync(_ => failure);
+        await using var fixture = await HttpApiFixture.StartAsync(_ => failure);
 
         using var response = await fixture.Client.PutAsync("/kv/a", new ByteArrayContent([1]));
 
@@ -86,9 +86,9 @@ public sealed class HttpFailureTests
     [Theory]
     [InlineData(20, 1)]
     [InlineData(1_200, 2)]
-    public async Task Nobody_is_told_to_come_back_too_early(int milliseconds, int seconds)
+    public async Task RetryAfter_is_rounded_up_to_whole_seconds(int milliseconds, int seconds)
     {
-        await using var fixture = await HttpFrontFixture.StartAsync(
+        await using var fixture = await HttpApiFixture.StartAsync(
             _ => new Overloaded(5, TimeSpan.FromMilliseconds(milliseconds)));
 
         using var response = await fixture.Client.PutAsync("/kv/a", new ByteArrayContent([1]));
@@ -97,7 +97,7 @@ public sealed class HttpFailureTests
     }
 
     [Fact]
-    public void Every_kind_of_failure_has_a_status()
+    public void Test_data_covers_every_RaftFailure_type()
     {
         var known = Failures.Select(static row => ((object[])row)[0].GetType()).ToHashSet();
 
@@ -108,7 +108,7 @@ public sealed class HttpFailureTests
 
     [Theory]
     [MemberData(nameof(Failures))]
-    public void The_message_of_a_failure_is_sent_whole(object failure, int status, string outcome, bool retry)
+    public void Failure_message_does_not_end_in_an_incomplete_phrase(object failure, int status, string outcome, bool retry)
     {
         _ = (status, outcome, retry);
         Assert.Matches(@"[\w).]$", ((RaftFailure)failure).Message);
@@ -117,14 +117,14 @@ public sealed class HttpFailureTests
     [Theory]
     [InlineData(null)]
     [InlineData("")]
-    public void A_leader_whose_address_is_not_known_is_not_named_by_half(string? address) => Assert.Equal(
+    public void NotLeader_message_states_that_the_leader_address_is_unknown(string? address) => Assert.Equal(
         "this node is not the leader; the leader is n2, but its address is not known yet: try again in a moment",
         new NotLeader(new("n2"), address).Message);
 
     [Fact]
-    public async Task A_write_without_an_answer_is_unknown_and_a_read_is_not_done()
+    public async Task Timeout_has_outcome_unknown_for_a_write_and_notDone_for_a_read()
     {
-        await using var fixture = await HttpFrontFixture.StartAsync(
+        await using var fixture = await HttpApiFixture.StartAsync(
             _ => null, static settings => settings with { RequestTimeout = TimeSpan.FromMilliseconds(200) });
 
         using var write = await fixture.Client.DeleteAsync("/kv/a");
@@ -137,9 +137,9 @@ public sealed class HttpFailureTests
     }
 
     [Fact]
-    public async Task An_answer_of_a_wrong_type_leaves_a_write_unknown()
+    public async Task Write_with_an_unexpected_response_type_has_outcome_unknown()
     {
-        await using var fixture = await HttpFrontFixture.StartAsync(_ => "what?");
+        await using var fixture = await HttpApiFixture.StartAsync(_ => "what?");
 
         using var response = await fixture.Client.PutAsync("/kv/a", new ByteArrayContent([1]));
 
@@ -148,9 +148,9 @@ public sealed class HttpFailureTests
     }
 
     [Fact]
-    public async Task A_result_that_cannot_be_read_leaves_a_write_unknown()
+    public async Task Write_with_an_undecodable_result_has_outcome_unknown()
     {
-        await using var fixture = await HttpFrontFixture.StartAsync(_ => new Applied(5, 1, new byte[] { 99 }));
+        await using var fixture = await HttpApiFixture.StartAsync(_ => new Applied(5, 1, new byte[] { 99 }));
 
         using var response = await fixture.Client.PutAsync("/kv/a", new ByteArrayContent([1]));
 
@@ -159,9 +159,9 @@ public sealed class HttpFailureTests
     }
 
     [Fact]
-    public async Task Redirecting_sends_to_the_leader_with_the_key_as_it_came()
+    public async Task Redirect_to_the_leader_preserves_the_encoded_key_and_query()
     {
-        await using var fixture = await HttpFrontFixture.StartAsync(
+        await using var fixture = await HttpApiFixture.StartAsync(
             _ => new NotLeader(Leader, "akka.tcp://raft@127.0.0.1:4054"),
             settings => settings with
             {
@@ -178,9 +178,9 @@ public sealed class HttpFailureTests
     }
 
     [Fact]
-    public async Task Redirecting_without_the_leaders_address_names_the_setting()
+    public async Task Redirect_without_the_leader_HTTP_address_returns_503_naming_the_setting()
     {
-        await using var fixture = await HttpFrontFixture.StartAsync(
+        await using var fixture = await HttpApiFixture.StartAsync(
             _ => new NotLeader(Leader, "akka.tcp://raft@127.0.0.1:4054"),
             static settings => settings with { WritesOnFollower = WritesOnFollower.Redirect });
 

@@ -17,27 +17,27 @@ using Raft.Host.Http;
 namespace Raft.Tests.Host;
 
 /// <summary>Runs the HTTP API on a free port, backed by a fake Raft actor or by an unreplicated state machine.</summary>
-internal sealed class HttpFrontFixture : IAsyncDisposable
+internal sealed class HttpApiFixture : IAsyncDisposable
 {
     private static readonly Config Quiet = ConfigurationFactory.ParseString("akka { loglevel = OFF, stdout-loglevel = OFF }");
 
     private readonly ActorSystem _system;
     private readonly IActorRef _raft;
-    private readonly WebApplication _front;
+    private readonly WebApplication _application;
 
-    private HttpFrontFixture(ActorSystem system, IActorRef raft, WebApplication front)
+    private HttpApiFixture(ActorSystem system, IActorRef raft, WebApplication application)
     {
         _system = system;
         _raft = raft;
-        _front = front;
-        var address = front.Services.GetRequiredService<IServer>().Features.Get<IServerAddressesFeature>()!.Addresses.Single();
+        _application = application;
+        var address = application.Services.GetRequiredService<IServer>().Features.Get<IServerAddressesFeature>()!.Addresses.Single();
         Client = new HttpClient(new SocketsHttpHandler { AllowAutoRedirect = false }) { BaseAddress = new Uri(address) };
     }
 
     public HttpClient Client { get; }
 
     /// <summary>The memory budget for large requests and responses.</summary>
-    public MemoryBudget Memory => _front.Services.GetRequiredService<MemoryBudget>();
+    public MemoryBudget Memory => _application.Services.GetRequiredService<MemoryBudget>();
 
     public static RaftStatus Status => new(
         "kv", new ServerId("n1"), RaftRole.Follower, 3, default, new ServerId("n2"), "akka.tcp://raft@127.0.0.1:4054", 7, 7, 1, 8,
@@ -45,19 +45,19 @@ internal sealed class HttpFrontFixture : IAsyncDisposable
         new Configuration([new Server(new ServerId("n1"), "akka.tcp://raft@127.0.0.1:4053")]), 0, TimeSpan.FromMilliseconds(12),
         ImmutableArray<FollowerStatus>.Empty);
 
-    public static Task<HttpFrontFixture> StartAsync(Func<IRaftRequest, object?> answer) =>
-        StartAsync(answer, static settings => settings);
+    public static Task<HttpApiFixture> StartAsync(Func<IRaftRequest, object?> respond) =>
+        StartAsync(respond, static settings => settings);
 
-    public static async Task<HttpFrontFixture> StartAsync(
-        Func<IRaftRequest, object?> answer,
-        Func<HttpFrontSettings, HttpFrontSettings> change,
+    public static async Task<HttpApiFixture> StartAsync(
+        Func<IRaftRequest, object?> respond,
+        Func<HttpApiSettings, HttpApiSettings> configure,
         ChangeFeed? feed = null,
         Func<ActorSystem, ServedGroup[]>? others = null,
         Config? config = null)
     {
         var system = ActorSystem.Create("http", Quiet.WithFallback(config ?? Config.Empty));
-        var raft = system.ActorOf(Props.Create(() => new FakeRaft(answer)), "raft-kv");
-        var settings = new HttpFrontSettings
+        var raft = system.ActorOf(Props.Create(() => new FakeRaft(respond)), "raft-kv");
+        var settings = new HttpApiSettings
         {
             Endpoint = new HttpEndpoint(IPAddress.Loopback, 0),
             RequestTimeout = TimeSpan.FromSeconds(5),
@@ -67,29 +67,29 @@ internal sealed class HttpFrontFixture : IAsyncDisposable
             History = system.ActorOf(static actor => actor.Receive<GetHistory>(
                 static (_, context) => context.Sender.Tell(GroupHistory.Empty))),
         };
-        var front = HttpFront.Build(system, change(settings), [group, .. others?.Invoke(system) ?? []]);
-        await front.StartAsync();
-        return new HttpFrontFixture(system, raft, front);
+        var application = HttpApi.Build(system, configure(settings), [group, .. others?.Invoke(system) ?? []]);
+        await application.StartAsync();
+        return new HttpApiFixture(system, raft, application);
     }
 
     /// <summary>
     /// Starts the HTTP API, backed by a real key-value state machine that applies each command immediately.
     /// </summary>
-    public static Task<HttpFrontFixture> StartWithStateMachineAsync() => StartWithStateMachineAsync(static settings => settings);
+    public static Task<HttpApiFixture> StartWithStateMachineAsync() => StartWithStateMachineAsync(static settings => settings);
 
     /// <summary>Starts the HTTP API with modified settings, backed by a real key-value state machine.</summary>
-    public static Task<HttpFrontFixture> StartWithStateMachineAsync(
-        Func<HttpFrontSettings, HttpFrontSettings> change, ChangeFeed? feed = null) =>
-        StartAsync(StateMachineAlone(), change, feed);
+    public static Task<HttpApiFixture> StartWithStateMachineAsync(
+        Func<HttpApiSettings, HttpApiSettings> configure, ChangeFeed? feed = null) =>
+        StartAsync(UnreplicatedHandler(), configure, feed);
 
     /// <summary>
     /// Creates a request handler backed by a new key-value state machine that applies each command immediately.
     /// </summary>
-    public static Func<IRaftRequest, object?> StateMachineAlone() =>
-        StateMachineAlone(new KeyValueStateMachine(), static () => 0);
+    public static Func<IRaftRequest, object?> UnreplicatedHandler() =>
+        UnreplicatedHandler(new KeyValueStateMachine(), static () => 0);
 
     /// <summary>Creates a request handler that applies each command immediately to the given state machine.</summary>
-    public static Func<IRaftRequest, object?> StateMachineAlone(IStateMachine machine, Func<long> logTime)
+    public static Func<IRaftRequest, object?> UnreplicatedHandler(IStateMachine machine, Func<long> logTime)
     {
         var index = 0L;
         return request =>
@@ -124,8 +124,8 @@ internal sealed class HttpFrontFixture : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         Client.Dispose();
-        await _front.StopAsync();
-        await _front.DisposeAsync();
+        await _application.StopAsync();
+        await _application.DisposeAsync();
         await _system.Terminate();
     }
 }

@@ -12,9 +12,9 @@ public sealed class HttpKeyValueTests
     private const int MiB = 1024 * 1024;
 
     [Fact]
-    public async Task A_value_comes_back_as_it_was_put()
+    public async Task Get_returns_the_stored_value_with_its_ETag_and_index()
     {
-        await using var fixture = await HttpFrontFixture.StartWithStateMachineAsync();
+        await using var fixture = await HttpApiFixture.StartWithStateMachineAsync();
 
         using var put = await fixture.Client.PutAsync("/kv/a", new ByteArrayContent([0, 255, 10]));
         using var get = await fixture.Client.GetAsync("/kv/a");
@@ -31,9 +31,9 @@ public sealed class HttpKeyValueTests
     }
 
     [Fact]
-    public async Task A_put_says_whether_it_replaced_a_value_and_HEAD_how_long_that_is()
+    public async Task Put_reports_whether_it_replaced_a_value_and_HEAD_returns_the_length()
     {
-        await using var fixture = await HttpFrontFixture.StartWithStateMachineAsync();
+        await using var fixture = await HttpApiFixture.StartWithStateMachineAsync();
 
         var first = await Json(await fixture.Client.PutAsync("/kv/a", new StringContent("1")));
         var second = await Json(await fixture.Client.PutAsync("/kv/a", new StringContent("two")));
@@ -46,9 +46,9 @@ public sealed class HttpKeyValueTests
     }
 
     [Fact]
-    public async Task A_missing_key_is_404_and_deleting_it_says_so()
+    public async Task Delete_reports_whether_the_key_existed_and_a_missing_key_returns_404()
     {
-        await using var fixture = await HttpFrontFixture.StartWithStateMachineAsync();
+        await using var fixture = await HttpApiFixture.StartWithStateMachineAsync();
         await fixture.Client.PutAsync("/kv/a", new ByteArrayContent([1]));
 
         Assert.True((await Json(await fixture.Client.DeleteAsync("/kv/a"))).GetProperty("deleted").GetBoolean());
@@ -70,19 +70,19 @@ public sealed class HttpKeyValueTests
     [InlineData("..", "/kv/..")]
     [InlineData("\0", "/kv?key=%00")]
     [InlineData("a/b", "http://localhost/kv/a%2Fb")]
-    public async Task A_key_is_the_decoded_rest_of_the_path(string key, string target)
+    public async Task Key_is_the_percent_decoded_remainder_of_the_path(string key, string target)
     {
-        KeyValueCommand seen = default;
-        await using var fixture = await HttpFrontFixture.StartAsync(request =>
+        KeyValueCommand received = default;
+        await using var fixture = await HttpApiFixture.StartAsync(request =>
         {
-            Assert.True(KeyValueCommandCodec.TryDecode((byte[])((Apply)request).Command, out seen, out _));
+            Assert.True(KeyValueCommandCodec.TryDecode((byte[])((Apply)request).Command, out received, out _));
             return new Applied(1, 1, new KeyValueResult(KeyValueResultKind.Deleted, false, 0).Encode());
         });
 
-        var answer = await RawAsync(fixture, $"DELETE {target} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n");
+        var response = await RawAsync(fixture, $"DELETE {target} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n");
 
-        Assert.StartsWith("HTTP/1.1 200", answer, StringComparison.Ordinal);
-        Assert.Equal(key, Encoding.UTF8.GetString(seen.Key.Span));
+        Assert.StartsWith("HTTP/1.1 200", response, StringComparison.Ordinal);
+        Assert.Equal(key, Encoding.UTF8.GetString(received.Key.Span));
     }
 
     [Theory]
@@ -99,22 +99,22 @@ public sealed class HttpKeyValueTests
     [InlineData("PUT /kv/a", 411)]
     [InlineData("PATCH /kv/a", 405)]
     [InlineData("GET /nothing", 404)]
-    public async Task Bad_input_is_refused_with_a_reason(string request, int status)
+    public async Task Invalid_request_is_rejected_with_an_error_and_outcome_notDone(string request, int status)
     {
-        await using var fixture = await HttpFrontFixture.StartWithStateMachineAsync();
+        await using var fixture = await HttpApiFixture.StartWithStateMachineAsync();
 
-        var answer = await RawAsync(fixture, $"{request} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n");
+        var response = await RawAsync(fixture, $"{request} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n");
 
-        Assert.StartsWith($"HTTP/1.1 {status}", answer, StringComparison.Ordinal);
-        var body = JsonDocument.Parse(answer[answer.IndexOf("\r\n\r\n", StringComparison.Ordinal)..]).RootElement;
+        Assert.StartsWith($"HTTP/1.1 {status}", response, StringComparison.Ordinal);
+        var body = JsonDocument.Parse(response[response.IndexOf("\r\n\r\n", StringComparison.Ordinal)..]).RootElement;
         Assert.NotEmpty(body.GetProperty("error").GetString()!);
         Assert.Equal("notDone", body.GetProperty("outcome").GetString());
     }
 
     [Fact]
-    public async Task The_largest_key_and_value_pass_and_larger_ones_do_not()
+    public async Task Keys_and_values_are_accepted_up_to_the_size_limit_and_rejected_above_it()
     {
-        await using var fixture = await HttpFrontFixture.StartWithStateMachineAsync();
+        await using var fixture = await HttpApiFixture.StartWithStateMachineAsync();
         var largest = "/kv?key=" + string.Concat(Enumerable.Repeat("%FF", MiB));
 
         Assert.Equal(HttpStatusCode.OK, await PutAsync(fixture, largest.Replace("?key=", "/", StringComparison.Ordinal), MiB));
@@ -127,9 +127,9 @@ public sealed class HttpKeyValueTests
     }
 
     [Fact]
-    public async Task Compare_and_set_by_version()
+    public async Task Conditional_headers_compare_and_set_by_version()
     {
-        await using var fixture = await HttpFrontFixture.StartWithStateMachineAsync();
+        await using var fixture = await HttpApiFixture.StartWithStateMachineAsync();
 
         Assert.Equal(HttpStatusCode.PreconditionFailed, (await ConditionalAsync(fixture, ifMatch: "*")).StatusCode);
         Assert.Equal(HttpStatusCode.OK, (await ConditionalAsync(fixture, ifNoneMatch: "*")).StatusCode);
@@ -146,9 +146,9 @@ public sealed class HttpKeyValueTests
     }
 
     [Fact]
-    public async Task Compare_and_set_by_value()
+    public async Task Expect_parameter_compares_and_sets_by_value()
     {
-        await using var fixture = await HttpFrontFixture.StartWithStateMachineAsync();
+        await using var fixture = await HttpApiFixture.StartWithStateMachineAsync();
         await fixture.Client.PutAsync("/kv/a", new StringContent("one"));
 
         Assert.Equal(HttpStatusCode.OK, (await fixture.Client.PutAsync("/kv/a?expect=one", new StringContent("two"))).StatusCode);
@@ -160,13 +160,13 @@ public sealed class HttpKeyValueTests
     }
 
     [Fact]
-    public async Task Consistency_is_passed_on()
+    public async Task Consistency_parameter_selects_the_read_consistency()
     {
-        var seen = new List<ReadConsistency>();
-        await using var fixture = await HttpFrontFixture.StartAsync(request =>
+        var received = new List<ReadConsistency>();
+        await using var fixture = await HttpApiFixture.StartAsync(request =>
         {
-            seen.Add(((Read)request).Consistency);
-            return new ReadResult(1, new KeyValueAnswer.Value(1, default).Encode());
+            received.Add(((Read)request).Consistency);
+            return new ReadResult(1, new KeyValueQueryResult.Value(1, default).Encode());
         });
 
         await fixture.Client.GetAsync("/kv/a");
@@ -182,17 +182,17 @@ public sealed class HttpKeyValueTests
                 ReadConsistency.Lease,
                 ReadConsistency.Bounded,
             ],
-            seen);
+            received);
     }
 
     [Fact]
-    public async Task A_bounded_read_names_its_bound_and_is_told_how_far_behind_the_answer_is()
+    public async Task Bounded_read_passes_its_maximum_staleness_and_returns_the_actual_staleness()
     {
-        Read? seen = null;
-        await using var fixture = await HttpFrontFixture.StartAsync(request =>
+        Read? received = null;
+        await using var fixture = await HttpApiFixture.StartAsync(request =>
         {
-            seen = (Read)request;
-            return new ReadResult(1, new KeyValueAnswer.Value(1, default).Encode())
+            received = (Read)request;
+            return new ReadResult(1, new KeyValueQueryResult.Value(1, default).Encode())
             {
                 Staleness = TimeSpan.FromMilliseconds(119.2),
             };
@@ -200,7 +200,7 @@ public sealed class HttpKeyValueTests
 
         using var response = await fixture.Client.GetAsync("/kv/a?consistency=bounded&max-staleness-ms=250");
 
-        Assert.Equal((ReadConsistency.Bounded, TimeSpan.FromMilliseconds(250)), (seen!.Consistency, seen.MaxStaleness!.Value));
+        Assert.Equal((ReadConsistency.Bounded, TimeSpan.FromMilliseconds(250)), (received!.Consistency, received.MaxStaleness!.Value));
         Assert.Equal(["120"], response.Headers.GetValues("X-Raft-Staleness-Ms"));
     }
 
@@ -209,9 +209,9 @@ public sealed class HttpKeyValueTests
     [InlineData("/kv/a?consistency=bounded&max-staleness-ms=-1")]
     [InlineData("/kv/a?max-staleness-ms=250")]
     [InlineData("/kv/a?consistency=strong")]
-    public async Task A_consistency_that_makes_no_sense_is_refused(string target)
+    public async Task Invalid_consistency_parameters_are_rejected_with_400(string target)
     {
-        await using var fixture = await HttpFrontFixture.StartAsync(
+        await using var fixture = await HttpApiFixture.StartAsync(
             _ => throw new InvalidOperationException("the request must not reach the node"));
         Assert.Equal(HttpStatusCode.BadRequest, (await fixture.Client.GetAsync(target)).StatusCode);
     }
@@ -219,7 +219,7 @@ public sealed class HttpKeyValueTests
     [Fact]
     public async Task Keys_are_listed_in_pages()
     {
-        await using var fixture = await HttpFrontFixture.StartWithStateMachineAsync();
+        await using var fixture = await HttpApiFixture.StartWithStateMachineAsync();
         foreach (var key in new[] { "b", "a/2", "a/1", "a/3" })
         {
             await fixture.Client.PutAsync("/kv/" + key, new ByteArrayContent([]));
@@ -241,9 +241,9 @@ public sealed class HttpKeyValueTests
     }
 
     [Fact]
-    public async Task Status_and_health_tell_of_the_node()
+    public async Task Status_and_health_endpoints_report_a_healthy_follower()
     {
-        await using var fixture = await HttpFrontFixture.StartWithStateMachineAsync();
+        await using var fixture = await HttpApiFixture.StartWithStateMachineAsync();
 
         var status = await Json(await fixture.Client.GetAsync("/status"));
         using var ready = await fixture.Client.GetAsync("/health/ready");
@@ -255,21 +255,21 @@ public sealed class HttpKeyValueTests
     }
 
     [Fact]
-    public async Task A_node_is_not_ready_without_a_leader_or_without_a_state_or_without_an_answer()
+    public async Task Node_is_not_ready_when_leaderless_recovering_not_serving_or_unresponsive()
     {
-        object? answer = HttpFrontFixture.Status with { LeaderId = default };
-        await using var fixture = await HttpFrontFixture.StartAsync(
-            _ => answer, static settings => settings with { RequestTimeout = TimeSpan.FromMilliseconds(300) });
+        object? result = HttpApiFixture.Status with { LeaderId = default };
+        await using var fixture = await HttpApiFixture.StartAsync(
+            _ => result, static settings => settings with { RequestTimeout = TimeSpan.FromMilliseconds(300) });
 
         using var withoutLeader = await fixture.Client.GetAsync("/health/ready");
-        answer = HttpFrontFixture.Status with { Role = RaftRole.Recovering };
+        result = HttpApiFixture.Status with { Role = RaftRole.Recovering };
         using var recovering = await fixture.Client.GetAsync("/health/ready");
-        answer = HttpFrontFixture.Status with { NotServing = "it has no state" };
+        result = HttpApiFixture.Status with { NotServing = "it has no state" };
         using var withoutState = await fixture.Client.GetAsync("/health/ready");
         var status = await Json(await fixture.Client.GetAsync("/status"));
-        answer = new Unavailable("restarts");
+        result = new Unavailable("restarts");
         using var unavailable = await fixture.Client.GetAsync("/health/ready");
-        answer = null;
+        result = null;
         using var silent = await fixture.Client.GetAsync("/health/ready");
 
         Assert.All([withoutLeader, recovering, withoutState, unavailable, silent], static response =>
@@ -287,12 +287,12 @@ public sealed class HttpKeyValueTests
     /// A node that can recover by itself stays live, because restarting the process would only take longer.
     /// </summary>
     [Fact]
-    public async Task A_process_that_only_a_restart_helps_is_not_live()
+    public async Task Liveness_fails_only_when_the_process_needs_a_restart()
     {
-        object? answer = new Unavailable("its journal's actor was stopped") { OnlyRestartHelps = true };
-        await using var fixture = await HttpFrontFixture.StartAsync(_ => answer);
+        object? response = new Unavailable("its journal's actor was stopped") { OnlyRestartHelps = true };
+        await using var fixture = await HttpApiFixture.StartAsync(_ => response);
         using var dead = await fixture.Client.GetAsync("/health/live");
-        answer = new Unavailable("it restarts");
+        response = new Unavailable("it restarts");
         using var restarting = await fixture.Client.GetAsync("/health/live");
         await fixture.StopRaftAsync();
         using var stopped = await fixture.Client.GetAsync("/health/live");
@@ -307,10 +307,10 @@ public sealed class HttpKeyValueTests
     }
 
     [Fact]
-    public async Task A_server_that_was_removed_says_so()
+    public async Task Removed_server_is_not_ready_and_reports_that_it_is_not_a_member()
     {
-        await using var fixture = await HttpFrontFixture.StartAsync(
-            static _ => HttpFrontFixture.Status with
+        await using var fixture = await HttpApiFixture.StartAsync(
+            static _ => HttpApiFixture.Status with
             {
                 LeaderId = default,
                 Configuration = Raft.Actors.Model.Configuration.Empty,
@@ -323,7 +323,7 @@ public sealed class HttpKeyValueTests
         Assert.False((await Json(await fixture.Client.GetAsync("/status"))).GetProperty("isMember").GetBoolean());
     }
 
-    private static async Task<HttpStatusCode> PutAsync(HttpFrontFixture fixture, string target, int size, bool chunked = false)
+    private static async Task<HttpStatusCode> PutAsync(HttpApiFixture fixture, string target, int size, bool chunked = false)
     {
         using var request = new HttpRequestMessage(HttpMethod.Put, new Uri(fixture.Client.BaseAddress!, target));
         request.Content = new ByteArrayContent(new byte[size]);
@@ -333,7 +333,7 @@ public sealed class HttpKeyValueTests
     }
 
     private static async Task<HttpResponseMessage> ConditionalAsync(
-        HttpFrontFixture fixture, string? ifMatch = null, string? ifNoneMatch = null)
+        HttpApiFixture fixture, string? ifMatch = null, string? ifNoneMatch = null)
     {
         using var request = new HttpRequestMessage(HttpMethod.Put, "/kv/a");
         request.Content = new ByteArrayContent([1]);
@@ -350,7 +350,7 @@ public sealed class HttpKeyValueTests
         return await fixture.Client.SendAsync(request);
     }
 
-    private static async Task<string> RawAsync(HttpFrontFixture fixture, string request)
+    private static async Task<string> RawAsync(HttpApiFixture fixture, string request)
     {
         // HttpClient would normalize the path and refuse to send invalid percent-encoding.
         using var connection = new TcpClient();

@@ -14,13 +14,13 @@ namespace Raft.Tests.Host;
 public sealed class HttpLockTests : IAsyncLifetime
 {
     // The fake group rejects any command that contains this text as overloaded.
-    private const string Unwelcome = "unwelcome";
+    private const string OverloadMarker = "unwelcome";
 
     private long _logTime;
-    private HttpFrontFixture _host = null!;
+    private HttpApiFixture _host = null!;
 
-    public async Task InitializeAsync() => _host = await HttpFrontFixture.StartAsync(
-        HttpFrontFixture.StateMachineAlone(),
+    public async Task InitializeAsync() => _host = await HttpApiFixture.StartAsync(
+        HttpApiFixture.UnreplicatedHandler(),
         static settings => settings with { RequestTimeout = TimeSpan.FromMinutes(1) },
         others: system =>
         [
@@ -30,9 +30,9 @@ public sealed class HttpLockTests : IAsyncLifetime
     public async Task DisposeAsync() => await _host.DisposeAsync();
 
     [Fact]
-    public async Task A_command_that_gives_up_releases_a_hold_whose_response_was_lost()
+    public async Task Client_that_gives_up_releases_a_hold_whose_response_was_lost()
     {
-        using var client = new HttpClient(new FirstResponseLost());
+        using var client = new HttpClient(new DropFirstResponseHandler());
         var held = new HttpLock(client, [_host.Client.BaseAddress!], "job", TimeSpan.FromHours(1));
 
         Assert.NotNull(await held.TryAcquireAsync(TimeSpan.Zero));
@@ -41,7 +41,7 @@ public sealed class HttpLockTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_lock_has_one_holder_and_goes_to_the_next_in_line()
+    public async Task Lock_has_one_holder_and_is_granted_to_the_next_waiter_on_release()
     {
         var first = await SendAsync(HttpMethod.Post, "/locks/orders%2F17?owner=a&value=10.0.0.1");
         Assert.Equal((HttpStatusCode.OK, "a", 15_000), (first.Status, first.Text("owner"), first.Number("timeToLiveMs")));
@@ -66,7 +66,7 @@ public sealed class HttpLockTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_lock_that_is_not_renewed_ends()
+    public async Task Lock_expires_unless_it_is_renewed()
     {
         var held = $"/locks/l?owner=a&token={(await SendAsync(HttpMethod.Post, "/locks/l?owner=a&ttl-ms=3000")).Number("token")}";
         Volatile.Write(ref _logTime, 2_000);
@@ -81,7 +81,7 @@ public sealed class HttpLockTests : IAsyncLifetime
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task A_late_release_or_renewal_is_of_the_hold_that_it_names(bool isReleased)
+    public async Task Delayed_release_or_renewal_with_an_old_token_does_not_affect_a_newer_hold(bool isReleased)
     {
         var first = (await SendAsync(HttpMethod.Post, "/locks/l?owner=a")).Number("token");
         if (isReleased)
@@ -102,7 +102,7 @@ public sealed class HttpLockTests : IAsyncLifetime
     [Theory]
     [InlineData(0)]
     [InlineData(30_000)]
-    public async Task A_late_departure_from_the_line_ends_no_hold_that_was_asked_for_after_it(long later)
+    public async Task Delayed_cancellation_of_a_wait_does_not_release_a_later_hold(long later)
     {
         var held = (await SendAsync(HttpMethod.Post, "/locks/l?owner=b")).Number("token");
         Assert.Equal(HttpStatusCode.Conflict, (await SendAsync(HttpMethod.Post, "/locks/l?owner=a&wait-ms=1")).Status);
@@ -117,7 +117,7 @@ public sealed class HttpLockTests : IAsyncLifetime
     [Theory]
     [InlineData("/locks/l?owner=a")]
     [InlineData("/locks/l")]
-    public async Task Delete_without_a_token_does_not_end_a_first_hold(string acquire)
+    public async Task Delete_without_a_token_does_not_release_the_first_hold_of_an_owner(string acquire)
     {
         var owner = (await SendAsync(HttpMethod.Post, acquire)).Text("owner");
 
@@ -129,7 +129,7 @@ public sealed class HttpLockTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task An_owner_that_had_several_tokens_can_leave_the_line()
+    public async Task Owner_that_held_several_tokens_can_leave_the_wait_queue()
     {
         await SendAsync(HttpMethod.Post, "/locks/l?owner=a");
         var token = (await SendAsync(HttpMethod.Post, "/locks/l?owner=a")).Number("token");
@@ -142,14 +142,14 @@ public sealed class HttpLockTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_request_that_fails_after_the_grant_does_not_say_that_nothing_was_done()
+    public async Task Request_that_fails_after_the_lock_was_granted_has_outcome_unknown()
     {
-        var answer = await SendAsync(HttpMethod.Post, $"/locks/l?owner=a&value={Unwelcome}");
-        Assert.Equal("unknown", answer.Text("outcome"));
+        var response = await SendAsync(HttpMethod.Post, $"/locks/l?owner=a&value={OverloadMarker}");
+        Assert.Equal("unknown", response.Text("outcome"));
     }
 
     [Fact]
-    public async Task Whoever_stops_waiting_does_not_get_the_lock()
+    public async Task Waiter_that_timed_out_or_disconnected_is_not_granted_the_lock()
     {
         var held = (await SendAsync(HttpMethod.Post, "/locks/l?owner=a")).Number("token");
 
@@ -159,15 +159,15 @@ public sealed class HttpLockTests : IAsyncLifetime
         {
         }
 
-        using (var hangsUp = new CancellationTokenSource())
+        using (var disconnect = new CancellationTokenSource())
         {
-            var waiting = _host.Client.PostAsync("/locks/l?wait-ms=30000&ttl-ms=600000", null, hangsUp.Token);
+            var waiting = _host.Client.PostAsync("/locks/l?wait-ms=30000&ttl-ms=600000", null, disconnect.Token);
             while (await WaitingAsync() == 0)
             {
                 Assert.False(waiting.IsCompleted);
             }
 
-            await hangsUp.CancelAsync();
+            await disconnect.CancelAsync();
             await Assert.ThrowsAnyAsync<OperationCanceledException>(() => waiting);
         }
 
@@ -198,16 +198,16 @@ public sealed class HttpLockTests : IAsyncLifetime
     [InlineData("PUT", "/locks/l?owner=a", "the parameter 'token' is missing")]
     [InlineData("DELETE", "/locks/l", "the parameter 'owner' is missing")]
     [InlineData("POST", "/counters/c?add=one", "add 'one' must be an integer")]
-    public async Task A_wrong_request_is_told_why(string method, string path, string error)
+    public async Task Invalid_request_is_rejected_with_400_and_the_reason(string method, string path, string error)
     {
-        var answer = await SendAsync(new HttpMethod(method), path);
-        Assert.Equal(HttpStatusCode.BadRequest, answer.Status);
-        Assert.StartsWith(error, answer.Text("error"), StringComparison.Ordinal);
+        var response = await SendAsync(new HttpMethod(method), path);
+        Assert.Equal(HttpStatusCode.BadRequest, response.Status);
+        Assert.StartsWith(error, response.Text("error"), StringComparison.Ordinal);
     }
 
     /// <summary>The client receives the outcome <c>notDone</c>, so it would not know that it holds the lock.</summary>
     [Fact]
-    public async Task Who_proclaims_too_long_a_value_does_not_get_the_lock()
+    public async Task Request_with_an_oversized_value_does_not_acquire_the_lock()
     {
         var refused = await SendAsync(HttpMethod.Post, $"/locks/l?owner=a&value={new string('v', 4097)}");
         Assert.Equal((HttpStatusCode.BadRequest, "notDone"), (refused.Status, refused.Text("outcome")));
@@ -216,14 +216,14 @@ public sealed class HttpLockTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_counter_counts()
+    public async Task Counter_adds_positive_and_negative_amounts()
     {
         await SendAsync(HttpMethod.Post, "/counters/c?add=5");
         Assert.Equal(3, (await SendAsync(HttpMethod.Post, "/counters/c?add=-2")).Number("value"));
     }
 
     [UnixFact(SkipReason.Shell)]
-    public async Task A_command_runs_while_the_lock_is_held_and_gives_it_back()
+    public async Task Lock_command_runs_its_child_under_the_lock_and_then_releases_it()
     {
         var (exit, error) = await RunAsync("lock", "l", "--", "sh", "-c", "exit $RAFT_LOCK_TOKEN");
         var token = (await SendAsync(HttpMethod.Post, "/locks/l?owner=a")).Number("token");
@@ -231,13 +231,13 @@ public sealed class HttpLockTests : IAsyncLifetime
         Assert.InRange(exit, 1, token - 1);
 
         Assert.Equal((1, "'l' is held by a\n"), await RunAsync("lock", "l", "--", "true"));
-        Assert.Equal((1, "'l' is held by a\n"), await RunAsync("lock", "l", "--wait", "1", "--", "true"), WaitedInLine);
+        Assert.Equal((1, "'l' is held by a\n"), await RunAsync("lock", "l", "--wait", "1", "--", "true"), FailedAfterWaiting);
         await SendAsync(HttpMethod.Delete, $"/locks/l?owner=a&token={token}");
         Assert.Equal((0, string.Empty), await RunAsync("lock", "l", "--", "true"));
     }
 
     [UnixFact(SkipReason.Shell)]
-    public async Task A_command_is_killed_when_its_lock_is_lost()
+    public async Task Lock_command_kills_its_child_when_the_lock_expires()
     {
         var running = RunAsync("lock", "l", "--ttl", "5", "--", "sleep", "60");
         while ((await SendAsync(HttpMethod.Get, "/locks/l")).Body.GetProperty("holders").GetArrayLength() == 0)
@@ -250,16 +250,16 @@ public sealed class HttpLockTests : IAsyncLifetime
             (1, "sleep was killed: this owner's hold has expired, and another owner may have the lock\n"), await running);
     }
 
-    private static bool WaitedInLine((int Exit, string Error) expected, (int Exit, string Error) actual) =>
+    private static bool FailedAfterWaiting((int Exit, string Error) expected, (int Exit, string Error) actual) =>
         expected.Exit == actual.Exit && actual.Error.Contains("with 0 waiters ahead of", StringComparison.Ordinal);
 
     private Func<IRaftRequest, object?> Locks()
     {
-        var answer = HttpFrontFixture.StateMachineAlone(new Coordinator(), () => Volatile.Read(ref _logTime));
+        var response = HttpApiFixture.UnreplicatedHandler(new Coordinator(), () => Volatile.Read(ref _logTime));
         return request =>
-            request is Apply { Command: byte[] bytes } && bytes.AsSpan().IndexOf(Encoding.UTF8.GetBytes(Unwelcome)) >= 0
+            request is Apply { Command: byte[] bytes } && bytes.AsSpan().IndexOf(Encoding.UTF8.GetBytes(OverloadMarker)) >= 0
                 ? new Overloaded(1, TimeSpan.FromSeconds(1))
-                : answer(request);
+                : response(request);
     }
 
     private async Task<(int Exit, string Error)> RunAsync(params string[] arguments)
@@ -270,28 +270,28 @@ public sealed class HttpLockTests : IAsyncLifetime
         return (exit, error);
     }
 
-    private async Task<Answer> SendAsync(HttpMethod method, string path)
+    private async Task<LockResponse> SendAsync(HttpMethod method, string path)
     {
         using var request = new HttpRequestMessage(method, path);
         using var response = await _host.Client.SendAsync(request);
         using var body = JsonDocument.Parse(await response.Content.ReadAsStringAsync());
-        return new Answer(response.StatusCode, body.RootElement.Clone());
+        return new LockResponse(response.StatusCode, body.RootElement.Clone());
     }
 
-    private sealed record Answer(HttpStatusCode Status, JsonElement Body)
+    private sealed record LockResponse(HttpStatusCode Status, JsonElement Body)
     {
         public string? Text(string name) => Body.GetProperty(name).GetString();
 
         public long Number(string name) => Body.GetProperty(name).GetInt64();
     }
 
-    private sealed class FirstResponseLost() : DelegatingHandler(new SocketsHttpHandler())
+    private sealed class DropFirstResponseHandler() : DelegatingHandler(new SocketsHttpHandler())
     {
         private int _requests;
 
-        protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellation)
+        protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
         {
-            var response = await base.SendAsync(request, cancellation);
+            var response = await base.SendAsync(request, cancellationToken);
             return ++_requests > 1 ? response : throw new HttpRequestException("the connection was reset");
         }
     }

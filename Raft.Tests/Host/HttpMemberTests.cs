@@ -44,12 +44,12 @@ public sealed class HttpMemberTests
 
     [Theory]
     [MemberData(nameof(Requests))]
-    public async Task Every_command_sends_its_request(string[] words, object expected)
+    public async Task Each_member_command_sends_the_corresponding_request(string[] arguments, object expected)
     {
-        var seen = new List<IRaftRequest>();
-        await using var fixture = await HttpFrontFixture.StartAsync(request =>
+        var received = new List<IRaftRequest>();
+        await using var fixture = await HttpApiFixture.StartAsync(request =>
         {
-            seen.Add(request);
+            received.Add(request);
             return request switch
             {
                 GetConfiguration => new ConfigurationInfo(7, Group, true),
@@ -58,10 +58,10 @@ public sealed class HttpMemberTests
             };
         });
 
-        var (code, output, error) = await RunAsync(fixture, words);
+        var (code, output, error) = await RunAsync(fixture, arguments);
 
         Assert.Equal((0, string.Empty), (code, error));
-        Assert.Equal(expected, seen[^1]);
+        Assert.Equal(expected, received[^1]);
         var root = JsonDocument.Parse(output).RootElement;
         if (expected is TransferLeadership)
         {
@@ -75,7 +75,7 @@ public sealed class HttpMemberTests
     }
 
     [Fact]
-    public async Task The_list_says_what_each_member_announced()
+    public async Task Member_list_shows_the_capabilities_announced_by_each_member()
     {
         var info = new ConfigurationInfo(7, Group.WithStateMachineVersion(2), true)
         {
@@ -87,14 +87,14 @@ public sealed class HttpMemberTests
                     Software = "1.2.2",
                     HighestEntryKind = 8,
                     StateMachineVersion = 2,
-                    LacksTypes = 3,
-                    LackedTypes = ["Bank.Deposit, Bank"],
+                    UnsupportedTypeCount = 3,
+                    UnsupportedTypes = ["Bank.Deposit, Bank"],
                     NotServing = "no state",
-                    WaitsToVote = "it serves nobody: no state",
+                    PendingPromotionReason = "it serves nobody: no state",
                 },
             ],
         };
-        await using var fixture = await HttpFrontFixture.StartAsync(_ => info);
+        await using var fixture = await HttpApiFixture.StartAsync(_ => info);
 
         var (code, output, _) = await RunAsync(fixture, ["list"]);
 
@@ -113,9 +113,9 @@ public sealed class HttpMemberTests
     }
 
     [Fact]
-    public async Task The_list_says_nothing_of_a_member_that_announced_nothing()
+    public async Task Member_list_omits_capabilities_of_a_member_that_announced_none()
     {
-        await using var fixture = await HttpFrontFixture.StartAsync(
+        await using var fixture = await HttpApiFixture.StartAsync(
             _ => new ConfigurationInfo(7, Group, true) { Members = [new MemberStatus(N4)] });
 
         var (_, output, _) = await RunAsync(fixture, ["list"]);
@@ -140,9 +140,9 @@ public sealed class HttpMemberTests
     [InlineData("members/n4?force=yes", "DELETE", HttpStatusCode.BadRequest)]
     [InlineData("members/n4/promote?force=true", "POST", HttpStatusCode.BadRequest)]
     [InlineData("members/n4", "GET", HttpStatusCode.MethodNotAllowed)]
-    public async Task A_refused_command_says_why_and_that_nothing_was_done(string target, string method, HttpStatusCode status)
+    public async Task Rejected_membership_request_returns_an_error_with_outcome_notDone(string target, string method, HttpStatusCode status)
     {
-        await using var fixture = await HttpFrontFixture.StartAsync(request => request switch
+        await using var fixture = await HttpApiFixture.StartAsync(request => request switch
         {
             GetConfiguration => new ConfigurationInfo(7, Group, true),
             TransferLeadership => new LeadershipTransferFailed("nobody is up to date", Outcome.NotDone),
@@ -159,9 +159,9 @@ public sealed class HttpMemberTests
     }
 
     [Fact]
-    public async Task A_transfer_that_may_yet_come_about_is_unknown()
+    public async Task Leadership_transfer_that_may_still_succeed_returns_504_with_outcome_unknown()
     {
-        await using var fixture = await HttpFrontFixture.StartAsync(
+        await using var fixture = await HttpApiFixture.StartAsync(
             _ => new LeadershipTransferFailed("it did not win in time", Outcome.Unknown));
 
         using var response = await fixture.Client.PostAsync("/leader", null);
@@ -171,9 +171,9 @@ public sealed class HttpMemberTests
     }
 
     [Fact]
-    public async Task A_host_that_redirects_names_the_leader()
+    public async Task Membership_request_is_redirected_to_the_leader_in_redirect_mode()
     {
-        await using var fixture = await HttpFrontFixture.StartAsync(
+        await using var fixture = await HttpApiFixture.StartAsync(
             _ => new NotLeader(new ServerId("n2"), "akka.tcp://raft@127.0.0.1:4054"),
             settings => settings with
             {
@@ -193,13 +193,13 @@ public sealed class HttpMemberTests
     [InlineData("remove")]
     [InlineData("remove", "n4", "--nonvoter")]
     [InlineData("list", "--url", "nonsense")]
-    public Task A_command_that_makes_no_sense_is_named(params string[] words) =>
-        HostCommands.RefusedAsync(["member", .. words]);
+    public Task Invalid_arguments_produce_a_usage_error(params string[] arguments) =>
+        HostCommands.AssertUsageErrorAsync(["member", .. arguments]);
 
-    private static Task<(int Code, string Output, string Error)> RunAsync(HttpFrontFixture fixture, string[] words) =>
-        HostCommands.RunAsync(["member", .. words, "--url", fixture.Client.BaseAddress!.ToString()]);
+    private static Task<(int Code, string Output, string Error)> RunAsync(HttpApiFixture fixture, string[] arguments) =>
+        HostCommands.RunAsync(["member", .. arguments, "--url", fixture.Client.BaseAddress!.ToString()]);
 
-    private static (int HighestEntryKind, int StateMachineVersion, int LacksTypes) Numbers(JsonElement announced) => (
+    private static (int HighestEntryKind, int StateMachineVersion, int UnsupportedTypeCount) Numbers(JsonElement announced) => (
         announced.GetProperty("highestEntryKind").GetInt32(),
         announced.GetProperty("stateMachineVersion").GetInt32(),
         announced.GetProperty("lacksTypes").GetInt32());

@@ -18,33 +18,33 @@ public sealed class HttpMemoryTests
     private const int KiB = 1024;
     private const int MiB = 1024 * KiB;
     private const int Memory = 2 * MiB;
-    private const string EndOfHead = " HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n";
+    private const string EndOfHeaders = " HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n";
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
 
     [Fact]
-    public void A_budget_gives_all_or_nothing()
+    public void Memory_budget_grants_a_reservation_fully_or_not_at_all()
     {
         var budget = new MemoryBudget(10);
-        Assert.True(budget.TryTake(7));
-        Assert.False(budget.TryTake(4));
-        Assert.True(budget.TryTake(3));
+        Assert.True(budget.TryReserve(7));
+        Assert.False(budget.TryReserve(4));
+        Assert.True(budget.TryReserve(3));
         budget.Return(3);
         Assert.Equal(3, budget.Free);
     }
 
     [Fact]
-    public void A_request_holds_the_most_that_it_asked_for_and_small_things_are_free()
+    public void Request_reserves_its_peak_memory_and_small_amounts_are_not_counted()
     {
         var budget = new MemoryBudget(MiB);
         var memory = new RequestMemory(budget);
-        memory.Hold(RequestMemory.FreeBytes);
+        memory.Reserve(RequestMemory.FreeBytes);
         Assert.Equal(MiB, budget.Free);
-        memory.Hold(100 * KiB);
-        memory.Hold(300 * KiB);
-        memory.Hold(200 * KiB);
+        memory.Reserve(100 * KiB);
+        memory.Reserve(300 * KiB);
+        memory.Reserve(200 * KiB);
         Assert.Equal(MiB - (300 * KiB), budget.Free);
-        Assert.Equal(503, Assert.Throws<RequestRefusedException>(() => memory.Hold(2 * MiB)).Status);
+        Assert.Equal(503, Assert.Throws<RequestRefusedException>(() => memory.Reserve(2 * MiB)).Status);
         Assert.Equal(MiB - (300 * KiB), budget.Free);
         memory.Release();
         memory.Release();
@@ -52,7 +52,7 @@ public sealed class HttpMemoryTests
     }
 
     [Fact]
-    public async Task A_line_of_many_parameters_is_refused_and_not_taken_apart()
+    public async Task Request_with_too_many_query_parameters_is_rejected()
     {
         await using var fixture = await StartAsync();
         var parameters = string.Join('&', Enumerable.Repeat("a", 17));
@@ -64,12 +64,12 @@ public sealed class HttpMemoryTests
     }
 
     [Fact]
-    public async Task Long_lines_find_room_or_their_connection_ends()
+    public async Task Long_request_line_closes_the_connection_when_the_memory_budget_is_exhausted()
     {
         await using var fixture = await StartAsync();
         await using var first = await fixture.ConnectAsync();
         await SendAsync(first, $"GET /kv/{new string('a', 200 * KiB)}");
-        await UntilAsync(() => fixture.Memory.Free <= Memory - (200 * KiB * HeadReader.Factor));
+        await UntilAsync(() => fixture.Memory.Free <= Memory - (200 * KiB * BudgetedHeaderReader.CostPerByte));
 
         // The budget has no room for a second long request line. A short one needs no reservation.
         await using var second = await fixture.ConnectAsync();
@@ -77,7 +77,7 @@ public sealed class HttpMemoryTests
         Assert.Equal(HttpStatusCode.OK, (await fixture.Client.GetAsync("/health/live")).StatusCode);
 
         // The first request keeps its reservation until the response is sent. The next one can then use the memory.
-        Assert.StartsWith("HTTP/1.1 404 ", await SendAndReadAsync(first, EndOfHead), StringComparison.Ordinal);
+        Assert.StartsWith("HTTP/1.1 404 ", await SendAndReadAsync(first, EndOfHeaders), StringComparison.Ordinal);
         await UntilAsync(() => fixture.Memory.Free == Memory);
         using var third = await fixture.Client.GetAsync($"/kv/{new string('a', 200 * KiB)}");
         Assert.Equal(HttpStatusCode.NotFound, third.StatusCode);
@@ -85,7 +85,7 @@ public sealed class HttpMemoryTests
     }
 
     [Fact]
-    public async Task Large_bodies_and_answers_find_room_or_are_refused()
+    public async Task Large_bodies_and_responses_get_503_when_the_memory_budget_is_exhausted()
     {
         await using var fixture = await StartAsync();
         Assert.Equal(HttpStatusCode.OK, (await PutAsync(fixture, "large", 300 * KiB)).StatusCode);
@@ -109,8 +109,8 @@ public sealed class HttpMemoryTests
         Assert.Equal(HttpStatusCode.OK, (await PutAsync(fixture, "small", KiB)).StatusCode);
         Assert.Equal(KiB, (await fixture.Client.GetByteArrayAsync("/kv/small")).Length);
 
-        var rest = new string('a', MiB - 1 - (900 * KiB));
-        Assert.StartsWith("HTTP/1.1 200 ", await SendAndReadAsync(upload, rest), StringComparison.Ordinal);
+        var remainder = new string('a', MiB - 1 - (900 * KiB));
+        Assert.StartsWith("HTTP/1.1 200 ", await SendAndReadAsync(upload, remainder), StringComparison.Ordinal);
         await UntilAsync(() => fixture.Memory.Free == Memory);
         Assert.Equal(300 * KiB, (await fixture.Client.GetByteArrayAsync("/kv/large")).Length);
         Assert.Equal(MiB - 1, (await fixture.Client.GetByteArrayAsync("/kv/slow")).Length);
@@ -124,22 +124,22 @@ public sealed class HttpMemoryTests
         await using (var first = await fixture.ConnectAsync())
         {
             await using var second = await fixture.ConnectAsync();
-            Assert.StartsWith("HTTP/1.1 200 ", await AskForLifeAsync(first), StringComparison.Ordinal);
-            Assert.StartsWith("HTTP/1.1 200 ", await AskForLifeAsync(second), StringComparison.Ordinal);
-            Assert.Empty(await AnswerToAnotherAsync(fixture));
+            Assert.StartsWith("HTTP/1.1 200 ", await ProbeLivenessAsync(first), StringComparison.Ordinal);
+            Assert.StartsWith("HTTP/1.1 200 ", await ProbeLivenessAsync(second), StringComparison.Ordinal);
+            Assert.Empty(await ProbeOnNewConnectionAsync(fixture));
         }
 
-        await UntilAsync(async () => (await AnswerToAnotherAsync(fixture)).Length > 0);
+        await UntilAsync(async () => (await ProbeOnNewConnectionAsync(fixture)).Length > 0);
     }
 
     [Fact]
-    public async Task Sessions_beyond_an_addresses_share_are_refused()
+    public async Task Sessions_beyond_the_per_client_quota_are_rejected_with_429()
     {
         var last = 0L;
-        await using var fixture = await HttpFrontFixture.StartAsync(
+        await using var fixture = await HttpApiFixture.StartAsync(
             request => request switch
             {
-                RegisterSession => new SessionRegistered(++last, TimeSpan.FromMinutes(10), MaxAnswers: 256),
+                RegisterSession => new SessionRegistered(++last, TimeSpan.FromMinutes(10), MaxResults: 256),
                 CloseSession close => new SessionClosed(close.SessionId),
                 _ => null,
             },
@@ -158,7 +158,7 @@ public sealed class HttpMemoryTests
 
     [Fact]
     [Trait("Category", SlowTest.Category)]
-    public async Task A_watcher_that_reads_nothing_holds_no_change_and_hinders_nobody()
+    public async Task Stalled_watcher_neither_retains_changes_nor_blocks_other_watchers()
     {
         // More data than the operating system's socket buffers can hold.
         const int Changes = 12;
@@ -188,9 +188,9 @@ public sealed class HttpMemoryTests
                 return Task.FromResult(values.All(static value => !value.TryGetTarget(out _)));
             },
             TimeSpan.FromSeconds(10));
-        idle.ReadTimeout = (int)Patience.TotalMilliseconds;
-        var rest = await SendAndReadAsync(idle, string.Empty);
-        Assert.DoesNotContain($"id: {Changes}\n", rest, StringComparison.Ordinal);
+        idle.ReadTimeout = (int)Timeout.TotalMilliseconds;
+        var remainder = await SendAndReadAsync(idle, string.Empty);
+        Assert.DoesNotContain($"id: {Changes}\n", remainder, StringComparison.Ordinal);
     }
 
     [MethodImpl(MethodImplOptions.NoInlining)]
@@ -205,18 +205,18 @@ public sealed class HttpMemoryTests
         return [.. values.Select(static value => new WeakReference<byte[]>(value))];
     }
 
-    private static Task<HttpFrontFixture> StartAsync() => StartAsync(new HttpLimits { MaxMemory = Memory });
+    private static Task<HttpApiFixture> StartAsync() => StartAsync(new HttpLimits { MaxMemory = Memory });
 
-    private static Task<HttpFrontFixture> StartAsync(HttpLimits limits, ChangeFeed? feed = null) =>
-        HttpFrontFixture.StartWithStateMachineAsync(settings => settings with { Limits = limits }, feed);
+    private static Task<HttpApiFixture> StartAsync(HttpLimits limits, ChangeFeed? feed = null) =>
+        HttpApiFixture.StartWithStateMachineAsync(settings => settings with { Limits = limits }, feed);
 
-    private static async Task<HttpResponseMessage> PutAsync(HttpFrontFixture fixture, string key, int size) =>
+    private static async Task<HttpResponseMessage> PutAsync(HttpApiFixture fixture, string key, int size) =>
         await fixture.Client.PutAsync($"/kv/{key}", new ByteArrayContent(new byte[size]));
 
     private static ValueTask SendAsync(NetworkStream connection, string text) =>
         connection.WriteAsync(Encoding.ASCII.GetBytes(text));
 
-    private static async Task<string> AskForLifeAsync(NetworkStream connection)
+    private static async Task<string> ProbeLivenessAsync(NetworkStream connection)
     {
         await SendAsync(connection, "GET /health/live HTTP/1.1\r\nHost: localhost\r\n\r\n");
         var buffer = new byte[1000];
@@ -227,12 +227,12 @@ public sealed class HttpMemoryTests
     /// Sends a request on a new connection and returns the response, or an empty string if the connection was closed, even
     /// while connecting.
     /// </summary>
-    private static async Task<string> AnswerToAnotherAsync(HttpFrontFixture fixture)
+    private static async Task<string> ProbeOnNewConnectionAsync(HttpApiFixture fixture)
     {
         try
         {
             await using var connection = await fixture.ConnectAsync();
-            return await SendAndReadAsync(connection, "GET /health/live" + EndOfHead);
+            return await SendAndReadAsync(connection, "GET /health/live" + EndOfHeaders);
         }
         catch (SocketException)
         {
@@ -245,12 +245,12 @@ public sealed class HttpMemoryTests
     /// </summary>
     private static async Task<string> SendAndReadAsync(NetworkStream connection, string text)
     {
-        using var patience = new CancellationTokenSource(Patience);
+        using var timeout = new CancellationTokenSource(Timeout);
         using var reader = new StreamReader(connection, leaveOpen: true);
         try
         {
             await SendAsync(connection, text);
-            return await reader.ReadToEndAsync(patience.Token);
+            return await reader.ReadToEndAsync(timeout.Token);
         }
         catch (IOException)
         {
@@ -258,14 +258,14 @@ public sealed class HttpMemoryTests
         }
     }
 
-    private static Task UntilAsync(Func<bool> holds) => UntilAsync(() => Task.FromResult(holds()));
+    private static Task UntilAsync(Func<bool> condition) => UntilAsync(() => Task.FromResult(condition()));
 
-    private static async Task UntilAsync(Func<Task<bool>> holds, TimeSpan? within = null)
+    private static async Task UntilAsync(Func<Task<bool>> condition, TimeSpan? within = null)
     {
-        using var patience = new CancellationTokenSource(within ?? Patience);
-        while (!await holds())
+        using var timeout = new CancellationTokenSource(within ?? Timeout);
+        while (!await condition())
         {
-            await Task.Delay(10, patience.Token);
+            await Task.Delay(10, timeout.Token);
         }
     }
 }

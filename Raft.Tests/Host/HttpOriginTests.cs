@@ -8,7 +8,7 @@ namespace Raft.Tests.Host;
 /// </summary>
 public sealed class HttpOriginTests
 {
-    public static TheoryData<string, string> Changes => new()
+    public static TheoryData<string, string> MutatingRequests => new()
     {
         { "POST", "/members/n2/demote" },
         { "POST", "/members/n2/promote" },
@@ -26,14 +26,14 @@ public sealed class HttpOriginTests
     };
 
     [Theory]
-    [MemberData(nameof(Changes))]
-    public async Task A_foreign_page_or_name_changes_nothing(string method, string target)
+    [MemberData(nameof(MutatingRequests))]
+    public async Task Mutating_request_from_a_foreign_origin_or_for_an_unknown_host_is_forbidden(string method, string target)
     {
         await using var fixture = await StartAsync();
 
-        await RefusedAsync(fixture, method, target, "Origin", "https://evil.example");
-        await RefusedAsync(fixture, method, target, "Sec-Fetch-Site", "cross-site");
-        await RefusedAsync(fixture, method, target, "Host", "evil.example");
+        await AssertForbiddenAsync(fixture, method, target, "Origin", "https://evil.example");
+        await AssertForbiddenAsync(fixture, method, target, "Sec-Fetch-Site", "cross-site");
+        await AssertForbiddenAsync(fixture, method, target, "Host", "evil.example");
     }
 
     [Theory]
@@ -44,17 +44,17 @@ public sealed class HttpOriginTests
     [InlineData("/status")]
     [InlineData("/members")]
     [InlineData("/snapshots/latest")]
-    public async Task A_foreign_name_reads_nothing(string target)
+    public async Task Read_request_for_an_unknown_host_is_forbidden(string target)
     {
         await using var fixture = await StartAsync();
 
-        await RefusedAsync(fixture, "GET", target, "Host", "evil.example");
+        await AssertForbiddenAsync(fixture, "GET", target, "Host", "evil.example");
     }
 
     [Fact]
-    public async Task A_load_balancer_asks_for_health_by_any_name()
+    public async Task Health_probe_is_allowed_for_any_host_name()
     {
-        await using var fixture = await HttpFrontFixture.StartAsync(static _ => null);
+        await using var fixture = await HttpApiFixture.StartAsync(static _ => null);
         using var request = new HttpRequestMessage(HttpMethod.Get, "/health/live");
         request.Headers.Host = "balancer.example";
 
@@ -64,10 +64,10 @@ public sealed class HttpOriginTests
     }
 
     [Fact]
-    public async Task A_listed_name_and_an_own_page_may_change_something()
+    public async Task Same_origin_mutating_request_for_an_allowed_host_is_accepted()
     {
-        await using var fixture = await HttpFrontFixture.StartAsync(
-            static _ => new SessionClosed(7), static settings => settings with { Names = ["raft.example.com"] });
+        await using var fixture = await HttpApiFixture.StartAsync(
+            static _ => new SessionClosed(7), static settings => settings with { AllowedHosts = ["raft.example.com"] });
         using var request = new HttpRequestMessage(HttpMethod.Delete, "/sessions/7");
         request.Headers.Host = "raft.example.com";
         request.Headers.Add("Origin", "https://raft.example.com");
@@ -78,10 +78,10 @@ public sealed class HttpOriginTests
         Assert.Equal(HttpStatusCode.OK, response.StatusCode);
     }
 
-    private static Task<HttpFrontFixture> StartAsync() =>
-        HttpFrontFixture.StartAsync(static request => throw new InvalidOperationException($"the request must not reach the node: {request}"));
+    private static Task<HttpApiFixture> StartAsync() =>
+        HttpApiFixture.StartAsync(static request => throw new InvalidOperationException($"the request must not reach the node: {request}"));
 
-    private static async Task RefusedAsync(HttpFrontFixture fixture, string method, string target, string header, string value)
+    private static async Task AssertForbiddenAsync(HttpApiFixture fixture, string method, string target, string header, string value)
     {
         // Send the raw request, because HttpClient would normalize /../.
         await using var connection = await fixture.ConnectAsync();
@@ -89,10 +89,10 @@ public sealed class HttpOriginTests
         await connection.WriteAsync(System.Text.Encoding.ASCII.GetBytes(
             $"{method} {target} HTTP/1.1\r\n{host}{header}: {value}\r\nContent-Length: 0\r\nConnection: close\r\n\r\n"));
         using var reader = new StreamReader(connection);
-        var answer = await reader.ReadToEndAsync();
+        var response = await reader.ReadToEndAsync();
 
-        Assert.StartsWith("HTTP/1.1 403 ", answer, StringComparison.Ordinal);
-        var body = JsonDocument.Parse(answer[answer.IndexOf("\r\n\r\n", StringComparison.Ordinal)..]).RootElement;
+        Assert.StartsWith("HTTP/1.1 403 ", response, StringComparison.Ordinal);
+        var body = JsonDocument.Parse(response[response.IndexOf("\r\n\r\n", StringComparison.Ordinal)..]).RootElement;
         Assert.Contains(value, body.GetProperty("error").GetString(), StringComparison.Ordinal);
         Assert.Equal("notDone", body.GetProperty("outcome").GetString());
     }

@@ -9,57 +9,57 @@ namespace Raft.Tests.Host;
 public sealed class HttpSessionTests
 {
     [Fact]
-    public async Task A_session_is_begun_kept_alive_and_ended()
+    public async Task Session_can_be_registered_kept_alive_and_closed()
     {
-        var asked = new List<IRaftRequest>();
-        await using var fixture = await HttpFrontFixture.StartAsync(request =>
+        var received = new List<IRaftRequest>();
+        await using var fixture = await HttpApiFixture.StartAsync(request =>
         {
-            asked.Add(request);
+            received.Add(request);
             return request switch
             {
-                RegisterSession => new SessionRegistered(7, TimeSpan.FromMinutes(10), MaxAnswers: 256),
+                RegisterSession => new SessionRegistered(7, TimeSpan.FromMinutes(10), MaxResults: 256),
                 KeepSessionAlive keep => new SessionKeptAlive(keep.SessionId),
                 CloseSession close => new SessionClosed(close.SessionId),
                 _ => null,
             };
         });
 
-        using var begun = await fixture.Client.PostAsync("/sessions", null);
+        using var created = await fixture.Client.PostAsync("/sessions", null);
         using var keep = new HttpRequestMessage(HttpMethod.Put, "/sessions/7");
         keep.Headers.Add("X-Raft-Lowest-Unanswered", "5");
         using var kept = await fixture.Client.SendAsync(keep);
         using var ended = await fixture.Client.DeleteAsync("/sessions/7");
 
-        Assert.Equal(HttpStatusCode.Created, begun.StatusCode);
-        using var body = JsonDocument.Parse(await begun.Content.ReadAsStringAsync());
+        Assert.Equal(HttpStatusCode.Created, created.StatusCode);
+        using var body = JsonDocument.Parse(await created.Content.ReadAsStringAsync());
         Assert.Equal(
             (7, 600_000),
             (body.RootElement.GetProperty("session").GetInt64(), body.RootElement.GetProperty("timeoutMs").GetInt64()));
         Assert.Equal(256, body.RootElement.GetProperty("maxAnswers").GetInt32());
         Assert.Equal((HttpStatusCode.OK, HttpStatusCode.OK), (kept.StatusCode, ended.StatusCode));
-        Assert.Equal([new RegisterSession(), new KeepSessionAlive(7, 5), new CloseSession(7)], asked);
+        Assert.Equal([new RegisterSession(), new KeepSessionAlive(7, 5), new CloseSession(7)], received);
     }
 
     /// <summary>Otherwise a client that retries until a leader is elected would exhaust its session quota.</summary>
     [Fact]
-    public async Task A_session_that_did_not_begin_does_not_count()
+    public async Task Failed_session_registration_does_not_count_toward_the_quota()
     {
-        object answer = new NotLeader(default, null);
-        await using var fixture = await HttpFrontFixture.StartAsync(
-            _ => answer, static settings => settings with { Limits = new HttpLimits { MaxSessionsPerClient = 1 } });
+        object response = new NotLeader(default, null);
+        await using var fixture = await HttpApiFixture.StartAsync(
+            _ => response, static settings => settings with { Limits = new HttpLimits { MaxSessionsPerClient = 1 } });
 
         using var refused = await fixture.Client.PostAsync("/sessions", null);
-        answer = new SessionRegistered(7, TimeSpan.FromMinutes(10), MaxAnswers: 256);
-        using var begun = await fixture.Client.PostAsync("/sessions", null);
+        response = new SessionRegistered(7, TimeSpan.FromMinutes(10), MaxResults: 256);
+        using var created = await fixture.Client.PostAsync("/sessions", null);
 
-        Assert.Equal((HttpStatusCode.ServiceUnavailable, HttpStatusCode.Created), (refused.StatusCode, begun.StatusCode));
+        Assert.Equal((HttpStatusCode.ServiceUnavailable, HttpStatusCode.Created), (refused.StatusCode, created.StatusCode));
     }
 
     [Fact]
-    public async Task A_write_carries_its_session()
+    public async Task Session_headers_of_a_write_are_passed_to_the_command()
     {
         var sessions = new List<CommandSession?>();
-        await using var fixture = await HttpFrontFixture.StartAsync(request =>
+        await using var fixture = await HttpApiFixture.StartAsync(request =>
         {
             sessions.Add(((Apply)request).Session);
             return new Applied(9, 1, new KeyValueResult(KeyValueResultKind.Written, false, 9).Encode());
@@ -78,14 +78,14 @@ public sealed class HttpSessionTests
     [InlineData("X-Raft-Lowest-Unanswered", "7")]
     [InlineData("X-Raft-Session", "0")]
     [InlineData("X-Raft-Session", "first")]
-    public async Task Half_a_session_is_refused(string header, string value)
+    public async Task Incomplete_or_invalid_session_headers_are_rejected_with_400(string header, string value)
     {
-        await using var fixture = await HttpFrontFixture.StartAsync(
+        await using var fixture = await HttpApiFixture.StartAsync(
             _ => throw new InvalidOperationException("the request must not reach the node"));
         Assert.Equal(HttpStatusCode.BadRequest, await WriteAsync(fixture, (header, value)));
     }
 
-    private static async Task<HttpStatusCode> WriteAsync(HttpFrontFixture fixture, params (string Name, string Value)[] headers)
+    private static async Task<HttpStatusCode> WriteAsync(HttpApiFixture fixture, params (string Name, string Value)[] headers)
     {
         using var request = new HttpRequestMessage(HttpMethod.Put, "/kv/a") { Content = new StringContent("1") };
         foreach (var (name, value) in headers)

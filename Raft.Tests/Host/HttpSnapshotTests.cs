@@ -27,10 +27,10 @@ public sealed class HttpSnapshotTests : IDisposable
     public void Dispose() => _directory.Dispose();
 
     [Fact]
-    public async Task An_exported_snapshot_can_be_imported()
+    public async Task Exported_snapshot_can_be_imported()
     {
         var group = new RestoringGroup();
-        await using var fixture = await HttpFrontFixture.StartAsync(group.Answer);
+        await using var fixture = await HttpApiFixture.StartAsync(group.Respond);
 
         var (code, output, error) = await RunAsync(fixture, "export", FileName);
         Assert.Equal((0, string.Empty), (code, error));
@@ -46,13 +46,13 @@ public sealed class HttpSnapshotTests : IDisposable
     {
         var group = new RestoringGroup();
         var (polls, snapshot) = (0, 100L);
-        await using var fixture = await HttpFrontFixture.StartAsync(request => request switch
+        await using var fixture = await HttpApiFixture.StartAsync(request => request switch
         {
-            GetStatus => HttpFrontFixture.Status with { LastApplied = ++polls < 3 ? 120 : 130, Snapshot = new(snapshot, 3, 1) },
+            GetStatus => HttpApiFixture.Status with { LastApplied = ++polls < 3 ? 120 : 130, Snapshot = new(snapshot, 3, 1) },
             TakeSnapshot when polls == 3 => new SnapshotNotTaken("one is under way"),
             TakeSnapshot => new SnapshotTaken(snapshot = polls < 3 ? 120 : 130, 3, 1),
-            ReadSnapshot => (SnapshotPiece)group.Answer(request)! with { Content = Descriptor with { Index = snapshot } },
-            _ => group.Answer(request),
+            ReadSnapshot => (SnapshotChunkRead)group.Respond(request)! with { Content = Descriptor with { Index = snapshot } },
+            _ => group.Respond(request),
         });
 
         var (code, output, error) = await RunAsync(fixture, "export", FileName);
@@ -64,12 +64,12 @@ public sealed class HttpSnapshotTests : IDisposable
     [Fact]
     public async Task Export_fails_when_the_snapshot_fails_unless_stale_data_is_allowed()
     {
-        await using var fixture = await HttpFrontFixture.StartAsync(static request => request switch
+        await using var fixture = await HttpApiFixture.StartAsync(static request => request switch
         {
-            GetStatus => HttpFrontFixture.Status with { LastApplied = 200, Snapshot = new(130, 3, 1) },
+            GetStatus => HttpApiFixture.Status with { LastApplied = 200, Snapshot = new(130, 3, 1) },
             VerifyLeader => new LeaderVerified(3, 200),
             TakeSnapshot => new SnapshotNotTaken("the disk is full"),
-            _ => new RestoringGroup().Answer(request),
+            _ => new RestoringGroup().Respond(request),
         });
 
         var (code, _, error) = await RunAsync(fixture, "export", FileName);
@@ -102,9 +102,9 @@ public sealed class HttpSnapshotTests : IDisposable
     }
 
     [Fact]
-    public async Task An_export_does_not_overwrite_a_file()
+    public async Task Export_does_not_overwrite_an_existing_file()
     {
-        await using var fixture = await HttpFrontFixture.StartAsync(new RestoringGroup().Answer);
+        await using var fixture = await HttpApiFixture.StartAsync(new RestoringGroup().Respond);
         await File.WriteAllTextAsync(FileName, "mine");
 
         Assert.Equal(1, (await RunAsync(fixture, "export", FileName)).Code);
@@ -113,9 +113,9 @@ public sealed class HttpSnapshotTests : IDisposable
     }
 
     [Fact]
-    public async Task Without_a_snapshot_there_is_nothing_to_export()
+    public async Task Download_returns_404_when_there_is_no_snapshot()
     {
-        await using var fixture = await HttpFrontFixture.StartAsync(
+        await using var fixture = await HttpApiFixture.StartAsync(
             static _ => new SnapshotNotFound("this server has no snapshot yet"));
 
         using var response = await fixture.Client.GetAsync("/snapshots/latest");
@@ -124,12 +124,12 @@ public sealed class HttpSnapshotTests : IDisposable
     }
 
     [Fact]
-    public async Task An_export_that_fails_midway_is_no_whole_file()
+    public async Task Export_that_fails_midway_leaves_no_file()
     {
-        await using var fixture = await HttpFrontFixture.StartAsync(static request => request switch
+        await using var fixture = await HttpApiFixture.StartAsync(static request => request switch
         {
             ReadSnapshot { Offset: > 100_000 } => new SnapshotNotFound("the disk is gone"),
-            _ => new RestoringGroup().Answer(request),
+            _ => new RestoringGroup().Respond(request),
         });
 
         var (code, _, error) = await RunAsync(fixture, "export", FileName);
@@ -158,13 +158,13 @@ public sealed class HttpSnapshotTests : IDisposable
     }
 
     [Fact]
-    public async Task Each_step_is_sent_again_until_it_is_done()
+    public async Task Import_retries_each_restore_step_until_it_succeeds()
     {
         var group = new RestoringGroup();
         var steps = 0;
-        await using var fixture = await HttpFrontFixture.StartAsync(request => request is RestoreRequest && ++steps % 3 != 0
+        await using var fixture = await HttpApiFixture.StartAsync(request => request is RestoreRequest && ++steps % 3 != 0
             ? steps % 3 == 1 ? new NotLeader(default, null) : new LeadershipLost(7, 3)
-            : group.Answer(request));
+            : group.Respond(request));
         await WriteFileAsync();
 
         Assert.Equal((0, string.Empty), await ImportAsync(fixture));
@@ -173,9 +173,9 @@ public sealed class HttpSnapshotTests : IDisposable
     }
 
     [Fact]
-    public async Task A_host_that_redirects_names_the_leader_before_it_reads_the_file()
+    public async Task Import_is_redirected_to_the_leader_in_redirect_mode()
     {
-        await using var fixture = await HttpFrontFixture.StartAsync(
+        await using var fixture = await HttpApiFixture.StartAsync(
             _ => new NotLeader(new ServerId("n2"), "akka.tcp://raft@127.0.0.1:4054"),
             settings => settings with
             {
@@ -192,12 +192,12 @@ public sealed class HttpSnapshotTests : IDisposable
     }
 
     [Fact]
-    public async Task An_import_goes_on_where_another_has_ended()
+    public async Task Import_resumes_an_interrupted_restore()
     {
         var group = new RestoringGroup();
-        group.Answer(new BeginRestore(Descriptor.Bytes, Descriptor.Checksum));
-        group.Answer(new RestoreBlock(7, 0, Content.AsMemory(0, 70_001)));
-        await using var fixture = await HttpFrontFixture.StartAsync(group.Answer);
+        group.Respond(new BeginRestore(Descriptor.Bytes, Descriptor.Checksum));
+        group.Respond(new RestoreBlock(7, 0, Content.AsMemory(0, 70_001)));
+        await using var fixture = await HttpApiFixture.StartAsync(group.Respond);
         await WriteFileAsync();
 
         Assert.Equal((0, string.Empty), await ImportAsync(fixture));
@@ -212,10 +212,10 @@ public sealed class HttpSnapshotTests : IDisposable
     [InlineData("content", "the content of the snapshot file is damaged")]
     [InlineData("short", "truncated")]
     [InlineData("long", "followed by extra data")]
-    public async Task An_incomplete_file_is_refused_with_the_reason(string damage, string expected)
+    public async Task Import_rejects_a_damaged_file_with_the_reason(string damage, string expected)
     {
         var group = new RestoringGroup();
-        await using var fixture = await HttpFrontFixture.StartAsync(group.Answer);
+        await using var fixture = await HttpApiFixture.StartAsync(group.Respond);
         await WriteFileAsync();
         var bytes = await File.ReadAllBytesAsync(FileName);
         await File.WriteAllBytesAsync(FileName, damage switch
@@ -242,10 +242,10 @@ public sealed class HttpSnapshotTests : IDisposable
     }
 
     [Fact]
-    public async Task The_state_of_another_group_needs_an_option()
+    public async Task Import_from_another_group_requires_the_from_option()
     {
         var group = new RestoringGroup();
-        await using var fixture = await HttpFrontFixture.StartAsync(group.Answer);
+        await using var fixture = await HttpApiFixture.StartAsync(group.Respond);
         await WriteFileAsync("other");
 
         var (code, error) = await ImportAsync(fixture);
@@ -265,10 +265,10 @@ public sealed class HttpSnapshotTests : IDisposable
     /// Some servers may not support that version yet, and their state machines would fail to restore the snapshot.
     /// </summary>
     [Fact]
-    public async Task A_state_of_a_later_version_than_the_groups_is_refused()
+    public async Task Import_rejects_a_state_machine_version_newer_than_that_of_the_group()
     {
         var group = new RestoringGroup { Version = 1 };
-        await using var fixture = await HttpFrontFixture.StartAsync(group.Answer);
+        await using var fixture = await HttpApiFixture.StartAsync(group.Respond);
         await WriteFileAsync(version: 2);
 
         var (code, error) = await ImportAsync(fixture);
@@ -282,10 +282,10 @@ public sealed class HttpSnapshotTests : IDisposable
     }
 
     [Fact]
-    public async Task The_state_of_another_group_of_the_same_name_needs_an_option()
+    public async Task Import_from_another_group_with_the_same_name_requires_the_from_option()
     {
         var group = new RestoringGroup { Identity = new GroupIdentity(1) };
-        await using var fixture = await HttpFrontFixture.StartAsync(group.Answer);
+        await using var fixture = await HttpApiFixture.StartAsync(group.Respond);
         await WriteFileAsync(identity: new GroupIdentity(2));
 
         var (code, error) = await ImportAsync(fixture);
@@ -296,15 +296,15 @@ public sealed class HttpSnapshotTests : IDisposable
         Assert.Equal(Content, group.Restored);
 
         group = new RestoringGroup { Identity = new GroupIdentity(2) };
-        await using var same = await HttpFrontFixture.StartAsync(group.Answer);
+        await using var same = await HttpApiFixture.StartAsync(group.Respond);
         Assert.Equal((0, string.Empty), await ImportAsync(same));
     }
 
     [Fact]
-    public async Task Without_yes_an_import_says_what_it_would_do_and_does_nothing()
+    public async Task Import_without_the_yes_option_is_a_dry_run()
     {
         var group = new RestoringGroup();
-        await using var fixture = await HttpFrontFixture.StartAsync(group.Answer);
+        await using var fixture = await HttpApiFixture.StartAsync(group.Respond);
         await WriteFileAsync();
 
         var (code, output, error) = await RunAsync(fixture, "import", FileName);
@@ -316,9 +316,9 @@ public sealed class HttpSnapshotTests : IDisposable
     }
 
     [Fact]
-    public async Task A_refusal_of_the_group_is_reported()
+    public async Task Import_reports_why_the_group_refused_the_restore()
     {
-        await using var fixture = await HttpFrontFixture.StartAsync(
+        await using var fixture = await HttpApiFixture.StartAsync(
             static _ => new RestoreRefused("restore 7 is under way", Outcome.NotDone));
         await WriteFileAsync();
 
@@ -335,8 +335,8 @@ public sealed class HttpSnapshotTests : IDisposable
     [InlineData("delete", "f")]
     [InlineData("export", "f", "--from", "g")]
     [InlineData("import", "f", "--url", "nonsense")]
-    public Task A_command_that_makes_no_sense_is_named(params string[] words) =>
-        HostCommands.RefusedAsync(["snapshot", .. words]);
+    public Task Invalid_arguments_produce_a_usage_error(params string[] arguments) =>
+        HostCommands.AssertUsageErrorAsync(["snapshot", .. arguments]);
 
     private static byte[] Flip(byte[] bytes, int at)
     {
@@ -350,19 +350,19 @@ public sealed class HttpSnapshotTests : IDisposable
         await File.WriteAllBytesAsync(FileName, [.. SnapshotFile.Head(new SnapshotFileHead(group, content)), .. Content]);
     }
 
-    private async Task<(int Code, string Error)> ImportAsync(HttpFrontFixture fixture, params string[] options)
+    private async Task<(int Code, string Error)> ImportAsync(HttpApiFixture fixture, params string[] options)
     {
         var (code, _, error) = await RunAsync(fixture, ["import", FileName, "--yes", .. options]);
         return (code, error);
     }
 
-    private static Task<(int Code, string Output, string Error)> RunAsync(HttpFrontFixture fixture, params string[] words) =>
-        HostCommands.RunAsync(["snapshot", .. words, "--url", fixture.Client.BaseAddress!.ToString()]);
+    private static Task<(int Code, string Output, string Error)> RunAsync(HttpApiFixture fixture, params string[] arguments) =>
+        HostCommands.RunAsync(["snapshot", .. arguments, "--url", fixture.Client.BaseAddress!.ToString()]);
 
     /// <summary>A fake group that serves one snapshot and accepts a restore.</summary>
     private sealed class RestoringGroup
     {
-        private readonly List<byte> _taken = [];
+        private readonly List<byte> _received = [];
         private BeginRestore? _begin;
 
         public byte[]? Restored { get; private set; }
@@ -371,7 +371,7 @@ public sealed class HttpSnapshotTests : IDisposable
 
         public int Version { get; init; }
 
-        public object? Answer(IRaftRequest request)
+        public object? Respond(IRaftRequest request)
         {
             switch (request)
             {
@@ -388,25 +388,25 @@ public sealed class HttpSnapshotTests : IDisposable
                 case TakeSnapshot:
                     return new SnapshotNotTaken("nothing is new since the last one");
                 case ReadSnapshot read:
-                    return new SnapshotPiece(
+                    return new SnapshotChunkRead(
                         7,
                         Descriptor,
                         read.Offset,
                         Content.AsMemory((int)read.Offset, Math.Min(30_000, Content.Length - (int)read.Offset)));
                 case BeginRestore begin:
                     _begin = begin;
-                    return new RestoreBegun(7, _taken.Count);
+                    return new RestoreBegun(7, _received.Count);
                 case RestoreBlock block:
-                    if (block.Offset == _taken.Count)
+                    if (block.Offset == _received.Count)
                     {
-                        _taken.AddRange(block.Bytes.Span);
+                        _received.AddRange(block.Bytes.Span);
                     }
 
-                    return new RestoreBlockTaken(7, _taken.Count);
-                case CompleteRestore when Crc32C.Of([.. _taken]) != _begin!.Checksum:
+                    return new RestoreBlockAccepted(7, _received.Count);
+                case CompleteRestore when Crc32C.Of([.. _received]) != _begin!.Checksum:
                     return new RestoreRefused("its checksum is wrong", Outcome.NotDone);
                 case CompleteRestore:
-                    Restored = [.. _taken];
+                    Restored = [.. _received];
                     return new SnapshotRestored(200, 3, Restored.Length);
                 default:
                     return null;

@@ -7,10 +7,10 @@ namespace Raft.Tests.Host;
 public sealed class HttpSupportTests
 {
     [Fact]
-    public async Task Settings_are_shown_whole_but_for_the_secret_ones()
+    public async Task Settings_endpoint_shows_complete_values_and_redacts_secrets()
     {
-        await using var host = await HttpFrontFixture.StartAsync(
-            HttpFrontFixture.StateMachineAlone(),
+        await using var host = await HttpApiFixture.StartAsync(
+            HttpApiFixture.UnreplicatedHandler(),
             static settings => settings,
             config: ConfigurationFactory.ParseString(
                 """

@@ -12,10 +12,10 @@ public sealed class HttpWatchTests
     private readonly ChangeFeed _feed = new(maxBytes: 2000);
 
     // The index that the fake group returns for a watch without a start index. Null simulates a group without a leader.
-    private long? _now;
+    private long? _nextIndex;
 
     [Fact]
-    public async Task Changes_come_in_order_past_and_new_and_go_on_after_a_reconnect()
+    public async Task Watch_delivers_past_and_new_changes_in_order_and_resumes_after_a_reconnect()
     {
         await using var fixture = await StartAsync();
         Put(2, "a", "1");
@@ -34,10 +34,10 @@ public sealed class HttpWatchTests
     }
 
     [Fact]
-    public async Task Only_the_last_change_of_a_command_has_its_id_and_none_comes_twice()
+    public async Task Event_id_advances_only_with_the_last_change_of_a_command_and_no_change_repeats()
     {
         var feed = new ChangeFeed(1 << 20);
-        await using var fixture = await HttpFrontFixture.StartAsync(static _ => null, static settings => settings, feed: feed);
+        await using var fixture = await HttpApiFixture.StartAsync(static _ => null, static settings => settings, feed: feed);
         int[] sizes = [1, 30_000, 9_000, 9_000, 1];
         feed.AppliedTogether(
             7, [.. sizes.Select(static (size, key) => new KeyChange(7, Encoding.UTF8.GetBytes($"{key}"), new byte[size]))]);
@@ -55,7 +55,7 @@ public sealed class HttpWatchTests
     }
 
     [Fact]
-    public async Task Only_keys_with_the_prefix_are_told_of()
+    public async Task Watch_with_a_prefix_delivers_only_matching_keys()
     {
         await using var fixture = await StartAsync();
         Put(1, "a/1", "x");
@@ -67,21 +67,21 @@ public sealed class HttpWatchTests
     }
 
     [Fact]
-    public async Task Without_an_index_a_watch_begins_with_the_next_change()
+    public async Task Watch_without_an_index_starts_at_the_next_change()
     {
         await using var fixture = await StartAsync();
         Put(1, "a", "x");
-        _now = 2;
+        _nextIndex = 2;
         using var events = await WatchAsync(fixture, "/watch");
         Put(2, "b", "x");
         Assert.Equal("id: 2", (await NextAsync(events))[0]);
     }
 
     [Fact]
-    public async Task A_server_that_has_just_started_does_not_report_what_it_applies_anew()
+    public async Task Watch_without_an_index_skips_changes_replayed_after_a_restart()
     {
         await using var fixture = await StartAsync();
-        _now = 60;
+        _nextIndex = 60;
         using var events = await WatchAsync(fixture, "/watch");
         _feed.Restored(50);
         Put(55, "a", "old");
@@ -90,7 +90,7 @@ public sealed class HttpWatchTests
     }
 
     [Fact]
-    public async Task Without_a_leader_a_watch_from_now_on_says_so()
+    public async Task Watch_without_an_index_returns_503_when_there_is_no_leader()
     {
         await using var fixture = await StartAsync();
         using var refused = await fixture.Client.GetAsync("/watch");
@@ -98,7 +98,7 @@ public sealed class HttpWatchTests
     }
 
     [Fact]
-    public async Task A_watch_from_a_forgotten_index_gets_410_Gone()
+    public async Task Watch_from_a_compacted_index_returns_410_Gone()
     {
         await using var fixture = await StartAsync();
         for (var index = 1; index <= 1000; index++)
@@ -109,7 +109,7 @@ public sealed class HttpWatchTests
         using var refused = await fixture.Client.GetAsync("/watch?from=1");
         Assert.Equal(HttpStatusCode.Gone, refused.StatusCode);
         Assert.Contains(
-            $"up to {_feed.Forgotten} are no longer retained", await refused.Content.ReadAsStringAsync(), StringComparison.Ordinal);
+            $"up to {_feed.CompactedIndex} are no longer retained", await refused.Content.ReadAsStringAsync(), StringComparison.Ordinal);
     }
 
     /// <summary>
@@ -117,10 +117,10 @@ public sealed class HttpWatchTests
     /// merely lags, the watch waits instead.
     /// </summary>
     [Fact]
-    public async Task A_watch_from_beyond_the_end_of_the_log_gets_410_Gone()
+    public async Task Watch_from_beyond_the_end_of_the_log_returns_410_Gone()
     {
         await using var fixture = await StartAsync();
-        _now = 10;
+        _nextIndex = 10;
         using var refused = await fixture.Client.GetAsync("/watch?from=11", HttpCompletionOption.ResponseHeadersRead);
         Assert.Equal(HttpStatusCode.Gone, refused.StatusCode);
         Assert.Contains("the log ends before 11", await refused.Content.ReadAsStringAsync(), StringComparison.Ordinal);
@@ -131,32 +131,32 @@ public sealed class HttpWatchTests
     }
 
     [Fact]
-    public async Task A_watcher_that_has_gone_makes_room_for_the_next()
+    public async Task Disconnected_watcher_no_longer_counts_toward_the_watcher_limit()
     {
         await using var fixture = await StartAsync(new HttpLimits { MaxWatchers = 1 });
         await using (var first = await fixture.ConnectAsync())
         {
             await first.WriteAsync("GET /watch?from=1 HTTP/1.1\r\nHost: localhost\r\n\r\n"u8.ToArray());
             Assert.NotEqual(0, await first.ReadAsync(new byte[1]));
-            Assert.Equal(HttpStatusCode.ServiceUnavailable, await AskAsync());
+            Assert.Equal(HttpStatusCode.ServiceUnavailable, await TryWatchAsync());
         }
 
         // The server notices the disconnect asynchronously.
-        using var patience = new CancellationTokenSource(TimeSpan.FromSeconds(20));
-        while (await AskAsync() != HttpStatusCode.OK)
+        using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(20));
+        while (await TryWatchAsync() != HttpStatusCode.OK)
         {
-            patience.Token.ThrowIfCancellationRequested();
+            timeout.Token.ThrowIfCancellationRequested();
         }
 
-        async Task<HttpStatusCode> AskAsync()
+        async Task<HttpStatusCode> TryWatchAsync()
         {
-            using var answer = await fixture.Client.GetAsync("/watch?from=1", HttpCompletionOption.ResponseHeadersRead);
-            return answer.StatusCode;
+            using var response = await fixture.Client.GetAsync("/watch?from=1", HttpCompletionOption.ResponseHeadersRead);
+            return response.StatusCode;
         }
     }
 
     [Fact]
-    public async Task A_watcher_that_falls_behind_is_cut_off_with_the_reason()
+    public async Task Watcher_that_falls_behind_receives_a_gone_event_and_is_disconnected()
     {
         await using var fixture = await StartAsync();
         using var events = await WatchAsync(fixture, "/watch?from=1");
@@ -168,11 +168,11 @@ public sealed class HttpWatchTests
     }
 
     [Fact]
-    public async Task A_watch_outlasts_an_election_and_ends_when_its_server_stays_without_a_leader()
+    public async Task Watch_survives_an_election_but_ends_when_the_server_stays_leaderless()
     {
         var hasLeader = new Queue<bool>([true, false, true, false, false]);
-        await using var fixture = await HttpFrontFixture.StartAsync(
-            _ => hasLeader.Dequeue() ? HttpFrontFixture.Status : HttpFrontFixture.Status with { LeaderId = default },
+        await using var fixture = await HttpApiFixture.StartAsync(
+            _ => hasLeader.Dequeue() ? HttpApiFixture.Status : HttpApiFixture.Status with { LeaderId = default },
             static settings => settings with { WatchKeepAlive = TimeSpan.FromMilliseconds(20) },
             feed: _feed);
         using var events = await WatchAsync(fixture, "/watch?from=1");
@@ -187,12 +187,12 @@ public sealed class HttpWatchTests
     }
 
     [Fact]
-    public async Task The_watch_command_fails_with_the_reason_when_its_server_has_no_leader()
+    public async Task Watch_command_fails_with_the_reason_when_the_server_has_no_leader()
     {
-        await using var fixture = await HttpFrontFixture.StartAsync(
+        await using var fixture = await HttpApiFixture.StartAsync(
             static request => request is ReadChanges
                 ? new ChangesRead(1, [])
-                : HttpFrontFixture.Status with { LeaderId = default },
+                : HttpApiFixture.Status with { LeaderId = default },
             static settings => settings with { WatchKeepAlive = TimeSpan.FromMilliseconds(20) });
 
         var (code, output, error) =
@@ -206,13 +206,13 @@ public sealed class HttpWatchTests
     [InlineData("/watch?from=0")]
     [InlineData("/watch?from=now")]
     [InlineData("/watch?form=1")]
-    public async Task A_wrong_parameter_is_refused(string target)
+    public async Task Invalid_parameter_is_rejected_with_400(string target)
     {
         await using var fixture = await StartAsync();
         Assert.Equal(HttpStatusCode.BadRequest, (await fixture.Client.GetAsync(target)).StatusCode);
     }
 
-    private static async Task<StreamReader> WatchAsync(HttpFrontFixture fixture, string target, string? lastEventId = null)
+    private static async Task<StreamReader> WatchAsync(HttpApiFixture fixture, string target, string? lastEventId = null)
     {
         using var request = new HttpRequestMessage(HttpMethod.Get, target);
         if (lastEventId is not null)
@@ -230,9 +230,9 @@ public sealed class HttpWatchTests
     /// <summary>Reads the lines of the next event.</summary>
     private static async Task<string[]> NextAsync(StreamReader events)
     {
-        using var patience = new CancellationTokenSource(TimeSpan.FromSeconds(20));
+        using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(20));
         var lines = new List<string>();
-        while (await events.ReadLineAsync(patience.Token) is { Length: > 0 } line)
+        while (await events.ReadLineAsync(timeout.Token) is { Length: > 0 } line)
         {
             lines.Add(line);
         }
@@ -240,9 +240,9 @@ public sealed class HttpWatchTests
         return [.. lines];
     }
 
-    private Task<HttpFrontFixture> StartAsync(HttpLimits? limits = null) => HttpFrontFixture.StartAsync(
+    private Task<HttpApiFixture> StartAsync(HttpLimits? limits = null) => HttpApiFixture.StartAsync(
         request => request is not ReadChanges { From: 0 } ? null
-            : _now is { } next ? new ChangesRead(next, [])
+            : _nextIndex is { } next ? new ChangesRead(next, [])
             : new NotLeader(default, null),
         settings => settings with { Limits = limits ?? settings.Limits },
         feed: _feed);

@@ -21,7 +21,7 @@ public sealed class KeyValueCodecTests
 
     [Fact]
     [Trait("Category", TestSeed.Category)]
-    public void A_command_comes_back_as_it_was() => AnyCommand.TryEach(command =>
+    public void Command_round_trips() => AnyCommand.TryEach(command =>
     {
         Assert.True(KeyValueCommandCodec.TryDecode(KeyValueCommandCodec.Encode(command), out var decoded, out _));
         Assert.Equal(command, decoded);
@@ -29,7 +29,7 @@ public sealed class KeyValueCodecTests
 
     [Fact]
     [Trait("Category", TestSeed.Category)]
-    public void A_command_that_is_cut_off_or_has_something_behind_it_is_refused() => AnyCommand.TryEach(command =>
+    public void Command_that_is_truncated_or_has_trailing_bytes_is_rejected() => AnyCommand.TryEach(command =>
     {
         var bytes = KeyValueCommandCodec.Encode(command);
         for (var length = 0; length < bytes.Length; length++)
@@ -43,7 +43,7 @@ public sealed class KeyValueCodecTests
 
     [Fact]
     [Trait("Category", TestSeed.Category)]
-    public void Any_bytes_can_be_decoded_without_an_exception() => Gen.Byte.Array[0, 60].TryEach(static bytes =>
+    public void Decoding_arbitrary_bytes_never_throws() => Gen.Byte.Array[0, 60].TryEach(static bytes =>
     {
         if (KeyValueCommandCodec.TryDecode(bytes, out var command, out _))
         {
@@ -51,11 +51,11 @@ public sealed class KeyValueCodecTests
         }
 
         _ = KeyValueResult.Decode(bytes);
-        _ = KeyValueAnswer.Decode(bytes);
+        _ = KeyValueQueryResult.Decode(bytes);
     });
 
     [Fact]
-    public void Limits_are_held_to()
+    public void Decoder_enforces_key_and_value_size_limits()
     {
         const int Key = KeyValueLimits.MaxKeyBytes;
         const int Value = KeyValueLimits.MaxValueBytes;
@@ -76,7 +76,7 @@ public sealed class KeyValueCodecTests
     }
 
     [Fact]
-    public void The_command_format_is_what_logs_hold()
+    public void Command_encoding_matches_the_format_stored_in_existing_logs()
     {
         var put = KeyValueCommand.Put("k"u8.ToArray(), "v"u8.ToArray(), KeyValueCondition.VersionIs(258));
 
@@ -87,22 +87,22 @@ public sealed class KeyValueCodecTests
     }
 
     [Fact]
-    public void Results_and_answers_come_back_as_they_were()
+    public void Command_and_query_results_round_trip()
     {
         var result = new KeyValueResult(KeyValueResultKind.ConditionFailed, true, 17, "why");
         Assert.Equal(result, KeyValueResult.Decode(result.Encode()));
-        var count = new KeyValueAnswer.Count(3, 77);
-        Assert.Equal(count, KeyValueAnswer.Decode(count.Encode()));
-        var value = Assert.IsType<KeyValueAnswer.Value>(
-            KeyValueAnswer.Decode(new KeyValueAnswer.Value(9, "v"u8.ToArray()).Encode()));
+        var count = new KeyValueQueryResult.Count(3, 77);
+        Assert.Equal(count, KeyValueQueryResult.Decode(count.Encode()));
+        var value = Assert.IsType<KeyValueQueryResult.Value>(
+            KeyValueQueryResult.Decode(new KeyValueQueryResult.Value(9, "v"u8.ToArray()).Encode()));
         Assert.Equal((9L, "v"), (value.Version, System.Text.Encoding.ASCII.GetString(value.Bytes.Span)));
-        var keys = Assert.IsType<KeyValueAnswer.KeyList>(KeyValueAnswer.Decode(
-            new KeyValueAnswer.KeyList(ImmutableArray.Create(new ListedKey("a"u8.ToArray(), 1)), true).Encode()));
+        var keys = Assert.IsType<KeyValueQueryResult.KeyList>(KeyValueQueryResult.Decode(
+            new KeyValueQueryResult.KeyList(ImmutableArray.Create(new ListedKey("a"u8.ToArray(), 1)), true).Encode()));
         Assert.True(keys.Truncated);
         Assert.Equal(1, Assert.Single(keys.Entries).Version);
     }
 
     [Fact]
-    public void A_query_that_makes_no_sense_is_an_error() =>
+    public void Decoding_a_malformed_query_throws_FormatException() =>
         Assert.Throws<FormatException>(() => KeyValueQuery.Decode(new byte[] { 1, 9 }));
 }

@@ -22,7 +22,7 @@ public sealed class KeyValueStateMachineTests
 
     [Fact]
     [Trait("Category", TestSeed.Category)]
-    public void The_state_machine_matches_a_dictionary_and_a_snapshot_restores_all_of_it() =>
+    public void State_machine_and_its_restored_snapshot_match_a_dictionary_model() =>
         AnyCommand.Array[0, 60].TryEach(commands =>
     {
         var machine = new KeyValueStateMachine();
@@ -38,16 +38,16 @@ public sealed class KeyValueStateMachineTests
         Restore(restored, Blocks(machine.TakeSnapshot()));
         foreach (var copy in new[] { machine, restored })
         {
-            var list = Assert.IsType<KeyValueAnswer.KeyList>(Ask(copy, KeyValueQuery.List(default, default, 1000)));
+            var list = Assert.IsType<KeyValueQueryResult.KeyList>(Query(copy, KeyValueQuery.List(default, default, 1000)));
             Assert.Equal(
                 model.Select(static pair => (pair.Key, pair.Value.Version)),
                 list.Entries.Select(static entry => (Hex(entry.Key), entry.Version)));
             Assert.Equal(
-                new KeyValueAnswer.Count(model.Count, model.Sum(static pair => (pair.Key.Length / 2) + pair.Value.Value.Length)),
-                Ask(copy, KeyValueQuery.Count()));
+                new KeyValueQueryResult.Count(model.Count, model.Sum(static pair => (pair.Key.Length / 2) + pair.Value.Value.Length)),
+                Query(copy, KeyValueQuery.Count()));
             foreach (var (key, expected) in model)
             {
-                var value = Assert.IsType<KeyValueAnswer.Value>(Ask(copy, KeyValueQuery.Get(Convert.FromHexString(key))));
+                var value = Assert.IsType<KeyValueQueryResult.Value>(Query(copy, KeyValueQuery.Get(Convert.FromHexString(key))));
                 Assert.Equal(expected.Version, value.Version);
                 Assert.Equal(expected.Value, value.Bytes.ToArray());
             }
@@ -55,7 +55,7 @@ public sealed class KeyValueStateMachineTests
     });
 
     [Fact]
-    public void A_snapshot_does_not_show_what_came_after_it()
+    public void Snapshot_excludes_commands_applied_after_it_was_taken()
     {
         var machine = new KeyValueStateMachine();
         Apply(machine, KeyValueCommand.Put("a"u8.ToArray(), "1"u8.ToArray()), 1);
@@ -66,12 +66,12 @@ public sealed class KeyValueStateMachineTests
         var restored = new KeyValueStateMachine();
         Restore(restored, Blocks(snapshot));
 
-        Assert.Equal(new KeyValueAnswer.Count(1, 2), Ask(restored, KeyValueQuery.Count()));
-        Assert.Equal(1, Assert.IsType<KeyValueAnswer.Value>(Ask(restored, KeyValueQuery.Get("a"u8.ToArray()))).Version);
+        Assert.Equal(new KeyValueQueryResult.Count(1, 2), Query(restored, KeyValueQuery.Count()));
+        Assert.Equal(1, Assert.IsType<KeyValueQueryResult.Value>(Query(restored, KeyValueQuery.Get("a"u8.ToArray()))).Version);
     }
 
     [Fact]
-    public void A_snapshot_is_the_same_bytes_on_every_replica()
+    public void Snapshot_bytes_do_not_depend_on_insertion_order()
     {
         var one = new KeyValueStateMachine();
         var other = new KeyValueStateMachine();
@@ -84,7 +84,7 @@ public sealed class KeyValueStateMachineTests
     }
 
     [Fact]
-    public void A_damaged_snapshot_is_refused_and_leaves_the_state_alone()
+    public void Corrupt_snapshot_is_rejected_and_leaves_the_state_unchanged()
     {
         var machine = new KeyValueStateMachine();
         Apply(machine, KeyValueCommand.Put("a"u8.ToArray(), "1"u8.ToArray()), 1);
@@ -109,11 +109,11 @@ public sealed class KeyValueStateMachineTests
             Assert.Throws<InvalidDataException>(() => Restore(machine, longer));
         }
 
-        Assert.Equal(new KeyValueAnswer.Count(1, 2), Ask(machine, KeyValueQuery.Count()));
+        Assert.Equal(new KeyValueQueryResult.Count(1, 2), Query(machine, KeyValueQuery.Count()));
     }
 
     [Fact]
-    public void A_malformed_command_is_a_result_and_changes_nothing()
+    public void Malformed_command_returns_a_Malformed_result_and_changes_nothing()
     {
         var machine = new KeyValueStateMachine();
 
@@ -126,11 +126,11 @@ public sealed class KeyValueStateMachineTests
         Assert.Equal(
             KeyValueResultKind.Malformed,
             KeyValueResult.Decode((byte[])machine.Apply(new Command(1, 1, default, "text", default, 0))!)!.Kind);
-        Assert.Equal(new KeyValueAnswer.Count(0, 0), Ask(machine, KeyValueQuery.Count()));
+        Assert.Equal(new KeyValueQueryResult.Count(0, 0), Query(machine, KeyValueQuery.Count()));
     }
 
     [Fact]
-    public void Stored_values_do_not_keep_the_logs_memory()
+    public void Stored_values_are_copied_out_of_the_log_entry_buffer()
     {
         var machine = new KeyValueStateMachine();
         var bytes = KeyValueCommandCodec.Encode(KeyValueCommand.Put("a"u8.ToArray(), "1"u8.ToArray()));
@@ -138,11 +138,11 @@ public sealed class KeyValueStateMachineTests
 
         Array.Clear(bytes);
 
-        Assert.Equal("1"u8, Assert.IsType<KeyValueAnswer.Value>(Ask(machine, KeyValueQuery.Get("a"u8.ToArray()))).Bytes.Span);
+        Assert.Equal("1"u8, Assert.IsType<KeyValueQueryResult.Value>(Query(machine, KeyValueQuery.Get("a"u8.ToArray()))).Bytes.Span);
     }
 
     [Fact]
-    public void A_list_is_bounded_by_its_bytes_too()
+    public void List_result_is_truncated_at_the_byte_limit()
     {
         var machine = new KeyValueStateMachine();
         for (var i = 1; i <= 3; i++)
@@ -150,14 +150,14 @@ public sealed class KeyValueStateMachineTests
             Apply(machine, KeyValueCommand.Put(Encoding.ASCII.GetBytes(new string((char)('a' + i), 700_000)), default), i);
         }
 
-        var list = Assert.IsType<KeyValueAnswer.KeyList>(Ask(machine, KeyValueQuery.List(default, default, 10)));
+        var list = Assert.IsType<KeyValueQueryResult.KeyList>(Query(machine, KeyValueQuery.List(default, default, 10)));
 
         Assert.Single(list.Entries);
         Assert.True(list.Truncated);
     }
 
     [Fact]
-    public void A_snapshot_of_large_values_has_blocks_of_bounded_size()
+    public void Snapshot_of_large_values_has_blocks_of_bounded_size()
     {
         var machine = new KeyValueStateMachine();
         for (var i = 1; i <= 3; i++)
@@ -170,11 +170,11 @@ public sealed class KeyValueStateMachineTests
         Restore(restored, blocks);
 
         Assert.All(blocks, static block => Assert.InRange(block.Length, 1, IStateMachineSnapshot.MaxBlockBytes));
-        Assert.Equal(new KeyValueAnswer.Count(3, (3L * KeyValueLimits.MaxValueBytes) + 3), Ask(restored, KeyValueQuery.Count()));
+        Assert.Equal(new KeyValueQueryResult.Count(3, (3L * KeyValueLimits.MaxValueBytes) + 3), Query(restored, KeyValueQuery.Count()));
     }
 
     [Fact]
-    public void A_restore_that_is_given_up_changes_nothing()
+    public void Abandoned_restore_leaves_the_state_unchanged()
     {
         var machine = new KeyValueStateMachine();
         Apply(machine, KeyValueCommand.Put("a"u8.ToArray(), "1"u8.ToArray()), 1);
@@ -183,7 +183,7 @@ public sealed class KeyValueStateMachineTests
             restore.Add(Blocks(new KeyValueStateMachine().TakeSnapshot())[0]);
         }
 
-        Assert.Equal(new KeyValueAnswer.Count(1, 2), Ask(machine, KeyValueQuery.Count()));
+        Assert.Equal(new KeyValueQueryResult.Count(1, 2), Query(machine, KeyValueQuery.Count()));
     }
 
     private static KeyValueResult ApplyToModel(
@@ -218,8 +218,8 @@ public sealed class KeyValueStateMachineTests
         KeyValueResult.Decode(
             (byte[])machine.Apply(new Command(index, 1, KeyValueCommandCodec.Encode(command), null, default, 0))!)!;
 
-    private static KeyValueAnswer? Ask(KeyValueStateMachine machine, KeyValueQuery query) =>
-        KeyValueAnswer.Decode((byte[])machine.Query((ReadOnlyMemory<byte>)query.Encode())!);
+    private static KeyValueQueryResult? Query(KeyValueStateMachine machine, KeyValueQuery query) =>
+        KeyValueQueryResult.Decode((byte[])machine.Query((ReadOnlyMemory<byte>)query.Encode())!);
 
     /// <summary>Copies the blocks, because a snapshot may reuse its buffer.</summary>
     private static byte[][] Blocks(IStateMachineSnapshot snapshot) =>
@@ -231,9 +231,9 @@ public sealed class KeyValueStateMachineTests
         foreach (var block in blocks)
         {
             // As in the library, the buffer is valid only during the call.
-            byte[] passing = [.. block];
-            restore.Add(passing);
-            Array.Clear(passing);
+            byte[] buffer = [.. block];
+            restore.Add(buffer);
+            Array.Clear(buffer);
         }
 
         restore.Complete();

@@ -7,7 +7,7 @@ namespace Raft.Tests.Host;
 public sealed class LineLoggerTests
 {
     [Fact]
-    public void An_event_is_one_line_with_its_cause()
+    public void Log_event_and_its_exception_are_written_on_one_line()
     {
         var log = new Error(
             new InvalidOperationException("a\nb"),
@@ -25,7 +25,7 @@ public sealed class LineLoggerTests
     }
 
     [Fact]
-    public void Messages_of_remoting_are_cut_to_their_first_words()
+    public void Remoting_messages_are_logged_without_their_stack_trace()
     {
         var log = new Warning(
             "[akka://raft/system/endpointManager/writer-1]", typeof(LineLoggerTests), "peer is gone\n   at Somewhere()");
@@ -34,20 +34,20 @@ public sealed class LineLoggerTests
     }
 
     [Fact]
-    public void Repeated_failures_of_one_peer_count_as_one_kind()
+    public void Remoting_warnings_are_deduplicated_across_connections_but_not_across_peers()
     {
         Assert.Equal(
-            RemoteWarnings.Gist(
+            RemoteWarnings.StripConnectionDetails(
                 "TLS handshake failed on channel [[::ffff:127.0.0.1]:29481->[::ffff:127.0.0.1]:56098](Id=449c6667)"),
-            RemoteWarnings.Gist(
+            RemoteWarnings.StripConnectionDetails(
                 "TLS handshake failed on channel [[::ffff:127.0.0.1]:29481->[::ffff:127.0.0.1]:56110](Id=10c41749)"));
         Assert.NotEqual(
-            RemoteWarnings.Gist("Association with remote system akka.tcp://raft@127.0.0.1:4053 has failed"),
-            RemoteWarnings.Gist("Association with remote system akka.tcp://raft@127.0.0.1:4054 has failed"));
+            RemoteWarnings.StripConnectionDetails("Association with remote system akka.tcp://raft@127.0.0.1:4053 has failed"),
+            RemoteWarnings.StripConnectionDetails("Association with remote system akka.tcp://raft@127.0.0.1:4054 has failed"));
     }
 
     [Fact]
-    public void A_refused_certificate_comes_with_the_reason()
+    public void Certificate_validation_failure_is_logged_with_its_reason()
     {
         var log = new Warning(
             "[akka://raft/system/endpointManager/x]",
@@ -57,7 +57,7 @@ public sealed class LineLoggerTests
     }
 
     [Fact]
-    public void Text_from_other_processes_is_cut_and_cleaned()
+    public void Untrusted_text_is_truncated_and_its_control_characters_are_replaced()
     {
         var log = new Warning("[akka://raft/user/x]", typeof(LineLoggerTests), "\u001b[2J\u0007" + new string('x', 100_000));
 
@@ -69,31 +69,31 @@ public sealed class LineLoggerTests
     }
 
     [Fact]
-    public void Invented_texts_do_not_fill_the_log()
+    public void Distinct_warnings_with_the_same_template_are_rate_limited()
     {
         var warnings = new RemoteWarnings();
         var start = DateTime.UnixEpoch;
         var written = Enumerable.Range(0, 10_000).Count(number => Write($"format {number}", start));
-        Assert.Equal(RemoteWarnings.MaxTexts, written);
+        Assert.Equal(RemoteWarnings.MaxMessagesPerTemplate, written);
         Assert.False(Write("format 0", start.AddSeconds(29)));
 
         // Another template has its own quota, and a suppressed message is logged again after its interval.
-        Assert.True(warnings.IsWorthALine("gated {0}", "gated n1", start, out _));
-        Assert.True(warnings.IsWorthALine("format {0}", "format 0", start.AddSeconds(31), out var leftOut));
-        Assert.Equal(10_000 - RemoteWarnings.MaxTexts + 1, leftOut);
+        Assert.True(warnings.ShouldLog("gated {0}", "gated n1", start, out _));
+        Assert.True(warnings.ShouldLog("format {0}", "format 0", start.AddSeconds(31), out var suppressed));
+        Assert.Equal(10_000 - RemoteWarnings.MaxMessagesPerTemplate + 1, suppressed);
 
-        bool Write(string text, DateTime now) => warnings.IsWorthALine("format {0}", text, now, out _);
+        bool Write(string text, DateTime now) => warnings.ShouldLog("format {0}", text, now, out _);
     }
 
     [Fact]
-    public void As_JSON_a_line_has_the_template_and_its_values()
+    public void JSON_line_contains_the_message_template_and_its_values()
     {
         var log = new Error(
             new InvalidOperationException("a\nb"),
             "[akka://raft/user/raft-kv/node#1]",
             typeof(LineLoggerTests),
-            new Said("{Server} leads term {Term}", "n1", 7));
-        using var line = System.Text.Json.JsonDocument.Parse(JsonLine.Of(log, "n1"));
+            new SemanticMessage("{Server} leads term {Term}", "n1", 7));
+        using var line = System.Text.Json.JsonDocument.Parse(JsonLine.Format(log, "n1"));
         Assert.Equal(
             ("error", "/user/raft-kv/node", "n1 leads term 7", "{Server} leads term {Term}", "7"),
             (Text("level"), Text("source"), Text("message"), Text("template"),
@@ -102,7 +102,7 @@ public sealed class LineLoggerTests
         string? Text(string name) => line.RootElement.GetProperty(name).GetString();
     }
 
-    private sealed class Said(string format, params object[] values) : LogMessage(SemanticLogMessageFormatter.Instance, format)
+    private sealed class SemanticMessage(string format, params object[] values) : LogMessage(SemanticLogMessageFormatter.Instance, format)
     {
         public override IEnumerable<object> Parameters() => values;
 

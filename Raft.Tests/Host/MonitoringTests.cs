@@ -13,12 +13,12 @@ namespace Raft.Tests.Host;
 /// This class must not run in parallel with others. When any web application in the process stops, OpenTelemetry 1.21 drops
 /// the HTTP metrics of all the others (opentelemetry-dotnet, issue 6412). A real host has only one web application.
 /// </remarks>
-[Collection(Alone.Name)]
+[Collection(NonParallelTests.Name)]
 [Trait("Category", LongTest.Category)]
 public sealed partial class MonitoringTests
 {
     [Fact]
-    public async Task Each_query_of_the_alerts_and_the_dashboard_is_for_series_and_labels_that_exist()
+    public async Task Alerts_and_dashboard_query_only_exported_series_and_labels()
     {
         using var telemetry = new HostTelemetry("n1");
         var builder = WebApplication.CreateSlimBuilder();
@@ -27,32 +27,32 @@ public sealed partial class MonitoringTests
         telemetry.Map(application);
         await application.StartAsync();
         var server = MetricNamesTests.MeasureEverything("monitoring");
-        string shown;
+        string exported;
         try
         {
             using var client = new HttpClient { BaseAddress = new Uri(application.Urls.Single()) };
 
             // The first request is itself measured, and appears once the exporter collects again.
-            using var patience = new CancellationTokenSource(TimeSpan.FromSeconds(20));
+            using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(20));
             do
             {
-                shown = await client.GetStringAsync("/metrics", patience.Token);
+                exported = await client.GetStringAsync("/metrics", timeout.Token);
             }
-            while (!shown.Contains("http_server_request_duration_seconds", StringComparison.Ordinal));
+            while (!exported.Contains("http_server_request_duration_seconds", StringComparison.Ordinal));
         }
         finally
         {
             server.End();
         }
 
-        var series = Series().Matches(shown).Select(static match => match.Value).ToHashSet();
-        var labels = Labels().Matches(shown).Select(static match => match.Groups[1].Value).Append("instance").ToHashSet();
+        var series = Series().Matches(exported).Select(static match => match.Value).ToHashSet();
+        var labels = Labels().Matches(exported).Select(static match => match.Groups[1].Value).Append("instance").ToHashSet();
         foreach (var file in new[] { "deploy/monitoring/alerts.yml", "deploy/monitoring/dashboard.json" })
         {
             var text = string.Join('\n', RepositoryFiles.Lines(file));
-            var asked = Series().Matches(text).Select(static match => match.Value).Distinct().ToArray();
-            Assert.NotEmpty(asked);
-            Assert.Empty(asked.Except(series));
+            var queried = Series().Matches(text).Select(static match => match.Value).Distinct().ToArray();
+            Assert.NotEmpty(queried);
+            Assert.Empty(queried.Except(series));
             Assert.Empty(Groupings().Matches(text).SelectMany(static match => match.Groups[1].Value.Split(", ")).Except(labels));
             Assert.Empty(Labels().Matches(text).Select(static match => match.Groups[1].Value).Except(labels));
         }

@@ -22,7 +22,7 @@ public sealed class OriginCheckTests
     [InlineData("Raft.Example.Com")]
     [InlineData("raft-0.raft.svc.cluster.local:80")]
     [InlineData("")]
-    public void A_name_of_this_server_may_change_something(string host) => Assert.Null(Refusal("POST", host));
+    public void Mutating_request_for_an_IP_address_localhost_or_a_listed_host_is_allowed(string host) => Assert.Null(Refusal("POST", host));
 
     [Theory]
     [InlineData("evil.example")]
@@ -38,7 +38,7 @@ public sealed class OriginCheckTests
     [InlineData("[::1")]
     [InlineData("[::1]evil.example")]
     [InlineData("[::1]:8080,evil.example")]
-    public void Another_name_may_neither_change_nor_read(string host)
+    public void Reads_and_writes_for_an_unlisted_host_are_rejected(string host)
     {
         Assert.Contains("host.http.allowed-hosts", Refusal("POST", host), StringComparison.Ordinal);
         Assert.Contains("host.http.allowed-hosts", Refusal("GET", host), StringComparison.Ordinal);
@@ -50,8 +50,8 @@ public sealed class OriginCheckTests
     [InlineData("POST", "/health/live", false)]
     [InlineData("GET", "/health/live/", false)]
     [InlineData("GET", "/kv/../health/live", false)]
-    public void Health_is_answered_under_any_name(string method, string path, bool passes) =>
-        Assert.Equal(passes, Check.Refusal(new RequestSource(method, path, "balancer.example", null, null)) is null);
+    public void Only_exact_health_probes_are_allowed_for_any_host(string method, string path, bool isAllowed) =>
+        Assert.Equal(isAllowed, Check.GetRejection(new RequestSource(method, path, "balancer.example", null, null)) is null);
 
     [Theory]
     [InlineData("https://evil.example")]
@@ -63,7 +63,7 @@ public sealed class OriginCheckTests
     [InlineData("http://localhost:8080")]
     [InlineData("http://127.0.0.1:8080.evil.example")]
     [InlineData("http://127.0.0.1:8080, https://evil.example")]
-    public void A_foreign_page_changes_nothing(string origin)
+    public void Foreign_origin_is_rejected_for_mutating_methods_but_not_for_GET(string origin)
     {
         Assert.All(
             ["POST", "PUT", "DELETE", "PATCH", "OPTIONS"],
@@ -75,11 +75,11 @@ public sealed class OriginCheckTests
     [InlineData("http://127.0.0.1:8080", "127.0.0.1:8080")]
     [InlineData("https://raft.example.com", "raft.example.com")]
     [InlineData("http://N1:8080", "n1:8080")]
-    public void A_page_of_this_server_may_change_something(string origin, string host) =>
+    public void Same_origin_mutating_request_is_allowed(string origin, string host) =>
         Assert.Null(Refusal("PUT", host, origin, "same-origin"));
 
     [Fact]
-    public void Without_a_host_name_no_page_is_the_servers_own() => Assert.NotNull(Refusal("PUT", string.Empty, "http://"));
+    public void Origin_never_matches_an_empty_Host_header() => Assert.NotNull(Refusal("PUT", string.Empty, "http://"));
 
     [Theory]
     [InlineData("cross-site", false)]
@@ -88,9 +88,9 @@ public sealed class OriginCheckTests
     [InlineData("none, cross-site", false)]
     [InlineData("same-origin", true)]
     [InlineData("none", true)]
-    public void The_browsers_word_on_the_origin_counts(string site, bool passes)
+    public void SecFetchSite_header_decides_whether_a_mutating_request_is_allowed(string site, bool isAllowed)
     {
-        Assert.Equal(passes, Refusal("DELETE", "localhost:8080", null, site) is null);
+        Assert.Equal(isAllowed, Refusal("DELETE", "localhost:8080", null, site) is null);
         Assert.Null(Refusal("HEAD", "localhost:8080", null, site));
     }
 
@@ -105,8 +105,8 @@ public sealed class OriginCheckTests
     [InlineData("https://example.com", false)]
     [InlineData("10.0.0.1", false)]
     [InlineData("", false)]
-    public void Only_names_can_be_listed(string text, bool isName) => Assert.Equal(isName, NamePattern.IsName(text));
+    public void Allowed_hosts_must_be_DNS_names_with_an_optional_wildcard_prefix(string text, bool isName) => Assert.Equal(isName, HostNamePattern.IsValid(text));
 
     private static string? Refusal(string method, string host, string? origin = null, string? site = null) =>
-        Check.Refusal(new RequestSource(method, "/members/n2/demote", host, origin, site));
+        Check.GetRejection(new RequestSource(method, "/members/n2/demote", host, origin, site));
 }

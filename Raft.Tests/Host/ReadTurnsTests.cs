@@ -4,42 +4,42 @@ using Raft.Host.Http;
 namespace Raft.Tests.Host;
 
 /// <summary>Tests the limit on concurrent reads sent to the node.</summary>
-public sealed class ReadTurnsTests
+public sealed class ReadConcurrencyLimiterTests
 {
-    private static readonly Deadline Long = Deadline.After(TimeSpan.FromSeconds(30));
+    private static readonly Deadline LongDeadline = Deadline.After(TimeSpan.FromSeconds(30));
 
-    private readonly ReadTurns _turns = new();
+    private readonly ReadConcurrencyLimiter _limiter = new();
 
     [Fact]
-    public async Task Turns_are_taken_and_returned()
+    public async Task Read_beyond_the_limit_waits_for_a_permit_or_fails_with_503_at_its_deadline()
     {
-        var taken = new List<ReadTurns.Turn>();
-        for (var i = 0; i < ReadTurns.Count; i++)
+        var permits = new List<ReadConcurrencyLimiter.Permit>();
+        for (var i = 0; i < ReadConcurrencyLimiter.MaxConcurrentReads; i++)
         {
-            taken.Add(await TakeAsync(Long));
+            permits.Add(await AcquireAsync(LongDeadline));
         }
 
         var refused = await Assert.ThrowsAsync<RequestRefusedException>(
-            async () => await TakeAsync(Deadline.After(TimeSpan.Zero)));
+            async () => await AcquireAsync(Deadline.After(TimeSpan.Zero)));
         Assert.Equal(503, refused.Status);
 
-        var next = TakeAsync(Long).AsTask();
+        var next = AcquireAsync(LongDeadline).AsTask();
         Assert.False(next.IsCompleted);
-        taken[0].Dispose();
+        permits[0].Dispose();
         (await next).Dispose();
     }
 
     [Fact]
-    public async Task Reads_that_wait_for_a_leader_keep_no_others_out()
+    public async Task Linearizable_reads_at_their_limit_do_not_block_stale_reads()
     {
-        for (var i = 0; i < ReadTurns.Count; i++)
+        for (var i = 0; i < ReadConcurrencyLimiter.MaxConcurrentReads; i++)
         {
-            await TakeAsync(Long);
+            await AcquireAsync(LongDeadline);
         }
 
-        using var other = await _turns.WaitAsync(ReadConsistency.Stale, Deadline.After(TimeSpan.Zero), CancellationToken.None);
+        using var other = await _limiter.WaitAsync(ReadConsistency.Stale, Deadline.After(TimeSpan.Zero), CancellationToken.None);
     }
 
-    private ValueTask<ReadTurns.Turn> TakeAsync(Deadline deadline) =>
-        _turns.WaitAsync(ReadConsistency.Linearizable, deadline, CancellationToken.None);
+    private ValueTask<ReadConcurrencyLimiter.Permit> AcquireAsync(Deadline deadline) =>
+        _limiter.WaitAsync(ReadConsistency.Linearizable, deadline, CancellationToken.None);
 }

@@ -4,82 +4,82 @@ using Raft.Host.Http;
 namespace Raft.Tests.Host;
 
 /// <summary>Tests the per-client quota, which prevents one client from using all sessions.</summary>
-public sealed class SessionSharesTests
+public sealed class SessionQuotaTests
 {
     private static readonly TimeSpan Lifetime = TimeSpan.FromMinutes(10);
     private static readonly IPAddress Client = IPAddress.Parse("10.0.0.1");
     private static readonly IPAddress Other = IPAddress.Parse("10.0.0.2");
 
-    private readonly HandClock _clock = new();
-    private readonly SessionShares _shares;
+    private readonly ManualTimeProvider _clock = new();
+    private readonly SessionQuota _quota;
 
-    public SessionSharesTests() => _shares = new SessionShares(2, Lifetime, _clock);
+    public SessionQuotaTests() => _quota = new SessionQuota(2, Lifetime, _clock);
 
     [Fact]
-    public void A_client_has_its_share_and_others_have_theirs()
+    public void Each_client_has_a_separate_quota()
     {
-        Begin(Client, 1);
-        Begin(Client, 2);
-        Assert.Null(_shares.Take(Client));
-        Begin(Other, 3);
+        OpenSession(Client, 1);
+        OpenSession(Client, 2);
+        Assert.Null(_quota.TryReserve(Client));
+        OpenSession(Other, 3);
     }
 
     [Fact]
-    public void A_session_that_ended_or_did_not_begin_counts_no_more()
+    public void Closed_session_or_failed_registration_no_longer_counts_toward_the_quota()
     {
-        Begin(Client, 1);
-        _shares.GiveBack(_shares.Take(Client)!);
-        Begin(Client, 2);
-        Assert.Null(_shares.Take(Client));
-        _shares.Ended(1);
-        _shares.Ended(1);
-        _shares.Ended(77);
-        Begin(Client, 3);
-        Assert.Null(_shares.Take(Client));
+        OpenSession(Client, 1);
+        _quota.Cancel(_quota.TryReserve(Client)!);
+        OpenSession(Client, 2);
+        Assert.Null(_quota.TryReserve(Client));
+        _quota.OnClosed(1);
+        _quota.OnClosed(1);
+        _quota.OnClosed(77);
+        OpenSession(Client, 3);
+        Assert.Null(_quota.TryReserve(Client));
     }
 
     [Fact]
-    public void A_session_counts_until_it_was_not_used_for_its_life()
+    public void Session_counts_toward_the_quota_until_it_has_been_idle_for_its_lifetime()
     {
-        Begin(Client, 1);
-        Begin(Client, 2);
-        _clock.Pass(Lifetime);
-        _shares.Used(2);
-        Assert.Null(_shares.Take(Client));
-        _clock.Pass(TimeSpan.FromSeconds(1));
-        Begin(Client, 3);
-        Assert.Null(_shares.Take(Client));
+        OpenSession(Client, 1);
+        OpenSession(Client, 2);
+        _clock.Advance(Lifetime);
+        _quota.OnUsed(2);
+        Assert.Null(_quota.TryReserve(Client));
+        _clock.Advance(TimeSpan.FromSeconds(1));
+        OpenSession(Client, 3);
+        Assert.Null(_quota.TryReserve(Client));
     }
 
     [Fact]
-    public void A_session_that_may_have_begun_counts_as_long()
+    public void Registration_with_an_unknown_outcome_counts_for_a_full_session_lifetime()
     {
-        Assert.NotNull(_shares.Take(Client));
-        Assert.NotNull(_shares.Take(Client));
-        Assert.Null(_shares.Take(Client));
-        _clock.Pass(Lifetime + TimeSpan.FromSeconds(1));
-        Assert.NotNull(_shares.Take(Client));
+        Assert.NotNull(_quota.TryReserve(Client));
+        Assert.NotNull(_quota.TryReserve(Client));
+        Assert.Null(_quota.TryReserve(Client));
+        _clock.Advance(Lifetime + TimeSpan.FromSeconds(1));
+        Assert.NotNull(_quota.TryReserve(Client));
     }
 
     [Fact]
-    public void A_client_is_an_address_or_a_network_of_64_bits()
+    public void Client_is_identified_by_its_IPv4_address_or_its_64_bit_IPv6_prefix()
     {
-        Assert.Equal(SessionShares.ClientOf(Client), SessionShares.ClientOf(Client.MapToIPv6()));
-        Assert.NotEqual(SessionShares.ClientOf(Client), SessionShares.ClientOf(Other));
+        Assert.Equal(SessionQuota.ClientOf(Client), SessionQuota.ClientOf(Client.MapToIPv6()));
+        Assert.NotEqual(SessionQuota.ClientOf(Client), SessionQuota.ClientOf(Other));
         Assert.Equal(ClientOf("2001:db8:1:2::1"), ClientOf("2001:db8:1:2:ffff::9"));
         Assert.NotEqual(ClientOf("2001:db8:1:2::1"), ClientOf("2001:db8:1:3::1"));
     }
 
-    private static string ClientOf(string address) => SessionShares.ClientOf(IPAddress.Parse(address));
+    private static string ClientOf(string address) => SessionQuota.ClientOf(IPAddress.Parse(address));
 
-    private void Begin(IPAddress client, long session)
+    private void OpenSession(IPAddress client, long session)
     {
-        var share = _shares.Take(client);
-        Assert.NotNull(share);
-        _shares.Began(share, session);
+        var reservation = _quota.TryReserve(client);
+        Assert.NotNull(reservation);
+        _quota.OnRegistered(reservation, session);
     }
 
-    private sealed class HandClock : TimeProvider
+    private sealed class ManualTimeProvider : TimeProvider
     {
         private long _now;
 
@@ -87,6 +87,6 @@ public sealed class SessionSharesTests
 
         public override long GetTimestamp() => _now;
 
-        public void Pass(TimeSpan time) => _now += time.Ticks;
+        public void Advance(TimeSpan time) => _now += time.Ticks;
     }
 }

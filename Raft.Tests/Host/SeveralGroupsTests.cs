@@ -12,7 +12,7 @@ namespace Raft.Tests.Host;
 /// <summary>Tests the configuration, HTTP API and command line of a host that serves several groups.</summary>
 public sealed class SeveralGroupsTests
 {
-    private const string Two = """
+    private const string TwoGroups = """
         raft {
           server-id = n1
           group = kv
@@ -25,7 +25,7 @@ public sealed class SeveralGroupsTests
         """;
 
     [Fact]
-    public async Task Each_group_has_keys_of_its_own_and_the_first_one_the_short_paths()
+    public async Task Each_group_has_its_own_keys_and_the_default_group_serves_unprefixed_paths()
     {
         await using var host = await StartAsync();
         await PutAsync(host, "/kv/a%2Fb", "short");
@@ -43,9 +43,9 @@ public sealed class SeveralGroupsTests
     }
 
     [Fact]
-    public void A_host_takes_all_groups_of_its_configuration()
+    public void Host_loads_every_configured_group_with_its_own_settings()
     {
-        var node = NodeConfiguration.Create(ConfigurationFactory.ParseString(Two).WithFallback(NodeConfiguration.Defaults()));
+        var node = NodeConfiguration.Create(ConfigurationFactory.ParseString(TwoGroups).WithFallback(NodeConfiguration.Defaults()));
 
         Assert.Equal(["kv", "locks"], node.Groups.Select(static group => group.Group));
         Assert.Equal([1000, 300], node.Groups.Select(static group => group.HeartbeatTimeout.TotalMilliseconds));
@@ -55,18 +55,18 @@ public sealed class SeveralGroupsTests
     }
 
     [Fact]
-    public void A_host_must_know_which_group_has_the_short_paths()
+    public void Default_group_must_be_one_of_the_configured_groups()
     {
-        var config = ConfigurationFactory.ParseString("raft.group = ledger").WithFallback(ConfigurationFactory.ParseString(Two));
-        var wrong = Assert.Throws<RaftConfigurationException>(
+        var config = ConfigurationFactory.ParseString("raft.group = ledger").WithFallback(ConfigurationFactory.ParseString(TwoGroups));
+        var exception = Assert.Throws<RaftConfigurationException>(
             () => NodeConfiguration.Create(config.WithFallback(NodeConfiguration.Defaults())));
-        Assert.StartsWith("raft.group = 'ledger': is not listed in raft.groups (kv, locks)", wrong.Message, StringComparison.Ordinal);
+        Assert.StartsWith("raft.group = 'ledger': is not listed in raft.groups (kv, locks)", exception.Message, StringComparison.Ordinal);
     }
 
     [Theory]
     [InlineData("http://h:80/groups/locks", "http://h:80/groups/locks/members/n2")]
     [InlineData("http://h:80", "http://h:80/members/n2")]
-    public void The_url_of_a_command_may_name_a_group(string url, string request)
+    public void Url_option_may_include_a_group_prefix(string url, string request)
     {
         var options = new ServerOptions(new Dictionary<string, string>());
         var parsed = new System.CommandLine.Command("member") { options.Urls }.Parse(["--url", url]);
@@ -74,32 +74,32 @@ public sealed class SeveralGroupsTests
     }
 
     [Fact]
-    public void A_command_for_a_stopped_server_means_the_main_group_with_its_own_settings()
+    public void Offline_command_uses_the_settings_of_the_default_group()
     {
         var config = ConfigurationFactory.ParseString("""
             raft { group = locks, groups { locks { server-id = n7, storage.directory = "/nowhere" } } }
-            """).WithFallback(ConfigurationFactory.ParseString(Two)).WithFallback(NodeConfiguration.Defaults());
+            """).WithFallback(ConfigurationFactory.ParseString(TwoGroups)).WithFallback(NodeConfiguration.Defaults());
         var missing = Assert.Throws<RaftConfigurationException>(() => StoppedServerCommand.OpenReadOnly(config));
         Assert.StartsWith(
             "raft.storage.directory = '/nowhere': server n7 of group locks has no journal",
             missing.Message, StringComparison.Ordinal);
     }
 
-    private static Task<HttpFrontFixture> StartAsync() => HttpFrontFixture.StartAsync(
-        HttpFrontFixture.StateMachineAlone(),
+    private static Task<HttpApiFixture> StartAsync() => HttpApiFixture.StartAsync(
+        HttpApiFixture.UnreplicatedHandler(),
         static settings => settings,
         others: static system =>
         [
             new ServedGroup(
                 "locks",
-                system.ActorOf(Props.Create(() => new FakeRaft(HttpFrontFixture.StateMachineAlone())), "raft-locks"),
+                system.ActorOf(Props.Create(() => new FakeRaft(HttpApiFixture.UnreplicatedHandler())), "raft-locks"),
                 new ChangeFeed(1 << 20)),
         ]);
 
-    private static async Task PutAsync(HttpFrontFixture host, string path, string value)
+    private static async Task PutAsync(HttpApiFixture host, string path, string value)
     {
         using var content = new StringContent(value);
-        using var answer = await host.Client.PutAsync(path, content);
-        answer.EnsureSuccessStatusCode();
+        using var response = await host.Client.PutAsync(path, content);
+        response.EnsureSuccessStatusCode();
     }
 }

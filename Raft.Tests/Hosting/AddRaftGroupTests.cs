@@ -17,28 +17,28 @@ namespace Raft.Tests.Hosting;
 /// <summary>Tests groups in an application that has no actor system of its own.</summary>
 public sealed class AddRaftGroupTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(1);
 
     [Fact]
-    public async Task A_client_reaches_each_group_over_TLS_with_the_types_that_derive_from_the_listed_one()
+    public async Task Client_sends_subtypes_of_a_registered_type_to_each_group_over_TLS()
     {
         using var directory = new TemporaryDirectory();
         using var authority = new Certificates("authority");
         var port = HostGroup.FreePorts(1)[0];
-        string[] both =
+        string[] shared =
         [
             $"Servers:n1=127.0.0.1:{port}", $"Tls:Password={Certificates.Password}",
             $"Tls:Authority={authority.WriteAuthority(directory["authority.pem"])}",
         ];
-        using var server = Build([.. both, Certificate("server"), "ServerId=n1", $"Storage:Directory={directory.Path}"]);
-        using var client = Build([.. both, Certificate("client"), "ClientOnly=true", "Address=127.0.0.1:0", "Group=south"]);
+        using var server = Build([.. shared, Certificate("server"), "ServerId=n1", $"Storage:Directory={directory.Path}"]);
+        using var client = Build([.. shared, Certificate("client"), "ClientOnly=true", "Address=127.0.0.1:0", "Group=south"]);
         await server.StartAsync();
         await client.StartAsync();
 
         var north = client.Services.GetRequiredKeyedService<IRaftGroup<object, string>>("north");
         var unnamed = client.Services.GetRequiredService<IRaftGroup<Greeting, string>>();
-        Assert.Equal("north: Hello { To = you }", await north.ApplyAsync(new Hello("you"), Patience));
-        Assert.Equal("south: Hello { To = me }", await unnamed.ApplyAsync(new Hello("me"), Patience));
+        Assert.Equal("north: Hello { To = you }", await north.ApplyAsync(new Hello("you"), Timeout));
+        Assert.Equal("south: Hello { To = me }", await unnamed.ApplyAsync(new Hello("me"), Timeout));
         Assert.True((await Assert.ThrowsAsync<RaftRequestException>(() => north.ApplyAsync(new Unlisted(1)))).IsPermanent);
         Assert.Throws<InvalidOperationException>(server.Services.GetRequiredService<RaftClient>);
         foreach (var host in new[] { client, server })
@@ -55,9 +55,9 @@ public sealed class AddRaftGroupTests
     }
 
     [Fact]
-    public async Task The_hosts_log_gets_a_repeated_warning_of_remoting_once()
+    public async Task Repeated_remoting_warning_is_written_to_the_host_log_once()
     {
-        using var log = new AwaitedLog("cannot reach", Patience);
+        using var log = new AwaitedLog("cannot reach", Timeout);
         using var loggers = new LoggerFactory([log]);
         using var system = ActorSystem.Create(
             "logging", PreparedServers.SetupOf("akka.loglevel = WARNING", new Akka.Hosting.Logging.LoggerFactorySetup(loggers)));
@@ -72,7 +72,7 @@ public sealed class AddRaftGroupTests
     }
 
     [Fact]
-    public async Task A_port_that_is_taken_stops_the_start_with_one_line()
+    public async Task Port_in_use_fails_startup_with_an_error_that_names_the_settings()
     {
         using var directory = new TemporaryDirectory();
         using var other = new TcpListener(IPAddress.Loopback, 0);

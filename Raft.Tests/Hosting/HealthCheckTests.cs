@@ -12,7 +12,7 @@ namespace Raft.Tests.Hosting;
 public sealed class HealthCheckTests
 {
     [Fact]
-    public async Task A_server_without_a_quorum_is_alive_and_not_ready_and_one_that_was_stopped_is_dead()
+    public async Task Server_without_a_quorum_is_live_but_not_ready_and_a_stopped_server_is_not_live()
     {
         using var directory = new TemporaryDirectory();
         var builder = Microsoft.Extensions.Hosting.Host.CreateApplicationBuilder();
@@ -35,14 +35,14 @@ public sealed class HealthCheckTests
         await host.StartAsync();
         var checks = host.Services.GetRequiredService<HealthCheckService>();
 
-        var alone = await checks.CheckHealthAsync(static check => check.Name.StartsWith("raft-", StringComparison.Ordinal));
+        var withoutQuorum = await checks.CheckHealthAsync(static check => check.Name.StartsWith("raft-", StringComparison.Ordinal));
 
         Assert.Equal(
             [
                 ("disk", HealthStatus.Degraded), ("integrity", HealthStatus.Healthy), ("live", HealthStatus.Healthy),
                 ("ready", HealthStatus.Unhealthy), ("replication", HealthStatus.Healthy), ("snapshots", HealthStatus.Healthy),
             ],
-            alone.Entries.Select(static entry => (entry.Key["raft-counter-".Length..], entry.Value.Status)).Order());
+            withoutQuorum.Entries.Select(static entry => (entry.Key["raft-counter-".Length..], entry.Value.Status)).Order());
 
         var server = host.Services.GetRequiredService<RaftRuntime>().GetServer("counter");
         await server.GracefulStop(TimeSpan.FromSeconds(20));

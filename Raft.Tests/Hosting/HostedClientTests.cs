@@ -20,7 +20,7 @@ public sealed class HostedClientTests
         """;
 
     [Fact]
-    public async Task A_worker_outside_the_group_reaches_it_through_the_injected_actor()
+    public async Task Client_only_host_reaches_the_group_through_the_injected_actor_and_IRaftGroup()
     {
         using var directory = new TemporaryDirectory();
         using var server = Build(

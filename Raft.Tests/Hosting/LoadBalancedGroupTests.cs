@@ -112,13 +112,13 @@ public sealed class LoadBalancedGroupTests(LoadBalancedGroupTests.Deployment dep
 
     [Fact]
     [Trait("Category", LongTest.Category)]
-    public async Task Server_that_was_removed_while_down_reports_that_it_is_no_member()
+    public async Task Server_that_was_removed_while_down_reports_that_it_is_not_a_member()
     {
         await deployment.StopAsync(2);
-        await RepeatAsync("member", "remove", "n2");
+        await RetryAsync("member", "remove", "n2");
 
         // Only the leader that removed a server tries to notify it.
-        await RepeatAsync("transfer");
+        await RetryAsync("transfer");
         await deployment.StartAsync(2);
         await deployment.AwaitReadyAsync();
 
@@ -128,10 +128,10 @@ public sealed class LoadBalancedGroupTests(LoadBalancedGroupTests.Deployment dep
             $"{ready["reason"]}".Contains("was removed", StringComparison.Ordinal));
         await deployment.AwaitAsync(2, "counter", "dashboard", static dashboard => (bool?)dashboard["wasRemoved"] == true);
 
-        async Task RepeatAsync(params string[] words)
+        async Task RetryAsync(params string[] arguments)
         {
             using var timeout = new CancellationTokenSource(Timeout);
-            while (await HostCommands.RunAsync([.. words, "--url", deployment.UrlOf(0, "counter")]) is (not 0, _, var error)
+            while (await HostCommands.RunAsync([.. arguments, "--url", deployment.UrlOf(0, "counter")]) is (not 0, _, var error)
                 && !error.Contains("n2 is not a member", StringComparison.Ordinal))
             {
                 Assert.False(timeout.IsCancellationRequested, error);
@@ -142,16 +142,16 @@ public sealed class LoadBalancedGroupTests(LoadBalancedGroupTests.Deployment dep
 
     public void Dispose() => _directory.Dispose();
 
-    private Task<(int Code, string Output, string Error)> RunAsync(string group, params string[] words) =>
-        HostCommands.RunAsync([.. words, "--url", $"{deployment.ProxyUrl}/raft/groups/{group}"]);
+    private Task<(int Code, string Output, string Error)> RunAsync(string group, params string[] arguments) =>
+        HostCommands.RunAsync([.. arguments, "--url", $"{deployment.ProxyUrl}/raft/groups/{group}"]);
 
     /// <summary>Repeats a command, which fails while a server that another test has restarted is catching up.</summary>
-    private async Task<string> RunUntilSuccessAsync(string group, params string[] words)
+    private async Task<string> RunUntilSuccessAsync(string group, params string[] arguments)
     {
         using var timeout = new CancellationTokenSource(Timeout);
         while (true)
         {
-            var (code, output, error) = await RunAsync(group, words);
+            var (code, output, error) = await RunAsync(group, arguments);
             if (code == 0)
             {
                 return output;

@@ -14,11 +14,11 @@ namespace Raft.Tests.Hosting;
 /// <summary>
 /// Tests three applications over real sockets, each with too many groups to give every group dedicated threads.
 /// </summary>
-[Collection(ProcessGroup.OperatingLane)]
+[Collection(ProcessGroup.OperationsCollection)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class ManyGroupsTests(ITestOutputHelper output) : IAsyncLifetime, IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(2);
     private static readonly string[] Groups = [.. Enumerable.Range(1, 20).Select(static number => $"g{number}")];
 
     private readonly TemporaryDirectory _directory = new();
@@ -26,21 +26,21 @@ public sealed class ManyGroupsTests(ITestOutputHelper output) : IAsyncLifetime, 
     private readonly List<WebApplication> _applications = [];
 
     [Fact]
-    public async Task Quiet_groups_rest_and_their_members_are_changed_by_one_command_that_may_be_repeated()
+    public async Task Idle_groups_quiesce_and_one_idempotent_command_changes_the_members_of_all()
     {
         // Without coalesced heartbeats, quiescence would expire within half a second and the group would stay awake for two
         // seconds.
-        await AwaitAllAsync(_applications, static status => status.IsResting, inARow: 15);
+        await AwaitAllAsync(_applications, static status => status.IsQuiescent, consecutivePolls: 15);
 
         var client = _applications[1].Services.GetRequiredKeyedService<RaftClient>(Groups[^1]);
-        await client.ApplyAsync(new Note("wakes"), Patience);
+        await client.ApplyAsync(new Note("wakes"), Timeout);
 
         // One group already has the change, as it would after an interrupted command.
-        await RepeatAsync($"{Url}/groups/g7", "remove", "n3");
-        var removed = await RepeatAsync(Url, "remove", "n3", "--all-groups");
+        await RetryAsync($"{Url}/groups/g7", "remove", "n3");
+        var removed = await RetryAsync(Url, "remove", "n3", "--all-groups");
         Assert.Contains("g7: wasNoMember\n", removed, StringComparison.Ordinal);
         Assert.Equal(Groups, removed.Split('\n').Take(Groups.Length).Select(static line => line.Split(':')[0]));
-        Assert.Contains("check its id", await RepeatAsync(Url, "remove", "nl", "--all-groups"), StringComparison.Ordinal);
+        Assert.Contains("check its id", await RetryAsync(Url, "remove", "nl", "--all-groups"), StringComparison.Ordinal);
         await AwaitAllAsync(_applications[..2], static status => status.Configuration.Servers.Length == 2);
 
         var (code, text, error) = await HostCommands.RunAsync(["member", "promote", "n3", "--all-groups", "--url", Url]);
@@ -48,9 +48,9 @@ public sealed class ManyGroupsTests(ITestOutputHelper output) : IAsyncLifetime, 
         Assert.Contains("g20: notDone: server n3 is not a member", text, StringComparison.Ordinal);
 
         string[] add = ["add", "n3", $"127.0.0.1:{_ports[2]}", "--all-groups", "--json"];
-        await RepeatAsync($"{Url}/groups/g3", add);
-        Assert.Contains("\"g20\"", await RepeatAsync(Url, add), StringComparison.Ordinal);
-        await AwaitAllAsync(_applications, static status => status is { Configuration.Voters.Length: 3, IsResting: true });
+        await RetryAsync($"{Url}/groups/g3", add);
+        Assert.Contains("\"g20\"", await RetryAsync(Url, add), StringComparison.Ordinal);
+        await AwaitAllAsync(_applications, static status => status is { Configuration.Voters.Length: 3, IsQuiescent: true });
     }
 
     private string Url => $"http://127.0.0.1:{_ports[3]}/raft";
@@ -88,15 +88,15 @@ public sealed class ManyGroupsTests(ITestOutputHelper output) : IAsyncLifetime, 
     /// <summary>
     /// Waits until a condition holds on every server of every group for a number of consecutive polls, 100 ms apart.
     /// </summary>
-    private static async Task AwaitAllAsync(List<WebApplication> applications, Func<RaftStatus, bool> holds, int inARow = 1)
+    private static async Task AwaitAllAsync(List<WebApplication> applications, Func<RaftStatus, bool> condition, int consecutivePolls = 1)
     {
-        using var patience = new CancellationTokenSource(Patience);
+        using var timeout = new CancellationTokenSource(Timeout);
         var servers = applications.SelectMany(static one => one.Services.GetRequiredService<RaftRuntime>().Servers).ToList();
-        for (var held = 0; held < inARow; await Task.Delay(100))
+        for (var held = 0; held < consecutivePolls; await Task.Delay(100))
         {
-            var all = await Task.WhenAll(servers.Select(static server => server.Actor.Ask<object>(new GetStatus(), Patience)));
-            var other = Array.Find(all, answer => answer is not RaftStatus status || !holds(status));
-            Assert.False(other is not null && patience.IsCancellationRequested, other?.ToString());
+            var all = await Task.WhenAll(servers.Select(static server => server.Actor.Ask<object>(new GetStatus(), Timeout)));
+            var other = Array.Find(all, response => response is not RaftStatus status || !condition(status));
+            Assert.False(other is not null && timeout.IsCancellationRequested, other?.ToString());
             held = other is null ? held + 1 : 0;
         }
     }
@@ -105,7 +105,7 @@ public sealed class ManyGroupsTests(ITestOutputHelper output) : IAsyncLifetime, 
     /// Retries a member command until it succeeds, as an operator would on a busy machine where a group may be electing a
     /// leader.
     /// </summary>
-    private async Task<string> RepeatAsync(string url, params string[] arguments)
+    private async Task<string> RetryAsync(string url, params string[] arguments)
     {
         for (var attempt = 1; ; attempt++)
         {

@@ -27,7 +27,7 @@ namespace Raft.Tests.Hosting;
 public sealed class MapRaftTests(MapRaftTests.Shop shop) : IClassFixture<MapRaftTests.Shop>
 {
     [Fact]
-    public async Task Without_policies_every_route_is_closed_but_the_probes_and_the_empty_page()
+    public async Task Without_policies_only_health_probes_and_static_dashboard_files_are_accessible()
     {
         var routes = shop.App.Services.GetRequiredService<EndpointDataSource>().Endpoints.OfType<RouteEndpoint>()
             .Where(static route => route.RoutePattern.RawText!.StartsWith("/closed", StringComparison.Ordinal));
@@ -59,12 +59,12 @@ public sealed class MapRaftTests(MapRaftTests.Shop shop) : IClassFixture<MapRaft
     [InlineData("POST", "leader?x", 401, 403, 403, 403, 400)]
     [InlineData("GET", "snapshots/latest?x", 401, 403, 403, 403, 400)]
     [InlineData("GET", "settings", 401, 403, 403, 403, 200)]
-    public async Task Each_policy_grants_its_rights_and_those_below(string method, string path, params int[] expected)
+    public async Task Each_policy_grants_its_own_role_and_all_lower_roles(string method, string path, params int[] expected)
     {
         string?[] users = [null, "customer", "reader", "writer", "operator"];
-        var answers = await Task.WhenAll(users.Select(user => shop.SendAsync(user, method, $"/raft/{path}")));
+        var responses = await Task.WhenAll(users.Select(user => shop.SendAsync(user, method, $"/raft/{path}")));
 
-        Assert.Equal(expected, answers.Select(static answer => answer.Status));
+        Assert.Equal(expected, responses.Select(static response => response.Status));
     }
 
     [Theory]
@@ -72,19 +72,19 @@ public sealed class MapRaftTests(MapRaftTests.Shop shop) : IClassFixture<MapRaft
     [InlineData("Origin", "null", 403)]
     [InlineData("Sec-Fetch-Site", "same-site", 403)]
     [InlineData("Sec-Fetch-Site", "same-origin", 400)]
-    public async Task A_foreign_page_cannot_use_an_operators_cookie(string header, string value, int expected) =>
+    public async Task Cross_site_request_with_an_operator_cookie_is_forbidden(string header, string value, int expected) =>
         Assert.Equal(expected, (await shop.SendAsync("operator", "POST", "/raft/leader?x", (header, value))).Status);
 
     [Fact]
-    public async Task A_probe_tells_no_stranger_what_a_state_machine_has_thrown()
+    public async Task Readiness_probe_hides_state_machine_exceptions_from_unauthorized_users()
     {
         const string Probe = "/raft/groups/fragile/health/ready";
-        using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(1));
+        using var timeout = new CancellationTokenSource(TimeSpan.FromMinutes(1));
         shop.App.Services.GetRequiredKeyedService<RaftClient>("fragile").Actor
             .Tell(new ClientRequest(new Apply("a secret"), TimeSpan.FromMinutes(1)), ActorRefs.NoSender);
         while (!(await shop.SendAsync("reader", "GET", Probe)).Text.Contains("a secret", StringComparison.Ordinal))
         {
-            await Task.Delay(100, patience.Token);
+            await Task.Delay(100, timeout.Token);
         }
 
         Assert.DoesNotContain("a secret", (await shop.SendAsync(null, "GET", Probe)).Text, StringComparison.Ordinal);
@@ -92,7 +92,7 @@ public sealed class MapRaftTests(MapRaftTests.Shop shop) : IClassFixture<MapRaft
     }
 
     [Fact]
-    public async Task The_page_gets_its_slash_and_sends_strangers_to_the_login()
+    public async Task Dashboard_redirects_to_a_trailing_slash_and_sends_anonymous_users_to_the_login()
     {
         Assert.Equal((302, "./raft/?group=a"), await shop.SendAsync(null, "GET", "/base/raft?group=a"));
         Assert.Equal(
@@ -121,7 +121,7 @@ public sealed class MapRaftTests(MapRaftTests.Shop shop) : IClassFixture<MapRaft
     [InlineData("c/d", "/raft/groups/locks/locks/c%2Fd")]
     [InlineData("e%2Ff", "/RAFT/locks/e%252Ff")]
     [InlineData("locks//g/", "/raft/locks/locks//g/")]
-    public async Task A_lock_over_HTTP_is_the_applications_lock_of_that_name(string name, string path)
+    public async Task Lock_path_over_HTTP_refers_to_the_application_lock_of_the_same_name(string name, string path)
     {
         var locks = shop.App.Services.GetRequiredService<CoordinationClient>();
         await using var held = await locks.AcquireAsync(name, TimeSpan.FromMinutes(1));
@@ -130,7 +130,7 @@ public sealed class MapRaftTests(MapRaftTests.Shop shop) : IClassFixture<MapRaft
     }
 
     [Fact]
-    public async Task Partitioned_locks_over_HTTP_exclude_those_of_the_client()
+    public async Task Partitioned_locks_are_mutually_exclusive_between_HTTP_and_the_client()
     {
         using var partitioned = new Shop(lockPartitions: 4);
         await partitioned.InitializeAsync();
@@ -147,11 +147,11 @@ public sealed class MapRaftTests(MapRaftTests.Shop shop) : IClassFixture<MapRaft
     }
 
     [Fact]
-    public async Task Another_state_machine_gets_no_command_of_a_lock() =>
+    public async Task Lock_request_to_a_group_without_locks_returns_404() =>
         Assert.Equal(404, (await shop.SendAsync("operator", "POST", "/raft/groups/counter/locks/a")).Status);
 
     [Fact]
-    public async Task The_tool_does_not_take_a_login_page_for_a_success()
+    public async Task Command_line_does_not_treat_a_login_page_as_success()
     {
         var (code, output, error) = await HostCommands.RunAsync("member", "demote", "n1", "--url", $"{shop.Url}/elsewhere");
 
@@ -160,7 +160,7 @@ public sealed class MapRaftTests(MapRaftTests.Shop shop) : IClassFixture<MapRaft
     }
 
     [Fact]
-    public void A_misspelt_policy_stops_the_start() => Assert.StartsWith(
+    public void MapRaft_throws_for_an_unknown_policy() => Assert.StartsWith(
         "MapRaft(operate: \"oprator\")",
         Assert.Throws<InvalidOperationException>(() => shop.App.MapRaft(operate: "oprator")).Message,
         StringComparison.Ordinal);
@@ -242,18 +242,18 @@ public sealed class MapRaftTests(MapRaftTests.Shop shop) : IClassFixture<MapRaft
 
             using var request = new HttpRequestMessage(new HttpMethod(method), Url + path);
             Array.ForEach(headers, header => request.Headers.Add(header.Name, header.Value));
-            using var answer = await browser.SendAsync(request);
-            return ((int)answer.StatusCode, answer.Headers.Location?.OriginalString ?? await answer.Content.ReadAsStringAsync());
+            using var response = await browser.SendAsync(request);
+            return ((int)response.StatusCode, response.Headers.Location?.OriginalString ?? await response.Content.ReadAsStringAsync());
         }
 
         /// <summary>Sends a GET request, retrying on 503 and 504.</summary>
         public async Task<JsonNode> ReadAsync(string path)
         {
-            using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(1));
+            using var timeout = new CancellationTokenSource(TimeSpan.FromMinutes(1));
             while (true)
             {
                 var (status, text) = await SendAsync("reader", "GET", path);
-                if (status is not (503 or 504) || patience.IsCancellationRequested)
+                if (status is not (503 or 504) || timeout.IsCancellationRequested)
                 {
                     Assert.True(status == 200, $"{path}: {status} {text}");
                     return JsonNode.Parse(text)!;

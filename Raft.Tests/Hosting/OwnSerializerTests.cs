@@ -8,34 +8,34 @@ namespace Raft.Tests.Hosting;
 /// <summary>
 /// Tests that serialization settings that would prevent a group from ever electing a leader are rejected at startup.
 /// </summary>
-public sealed class OwnSerializerTests
+public sealed class SerializerConflictTests
 {
-    private const string Silent = "akka { loglevel = OFF, stdout-loglevel = OFF }";
+    private const string NoLogging = "akka { loglevel = OFF, stdout-loglevel = OFF }";
     private static readonly string Foreign = typeof(ForeignSerializer).AssemblyQualifiedName!;
 
     [Fact]
-    public Task Messages_of_one_process_must_not_be_serialized() =>
-        RefusedAsync("akka.actor.serialize-messages = on", "akka.actor.serialize-messages = 'on'");
+    public Task Akka_serialize_messages_setting_is_rejected() =>
+        AssertRejectedAsync("akka.actor.serialize-messages = on", "akka.actor.serialize-messages = 'on'");
 
     [Fact]
-    public Task A_serializer_with_the_librarys_name_is_refused() =>
-        RefusedAsync($"akka.actor.serializers.raft = \"{Foreign}\"", $"raft = '{typeof(ForeignSerializer)}'");
+    public Task Serializer_with_the_reserved_name_is_rejected() =>
+        AssertRejectedAsync($"akka.actor.serializers.raft = \"{Foreign}\"", $"raft = '{typeof(ForeignSerializer)}'");
 
     [Fact]
-    public Task A_serializer_with_the_librarys_number_is_refused() =>
-        RefusedAsync($"akka.actor.serializers.zz-foreign = \"{Foreign}\"", "Identifier 21057");
+    public Task Serializer_with_the_reserved_identifier_is_rejected() =>
+        AssertRejectedAsync($"akka.actor.serializers.zz-foreign = \"{Foreign}\"", "Identifier 21057");
 
     [Fact]
-    public async Task A_serializer_with_another_name_and_number_is_accepted()
+    public async Task Actor_system_without_a_conflicting_serializer_is_accepted()
     {
-        using var system = ActorSystem.Create("own", ConfigurationFactory.ParseString(Silent));
+        using var system = ActorSystem.Create("own", ConfigurationFactory.ParseString(NoLogging));
         Assert.NotNull(RaftExtension.Get(system));
         await system.Terminate();
     }
 
-    private static async Task RefusedAsync(string setting, string named)
+    private static async Task AssertRejectedAsync(string setting, string named)
     {
-        using var system = ActorSystem.Create("foreign", ConfigurationFactory.ParseString($"{Silent}\n{setting}"));
+        using var system = ActorSystem.Create("foreign", ConfigurationFactory.ParseString($"{NoLogging}\n{setting}"));
         var refusal = Assert.Throws<RaftConfigurationException>(() => RaftExtension.Get(system));
         Assert.Contains(named, refusal.Message, StringComparison.Ordinal);
         await system.Terminate();

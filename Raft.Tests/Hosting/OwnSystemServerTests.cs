@@ -14,7 +14,7 @@ namespace Raft.Tests.Hosting;
 public sealed class OwnSystemServerTests
 {
     [Fact]
-    public async Task A_server_whose_settings_are_refused_leaves_its_port_and_its_files_free()
+    public async Task Server_with_invalid_settings_releases_its_port_and_files()
     {
         using var directory = new TemporaryDirectory();
         var port = HostGroup.FreePorts(1)[0];
@@ -48,7 +48,7 @@ public sealed class OwnSystemServerTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task A_server_listens_at_its_address_in_the_list_of_servers(bool hasOwnSystem)
+    public async Task Server_listens_on_its_address_from_the_server_list(bool hasOwnSystem)
     {
         using var directory = new TemporaryDirectory();
         var address = $"akka.tcp://ledger@127.0.0.1:{HostGroup.FreePorts(1)[0]}";
@@ -87,7 +87,7 @@ public sealed class OwnSystemServerTests
     }
 
     [Fact]
-    public async Task A_server_that_has_no_address_anywhere_is_refused()
+    public async Task Server_without_a_configured_address_fails_to_start()
     {
         var builder = new HostApplicationBuilder();
         builder.Services.AddRaft(static raft => AddGroup(raft).AddHocon("raft.server-id = n4"));

@@ -21,7 +21,7 @@ public sealed class OwnSystemTests
     [InlineData(false)]
     [InlineData(true)]
     [Trait("Category", LongTest.Category)]
-    public async Task A_system_with_the_librarys_defaults_outlives_a_peer_that_fails_the_handshake(bool hasServer)
+    public async Task Application_actor_system_survives_a_peer_that_fails_the_TLS_handshake(bool hasServer)
     {
         using var directory = new TemporaryDirectory();
         using var authority = new Certificates("an authority");

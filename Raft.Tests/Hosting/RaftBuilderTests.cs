@@ -25,7 +25,7 @@ public sealed class RaftBuilderTests : IDisposable
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(1);
     private static readonly byte[] One = BitConverter.GetBytes(1);
 
-    private static readonly Dictionary<string, Action<RaftBuilder>> Refused = new()
+    private static readonly Dictionary<string, Action<RaftBuilder>> InvalidCombinations = new()
     {
         ["has nothing to run"] = static _ => { },
         ["AddPersistence does not combine with UseApplicationActorSystem"] =
@@ -53,7 +53,7 @@ public sealed class RaftBuilderTests : IDisposable
 
     private readonly TemporaryDirectory _directory = new();
 
-    public static TheoryData<string> Refusals => [.. Refused.Keys];
+    public static TheoryData<string> Refusals => [.. InvalidCombinations.Keys];
 
     public void Dispose() => _directory.Dispose();
 
@@ -123,12 +123,12 @@ public sealed class RaftBuilderTests : IDisposable
 
     [Theory]
     [MemberData(nameof(Refusals))]
-    public async Task Combination_that_cannot_work_stops_the_start(string expected)
+    public async Task Unsupported_feature_combination_fails_startup(string expected)
     {
         var refusal = await Assert.ThrowsAsync<RaftConfigurationException>(async () =>
         {
             using var host = Build(
-                Refused[expected], Environments.Production,
+                InvalidCombinations[expected], Environments.Production,
                 "ServerId=n1", $"Servers:n1=127.0.0.1:{HostGroup.FreePorts(1)[0]}", $"Storage:Directory={_directory.Path}");
             await host.StartAsync();
         });
@@ -137,7 +137,7 @@ public sealed class RaftBuilderTests : IDisposable
     }
 
     [Fact]
-    public void Name_that_is_taken_is_refused_at_once()
+    public void Conflicting_group_or_dictionary_is_rejected_when_it_is_added()
     {
         var raft = new RaftBuilder(services: null).AddGroup("stock", static () => new Counter()).AddDictionary<int, int>("d");
 
@@ -191,7 +191,7 @@ public sealed class RaftBuilderTests : IDisposable
     [InlineData("raft.server-id = n1", false, "Pass it to the Raft builder's AddHocon")]
     [InlineData("raft.storage.directory = elsewhere", false, "sets raft.storage.directory")]
     [InlineData("akka.loglevel = OFF", true, "The host starts Raft twice")]
-    public async Task Second_source_of_servers_stops_the_start(string hocon, bool callsWithRaft, string expected)
+    public async Task Raft_configured_in_two_places_fails_startup(string hocon, bool callsWithRaft, string expected)
     {
         var builder = new HostApplicationBuilder();
         builder.Services.AddRaft(static raft => raft.UseTemporaryServer().AddLocks()).AddAkka("app", (akka, provider) =>
@@ -240,9 +240,9 @@ public sealed class RaftBuilderTests : IDisposable
     [Fact]
     public async Task Akka_lease_has_one_holder_among_actor_systems_without_remoting()
     {
-        string[] both = [$"Servers:n1=127.0.0.1:{HostGroup.FreePorts(1)[0]}", $"Storage:Directory={_directory.Path}"];
-        using var server = Build(AddLease, Environments.Production, [.. both, "ServerId=n1"]);
-        using var client = Build(AddLease, Environments.Production, [.. both, "ClientOnly=true", "Address=127.0.0.1:0"]);
+        string[] shared = [$"Servers:n1=127.0.0.1:{HostGroup.FreePorts(1)[0]}", $"Storage:Directory={_directory.Path}"];
+        using var server = Build(AddLease, Environments.Production, [.. shared, "ServerId=n1"]);
+        using var client = Build(AddLease, Environments.Production, [.. shared, "ClientOnly=true", "Address=127.0.0.1:0"]);
         await server.StartAsync();
         await client.StartAsync();
 

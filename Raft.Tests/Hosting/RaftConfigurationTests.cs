@@ -14,7 +14,7 @@ namespace Raft.Tests.Hosting;
 public sealed class RaftConfigurationTests
 {
     [Fact]
-    public void Each_setting_of_reference_conf_has_a_key()
+    public void Every_reference_conf_setting_has_an_IConfiguration_key()
     {
         var all = Leaves("raft", RuntimeSettings.Reference.WithFallback(RaftSettings.DefaultConfig()).GetValue("raft")).ToArray();
         var config = Read([.. all.Select(static one => $"{one.Path[5..].Replace("-", "").Replace('.', ':')}={one.Text}")]);
@@ -29,7 +29,7 @@ public sealed class RaftConfigurationTests
     }
 
     [Fact]
-    public void The_JSON_and_the_HOCON_of_the_page_say_the_same()
+    public void Documented_JSON_and_HOCON_examples_are_equivalent()
     {
         using var json = new MemoryStream(System.Text.Encoding.UTF8.GetBytes(Block("json")));
         var config = Read(new ConfigurationBuilder().AddJsonStream(json).Build());
@@ -41,7 +41,7 @@ public sealed class RaftConfigurationTests
     }
 
     [Fact]
-    public void Values_are_written_as_elsewhere_in_dotnet()
+    public void Values_follow_dotnet_configuration_conventions()
     {
         var config = Read(
             "SERVERID=n1", "ElectionTimeout=00:00:01.5", "PreVote=False", "Storage:Journal=Segments",
@@ -58,12 +58,12 @@ public sealed class RaftConfigurationTests
     }
 
     [Fact]
-    public void Servers_in_one_value_replace_those_of_an_earlier_source() => Assert.Equal(
+    public void Server_list_in_a_single_value_replaces_individually_configured_servers() => Assert.Equal(
         ["x", "y"],
         RaftSettingsReader.ServersOf(Read("Servers:n1=a:1", "Servers=x@b:1, y@c:1")).Servers.Select(static one => one.Id.Value));
 
     [Fact]
-    public void A_server_that_listens_elsewhere_is_known_by_its_listed_address()
+    public void Server_with_a_separate_listen_address_advertises_its_listed_address()
     {
         var tcp = Read("ServerId=n2", "Servers=n1@a:1,n2@b:2", "Listen=0.0.0.0:3").GetConfig("akka.remote.dot-netty.tcp");
 
@@ -94,16 +94,16 @@ public sealed class RaftConfigurationTests
     [InlineData("Tls:Authority=authority.pem", "Raft:Tls:Certificate = '': set it to this process's .pfx file")]
     [InlineData("Hocon=raft.prevote = on", "In HOCON, raft.prevote is not a known setting; the closest match is raft.pre-vote")]
     [InlineData("ClientOnly=true", "Raft:Address: not set; set the address")]
-    public void A_wrong_setting_stops_the_start_and_names_its_path(string setting, string expected)
+    public void Invalid_setting_fails_startup_with_an_error_that_names_its_path(string setting, string expected)
     {
         using var services = new ServiceCollection().AddLogging()
             .AddSingleton<IConfiguration>(Of("ServerId=n1", "Servers:n1=127.0.0.1:0", setting))
             .AddRaft(static raft => raft.AddLocks("eu.locks"))
             .BuildServiceProvider();
 
-        var wrong = Assert.Throws<RaftConfigurationException>(services.GetRequiredService<RaftClient>);
+        var exception = Assert.Throws<RaftConfigurationException>(services.GetRequiredService<RaftClient>);
 
-        Assert.StartsWith(expected, wrong.Message, StringComparison.Ordinal);
+        Assert.StartsWith(expected, exception.Message, StringComparison.Ordinal);
     }
 
     internal static IConfigurationRoot Of(params string[] settings) =>

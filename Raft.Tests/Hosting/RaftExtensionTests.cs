@@ -14,7 +14,7 @@ namespace Raft.Tests.Hosting;
 /// </summary>
 public sealed class RaftExtensionTests : IAsyncLifetime, IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(20);
 
     private readonly TemporaryDirectory _directory = new();
     private readonly List<ActorSystem> _systems = [];
@@ -26,7 +26,7 @@ public sealed class RaftExtensionTests : IAsyncLifetime, IDisposable
     public void Dispose() => _directory.Dispose();
 
     [Fact]
-    public async Task Several_groups_live_in_one_actor_system_each_with_its_own_log()
+    public async Task Groups_in_one_actor_system_have_separate_logs()
     {
         var config = Config();
         var storage = RaftStorage.Open(RaftStorageSettings.Create(config), new ServerId("n1"), "ledger", "locks");
@@ -35,18 +35,18 @@ public sealed class RaftExtensionTests : IAsyncLifetime, IDisposable
             static group => group,
             group => RaftExtension.Get(system).Start(Settings(group), static () => new Sum()));
 
-        Assert.Equal(5L, await Done(groups["ledger"], new Apply(new Deposit("a", 5))));
-        Assert.Equal(7L, await Done(groups["locks"], new Apply(new Deposit("a", 7))));
-        Assert.Equal(6L, await Done(groups["ledger"], new Apply(new Deposit("a", 1))));
+        Assert.Equal(5L, await ApplyWithRetry(groups["ledger"], new Apply(new Deposit("a", 5))));
+        Assert.Equal(7L, await ApplyWithRetry(groups["locks"], new Apply(new Deposit("a", 7))));
+        Assert.Equal(6L, await ApplyWithRetry(groups["ledger"], new Apply(new Deposit("a", 1))));
         foreach (var (group, raft) in groups)
         {
-            Assert.Equal(group, (await raft.Ask<RaftStatus>(new GetStatus(), Patience)).Group);
+            Assert.Equal(group, (await raft.Ask<RaftStatus>(new GetStatus(), Timeout)).Group);
             Assert.NotEmpty(Directory.GetFiles(_directory[group, "n1"], "journal-*.seg"));
         }
     }
 
     [Fact]
-    public async Task A_client_in_another_process_sends_listed_types_and_is_told_of_the_others()
+    public async Task Remote_client_can_send_registered_types_and_gets_an_error_for_others()
     {
         var config = Config();
         var storage = RaftStorage.Open(RaftStorageSettings.Create(config), new ServerId("n1"), "ledger");
@@ -58,15 +58,15 @@ public sealed class RaftExtensionTests : IAsyncLifetime, IDisposable
         var raft = client.ActorSelection(
             new RootActorPath(((ExtendedActorSystem)server).Provider.DefaultAddress) / "user" / "raft-ledger");
 
-        Assert.Equal(5L, await Done(raft, new Apply(new Deposit("a", 5))));
-        Assert.Equal(5L, Assert.IsType<ReadResult>(await raft.Ask<object>(new Read(new Deposit("a", 0)), Patience)).Result);
-        var refusal = Assert.IsType<InvalidRequest>(await raft.Ask<object>(new Apply(new Unlisted("x")), Patience));
+        Assert.Equal(5L, await ApplyWithRetry(raft, new Apply(new Deposit("a", 5))));
+        Assert.Equal(5L, Assert.IsType<ReadResult>(await raft.Ask<object>(new Read(new Deposit("a", 0)), Timeout)).Result);
+        var refusal = Assert.IsType<InvalidRequest>(await raft.Ask<object>(new Apply(new Unlisted("x")), Timeout));
         Assert.Contains(nameof(Unlisted), refusal.Reason, StringComparison.Ordinal);
-        Assert.Equal(6L, await Done(raft, new Apply(new Deposit("a", 1))));
+        Assert.Equal(6L, await ApplyWithRetry(raft, new Apply(new Deposit("a", 1))));
     }
 
     [Fact]
-    public void A_log_in_memory_is_taken_only_when_it_is_asked_for()
+    public void In_memory_journal_must_be_configured_explicitly()
     {
         var system = ActorSystem.Create("memory", Config());
         _systems.Add(system);
@@ -85,7 +85,7 @@ public sealed class RaftExtensionTests : IAsyncLifetime, IDisposable
     /// Akka.Remote drops oversized messages without notifying the sender, so no leader could ever commit again.
     /// </summary>
     [Fact]
-    public void A_frame_that_is_smaller_than_a_command_is_refused()
+    public void Frame_size_below_the_maximum_command_size_is_rejected()
     {
         var system = ActorSystem.Create(
             "frames",
@@ -106,16 +106,16 @@ public sealed class RaftExtensionTests : IAsyncLifetime, IDisposable
     /// Applies a command, retrying until the single voter has become leader. Earlier attempts are guaranteed not to be
     /// applied.
     /// </summary>
-    private static async Task<object?> Done(ICanTell raft, IRaftRequest request)
+    private static async Task<object?> ApplyWithRetry(ICanTell raft, IRaftRequest request)
     {
-        var answer = await raft.Ask<object>(request, Patience);
-        for (var patience = Task.Delay(Patience); answer is Unavailable or NotLeader && !patience.IsCompleted;)
+        var response = await raft.Ask<object>(request, Timeout);
+        for (var timeout = Task.Delay(Timeout); response is Unavailable or NotLeader && !timeout.IsCompleted;)
         {
             await Task.Yield();
-            answer = await raft.Ask<object>(request, Patience);
+            response = await raft.Ask<object>(request, Timeout);
         }
 
-        return Assert.IsType<Applied>(answer).Result;
+        return Assert.IsType<Applied>(response).Result;
     }
 
     private ActorSystem Start(BootstrapSetup setup, RaftStorage storage)

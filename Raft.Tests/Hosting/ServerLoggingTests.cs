@@ -20,7 +20,7 @@ public sealed class ServerLoggingTests : IDisposable
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task A_server_in_a_host_without_a_logging_provider_logs_to_the_application(bool usesWithRaft)
+    public async Task Server_logs_to_the_application_Akka_logger_when_there_is_no_logging_provider(bool usesWithRaft)
     {
         var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(new());
         builder.Configuration.AddInMemoryCollection(

@@ -13,7 +13,7 @@ namespace Raft.Tests.Hosting;
 /// <summary>Tests two groups in one Akka.Hosting application, each resolved by name.</summary>
 public sealed class SeveralGroupsTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
 
     private static readonly Config Remoting = ConfigurationFactory.ParseString("""
         akka.actor.provider = remote
@@ -22,7 +22,7 @@ public sealed class SeveralGroupsTests
         """);
 
     [Fact]
-    public async Task Two_groups_with_settings_and_journals_of_their_own_are_injected_by_name()
+    public async Task Groups_with_separate_settings_and_journals_are_injected_by_name()
     {
         using var directory = new TemporaryDirectory();
         using var host = Build($$"""
@@ -35,8 +35,8 @@ public sealed class SeveralGroupsTests
             }
             """);
         await host.StartAsync();
-        await host.Services.GetRequiredService<Worker>().Done.WaitAsync(Patience);
-        Assert.Equal(4, await Group(host, "locks").ApplyAsync(BitConverter.GetBytes(4), Patience));
+        await host.Services.GetRequiredService<Worker>().Done.WaitAsync(Timeout);
+        Assert.Equal(4, await Group(host, "locks").ApplyAsync(BitConverter.GetBytes(4), Timeout));
         Assert.Equal(3, await Group(host, "ledger").ReadAsync<long>(ReadOnlyMemory<byte>.Empty));
         Assert.True(File.Exists(directory["slow", "ledger", "n1", "journal.db"]));
         Assert.True(Directory.Exists(directory["fast", "locks", "n1"]));
@@ -46,12 +46,12 @@ public sealed class SeveralGroupsTests
         Assert.Contains("group 'ledgr', only ledger, locks", missing.Message, StringComparison.Ordinal);
 
         var address = ((ExtendedActorSystem)host.Services.GetRequiredService<ActorSystem>()).Provider.DefaultAddress.ToString();
-        using var outside = Build($$"""raft { client-only = on, servers = [{ id = n1, address = "{{address}}" }] }""");
-        await outside.StartAsync();
-        await outside.Services.GetRequiredService<Worker>().Done.WaitAsync(Patience);
-        Assert.Equal(6, await Group(outside, "ledger").ReadAsync<long>(ReadOnlyMemory<byte>.Empty));
-        Assert.Equal(4, await Group(outside, "locks").ReadAsync<long>(ReadOnlyMemory<byte>.Empty));
-        await outside.StopAsync();
+        using var clientHost = Build($$"""raft { client-only = on, servers = [{ id = n1, address = "{{address}}" }] }""");
+        await clientHost.StartAsync();
+        await clientHost.Services.GetRequiredService<Worker>().Done.WaitAsync(Timeout);
+        Assert.Equal(6, await Group(clientHost, "ledger").ReadAsync<long>(ReadOnlyMemory<byte>.Empty));
+        Assert.Equal(4, await Group(clientHost, "locks").ReadAsync<long>(ReadOnlyMemory<byte>.Empty));
+        await clientHost.StopAsync();
         await host.StopAsync();
     }
 
@@ -80,7 +80,7 @@ public sealed class SeveralGroupsTests
 
         protected override async Task ExecuteAsync(CancellationToken stoppingToken)
         {
-            await ledger.ApplyAsync(BitConverter.GetBytes(3), Patience, stoppingToken);
+            await ledger.ApplyAsync(BitConverter.GetBytes(3), Timeout, stoppingToken);
             _done.SetResult();
         }
     }

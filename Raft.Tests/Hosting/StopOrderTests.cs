@@ -26,23 +26,23 @@ public sealed class StopOrderTests
     [InlineData(Order.RaftThenAkka, true)]
     [InlineData(Order.AkkaThenRaft, false)]
     [InlineData(Order.OwnSystem, false)]
-    public async Task The_group_is_there_until_all_services_have_stopped(Order order, bool atOnce)
+    public async Task Group_stays_available_until_all_hosted_services_have_stopped(Order order, bool stopsConcurrently)
     {
         using var directory = new TemporaryDirectory();
         var port = HostGroup.FreePorts(1)[0];
-        using (var host = Build(order, atOnce, directory.Path, port))
+        using (var host = Build(order, stopsConcurrently, directory.Path, port))
         {
             await host.StartAsync();
             Assert.NotNull(await host.Services.GetRequiredService<CoordinationClient>().AcquireAsync("left behind"));
             await host.StopAsync();
-            Assert.Equal(1, host.Services.GetRequiredService<LastWords>().Count);
+            Assert.Equal(1, host.Services.GetRequiredService<WriteOnStopService>().Count);
         }
 
         // In the application's actor system, the servers stop before the application's actors, so locks expire instead of
         // being released.
         if (order == Order.OwnSystem)
         {
-            using var next = Build(order, atOnce, directory.Path, port);
+            using var next = Build(order, stopsConcurrently, directory.Path, port);
             await next.StartAsync();
             Assert.NotNull(await next.Services.GetRequiredService<CoordinationClient>().AcquireAsync("left behind"));
             await next.StopAsync();
@@ -54,7 +54,7 @@ public sealed class StopOrderTests
     public async Task Host_that_is_disposed_without_a_stop_releases_its_storage()
     {
         using var directory = new TemporaryDirectory();
-        using (var host = Build(Order.OwnSystem, stopsAllAtOnce: false, directory.Path, HostGroup.FreePorts(1)[0]))
+        using (var host = Build(Order.OwnSystem, stopsConcurrently: false, directory.Path, HostGroup.FreePorts(1)[0]))
         {
             await host.StartAsync();
         }
@@ -68,7 +68,7 @@ public sealed class StopOrderTests
     {
         using var directory = new TemporaryDirectory();
         using var host = Build(
-            Order.OwnSystem, stopsAllAtOnce: false, directory.Path, HostGroup.FreePorts(1)[0],
+            Order.OwnSystem, stopsConcurrently: false, directory.Path, HostGroup.FreePorts(1)[0],
             "akka.coordinated-shutdown.phases.actor-system-terminate.timeout = 1ms");
         await host.StartAsync();
         var system = host.Services.GetRequiredService<RaftRuntime>().ActorSystem;
@@ -83,7 +83,7 @@ public sealed class StopOrderTests
         Assert.True(isTerminated);
     }
 
-    private static IHost Build(Order order, bool stopsAllAtOnce, string directory, int port, string hocon = "")
+    private static IHost Build(Order order, bool stopsConcurrently, string directory, int port, string hocon = "")
     {
         var config = ConfigurationFactory.ParseString($$"""
             raft {
@@ -98,9 +98,9 @@ public sealed class StopOrderTests
             """);
         var builder = new HostApplicationBuilder();
         builder.Services.Configure<Microsoft.Extensions.Hosting.HostOptions>(
-            options => options.ServicesStopConcurrently = stopsAllAtOnce);
-        builder.Services.AddSingleton<LastWords>();
-        builder.Services.AddHostedService(static provider => provider.GetRequiredService<LastWords>());
+            options => options.ServicesStopConcurrently = stopsConcurrently);
+        builder.Services.AddSingleton<WriteOnStopService>();
+        builder.Services.AddHostedService(static provider => provider.GetRequiredService<WriteOnStopService>());
         _ = order switch
         {
             Order.RaftThenAkka => AddAkka(AddRaft(builder.Services)),
@@ -116,7 +116,7 @@ public sealed class StopOrderTests
             services.AddAkka("raft", akka => akka.AddHocon(config, HoconAddMode.Prepend));
     }
 
-    private sealed class LastWords(CoordinationClient coordination) : IHostedService
+    private sealed class WriteOnStopService(CoordinationClient coordination) : IHostedService
     {
         public long Count { get; private set; }
 

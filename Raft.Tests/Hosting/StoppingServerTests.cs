@@ -13,7 +13,7 @@ namespace Raft.Tests.Hosting;
 public sealed class StoppingServerTests(ITestOutputHelper output) : IAsyncLifetime
 {
     private const int Size = 3;
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(20);
 
     // The time that an application may need for its own shutdown work.
     private static readonly TimeSpan Drain = TimeSpan.FromSeconds(4);
@@ -30,7 +30,7 @@ public sealed class StoppingServerTests(ITestOutputHelper output) : IAsyncLifeti
     /// </summary>
     [Fact]
     [Trait("Category", LongTest.Category)]
-    public async Task Clients_of_the_others_do_not_wait_for_a_leader_that_stops()
+    public async Task Clients_fail_over_promptly_when_the_leader_shuts_down_gracefully()
     {
         var ports = HostGroup.FreePorts(Size);
         for (var number = 1; number <= Size; number++)
@@ -45,7 +45,7 @@ public sealed class StoppingServerTests(ITestOutputHelper output) : IAsyncLifeti
         })).ToArray();
         foreach (var client in clients)
         {
-            await client.ApplyAsync("first"u8.ToArray(), Patience);
+            await client.ApplyAsync("first"u8.ToArray(), Timeout);
         }
 
         var leader = await LeaderAsync();
@@ -61,35 +61,35 @@ public sealed class StoppingServerTests(ITestOutputHelper output) : IAsyncLifeti
         await CoordinatedShutdown.Get(_systems[leader]).Run(CoordinatedShutdown.ClrExitReason.Instance);
         await Task.Delay(TimeSpan.FromMilliseconds(500));
         await end.CancelAsync();
-        foreach (var (longest, answers) in await Task.WhenAll(loads))
+        foreach (var (longest, responses) in await Task.WhenAll(loads))
         {
-            output.WriteLine($"{answers} responses, longest gap {longest.TotalMilliseconds:0} ms");
+            output.WriteLine($"{responses} responses, longest gap {longest.TotalMilliseconds:0} ms");
             Assert.True(longest < TimeSpan.FromMilliseconds(1500), $"a client waited for {longest}");
         }
     }
 
-    private static async Task<(TimeSpan Longest, int Answers)> LongestGapAsync(RaftClient client, CancellationToken end)
+    private static async Task<(TimeSpan Longest, int Responses)> LongestGapAsync(RaftClient client, CancellationToken end)
     {
-        var (longest, answers, last) = (TimeSpan.Zero, 0, Stopwatch.GetTimestamp());
+        var (longest, responses, last) = (TimeSpan.Zero, 0, Stopwatch.GetTimestamp());
         while (!end.IsCancellationRequested)
         {
-            await client.ApplyAsync("c"u8.ToArray(), Patience, CancellationToken.None);
-            answers++;
+            await client.ApplyAsync("c"u8.ToArray(), Timeout, CancellationToken.None);
+            responses++;
             longest = Stopwatch.GetElapsedTime(last) is var gap && gap > longest ? gap : longest;
             last = Stopwatch.GetTimestamp();
         }
 
-        return (longest, answers);
+        return (longest, responses);
     }
 
     private async Task<int> LeaderAsync()
     {
-        for (var deadline = DateTime.UtcNow + Patience; DateTime.UtcNow < deadline; await Task.Delay(20))
+        for (var deadline = DateTime.UtcNow + Timeout; DateTime.UtcNow < deadline; await Task.Delay(20))
         {
             for (var number = 0; number < Size; number++)
             {
                 var raft = _systems[number].ActorSelection("/user/raft-g");
-                if (await raft.Ask<object>(new VerifyLeader(), Patience) is LeaderVerified)
+                if (await raft.Ask<object>(new VerifyLeader(), Timeout) is LeaderVerified)
                 {
                     return number;
                 }

@@ -4,7 +4,7 @@ namespace Raft.Tests.Infrastructure;
 /// The collection of tests that read or modify process-wide state, and therefore do not run in parallel with any others.
 /// </summary>
 [CollectionDefinition(Name, DisableParallelization = true)]
-public sealed class Alone
+public sealed class NonParallelTests
 {
     public const string Name = "alone";
 }

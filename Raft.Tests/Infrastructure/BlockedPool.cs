@@ -24,7 +24,7 @@ internal sealed class BlockedPool : IDisposable
     }
 
     /// <summary>Waits for a duration without using the thread pool.</summary>
-    public void KeepFor(TimeSpan duration) => Assert.False(_ended.Wait(duration));
+    public void BlockFor(TimeSpan duration) => Assert.False(_ended.Wait(duration));
 
     public void Dispose()
     {

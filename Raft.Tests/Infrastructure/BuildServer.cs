@@ -5,6 +5,6 @@ namespace Raft.Tests.Infrastructure;
 /// </summary>
 internal static class BuildServer
 {
-    public static bool IsHere { get; } =
+    public static bool IsDetected { get; } =
         string.Equals(Environment.GetEnvironmentVariable("CI"), "true", StringComparison.OrdinalIgnoreCase);
 }

@@ -60,7 +60,7 @@ public sealed class ChildProcess : IDisposable
             return Partitions.PartitionKillTests.RunServer();
         }
 
-        if (arguments is not ["hold-storage", var provider, var place, var group, var server])
+        if (arguments is not ["hold-storage", var provider, var location, var group, var server])
         {
             Console.Error.WriteLine("This is a test assembly; run it with: dotnet test");
             return 2;
@@ -70,8 +70,8 @@ public sealed class ChildProcess : IDisposable
             new RaftStorageSettings
             {
                 Provider = Enum.Parse<StorageProvider>(provider),
-                Directory = place,
-                ConnectionString = place,
+                Directory = location,
+                ConnectionString = location,
             },
             new ServerId(server),
             group);
@@ -81,9 +81,9 @@ public sealed class ChildProcess : IDisposable
     }
 
     /// <summary>Starts a process that opens a server's storage, and returns once the storage is open.</summary>
-    public static ChildProcess HoldStorage(StorageProvider provider, string place, string group, string server)
+    public static ChildProcess HoldStorage(StorageProvider provider, string location, string group, string server)
     {
-        var child = Start("hold-storage", provider.ToString(), place, group, server);
+        var child = Start("hold-storage", provider.ToString(), location, group, server);
         if (child._process.StandardOutput.ReadLine() != "open")
         {
             var error = child._process.StandardError.ReadToEnd();

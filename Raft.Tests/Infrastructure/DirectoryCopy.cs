@@ -4,7 +4,7 @@ namespace Raft.Tests.Infrastructure;
 internal static class DirectoryCopy
 {
     /// <summary>Copies all files, preserving their last write times and overwriting existing ones.</summary>
-    public static void Make(string from, string to)
+    public static void Create(string from, string to)
     {
         foreach (var file in Directory.EnumerateFiles(from, "*", SearchOption.AllDirectories))
         {

@@ -51,10 +51,10 @@ public abstract class GroupTest : IDisposable
 
     protected TestServer this[int number] => _servers[Id(number).Value];
 
-    protected static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    protected static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
 
     /// <summary>Whether the transport authenticates the sender of each message, as mutual TLS does.</summary>
-    protected virtual bool ArePeersProven => false;
+    protected virtual bool ArePeersAuthenticated => false;
 
     public void Dispose()
     {
@@ -124,10 +124,10 @@ public abstract class GroupTest : IDisposable
             settings.ServerId.GetHashCode())
         {
             Changes = ChangesOf(settings.ServerId),
-            ArePeersProven = ArePeersProven,
+            ArePeersAuthenticated = ArePeersAuthenticated,
         };
         var supervisor = Sys.ActorOf(RaftSupervisor.Props(_time.Adapt(Customize(environment))));
-        Network.Attach(settings.ServerId, new NodeOf(supervisor, Sys));
+        Network.Attach(settings.ServerId, new CurrentNodeRef(supervisor, Sys));
         var server = new TestServer(settings, supervisor, applied, FaultyJournal.Control.Of(Sys, settings.ServerId.Value))
         {
             Snapshots = TestSnapshotStore.Control.Of(Sys, settings.ServerId.Value),
@@ -163,14 +163,14 @@ public abstract class GroupTest : IDisposable
         var seed = Sys.ActorOf(Props.Create(() => new JournalSeed(settings.PersistenceId, settings.Journal.Plugin)));
         await AskActor<JournalSeed.Done>(seed, events);
         Sys.Stop(seed);
-        await EndOf(seed);
+        await AwaitActorTerminated(seed);
     }
 
     /// <summary>
     /// Starts one server of an already bootstrapped group without starting its peers. Its journal contains the initial
     /// configuration entry.
     /// </summary>
-    protected async Task<TestServer> StartAlone(RaftSettings settings, int size)
+    protected async Task<TestServer> StartWithoutPeers(RaftSettings settings, int size)
     {
         await SeedJournal(NumberOf(settings.ServerId), 1, default, [LogBuilder.ConfigurationEntry(1, 1, ConfigurationOf(size))]);
         var server = StartServer(settings);
@@ -203,19 +203,19 @@ public abstract class GroupTest : IDisposable
     protected Task StopAsync(TestServer server)
     {
         Sys.Stop(server.Supervisor);
-        return GoneAsync(server);
+        return AwaitServerTerminated(server);
     }
 
     /// <summary>Waits until a server's supervisor and all of its child actors have terminated.</summary>
-    protected async Task GoneAsync(TestServer server)
+    protected async Task AwaitServerTerminated(TestServer server)
     {
-        await EndOf(server.Supervisor);
+        await AwaitActorTerminated(server.Supervisor);
         ImmutableInterlocked.Update(ref _servers, servers => servers.Remove(server.Id.Value));
-        server.SetGone();
+        server.SetTerminated();
     }
 
     /// <summary>Waits until an actor has terminated.</summary>
-    protected Task EndOf(IActorRef actor)
+    protected Task AwaitActorTerminated(IActorRef actor)
     {
         var probe = CreateTestProbe();
         probe.Watch(actor);
@@ -223,7 +223,7 @@ public abstract class GroupTest : IDisposable
     }
 
     protected Probe CreateTestProbe(string name = "probe") =>
-        new(_time, $"{name}-{Interlocked.Increment(ref _probes)}", Patience);
+        new(_time, $"{name}-{Interlocked.Increment(ref _probes)}", WaitTimeout);
 
     protected Task<T> AskActor<T>(ICanTell actor, object message)
     {
@@ -235,10 +235,10 @@ public abstract class GroupTest : IDisposable
     protected Task<T> Ask<T>(TestServer server, IRaftRequest request) => AskActor<T>(server.Supervisor, request);
 
     /// <summary>Sends all requests before waiting for any response.</summary>
-    protected async Task<T[]> AskAtOnce<T>(TestServer server, IEnumerable<IRaftRequest> requests)
+    protected async Task<T[]> AskConcurrently<T>(TestServer server, IEnumerable<IRaftRequest> requests)
     {
-        var inquiries = requests.Select(request => Send(server, string.Empty, request)).ToArray();
-        return [.. (await Task.WhenAll(inquiries.Select(AnswerTo))).Select(static answer => Assert.IsType<T>(answer))];
+        var trackedRequests = requests.Select(request => Send(server, string.Empty, request)).ToArray();
+        return [.. (await Task.WhenAll(trackedRequests.Select(ResponseTo))).Select(static response => Assert.IsType<T>(response))];
     }
 
     protected Task<RaftStatus> StatusOf(TestServer server) => Ask<RaftStatus>(server, new GetStatus());
@@ -247,11 +247,11 @@ public abstract class GroupTest : IDisposable
         Assert.IsType<Applied>(await Ask<object>(server, new Apply(Bytes(command))));
 
     /// <summary>Sends a command with Tell, from a dedicated sender that records every response.</summary>
-    protected Inquiry Send(TestServer server, string command, IRaftRequest? request = null)
+    protected TrackedRequest Send(TestServer server, string command, IRaftRequest? request = null)
     {
-        var inquiry = new Inquiry(Sys, server, command);
-        server.Supervisor.Tell(request ?? new Apply(Bytes(command)), inquiry);
-        return inquiry;
+        var tracked = new TrackedRequest(Sys, server, command);
+        server.Supervisor.Tell(request ?? new Apply(Bytes(command)), tracked);
+        return tracked;
     }
 
     /// <summary>Sends a message directly to a server's node, as a peer would.</summary>
@@ -261,10 +261,10 @@ public abstract class GroupTest : IDisposable
     protected TestLoad StartLoad(int writers = 4) => new(Sys, () => Servers, writers);
 
     /// <summary>Waits for the first response to a request, up to the test timeout.</summary>
-    protected Task<object> AnswerTo(Inquiry inquiry) => _time.Await(inquiry.Answer, Patience);
+    protected Task<object> ResponseTo(TrackedRequest tracked) => _time.Await(tracked.Response, WaitTimeout);
 
     /// <summary>Runs an action and waits until exactly the given number of new log lines of a level contain a text.</summary>
-    protected async Task Logs<TLevel>(int times, string text, Func<Task> action)
+    protected async Task ExpectLogLines<TLevel>(int times, string text, Func<Task> action)
         where TLevel : LogEvent
     {
         var log = CreateTestProbe();
@@ -282,7 +282,7 @@ public abstract class GroupTest : IDisposable
     /// Applies a marker command on all servers, asserts that they applied the same commands without duplicates, and returns
     /// those commands.
     /// </summary>
-    protected async Task<string[]> Settled()
+    protected async Task<string[]> AwaitConvergence()
     {
         var marker = string.Empty;
         await Eventually(async () =>
@@ -307,12 +307,12 @@ public abstract class GroupTest : IDisposable
     /// Checks the responses against the replicated state: acknowledged commands were applied once, commands reported as not
     /// done were not applied, and no request received two responses.
     /// </summary>
-    protected async Task EveryAnswerIsTrue(IReadOnlyCollection<Inquiry> inquiries)
+    protected async Task AssertResponsesMatchState(IReadOnlyCollection<TrackedRequest> trackedRequests)
     {
-        var applied = (await Settled()).ToHashSet();
-        Assert.DoesNotContain(inquiries, static inquiry => inquiry.Answers.Length > 1);
-        Assert.DoesNotContain(inquiries, inquiry => inquiry.Outcome == Outcome.Done && !applied.Contains(inquiry.Command));
-        Assert.DoesNotContain(inquiries, inquiry => inquiry.Outcome == Outcome.NotDone && applied.Contains(inquiry.Command));
+        var applied = (await AwaitConvergence()).ToHashSet();
+        Assert.DoesNotContain(trackedRequests, static tracked => tracked.Responses.Length > 1);
+        Assert.DoesNotContain(trackedRequests, tracked => tracked.Outcome == Outcome.Done && !applied.Contains(tracked.Command));
+        Assert.DoesNotContain(trackedRequests, tracked => tracked.Outcome == Outcome.NotDone && applied.Contains(tracked.Command));
     }
 
     /// <summary>Waits until a quorum confirms one of the given servers as leader, and returns that server.</summary>
@@ -341,10 +341,10 @@ public abstract class GroupTest : IDisposable
     /// Retries an assertion until it passes. Tests wait for conditions with a generous timeout, not for fixed delays.
     /// </summary>
     protected Task Eventually(Func<Task> assertion) =>
-        _time.Eventually(assertion, Patience, TimeSpan.FromMilliseconds(20));
+        _time.Eventually(assertion, WaitTimeout, TimeSpan.FromMilliseconds(20));
 
     /// <summary>Lets time elapse, to show that something does not happen during that time.</summary>
-    protected Task Pass(TimeSpan time)
+    protected Task ElapseTime(TimeSpan time)
     {
         var alarm = CreateTestProbe();
         Sys.Scheduler.ScheduleTellOnce(time, alarm, time, ActorRefs.NoSender);
@@ -352,7 +352,7 @@ public abstract class GroupTest : IDisposable
     }
 
     /// <summary>Waits until every server has applied exactly these commands, in this order.</summary>
-    protected Task EveryoneApplied(params string[] commands) => Eventually(() =>
+    protected Task AwaitAllApplied(params string[] commands) => Eventually(() =>
     {
         foreach (var server in _servers.Values)
         {
@@ -366,7 +366,7 @@ public abstract class GroupTest : IDisposable
         FaultyJournal.Control.PluginConfig($"n{number}") + TestSnapshotStore.Control.PluginConfig($"n{number}")));
 
     /// <summary>An actor reference that forwards to the current incarnation of a supervisor's node.</summary>
-    private sealed class NodeOf(IActorRef supervisor, ActorSystem system) : MinimalActorRef
+    private sealed class CurrentNodeRef(IActorRef supervisor, ActorSystem system) : MinimalActorRef
     {
         private readonly ActorSelection _node = system.ActorSelection(supervisor.Path / RaftSupervisor.NodeName);
 
@@ -382,12 +382,12 @@ public abstract class GroupTest : IDisposable
 public sealed class TestServer(
     RaftSettings settings, IActorRef supervisor, ConcurrentQueue<string> applied, FaultyJournal.Control journal)
 {
-    private readonly TaskCompletionSource _gone = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _termination = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     public ServerId Id => settings.ServerId;
 
     /// <summary>Completes when the server was killed or has shut down.</summary>
-    public Task Gone => _gone.Task;
+    public Task Termination => _termination.Task;
 
     public RaftSettings Settings => settings;
 
@@ -401,5 +401,5 @@ public sealed class TestServer(
     public ImmutableArray<string> Applied =>
         [.. applied.Select(static line => line[(line.IndexOf(':', StringComparison.Ordinal) + 1)..])];
 
-    internal void SetGone() => _gone.TrySetResult();
+    internal void SetTerminated() => _termination.TrySetResult();
 }

@@ -20,7 +20,7 @@ internal static class HostCommands
     /// <summary>
     /// Asserts that a command line fails with a usage error: one line with the reason and one that points to <c>--help</c>.
     /// </summary>
-    public static async Task RefusedAsync(params string[] arguments)
+    public static async Task AssertUsageErrorAsync(params string[] arguments)
     {
         var (code, output, error) = await RunAsync(arguments).WaitAsync(TimeSpan.FromMinutes(1));
         Assert.Equal((ExitCode.Usage, string.Empty), (code, output));

@@ -5,7 +5,7 @@ namespace Raft.Tests.Infrastructure;
 /// <summary>Writes events to a server's journal before the server starts, as a previous incarnation would have.</summary>
 internal sealed class JournalSeed : UntypedPersistentActor
 {
-    private int _left;
+    private int _remaining;
 
     public JournalSeed(string persistenceId, string journalPluginId)
     {
@@ -30,10 +30,10 @@ internal sealed class JournalSeed : UntypedPersistentActor
         }
 
         var sender = Sender;
-        _left = events.Length;
+        _remaining = events.Length;
         PersistAllAsync(events, _ =>
         {
-            if (--_left == 0)
+            if (--_remaining == 0)
             {
                 sender.Tell(Done.Instance);
             }

@@ -29,7 +29,7 @@ internal static class LogBuilder
 
     /// <summary>Creates consecutive entries with the given terms, starting at an index.</summary>
     public static ImmutableArray<LogEntry> Entries(long firstIndex, params long[] terms) =>
-        [.. terms.Select((term, place) => Entry(firstIndex + place, term))];
+        [.. terms.Select((term, offset) => Entry(firstIndex + offset, term))];
 
     public static void Append(this RaftLog log, ImmutableArray<LogEntry> entries)
     {

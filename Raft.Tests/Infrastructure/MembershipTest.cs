@@ -47,7 +47,7 @@ public abstract class MembershipTest(ITestOutputHelper output) : GroupTest(outpu
     /// Waits until the given servers (by default, all) have the same committed configuration with these members. A trailing
     /// question mark, as in "n4?", marks a nonvoter.
     /// </summary>
-    protected Task EveryoneKnows(string members, params TestServer[] servers) => Eventually(async () =>
+    protected Task AwaitCommittedMembers(string members, params TestServer[] servers) => Eventually(async () =>
     {
         foreach (var server in servers.Length == 0 ? [.. Servers] : servers)
         {
@@ -62,7 +62,7 @@ public abstract class MembershipTest(ITestOutputHelper output) : GroupTest(outpu
         }
     });
 
-    protected static string ReasonOf(object answer) => Assert.IsType<ConfigurationRefused>(answer).Reason;
+    protected static string ReasonOf(object response) => Assert.IsType<ConfigurationRefused>(response).Reason;
 
-    protected TestServer Other(params TestServer[] than) => Servers.First(server => !than.Contains(server));
+    protected TestServer Other(params TestServer[] excluded) => Servers.First(server => !excluded.Contains(server));
 }

@@ -53,21 +53,21 @@ public sealed class PostgresFixture : IDisposable
     private readonly Process? _process;
 
     public PostgresFixture()
-        : this(mayBeGiven: true)
+        : this(allowExternalServer: true)
     {
     }
 
-    /// <param name="mayBeGiven">Whether the external server in RAFT_TEST_POSTGRES may be used.</param>
-    internal PostgresFixture(bool mayBeGiven)
+    /// <param name="allowExternalServer">Whether the external server in RAFT_TEST_POSTGRES may be used.</param>
+    internal PostgresFixture(bool allowExternalServer)
     {
         if (ReasonToSkip is not null)
         {
             return;
         }
 
-        if (mayBeGiven && Environment.GetEnvironmentVariable("RAFT_TEST_POSTGRES") is { Length: > 0 } given)
+        if (allowExternalServer && Environment.GetEnvironmentVariable("RAFT_TEST_POSTGRES") is { Length: > 0 } external)
         {
-            ConnectionString = given;
+            ConnectionString = external;
             return;
         }
 
@@ -105,7 +105,7 @@ public sealed class PostgresFixture : IDisposable
     internal static string? ReasonToSkip { get; } =
         Environment.GetEnvironmentVariable("RAFT_TEST_SKIP_POSTGRES") == "1" ? "RAFT_TEST_SKIP_POSTGRES=1"
         : Environment.GetEnvironmentVariable("RAFT_TEST_POSTGRES") is { Length: > 0 } || Binaries() is not null ? null
-        : BuildServer.IsHere ? null
+        : BuildServer.IsDetected ? null
         : Missing;
 
     private static string Missing =>

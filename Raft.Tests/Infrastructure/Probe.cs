@@ -8,12 +8,12 @@ public sealed class Probe : MinimalActorRef
 {
     private readonly ConcurrentQueue<Envelope> _messages = new();
     private readonly ITestTime _time;
-    private readonly TimeSpan _patience;
+    private readonly TimeSpan _timeout;
     private TaskCompletionSource<bool>? _arrival;
 
-    internal Probe(ITestTime time, string name, TimeSpan patience)
+    internal Probe(ITestTime time, string name, TimeSpan timeout)
     {
-        (_time, _patience) = (time, patience);
+        (_time, _timeout) = (time, timeout);
         Path = Provider.RootPath / "probes" / name;
     }
 
@@ -30,22 +30,22 @@ public sealed class Probe : MinimalActorRef
     public void Reply(object message) => LastSender.Tell(message, this);
 
     /// <summary>Dequeues the next message and asserts its type.</summary>
-    public async Task<T> ExpectMsgAsync<T>() => Assert.IsAssignableFrom<T>(await Take(_patience));
+    public async Task<T> ExpectMsgAsync<T>() => Assert.IsAssignableFrom<T>(await DequeueAsync(_timeout));
 
     /// <summary>Dequeues messages until one matches the predicate, and returns it.</summary>
-    public async Task<T> FishForMessageAsync<T>(Func<T, bool> fits)
+    public async Task<T> FishForMessageAsync<T>(Func<T, bool> predicate)
     {
         var clock = _time.Sys.Scheduler;
-        var deadline = clock.MonotonicClock + _patience;
-        for (var left = _patience; left > TimeSpan.Zero; left = deadline - clock.MonotonicClock)
+        var deadline = clock.MonotonicClock + _timeout;
+        for (var left = _timeout; left > TimeSpan.Zero; left = deadline - clock.MonotonicClock)
         {
-            if (await Take(left) is T message && fits(message))
+            if (await DequeueAsync(left) is T message && predicate(message))
             {
                 return message;
             }
         }
 
-        throw new TimeoutException($"no matching {typeof(T).Name} arrived within {_patience}");
+        throw new TimeoutException($"no matching {typeof(T).Name} arrived within {_timeout}");
     }
 
     /// <summary>Subscribes the probe to an actor's <see cref="Terminated"/> message.</summary>
@@ -69,7 +69,7 @@ public sealed class Probe : MinimalActorRef
         Interlocked.Exchange(ref _arrival, null)?.SetResult(true);
     }
 
-    private async Task<object> Take(TimeSpan patience)
+    private async Task<object> DequeueAsync(TimeSpan timeout)
     {
         while (true)
         {
@@ -82,7 +82,7 @@ public sealed class Probe : MinimalActorRef
                 return envelope.Message;
             }
 
-            await _time.Await(arrival.Task, patience);
+            await _time.Await(arrival.Task, timeout);
         }
     }
 }

@@ -18,8 +18,8 @@ internal sealed class RealTime(string plugins, ITestOutputHelper output)
 
     public RaftEnvironment Adapt(RaftEnvironment environment) => environment with { HasGauges = true };
 
-    public Task<T> Await<T>(Task<T> task, TimeSpan patience) => task.WaitAsync(patience);
+    public Task<T> Await<T>(Task<T> task, TimeSpan timeout) => task.WaitAsync(timeout);
 
-    public Task Eventually(Func<Task> assertion, TimeSpan patience, TimeSpan interval) =>
-        AwaitAssertAsync(assertion, patience, interval);
+    public Task Eventually(Func<Task> assertion, TimeSpan timeout, TimeSpan interval) =>
+        AwaitAssertAsync(assertion, timeout, interval);
 }

@@ -29,18 +29,18 @@ public abstract class ScenarioTest(ITestOutputHelper output) : GroupTest(output)
     private protected static ImmutableArray<LogEntry> LogOf(Configuration configuration, params long[] terms) =>
     [
         LogBuilder.ConfigurationEntry(1, terms[0], configuration),
-        .. terms.Skip(1).Select(static (term, place) => LogBuilder.Entry(place + 2, term, $"{place + 2}/{term}")),
+        .. terms.Skip(1).Select(static (term, offset) => LogBuilder.Entry(offset + 2, term, $"{offset + 2}/{term}")),
     ];
 
     /// <summary>Returns settings with which a server never starts an election.</summary>
-    protected static RaftSettings Patient(RaftSettings settings) =>
+    protected static RaftSettings WithoutElections(RaftSettings settings) =>
         settings with { HeartbeatTimeout = Never, ElectionTimeout = Never };
 
     /// <summary>
     /// Returns settings with which a server starts an election soon but never times out as candidate or leader, so only the
     /// test's probes drive the scenario.
     /// </summary>
-    protected static RaftSettings Steadfast(RaftSettings settings) => settings with
+    protected static RaftSettings WithoutStepDown(RaftSettings settings) => settings with
     {
         ElectionTimeout = Never,
         LeaderLeaseTimeout = Never,
@@ -52,11 +52,11 @@ public abstract class ScenarioTest(ITestOutputHelper output) : GroupTest(output)
     /// Drops vote requests from all servers but one, and drops non-empty AppendEntries messages that fail the optional
     /// filter.
     /// </summary>
-    private protected void OnlyCandidate(int number, Func<AppendEntries, bool>? arrives = null) =>
+    private protected void OnlyCandidate(int number, Func<AppendEntries, bool>? isDelivered = null) =>
         Network.Drop(message => message switch
         {
             RequestPreVote or RequestVote => message.Header.From != Id(number),
-            AppendEntries { Entries.IsEmpty: false } append => arrives?.Invoke(append) == false,
+            AppendEntries { Entries.IsEmpty: false } append => isDelivered?.Invoke(append) == false,
             _ => false,
         });
 
@@ -71,7 +71,7 @@ public abstract class ScenarioTest(ITestOutputHelper output) : GroupTest(output)
     }
 
     /// <summary>Waits until the durable logs of these servers are equal, and returns the terms of their entries.</summary>
-    protected async Task<long[]> EqualLogs(params TestServer[] servers)
+    protected async Task<long[]> AwaitEqualLogs(params TestServer[] servers)
     {
         long[] terms = [];
         await Eventually(async () =>
@@ -101,25 +101,25 @@ public abstract class ScenarioTest(ITestOutputHelper output) : GroupTest(output)
         Network.ResolverOf(message.Header.From).Resolve(new Server(message.Header.To, string.Empty)).Tell(message, probe);
 
     /// <summary>Waits for the next matching message of a type, discarding all others.</summary>
-    protected static Task<T> Next<T>(Probe probe, Func<T, bool>? fits = null) =>
-        probe.FishForMessageAsync(fits ?? (static _ => true));
+    protected static Task<T> Next<T>(Probe probe, Func<T, bool>? predicate = null) =>
+        probe.FishForMessageAsync(predicate ?? (static _ => true));
 
     /// <summary>Responds to the last message that a probe received.</summary>
     private protected static void Grant(Probe probe, RequestPreVote request) =>
-        probe.Reply(new PreVoteResponse(HeaderBack(request), request.Header.Term, Granted: true));
+        probe.Reply(new PreVoteResponse(ResponseHeader(request), request.Header.Term, Granted: true));
 
     /// <inheritdoc cref="Grant(Probe, RequestPreVote)" />
     private protected static void Grant(Probe probe, RequestVote request) =>
-        probe.Reply(new VoteResponse(HeaderBack(request), Granted: true));
+        probe.Reply(new VoteResponse(ResponseHeader(request), Granted: true));
 
     /// <inheritdoc cref="Grant(Probe, RequestPreVote)" />
     private protected static void Accept(Probe probe, AppendEntries append) => probe.Reply(new AppendEntriesResponse(
-        HeaderBack(append), append.Sequence, true, append.PrevLogIndex + append.Entries.Length, 0, 0));
+        ResponseHeader(append), append.Sequence, true, append.PrevLogIndex + append.Entries.Length, 0, 0));
 
     /// <inheritdoc cref="Grant(Probe, RequestPreVote)" />
     private protected static void Reject(
         Probe probe, AppendEntries append, long lastLogIndex) => probe.Reply(new AppendEntriesResponse(
-        HeaderBack(append), append.Sequence, false, 0, ConflictTerm: 0, ConflictIndex: lastLogIndex + 1));
+        ResponseHeader(append), append.Sequence, false, 0, ConflictTerm: 0, ConflictIndex: lastLogIndex + 1));
 
     /// <summary>Elects a server with a probe's votes, and returns the first AppendEntries that the probe receives.</summary>
     private protected static async Task<AppendEntries> Elect(Probe voter)
@@ -129,7 +129,7 @@ public abstract class ScenarioTest(ITestOutputHelper output) : GroupTest(output)
         return await Next<AppendEntries>(voter);
     }
 
-    private static PeerHeader HeaderBack(IPeerMessage message) =>
+    private static PeerHeader ResponseHeader(IPeerMessage message) =>
         message.Header with { From = message.Header.To, To = message.Header.From };
 
     /// <summary>Replays a server's journal independently of the server, in the same way as recovery.</summary>

@@ -10,7 +10,7 @@ public sealed class TestLoad
 {
     private readonly ActorSystem _system;
     private readonly Func<ImmutableArray<TestServer>> _servers;
-    private readonly ConcurrentQueue<Inquiry> _sent = new();
+    private readonly ConcurrentQueue<TrackedRequest> _sent = new();
     private readonly Task[] _writers;
     private volatile bool _isStopping;
 
@@ -22,10 +22,10 @@ public sealed class TestLoad
     }
 
     /// <summary>The number of commands acknowledged so far.</summary>
-    public int Acknowledged => _sent.Count(static inquiry => inquiry.Outcome == Outcome.Done);
+    public int Acknowledged => _sent.Count(static request => request.Outcome == Outcome.Done);
 
     /// <summary>Stops the writers and returns all requests that they sent.</summary>
-    public async Task<ImmutableArray<Inquiry>> StopAsync()
+    public async Task<ImmutableArray<TrackedRequest>> StopAsync()
     {
         _isStopping = true;
         await Task.WhenAll(_writers);
@@ -39,17 +39,17 @@ public sealed class TestLoad
         {
             var servers = _servers();
             var server = servers.FirstOrDefault(known => known.Id == leader) ?? servers[(writer + number) % servers.Length];
-            var inquiry = new Inquiry(_system, server, $"w{writer}.{number}");
-            _sent.Enqueue(inquiry);
-            server.Supervisor.Tell(new Apply(GroupTest.Bytes(inquiry.Command)), inquiry);
-            await Task.WhenAny(inquiry.Answer, server.Gone);
-            switch (inquiry.Answers.FirstOrDefault())
+            var request = new TrackedRequest(_system, server, $"w{writer}.{number}");
+            _sent.Enqueue(request);
+            server.Supervisor.Tell(new Apply(GroupTest.Bytes(request.Command)), request);
+            await Task.WhenAny(request.Response, server.Termination);
+            switch (request.Responses.FirstOrDefault())
             {
                 case Applied:
                     leader = server.Id;
                     break;
-                case NotLeader { LeaderId.IsNone: false } elsewhere:
-                    leader = elsewhere.LeaderId;
+                case NotLeader { LeaderId.IsNone: false } redirect:
+                    leader = redirect.LeaderId;
                     break;
                 default:
                     // No leader is known. Back off to leave CPU time for the election.

@@ -75,7 +75,7 @@ public sealed class TestNetwork(ActorSystem system)
     public void Isolate(ServerId server) => Partition([server], [.. _nodes.Keys.Where(other => other != server)]);
 
     /// <summary>Restores the link between two servers, in both directions.</summary>
-    public void Mend(ServerId one, ServerId other)
+    public void Reconnect(ServerId one, ServerId other)
     {
         lock (_lock)
         {

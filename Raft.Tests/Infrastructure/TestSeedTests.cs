@@ -8,7 +8,7 @@ public sealed partial class TestSeedTests
 {
     // Free ports and certificate serial numbers must differ between runs. One test deliberately uses a nondeterministic state
     // machine.
-    private static readonly string[] Exceptions =
+    private static readonly string[] ExemptFiles =
         ["HostGroup.cs", "Certificates.cs", "RandomInputs.cs", "StateMachineCheckTests.cs", "TestSeedTests.cs"];
 
     [Theory]
@@ -16,32 +16,32 @@ public sealed partial class TestSeedTests
     [InlineData("", 1)]
     [InlineData("0", 0)]
     [InlineData("2147483647", int.MaxValue)]
-    public void The_variable_holds_the_seed(string? text, int seed) => Assert.Equal(seed, TestSeed.Parse(text));
+    public void Seed_is_parsed_from_the_variable_and_defaults_to_1(string? text, int seed) => Assert.Equal(seed, TestSeed.Parse(text));
 
     [Theory]
     [InlineData("one")]
     [InlineData("-1")]
     [InlineData("2147483648")]
-    public void Anything_but_a_number_is_refused(string text) =>
+    public void Seed_that_is_not_a_non_negative_integer_is_rejected(string text) =>
         Assert.Contains(
             $"RAFT_TEST_SEED is '{text}'",
             Assert.Throws<FormatException>(() => TestSeed.Parse(text)).Message,
             StringComparison.Ordinal);
 
     [Fact]
-    public void No_test_draws_its_inputs_from_another_seed()
+    public void Test_sources_use_no_unseeded_randomness()
     {
-        var found = Sources().Where(static file => !Exceptions.Contains(Path.GetFileName(file)))
-            .SelectMany(static file => OtherSeed().Matches(File.ReadAllText(file)).Select(
+        var found = Sources().Where(static file => !ExemptFiles.Contains(Path.GetFileName(file)))
+            .SelectMany(static file => UnseededRandomness().Matches(File.ReadAllText(file)).Select(
                 match => $"{Path.GetFileName(file)}: {match.Value}"));
 
         Assert.Empty(found);
     }
 
     [Fact]
-    public void A_test_that_draws_its_inputs_has_the_category()
+    public void Every_property_based_test_has_the_Random_category()
     {
-        var without = Sources().Where(static file => !Exceptions.Contains(Path.GetFileName(file))).SelectMany(static file =>
+        var without = Sources().Where(static file => !ExemptFiles.Contains(Path.GetFileName(file))).SelectMany(static file =>
         {
             var lines = File.ReadAllLines(file);
             return Enumerable.Range(0, lines.Length)
@@ -64,5 +64,5 @@ public sealed partial class TestSeedTests
                 $"{Path.DirectorySeparatorChar}obj{Path.DirectorySeparatorChar}", StringComparison.Ordinal));
 
     [GeneratedRegex(@"Random\.Shared|new Random\(\)|RandomNumberGenerator|TickCount\b|\.Sample\(")]
-    private static partial Regex OtherSeed();
+    private static partial Regex UnseededRandomness();
 }

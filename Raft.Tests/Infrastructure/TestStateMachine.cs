@@ -16,7 +16,7 @@ public sealed class TestStateMachine(ConcurrentQueue<string> applied) : IStateMa
 
     public Action<IReadOnlyList<long>>? OnBatch { get; init; }
 
-    public Func<string, object?>? AnswerOf { get; init; }
+    public Func<string, object?>? QueryResultOf { get; init; }
 
     public object? Apply(in Command command)
     {
@@ -38,7 +38,7 @@ public sealed class TestStateMachine(ConcurrentQueue<string> applied) : IStateMa
     }
 
     public object? Query(object query) =>
-        AnswerOf is null ? _inner.Query(query) : AnswerOf(Encoding.UTF8.GetString(((ReadOnlyMemory<byte>)query).Span));
+        QueryResultOf is null ? _inner.Query(query) : QueryResultOf(Encoding.UTF8.GetString(((ReadOnlyMemory<byte>)query).Span));
 
     public IStateMachineSnapshot TakeSnapshot() => _inner.TakeSnapshot();
 

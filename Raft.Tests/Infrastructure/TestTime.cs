@@ -23,8 +23,8 @@ internal interface ITestTime : IDisposable
     RaftEnvironment Adapt(RaftEnvironment environment);
 
     /// <summary>Waits for a task that an actor completes.</summary>
-    Task<T> Await<T>(Task<T> task, TimeSpan patience);
+    Task<T> Await<T>(Task<T> task, TimeSpan timeout);
 
     /// <summary>Retries an assertion at an interval until it passes.</summary>
-    Task Eventually(Func<Task> assertion, TimeSpan patience, TimeSpan interval);
+    Task Eventually(Func<Task> assertion, TimeSpan timeout, TimeSpan interval);
 }

@@ -35,15 +35,15 @@ internal sealed class VirtualTime : ITestTime
         NewIdentity = () => new UInt128(_random.NextBits(), _random.NextBits()),
     };
 
-    public Task<T> Await<T>(Task<T> task, TimeSpan patience)
+    public Task<T> Await<T>(Task<T> task, TimeSpan timeout)
     {
-        _world.RunUntil(_world.Elapsed + patience, () => task.IsCompleted);
-        return task.IsCompleted ? task : throw new TimeoutException($"the task did not complete within {patience} of virtual time");
+        _world.RunUntil(_world.Elapsed + timeout, () => task.IsCompleted);
+        return task.IsCompleted ? task : throw new TimeoutException($"the task did not complete within {timeout} of virtual time");
     }
 
-    public async Task Eventually(Func<Task> assertion, TimeSpan patience, TimeSpan interval)
+    public async Task Eventually(Func<Task> assertion, TimeSpan timeout, TimeSpan interval)
     {
-        var deadline = _world.Elapsed + patience;
+        var deadline = _world.Elapsed + timeout;
         while (true)
         {
             try

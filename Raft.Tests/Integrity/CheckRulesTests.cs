@@ -34,7 +34,7 @@ public sealed class CheckRulesTests
     [InlineData("a b -i", 2, CheckOutcome.Outvoted, "OA.")]
     [InlineData("a b -", 2, CheckOutcome.NoMajority, "DD.")]
     [InlineData("a a b", 3, CheckOutcome.Outvoted, "AAO")]
-    public void Hashes_decide_the_outcome(string members, int source, CheckOutcome outcome, string replicas)
+    public void State_hashes_determine_the_outcome_of_the_check_and_of_each_replica(string members, int source, CheckOutcome outcome, string replicas)
     {
         var check = Decide(members, source);
 
@@ -47,7 +47,7 @@ public sealed class CheckRulesTests
     [InlineData("a ac ac", false)]
     [InlineData("a - ac", true)]
     [InlineData("a a b", true)]
-    public void A_copy_is_confirmed_only_by_a_majority_of_originals_or_by_all_voters(string members, bool staysCopy) =>
+    public void Copied_state_is_confirmed_only_by_a_majority_of_originals_or_by_all_voters(string members, bool staysCopy) =>
         Assert.Equal(staysCopy, Decide(members, 0).Replicas[2].IsCopy);
 
     [Fact]

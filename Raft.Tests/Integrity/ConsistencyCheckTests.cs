@@ -14,21 +14,21 @@ public sealed class ConsistencyCheckTests(ITestOutputHelper output) : IntegrityT
         await Diverge(follower);
 
         await AwaitStatus(follower, static status => status.Integrity.Repairs == 1);
-        await AwaitWhole(100);
+        await AwaitConsistent(100);
         var path = PathOf(follower.Id, ReplicaFiles.Quarantine, ReplicaFiles.SnapshotName);
         Assert.EndsWith("balance 99", File.ReadAllText(path), StringComparison.Ordinal);
         Assert.Equal("test", (await SnapshotFile.VerifyAsync(new MemoryStream(File.ReadAllBytes(path)))).Group);
     }
 
     [Fact]
-    public async Task Outvoted_leader_transfers_leadership_and_takes_the_state_of_the_majority()
+    public async Task Outvoted_leader_transfers_leadership_and_installs_the_state_of_the_majority()
     {
         var (leader, _, _) = await StartThree();
 
         await Diverge(leader);
 
         await AwaitStatus(leader, static status => status.Integrity.Repairs == 1);
-        await AwaitWhole(100);
+        await AwaitConsistent(100);
         Assert.NotEqual(leader, await Leader());
     }
 
@@ -39,12 +39,12 @@ public sealed class ConsistencyCheckTests(ITestOutputHelper output) : IntegrityT
         var (leader, follower, other) = await StartThree();
         await Diverge(follower);
         await AwaitStatus(follower, static status => status.Integrity.Repairs == 1);
-        await AwaitWhole(100);
+        await AwaitConsistent(100);
 
         await Diverge(follower);
 
         await AwaitStatus(follower, static status => status.Integrity.IsIsolated);
-        await Pass(TimeSpan.FromSeconds(10));
+        await ElapseTime(TimeSpan.FromSeconds(10));
         var status = await StatusOf(follower);
         Assert.Equal(1, status.Integrity.Repairs);
         Assert.Contains("stays out of service", status.NotServing, StringComparison.Ordinal);
@@ -71,11 +71,11 @@ public sealed class ConsistencyCheckTests(ITestOutputHelper output) : IntegrityT
         leader.Snapshots.OnSave = null;
         StartServer(leader.Settings);
         StartServer(other.Settings);
-        await AwaitWhole(100);
+        await AwaitConsistent(100);
     }
 
     [Fact]
-    public async Task Mark_of_an_outvoted_state_is_void_for_another_journal()
+    public async Task Outvoted_mark_written_for_another_journal_is_ignored()
     {
         var outvoted = new StateIsolated("it differed", 1_000_000) { Term = 1, Journal = new JournalIdentity(7) };
         new ReplicaFiles(PathOf(Id(1))).WriteMarks(ReplicaMarks.None with { Outvoted = outvoted });
@@ -86,10 +86,10 @@ public sealed class ConsistencyCheckTests(ITestOutputHelper output) : IntegrityT
     }
 
     [Fact]
-    public async Task Copy_of_a_diverged_leader_does_not_outvote_the_right_replica_after_a_full_restart()
+    public async Task Copy_of_a_diverged_leader_does_not_outvote_the_correct_replica_after_a_full_restart()
     {
         (Integrity, TrailingEntries) = (Integrity with { CheckDelay = TimeSpan.FromHours(1) }, 0);
-        var (leader, copy, right) = await StartThree();
+        var (leader, copy, correct) = await StartThree();
         await StopAsync(copy);
         await Diverge(leader);
         await Ask<SnapshotTaken>(leader, new TakeSnapshot());
@@ -99,27 +99,27 @@ public sealed class ConsistencyCheckTests(ITestOutputHelper output) : IntegrityT
         Integrity = Integrity with { CheckDelay = TimeSpan.FromSeconds(1) };
         StartGroup(3);
 
-        right = this[NumberOf(right.Id)];
-        await AwaitStatus(right, static status => status.Integrity.LastCheck?.Replicas.All(HasHash) == true);
-        Assert.Equal(CheckOutcome.NoMajority, (await StatusOf(right)).Integrity.LastCheck!.Outcome);
-        Assert.Equal(100L, Assert.IsType<ReadResult>(await ReadStale(right)).Result);
+        correct = this[NumberOf(correct.Id)];
+        await AwaitStatus(correct, static status => status.Integrity.LastCheck?.Replicas.All(HasHash) == true);
+        Assert.Equal(CheckOutcome.NoMajority, (await StatusOf(correct)).Integrity.LastCheck!.Outcome);
+        Assert.Equal(100L, Assert.IsType<ReadResult>(await ReadStale(correct)).Result);
 
         static bool HasHash(ReplicaCheck replica) => replica.Hash is not null;
     }
 
     [Fact]
-    public async Task Snapshot_that_fails_once_does_not_turn_checks_off()
+    public async Task Transient_snapshot_failure_does_not_disable_consistency_checks()
     {
         var (leader, _, _) = await StartThree();
         BuildOf(leader.Id).FailingSnapshots = 1;
 
         await Apply(leader, "pay");
 
-        await AwaitWhole(100);
+        await AwaitConsistent(100);
     }
 
     [Fact]
-    public async Task Restart_does_not_hash_again_for_concluded_checks()
+    public async Task Log_replay_after_a_restart_does_not_recompute_hashes_for_completed_checks()
     {
         var (leader, follower, _) = await StartThree();
         for (var round = 0; round < 10; round++)
@@ -146,7 +146,7 @@ public sealed class ConsistencyCheckTests(ITestOutputHelper output) : IntegrityT
         await Diverge(follower, other);
 
         await AwaitStatus(other, static status => status.Integrity.LastCheck?.Outcome == CheckOutcome.NoMajority);
-        await Pass(TimeSpan.FromSeconds(10));
+        await ElapseTime(TimeSpan.FromSeconds(10));
         foreach (var (server, balance) in new[] { (leader, 100L), (follower, 99L), (other, 98L) })
         {
             Assert.Contains("raftctl verify --source", (await StatusOf(server)).Integrity.Problem, StringComparison.Ordinal);
@@ -154,11 +154,11 @@ public sealed class ConsistencyCheckTests(ITestOutputHelper output) : IntegrityT
         }
 
         await Ask<Applied>(leader, new VerifyReplicas { Source = other.Id });
-        await AwaitWhole(98);
+        await AwaitConsistent(98);
     }
 
     [Fact]
-    public async Task Source_that_has_fallen_behind_the_log_outvotes_nobody()
+    public async Task Source_that_is_behind_the_compacted_log_does_not_outvote_other_replicas()
     {
         TrailingEntries = 0;
         var (leader, follower, source) = await StartThree();
@@ -194,7 +194,7 @@ public sealed class ConsistencyCheckTests(ITestOutputHelper output) : IntegrityT
         var check = (await AwaitStatus(leader, static status => status.Integrity.LastCheck is not null)).Integrity.LastCheck!;
         Assert.Equal(CheckOutcome.Consistent, check.Outcome);
         Assert.Equal(ReplicaOutcome.NotCompared, check.Replicas.Single(replica => replica.ServerId == follower.Id).Outcome);
-        await AssertLogStaysAsItIs(leader);
+        await AssertLogDoesNotGrow(leader);
     }
 
     [Fact]
@@ -202,10 +202,10 @@ public sealed class ConsistencyCheckTests(ITestOutputHelper output) : IntegrityT
     {
         Integrity = Integrity with { CheckInterval = TimeSpan.FromHours(1) };
         var (leader, follower, _) = await StartThree();
-        await AssertLogStaysAsItIs(leader);
+        await AssertLogDoesNotGrow(leader);
         await Apply(leader, "pay");
-        await AwaitWhole(100);
-        await AssertLogStaysAsItIs(leader);
+        await AwaitConsistent(100);
+        await AssertLogDoesNotGrow(leader);
 
         // The new build produces a different state when it replays the log.
         await StopAsync(follower);
@@ -213,7 +213,7 @@ public sealed class ConsistencyCheckTests(ITestOutputHelper output) : IntegrityT
         follower = StartServer(follower.Settings);
 
         await AwaitStatus(follower, static status => status.Integrity.Repairs == 1);
-        await AwaitWhole(100);
+        await AwaitConsistent(100);
     }
 
     [Fact]
@@ -221,13 +221,13 @@ public sealed class ConsistencyCheckTests(ITestOutputHelper output) : IntegrityT
     {
         var (leader, _, _) = await StartThree();
         await Apply(leader, "pay");
-        await AwaitWhole(100);
+        await AwaitConsistent(100);
 
-        await AssertLogStaysAsItIs(leader);
+        await AssertLogDoesNotGrow(leader);
     }
 
     [Fact]
-    public async Task State_without_a_canonical_snapshot_adds_no_entries_and_the_status_says_so()
+    public async Task State_without_a_canonical_snapshot_adds_no_entries_and_is_reported_as_unchecked()
     {
         Array.ForEach([1, 2, 3], number => BuildOf(Id(number)).Format = null);
         var (leader, _, _) = await StartThree();
@@ -236,15 +236,15 @@ public sealed class ConsistencyCheckTests(ITestOutputHelper output) : IntegrityT
 
         var status = await AwaitStatus(leader, static status => status.Integrity.NotChecked is not null);
         Assert.Equal(applied.Index, status.LastLogIndex);
-        await AssertLogStaysAsItIs(leader);
+        await AssertLogDoesNotGrow(leader);
     }
 
     protected override ChangeFeed ChangesOf(ServerId server) => new(1024);
 
-    private async Task AssertLogStaysAsItIs(Infrastructure.TestServer leader)
+    private async Task AssertLogDoesNotGrow(Infrastructure.TestServer leader)
     {
         var before = (await StatusOf(leader)).LastLogIndex;
-        await Pass(TimeSpan.FromSeconds(10));
+        await ElapseTime(TimeSpan.FromSeconds(10));
         Assert.Equal(before, (await StatusOf(leader)).LastLogIndex);
     }
 }

@@ -65,11 +65,11 @@ public sealed class DamagedStateTests(ITestOutputHelper output) : IntegrityTest(
         Integrity = Integrity with { ScrubInterval = TimeSpan.FromMilliseconds(100) };
         foreach (var server in new[] { leader, follower })
         {
-            (BuildOf(server.Id).IsDamaged, BuildOf(server.Id).Opens) = (true, true);
+            (BuildOf(server.Id).IsDamaged, BuildOf(server.Id).OpensWhenDamaged) = (true, true);
             StartServer(server.Settings with { Integrity = Integrity });
         }
 
-        await Pass(TimeSpan.FromSeconds(10));
+        await ElapseTime(TimeSpan.FromSeconds(10));
         leader = await Leader();
         Assert.Contains("page 7", (await StatusOf(leader)).Integrity.Problem, StringComparison.Ordinal);
         await Apply(leader, "pay");
@@ -77,11 +77,11 @@ public sealed class DamagedStateTests(ITestOutputHelper output) : IntegrityTest(
         await Ask<SnapshotTaken>(leader, new TakeSnapshot());
         StartServer(intact.Settings);
 
-        await AwaitWhole(300);
+        await AwaitConsistent(300);
     }
 
     [Fact]
-    public async Task Outvoted_state_on_disk_is_moved_aside_and_replaced()
+    public async Task Outvoted_on_disk_state_is_quarantined_and_replaced()
     {
         var (_, follower, _) = await StartThree();
 
@@ -92,7 +92,7 @@ public sealed class DamagedStateTests(ITestOutputHelper output) : IntegrityTest(
     }
 
     [Fact]
-    public async Task Repairs_that_fail_on_a_bad_disk_end_and_keep_the_original_in_quarantine()
+    public async Task Repair_attempts_on_a_bad_disk_stop_and_keep_the_original_state_in_quarantine()
     {
         var (leader, follower) = await StartWithState();
         BuildOf(follower.Id).IsDiskBad = true;
@@ -104,7 +104,7 @@ public sealed class DamagedStateTests(ITestOutputHelper output) : IntegrityTest(
     }
 
     [Fact]
-    public async Task State_that_cannot_be_moved_stays_isolated_and_votes_until_the_operator_empties_it()
+    public async Task Replica_whose_state_cannot_be_quarantined_stays_isolated_until_the_state_is_deleted()
     {
         var (_, follower) = await StartWithState();
         File.WriteAllText(PathOf(follower.Id, ReplicaFiles.Quarantine), "a file in the way");
@@ -114,32 +114,32 @@ public sealed class DamagedStateTests(ITestOutputHelper output) : IntegrityTest(
         await AwaitStatus(follower, static status => status.Integrity.IsIsolated);
         for (var step = 0; step < 100; step++)
         {
-            await Pass(TimeSpan.FromMilliseconds(100));
+            await ElapseTime(TimeSpan.FromMilliseconds(100));
             Assert.True((await StatusOf(follower)).Integrity.IsIsolated);
         }
 
         await StopAsync(follower);
-        File.Delete(PathOf(follower.Id, "state", DurableTill.FileName));
+        File.Delete(PathOf(follower.Id, "state", DurableBalanceMachine.FileName));
         StartServer(follower.Settings);
-        await AwaitWhole(200);
+        await AwaitConsistent(200);
     }
 
     [Theory]
     [InlineData(1)]
     [InlineData(3)]
-    public async Task Without_an_undamaged_replica_no_state_is_moved_and_the_leader_keeps_applying(int servers)
+    public async Task Without_an_intact_replica_no_state_is_quarantined_and_the_leader_keeps_applying(int servers)
     {
         StartGroup(servers);
         var leader = await Leader();
         await Apply(leader, "pay");
-        await Pass(TimeSpan.FromSeconds(1));
-        Servers.ToList().ForEach(server => (BuildOf(server.Id).IsDamaged, BuildOf(server.Id).Opens) = (true, true));
+        await ElapseTime(TimeSpan.FromSeconds(1));
+        Servers.ToList().ForEach(server => (BuildOf(server.Id).IsDamaged, BuildOf(server.Id).OpensWhenDamaged) = (true, true));
 
         // After a restart, every server detects its damage before a leader is elected.
         await Task.WhenAll(Servers.Select(StopAsync));
         Integrity = Integrity with { ScrubInterval = TimeSpan.FromMilliseconds(100) };
         StartGroup(servers);
-        await Pass(TimeSpan.FromSeconds(10));
+        await ElapseTime(TimeSpan.FromSeconds(10));
 
         Assert.Equal(200L, (await Apply(await Leader(), "pay")).Result);
         foreach (var server in Servers)
@@ -150,23 +150,23 @@ public sealed class DamagedStateTests(ITestOutputHelper output) : IntegrityTest(
     }
 
     protected override IStateMachine StateMachineOf(ServerId server, ConcurrentQueue<string> applied) =>
-        new DurableTill(BuildOf(server));
+        new DurableBalanceMachine(BuildOf(server));
 
     private string QuarantinedFile(TestServer server) =>
-        PathOf(server.Id, ReplicaFiles.Quarantine, "state", DurableTill.FileName);
+        PathOf(server.Id, ReplicaFiles.Quarantine, "state", DurableBalanceMachine.FileName);
 
     private async Task<(TestServer Leader, TestServer Follower)> StartWithState()
     {
         var (leader, follower, _) = await StartThree();
         await Apply(leader, "pay");
-        await AwaitWhole(100);
+        await AwaitConsistent(100);
         return (leader, follower);
     }
 
     private async Task AssertRepaired(TestServer server)
     {
         await AwaitStatus(server, static status => status.Integrity.Repairs == 1);
-        await AwaitWhole(100);
+        await AwaitConsistent(100);
         Assert.True(File.Exists(QuarantinedFile(server)));
     }
 }

@@ -7,11 +7,11 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Integrity;
 
-/// <summary>The base class for tests of groups whose replicas run a <see cref="Till"/>.</summary>
+/// <summary>The base class for tests of groups whose replicas run a <see cref="BalanceMachine"/>.</summary>
 public abstract class IntegrityTest(ITestOutputHelper output) : GroupTest(output), IAsyncLifetime
 {
     private readonly TemporaryDirectory _directory = new();
-    private readonly ConcurrentDictionary<ServerId, TillBuild> _builds = [];
+    private readonly ConcurrentDictionary<ServerId, BalanceMachineBuild> _builds = [];
 
     protected IntegritySettings Integrity { get; set; } = new()
     {
@@ -37,7 +37,7 @@ public abstract class IntegrityTest(ITestOutputHelper output) : GroupTest(output
     };
 
     protected override IStateMachine StateMachineOf(ServerId server, ConcurrentQueue<string> applied) =>
-        new Till(BuildOf(server));
+        new BalanceMachine(BuildOf(server));
 
     private protected override RaftEnvironment Customize(RaftEnvironment environment) => environment with
     {
@@ -46,7 +46,7 @@ public abstract class IntegrityTest(ITestOutputHelper output) : GroupTest(output
         StateDirectory = () => Directory.CreateDirectory(PathOf(environment.Settings.ServerId, "state")).FullName,
     };
 
-    private protected TillBuild BuildOf(ServerId server) => _builds.GetOrAdd(server, static _ => new TillBuild());
+    private protected BalanceMachineBuild BuildOf(ServerId server) => _builds.GetOrAdd(server, static _ => new BalanceMachineBuild());
 
     protected string PathOf(ServerId server, params string[] names) => Path.Combine([_directory[server.Value], .. names]);
 
@@ -86,7 +86,7 @@ public abstract class IntegrityTest(ITestOutputHelper output) : GroupTest(output
     }
 
     /// <summary>Waits until every server returns this balance and a consistency check has found all replicas equal.</summary>
-    protected async Task AwaitWhole(long balance)
+    protected async Task AwaitConsistent(long balance)
     {
         foreach (var server in Servers)
         {

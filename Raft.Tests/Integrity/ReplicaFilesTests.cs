@@ -13,7 +13,7 @@ public sealed class ReplicaFilesTests : IDisposable
     [InlineData(false, true, "live")]
     [InlineData(true, false, "live")]
     [InlineData(true, true, "earlier")]
-    public void Only_the_remains_of_a_repair_are_deleted(bool isMarked, bool hasQuarantine, string kept)
+    public void Quarantine_keeps_the_live_state_unless_it_is_left_over_from_an_earlier_repair(bool isMarked, bool hasQuarantine, string kept)
     {
         var files = new ReplicaFiles(_directory.Path);
         Directory.CreateDirectory(_directory["state", "live"]);
@@ -30,7 +30,7 @@ public sealed class ReplicaFilesTests : IDisposable
     }
 
     [Fact]
-    public void Marks_are_read_back_and_any_damage_makes_them_those_of_a_copy()
+    public void Marks_round_trip_and_a_corrupt_marks_file_flags_the_state_as_a_copy()
     {
         var files = new ReplicaFiles(_directory["n1"]);
         var marks = new ReplicaMarks(false, new StateIsolated("why", 7) { Term = 2, Journal = new JournalIdentity(3) }, true);

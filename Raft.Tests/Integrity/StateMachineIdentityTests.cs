@@ -17,7 +17,7 @@ public sealed class StateMachineIdentityTests(ITestOutputHelper output) : Integr
 
         StartGroup(3);
 
-        await Pass(TimeSpan.FromSeconds(10));
+        await ElapseTime(TimeSpan.FromSeconds(10));
         Assert.Equal(0, (await StatusOf(this[3])).LastLogIndex);
         Assert.Contains(log.Messages, static line => $"{line}".Contains("a different state machine", StringComparison.Ordinal));
     }
@@ -33,11 +33,11 @@ public sealed class StateMachineIdentityTests(ITestOutputHelper output) : Integr
 
         StartServer(settings);
 
-        await Pass(TimeSpan.FromSeconds(10));
+        await ElapseTime(TimeSpan.FromSeconds(10));
         var status = await StatusOf(this[3]);
-        Assert.Equal((true, 0, nameof(RenamedTill)), (status.LeaderId.IsNone, status.LastApplied, status.Build?.StateMachine));
+        Assert.Equal((true, 0, nameof(RenamedBalanceMachine)), (status.LeaderId.IsNone, status.LastApplied, status.Build?.StateMachine));
         await StopAsync(this[3]);
-        var renamed = StartServer(settings with { StateMachineName = nameof(Till) });
+        var renamed = StartServer(settings with { StateMachineName = nameof(BalanceMachine) });
         await AwaitStatus(renamed, own => own.LastApplied >= applied.Index);
     }
 
@@ -54,7 +54,7 @@ public sealed class StateMachineIdentityTests(ITestOutputHelper output) : Integr
     }
 
     protected override IStateMachine StateMachineOf(ServerId server, ConcurrentQueue<string> applied) =>
-        _isThirdRenamed && server == Id(3) ? new RenamedTill(BuildOf(server)) : base.StateMachineOf(server, applied);
+        _isThirdRenamed && server == Id(3) ? new RenamedBalanceMachine(BuildOf(server)) : base.StateMachineOf(server, applied);
 
-    private sealed class RenamedTill(TillBuild build) : Till(build);
+    private sealed class RenamedBalanceMachine(BalanceMachineBuild build) : BalanceMachine(build);
 }

@@ -4,7 +4,7 @@ using Raft.Actors.StateMachine;
 namespace Raft.Tests.Integrity;
 
 /// <summary>The behaviour of one server's build, which a test may change while the server runs.</summary>
-internal sealed class TillBuild
+internal sealed class BalanceMachineBuild
 {
     public long Fee { get; set; }
 
@@ -18,7 +18,7 @@ internal sealed class TillBuild
     public bool IsDamaged { get; set; }
 
     /// <summary>Whether a damaged state can still be opened.</summary>
-    public bool Opens { get; set; }
+    public bool OpensWhenDamaged { get; set; }
 
     /// <summary>Whether every commit of the on-disk state reports damage, even in a new directory.</summary>
     public bool IsDiskBad { get; set; }
@@ -31,7 +31,7 @@ internal sealed class TillBuild
 }
 
 /// <summary>A state machine that adds 100, minus the build's fee, to a balance for each command.</summary>
-internal class Till(TillBuild build) : IStateMachine
+internal class BalanceMachine(BalanceMachineBuild build) : IStateMachine
 {
     protected long Balance { get; set; }
 
@@ -59,12 +59,12 @@ internal class Till(TillBuild build) : IStateMachine
     }
 }
 
-/// <summary>A <see cref="Till"/> that stores its balance in a file.</summary>
-internal sealed class DurableTill(TillBuild build) : Till(build), IDurableStateMachine
+/// <summary>A <see cref="BalanceMachine"/> that stores its balance in a file.</summary>
+internal sealed class DurableBalanceMachine(BalanceMachineBuild build) : BalanceMachine(build), IDurableStateMachine
 {
     public const string FileName = "till";
 
-    private readonly TillBuild _build = build;
+    private readonly BalanceMachineBuild _build = build;
     private string _file = string.Empty;
 
     public ReadOnlyMemory<byte> Open(string directory)
@@ -76,7 +76,7 @@ internal sealed class DurableTill(TillBuild build) : Till(build), IDurableStateM
             return default;
         }
 
-        if (!_build.Opens)
+        if (!_build.OpensWhenDamaged)
         {
             Verify();
         }

@@ -34,7 +34,7 @@ public sealed class JournalQueueModelTests
                 var node = new Node();
                 foreach (var (step, amount) in steps)
                 {
-                    node.Take(step, amount);
+                    node.Execute(step, amount);
                     node.CheckDurableIndex();
                 }
 
@@ -49,13 +49,13 @@ public sealed class JournalQueueModelTests
         private readonly List<IJournalEvent> _journal = [];
         private ImmutableArray<IJournalEvent> _inFlight = [];
         private long _term = 1;
-        private int _decisions;
-        private int _decisionsBegun;
-        private int _decisionsWritten;
+        private int _changes;
+        private int _changesStarted;
+        private int _changesWritten;
         private int _waiting;
         private (LogEntry[] Log, long Term) _atBegin = ([], 1);
 
-        public void Take(Step step, int amount)
+        public void Execute(Step step, int amount)
         {
             switch (step)
             {
@@ -74,27 +74,27 @@ public sealed class JournalQueueModelTests
                     Vote();
                     break;
                 case Step.WhenDurable:
-                    var asked = _decisions;
+                    var awaited = _changes;
                     _waiting++;
                     _queue.WhenDurable(() =>
                     {
                         _waiting--;
                         Assert.True(
-                            _decisionsWritten >= asked,
-                            $"an action waiting for change {asked} ran when only {_decisionsWritten} changes were written");
+                            _changesWritten >= awaited,
+                            $"an action waiting for change {awaited} ran when only {_changesWritten} changes were written");
                     });
                     break;
-                case Step.Begin when _queue.TryBegin(default, out var events):
+                case Step.Begin when _queue.TryBeginWrite(default, out var events):
                     Assert.Empty(_inFlight);
                     Assert.NotEmpty(events);
                     _inFlight = events;
-                    _decisionsBegun = _decisions;
+                    _changesStarted = _changes;
                     _atBegin = ([.. _log], _term);
                     break;
                 case Step.Complete when _queue.IsWriting:
                     _journal.AddRange(_inFlight);
                     _inFlight = [];
-                    _decisionsWritten = _decisionsBegun;
+                    _changesWritten = _changesStarted;
                     var (replayed, term) = Replay(_journal);
                     Assert.Equal(_atBegin.Log, replayed, ReferenceEqualityComparer.Instance);
                     Assert.Equal(_atBegin.Term, Math.Max(1, term));
@@ -114,9 +114,9 @@ public sealed class JournalQueueModelTests
 
             void Check(List<LogEntry> replayed)
             {
-                for (var place = 0; place < _queue.DurableIndex; place++)
+                for (var offset = 0; offset < _queue.DurableIndex; offset++)
                 {
-                    Assert.Same(_log[place], replayed[place]);
+                    Assert.Same(_log[offset], replayed[offset]);
                 }
             }
         }
@@ -125,8 +125,8 @@ public sealed class JournalQueueModelTests
         {
             while (!_queue.IsEmpty)
             {
-                Take(Step.Begin, 0);
-                Take(Step.Complete, 0);
+                Execute(Step.Begin, 0);
+                Execute(Step.Complete, 0);
                 CheckDurableIndex();
             }
 
@@ -144,14 +144,14 @@ public sealed class JournalQueueModelTests
                 _queue.Add(entry);
             }
 
-            _decisions++;
+            _changes++;
         }
 
         private void Vote()
         {
             _term++;
             _queue.Add(new HardStateChanged(_term, Server1));
-            _decisions++;
+            _changes++;
         }
 
         /// <summary>Replays the journal in the same way as RaftNode.OnRecover.</summary>

@@ -10,10 +10,10 @@ public sealed class JournalQueueTests
     private readonly List<string> _ran = [];
 
     [Fact]
-    public void An_empty_queue_has_nothing_to_write_and_everything_is_durable()
+    public void Empty_queue_has_nothing_to_write_and_runs_actions_immediately()
     {
         _queue.Recovered(7);
-        Assert.False(_queue.TryBegin(default, out var events));
+        Assert.False(_queue.TryBeginWrite(default, out var events));
         Assert.Empty(events);
         Assert.Equal((true, false, 7), (_queue.IsEmpty, _queue.IsWriting, _queue.DurableIndex));
         WhenDurable("at once");
@@ -21,13 +21,13 @@ public sealed class JournalQueueTests
     }
 
     [Fact]
-    public void Events_that_gather_during_a_write_become_the_next_write()
+    public void Events_added_during_a_write_are_batched_into_the_next_write()
     {
         Append(1, 2);
         Assert.Equal(["1-2"], Begin());
         Append(3);
         Append(4);
-        Assert.False(_queue.TryBegin(default, out _));
+        Assert.False(_queue.TryBeginWrite(default, out _));
         Assert.Equal(0, _queue.DurableIndex);
         _queue.Complete();
         Assert.Equal(2, _queue.DurableIndex);
@@ -38,7 +38,7 @@ public sealed class JournalQueueTests
     }
 
     [Fact]
-    public void The_queue_names_the_write_that_makes_all_durable_and_counts_waiting_events()
+    public void Queue_reports_the_awaited_write_and_the_amount_of_pending_work()
     {
         Assert.Equal(0, _queue.AwaitedWrite);
         Append(1, 2);
@@ -58,7 +58,7 @@ public sealed class JournalQueueTests
     }
 
     [Fact]
-    public void An_action_asked_for_twice_for_one_write_runs_once()
+    public void Actions_with_the_same_key_for_one_write_run_only_the_latest()
     {
         Append(1);
         _queue.WhenDurable(() => _ran.Add("first, asked once"), key: "one");
@@ -79,7 +79,7 @@ public sealed class JournalQueueTests
     }
 
     [Fact]
-    public void Events_keep_the_order_of_the_decisions()
+    public void Entries_and_hard_state_changes_are_written_in_the_order_added()
     {
         Append(1);
         _queue.Add(new HardStateChanged(2, Server1));
@@ -90,14 +90,14 @@ public sealed class JournalQueueTests
     }
 
     [Fact]
-    public void An_event_stops_at_its_count()
+    public void Entries_are_split_into_events_at_the_entry_limit()
     {
         Append(1, 9);
         Assert.Equal(["1-4", "5-8", "9-9"], Begin());
     }
 
     [Fact]
-    public void An_event_stops_at_its_bytes_and_a_larger_entry_makes_one_alone()
+    public void Entries_are_split_at_the_byte_limit_and_an_oversized_entry_gets_its_own_event()
     {
         var queue = new JournalQueue(100, maxBytesPerEvent: 2 * (100 + LogEntry.Overhead));
         foreach (var (index, bytes) in new[] { (1, 100), (2, 100), (3, 101), (4, 5000), (5, 1) })
@@ -105,12 +105,12 @@ public sealed class JournalQueueTests
             queue.Add(Entry(index, 1, bytes));
         }
 
-        Assert.True(queue.TryBegin(default, out var events));
+        Assert.True(queue.TryBeginWrite(default, out var events));
         Assert.Equal(["1-2", "3-3", "4-4", "5-5"], events.Select(Describe));
     }
 
     [Fact]
-    public void An_event_that_replaces_a_suffix_begins_with_its_first_entry()
+    public void Truncation_starts_a_new_event_at_the_first_replaced_entry()
     {
         Append(1, 3);
         _queue.Truncated(2);
@@ -119,7 +119,7 @@ public sealed class JournalQueueTests
     }
 
     [Fact]
-    public void Actions_run_in_their_order_when_all_that_came_before_them_is_durable()
+    public void Actions_run_in_order_once_all_earlier_events_are_durable()
     {
         Append(1);
         WhenDurable("first write, a");
@@ -141,7 +141,7 @@ public sealed class JournalQueueTests
     }
 
     [Fact]
-    public void An_action_may_gather_more_and_wait_for_it()
+    public void Action_can_add_events_and_wait_for_the_next_write()
     {
         Append(1);
         _queue.WhenDurable(() =>
@@ -159,7 +159,7 @@ public sealed class JournalQueueTests
     }
 
     [Fact]
-    public void The_durable_index_falls_back_where_entries_are_replaced()
+    public void Truncation_lowers_the_durable_index()
     {
         _queue.Recovered(10);
         _queue.Truncated(6);
@@ -172,7 +172,7 @@ public sealed class JournalQueueTests
     }
 
     [Fact]
-    public void A_write_of_entries_that_were_replaced_meanwhile_says_nothing_of_those_that_replaced_them()
+    public void Completed_write_of_truncated_entries_does_not_make_their_replacements_durable()
     {
         _queue.Recovered(4);
         Append(5, 4);
@@ -187,7 +187,7 @@ public sealed class JournalQueueTests
     }
 
     [Fact]
-    public void An_entry_that_is_replaced_and_comes_back_is_durable_only_when_it_was_written_again()
+    public void Entry_that_is_truncated_and_appended_again_is_durable_only_once_rewritten()
     {
         _queue.Recovered(4);
         Append(5, 2);
@@ -204,7 +204,7 @@ public sealed class JournalQueueTests
     }
 
     [Fact]
-    public void A_change_of_term_alone_moves_no_index()
+    public void Term_change_alone_does_not_move_the_durable_index()
     {
         _queue.Recovered(3);
         _queue.Add(new HardStateChanged(2, default));
@@ -214,11 +214,11 @@ public sealed class JournalQueueTests
     }
 
     [Fact]
-    public void A_write_has_an_age_while_it_is_in_flight()
+    public void Write_age_is_nonzero_only_while_a_write_is_in_flight()
     {
         Append(1);
         Assert.Equal(TimeSpan.Zero, _queue.WriteAge(Milliseconds(50)));
-        Assert.True(_queue.TryBegin(Milliseconds(100), out _));
+        Assert.True(_queue.TryBeginWrite(Milliseconds(100), out _));
         Assert.Equal(Milliseconds(30), _queue.WriteAge(Milliseconds(130)));
         _queue.Complete();
         Assert.Equal(TimeSpan.Zero, _queue.WriteAge(Milliseconds(500)));
@@ -236,7 +236,7 @@ public sealed class JournalQueueTests
 
     private string[] Begin()
     {
-        Assert.True(_queue.TryBegin(default, out var events));
+        Assert.True(_queue.TryBeginWrite(default, out var events));
         return [.. events.Select(Describe)];
     }
 

@@ -6,22 +6,22 @@ public sealed class LogClockTests
 {
     private static readonly DateTimeOffset Noon = new(2026, 1, 1, 12, 0, 0, TimeSpan.Zero);
 
-    private static long Of(DateTimeOffset time) => time.ToUnixTimeMilliseconds();
+    private static long UnixMilliseconds(DateTimeOffset time) => time.ToUnixTimeMilliseconds();
 
     [Fact]
-    public void Stamps_begin_with_the_wall_clock_and_advance_by_the_monotonic_one()
+    public void Timestamps_start_at_the_wall_clock_and_advance_with_the_monotonic_clock()
     {
-        var clock = new LogClock(Noon, Of(Noon.AddHours(-1)), TimeSpan.FromSeconds(100));
+        var clock = new LogClock(Noon, UnixMilliseconds(Noon.AddHours(-1)), TimeSpan.FromSeconds(100));
 
-        Assert.Equal(Of(Noon), clock.Stamp(TimeSpan.FromSeconds(100)));
-        Assert.Equal(Of(Noon) + 2500, clock.Stamp(TimeSpan.FromSeconds(102.5)));
+        Assert.Equal(UnixMilliseconds(Noon), clock.Stamp(TimeSpan.FromSeconds(100)));
+        Assert.Equal(UnixMilliseconds(Noon) + 2500, clock.Stamp(TimeSpan.FromSeconds(102.5)));
     }
 
     [Fact]
-    public void A_leader_whose_wall_clock_is_behind_goes_on_from_the_last_stamp()
+    public void Leader_with_a_lagging_wall_clock_continues_from_the_last_timestamp()
     {
-        var clock = new LogClock(Noon, Of(Noon.AddHours(1)), TimeSpan.Zero);
+        var clock = new LogClock(Noon, UnixMilliseconds(Noon.AddHours(1)), TimeSpan.Zero);
 
-        Assert.Equal(Of(Noon.AddHours(1)) + 1000, clock.Stamp(TimeSpan.FromSeconds(1)));
+        Assert.Equal(UnixMilliseconds(Noon.AddHours(1)) + 1000, clock.Stamp(TimeSpan.FromSeconds(1)));
     }
 }

@@ -11,25 +11,25 @@ namespace Raft.Tests.Log;
 public sealed class LogMatchingTests
 {
     [Fact]
-    public void A_log_that_is_too_short_says_where_it_ends()
+    public void Mismatch_on_a_short_log_reports_the_index_after_its_last_entry()
     {
         var match = LogMatching.Check(LogOf(1, 1).View, prevLogIndex: 5, prevLogTerm: 1, Entries(6, 1));
         Assert.Equal(LogMatch.Mismatch(conflictTerm: 0, conflictIndex: 3), match);
     }
 
     [Fact]
-    public void Another_term_at_the_previous_index_says_which_and_where_it_begins()
+    public void Term_mismatch_reports_the_conflicting_term_and_its_first_index()
     {
         var match = LogMatching.Check(LogOf(1, 2, 2, 2).View, prevLogIndex: 4, prevLogTerm: 3, []);
         Assert.Equal(LogMatch.Mismatch(conflictTerm: 2, conflictIndex: 2), match);
     }
 
     [Fact]
-    public void The_beginning_of_the_log_always_matches() =>
+    public void Previous_index_zero_always_matches() =>
         Assert.Equal(LogMatch.Matches(1, 0), LogMatching.Check(LogOf(2, 2).View, 0, 0, Entries(1, 3)));
 
     [Fact]
-    public void Entries_that_are_held_already_are_known_and_the_first_that_differs_is_not()
+    public void Match_counts_already_stored_entries_up_to_the_first_conflict()
     {
         var log = LogOf(1, 1, 2, 2).View;
         Assert.Equal(LogMatch.Matches(3, 2), LogMatching.Check(log, 1, 1, Entries(2, 1, 2)));
@@ -39,11 +39,11 @@ public sealed class LogMatchingTests
 
     /// <summary>A delayed message may end before the log does, and proves nothing about the entries after it (3.5).</summary>
     [Fact]
-    public void A_match_reaches_as_far_as_the_message_and_not_as_far_as_the_log() =>
+    public void Match_index_is_the_end_of_the_message_when_the_log_is_longer() =>
         Assert.Equal(LogMatch.Matches(2, 1), LogMatching.Check(LogOf(1, 1, 1, 1).View, 1, 1, Entries(2, 1)));
 
     [Fact]
-    public void A_compacted_previous_entry_matches()
+    public void Compacted_previous_entry_counts_as_a_match()
     {
         var log = new RaftLog(baseIndex: 10, baseTerm: 2);
         log.Append(Entries(11, 2, 3));
@@ -61,18 +61,18 @@ public sealed class LogMatchingTests
     [InlineData(new long[] { 1, 1, 4, 4, 4 }, 4, 0, 9, 4)] // A hint that points forward is ignored.
     [InlineData(new long[] { 1, 1, 4, 4, 4 }, 4, 0, -3, 1)] // A hint below the first entry is clamped.
     [InlineData(new long[] { 4 }, 1, 3, 1, 1)]
-    public void The_leader_goes_back_by_a_whole_term(
+    public void Leader_backtracks_a_whole_term_after_a_conflict(
         long[] leader, long rejected, long conflictTerm, long conflictIndex, long next) =>
         Assert.Equal(next, LogMatching.NextIndexAfterConflict(LogOf(leader).View, rejected, conflictTerm, conflictIndex));
 
     [Fact]
     [Trait("Category", TestSeed.Category)]
-    public void The_leader_goes_back_whatever_the_hint_says() =>
+    public void Leader_backtracks_within_its_log_for_any_conflict_hint() =>
         Gen.Select(LogPairs.Histories, Gen.Long[-5, 60], Gen.Long[-5, 60], Gen.Int[0, 1000]).TryEach(
-            static (history, conflictTerm, conflictIndex, place) =>
+            static (history, conflictTerm, conflictIndex, position) =>
             {
                 var log = LogPairs.Build(history).Leader.View;
-                var rejected = 1 + (place % (log.LastIndex + 1));
+                var rejected = 1 + (position % (log.LastIndex + 1));
                 var next = LogMatching.NextIndexAfterConflict(log, rejected, conflictTerm, conflictIndex);
                 return next >= 1 && next - 1 < rejected && next <= log.LastIndex + 1;
             },
@@ -84,7 +84,7 @@ public sealed class LogMatchingTests
     /// </summary>
     [Fact]
     [Trait("Category", TestSeed.Category)]
-    public void Any_two_logs_converge_in_a_round_trip_for_each_term() =>
+    public void Any_two_logs_converge_in_about_one_round_trip_per_term() =>
         LogPairs.Histories.TryEach(
             static history =>
             {
@@ -97,7 +97,7 @@ public sealed class LogMatchingTests
             inputs: 3000);
 
     [Fact]
-    public void Ten_thousand_diverging_entries_of_one_term_cost_two_round_trips()
+    public void Ten_thousand_conflicting_entries_of_one_term_are_replaced_in_two_round_trips()
     {
         var leader = LogOf([1, .. Times(10_000, 3)]);
         var follower = LogOf([1, .. Times(10_000, 2)]);

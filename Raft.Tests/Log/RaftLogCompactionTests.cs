@@ -18,7 +18,7 @@ public sealed class RaftLogCompactionTests
 
     [Fact]
     [Trait("Category", TestSeed.Category)]
-    public void The_log_matches_a_list_and_views_never_change() => Gen.Select(
+    public void Log_matches_a_list_model_and_views_are_immutable_under_random_operations() => Gen.Select(
         Gen.Int[0, 9].Select(static number => number switch
         {
             < 5 => Kind.Append,
@@ -84,7 +84,7 @@ public sealed class RaftLogCompactionTests
     }, inputs: 200);
 
     [Fact]
-    public void Only_what_is_held_or_the_base_can_be_compacted_to()
+    public void Compaction_index_must_be_between_the_base_and_the_last_index()
     {
         var log = LogOf(1, 1, 2);
         log.CompactTo(2);
@@ -101,7 +101,7 @@ public sealed class RaftLogCompactionTests
 
     /// <summary>Compacted entries are released in whole segments of 1024 entries.</summary>
     [Fact]
-    public void Memory_is_given_back()
+    public void Compacted_entries_can_be_garbage_collected()
     {
         var log = new RaftLog();
         var first = Fill(log);
@@ -125,7 +125,7 @@ public sealed class RaftLogCompactionTests
     }
 
     [Fact]
-    public void The_bytes_are_those_of_the_entries_that_are_held()
+    public void Byte_count_covers_only_retained_entries()
     {
         var log = new RaftLog();
         for (var index = 1; index <= 3000; index++)

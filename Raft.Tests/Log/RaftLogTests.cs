@@ -8,7 +8,7 @@ namespace Raft.Tests.Log;
 public sealed class RaftLogTests
 {
     [Fact]
-    public void An_empty_log_ends_at_its_base()
+    public void Empty_log_has_its_base_as_the_last_index_and_term()
     {
         var log = new RaftLog(baseIndex: 7, baseTerm: 3);
         Assert.Equal((8, 7, 3), (log.FirstIndex, log.LastIndex, log.LastTerm));
@@ -21,7 +21,7 @@ public sealed class RaftLogTests
     }
 
     [Fact]
-    public void An_index_is_not_skipped_and_a_term_never_falls()
+    public void Append_rejects_a_nonconsecutive_index_and_a_decreasing_term()
     {
         var log = LogOf(1, 2);
         Assert.Throws<InvalidOperationException>(() => log.Append(Entry(4, 2)));
@@ -32,7 +32,7 @@ public sealed class RaftLogTests
     }
 
     [Fact]
-    public void Only_what_is_held_can_be_truncated()
+    public void Truncation_rejects_an_index_outside_the_log()
     {
         var log = LogOf(1, 1);
         Assert.Throws<ArgumentOutOfRangeException>(() => log.TruncateFrom(0));
@@ -48,7 +48,7 @@ public sealed class RaftLogTests
     [InlineData(2048)]
     [InlineData(4096)]
     [InlineData(4097)]
-    public void A_view_stays_as_it_was_over_segment_borders(int length)
+    public void View_is_unaffected_by_truncation_and_append_across_segment_boundaries(int length)
     {
         var log = LogOf(Times(length, 1));
         var full = log.View;
@@ -76,7 +76,7 @@ public sealed class RaftLogTests
     }
 
     [Fact]
-    public void A_slice_stops_at_the_count_and_at_the_bytes()
+    public void Slice_respects_the_entry_and_byte_limits()
     {
         var log = new RaftLog();
         for (var index = 1; index <= 5; index++)
@@ -95,7 +95,7 @@ public sealed class RaftLogTests
     }
 
     [Fact]
-    public void A_slice_holds_an_entry_that_is_larger_than_the_limit_by_itself()
+    public void Slice_returns_an_oversized_entry_alone()
     {
         var log = new RaftLog();
         log.Append(Entry(1, 1, bytes: 1000));
@@ -104,7 +104,7 @@ public sealed class RaftLogTests
     }
 
     [Fact]
-    public void The_first_index_of_a_term_is_found_wherever_it_lies()
+    public void First_index_of_a_term_is_found_at_any_position()
     {
         var log = LogOf(1, 1, 4, 4, 4, 6).View;
         Assert.Equal([1, 1, 3, 3, 3, 6, 6, 7], Enumerable.Range(0, 8).Select(term => log.FirstIndexOfTermAtLeast(term)));
@@ -118,18 +118,18 @@ public sealed class RaftLogTests
     /// </summary>
     [Fact]
     [Trait("Category", TestSeed.Category)]
-    public void The_log_matches_a_list_and_every_view_a_copy_of_it() =>
+    public void Views_match_a_list_model_under_random_appends_and_truncations() =>
         Gen.Select(Gen.Bool, Gen.Int[1, 1500], Gen.Int[0, 1]).List[1, 12].TryEach(
             static steps =>
             {
                 var log = new RaftLog();
                 var model = new List<LogEntry>();
                 var views = new List<(LogView View, LogEntry[] Expected)>();
-                foreach (var (append, amount, termRise) in steps)
+                foreach (var (append, amount, termIncrement) in steps)
                 {
                     if (append)
                     {
-                        var term = (model.Count > 0 ? model[^1].Term : 1) + termRise;
+                        var term = (model.Count > 0 ? model[^1].Term : 1) + termIncrement;
                         var entries = Entries(model.Count + 1, Times(amount, term));
                         log.Append(entries);
                         model.AddRange(entries);

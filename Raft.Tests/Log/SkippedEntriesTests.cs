@@ -18,7 +18,7 @@ public sealed class SkippedEntriesTests
     }
 
     [Fact]
-    public void A_skip_counts_from_when_it_is_committed()
+    public void Skip_takes_effect_once_it_is_committed()
     {
         Assert.Empty(_log.Skips.Committed(5));
         Assert.Equal(new SkippedEntry(6, 3, 1), Assert.Single(_log.Skips.Committed(6)));
@@ -32,8 +32,8 @@ public sealed class SkippedEntriesTests
     [InlineData(5, 2)]
     [InlineData(6, 6)]
     [InlineData(7, 7)]
-    public void Before_the_skip_is_committed_nothing_is_applied_from_the_skipped_entry_on(long committed, long limit) =>
-        Assert.Equal(limit, _log.Skips.Limit(committed));
+    public void Apply_stops_before_the_skipped_entry_until_the_skip_is_committed(long committed, long limit) =>
+        Assert.Equal(limit, _log.Skips.GetApplyLimit(committed));
 
     /// <summary>
     /// The log is committed up to entry 7. The limit is the highest index that a follower with the given last index may be
@@ -43,19 +43,19 @@ public sealed class SkippedEntriesTests
     [InlineData(2, 2)]
     [InlineData(5, 2)]
     [InlineData(6, 7)]
-    public void A_follower_without_the_skip_stops_before_the_skipped_entry(long lastIndex, long limit) =>
-        Assert.Equal(limit, SkippedEntries.Limit(_log.Skips.All, lastIndex, 7));
+    public void Follower_without_the_skip_entry_stops_before_the_skipped_entry(long lastIndex, long limit) =>
+        Assert.Equal(limit, SkippedEntries.GetApplyLimit(_log.Skips.All, lastIndex, 7));
 
     [Theory]
     [InlineData(2, false)]
     [InlineData(3, true)]
     [InlineData(5, true)]
     [InlineData(6, false)]
-    public void A_state_between_the_skipped_entry_and_its_skip_is_not_trusted(long index, bool isCovered) =>
-        Assert.Equal(isCovered, _log.Skips.Cover(index));
+    public void State_between_a_skipped_entry_and_its_skip_is_not_trusted(long index, bool isCovered) =>
+        Assert.Equal(isCovered, _log.Skips.SpansIndex(index));
 
     [Fact]
-    public void A_skip_that_is_truncated_or_compacted_away_is_forgotten()
+    public void Skip_is_dropped_by_truncation_compaction_and_reset()
     {
         _log.CompactTo(5);
         Assert.NotNull(_log.Skips.Find(3, 1));

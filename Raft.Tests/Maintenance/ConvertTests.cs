@@ -23,9 +23,9 @@ public sealed class ConvertTests : IDisposable
     [InlineData(JournalKind.Sql, false)]
     [InlineData(JournalKind.Segments, true)]
     [InlineData(JournalKind.Segments, false)]
-    public async Task Every_event_is_there_as_it_was_and_the_old_files_are_gone(JournalKind from, bool isStopped)
+    public async Task Conversion_preserves_every_event_and_removes_the_old_files(JournalKind from, bool isStopped)
     {
-        var stored = await StoredFiles.MakeAsync(from, isStopped);
+        var stored = await StoredFiles.CreateAsync(from, isStopped);
         StoredFiles.LayOut(Root, stored.Files);
         var (to, name) = Other(from);
 
@@ -33,43 +33,43 @@ public sealed class ConvertTests : IDisposable
 
         Assert.Equal((ExitCode.Success, string.Empty), (code, error));
         Assert.Contains($"now has a journal in the format {name}: {stored.Rows.Length} events", output, StringComparison.Ordinal);
-        AssertHolds(stored.Rows, to);
+        AssertJournalContains(stored.Rows, to);
         (code, output, error) = await RunAsync("convert", "--to", name);
         Assert.Equal((ExitCode.Success, string.Empty), (code, error));
         Assert.Contains("already has", output, StringComparison.Ordinal);
 
         // Convert back without starting the server in between.
         Assert.Equal(ExitCode.Success, (await RunAsync("convert", "--to", Other(to).Name)).Code);
-        AssertHolds(stored.Rows, from);
+        AssertJournalContains(stored.Rows, from);
     }
 
     [Theory]
     [InlineData(JournalKind.Sql)]
     [InlineData(JournalKind.Segments)]
-    public async Task Numbers_go_on_behind_events_that_were_deleted(JournalKind from)
+    public async Task Sequence_numbers_continue_after_deleted_events_across_a_conversion(JournalKind from)
     {
         var settings = new RaftStorageSettings { Directory = Root };
-        await using (var first = StorageWorld.Start(settings with { Journal = from }, "kv"))
+        await using (var first = StorageHarness.Start(settings with { Journal = from }, "kv"))
         {
             var probe = first.Probe("kv");
-            Assert.Equal(3, await StorageWorld.Write(probe, "a", "b", "c"));
-            await StorageWorld.Delete(probe, 2);
+            Assert.Equal(3, await StorageHarness.Write(probe, "a", "b", "c"));
+            await StorageHarness.Delete(probe, 2);
         }
 
         Convert(from);
-        await using (var second = StorageWorld.Start(settings, "kv"))
+        await using (var second = StorageHarness.Start(settings, "kv"))
         {
             var probe = second.Probe("kv");
-            Assert.Equal<object>(["c"], await StorageWorld.Read(probe));
-            Assert.Equal(4, await StorageWorld.Write(probe, "d"));
-            await StorageWorld.Delete(probe, 4);
+            Assert.Equal<object>(["c"], await StorageHarness.Read(probe));
+            Assert.Equal(4, await StorageHarness.Write(probe, "d"));
+            await StorageHarness.Delete(probe, 4);
         }
 
         Convert(Other(from).Kind);
-        await using var third = StorageWorld.Start(settings, "kv");
+        await using var third = StorageHarness.Start(settings, "kv");
         var last = third.Probe("kv");
-        Assert.Empty(await StorageWorld.Read(last));
-        Assert.Equal(5, await StorageWorld.Write(last, "e"));
+        Assert.Empty(await StorageHarness.Read(last));
+        Assert.Equal(5, await StorageHarness.Write(last, "e"));
     }
 
     /// <summary>The process may be killed between any two steps of the conversion.</summary>
@@ -85,32 +85,32 @@ public sealed class ConvertTests : IDisposable
     [InlineData(JournalKind.Segments, "half moved")]
     [InlineData(JournalKind.Segments, "moved")]
     [Trait("Category", LongTest.Category)]
-    public async Task After_a_kill_the_server_starts_from_a_whole_journal(JournalKind from, string moment)
+    public async Task Server_starts_from_a_complete_journal_after_an_interrupted_conversion(JournalKind from, string stage)
     {
-        var stored = await StoredFiles.MakeAsync(from, isStopped: true);
+        var stored = await StoredFiles.CreateAsync(from, isStopped: true);
         StoredFiles.LayOut(Root, stored.Files);
         var (to, name) = Other(from);
         Convert(from);
-        var next = KeptJournal.FilesOf(Folder, to).ToDictionary(static file => Path.GetFileName(file), File.ReadAllBytes);
+        var next = JournalDirectory.FilesOf(Folder, to).ToDictionary(static file => Path.GetFileName(file), File.ReadAllBytes);
         StoredFiles.LayOut(Root, stored.Files);
-        var place = Path.Combine(Folder, moment == "half written" ? "converting" : $"converted-to-{name}");
-        Directory.CreateDirectory(place);
+        var stagingDirectory = Path.Combine(Folder, stage == "half written" ? "converting" : $"converted-to-{name}");
+        Directory.CreateDirectory(stagingDirectory);
         foreach (var (file, bytes) in next)
         {
-            var isMoved = moment == "moved" || (moment == "half moved" && file == next.Keys.Min());
+            var isMoved = stage == "moved" || (stage == "half moved" && file == next.Keys.Min());
             await File.WriteAllBytesAsync(
-                Path.Combine(isMoved ? Folder : place, file), moment == "half written" ? bytes[..(bytes.Length / 2)] : bytes);
+                Path.Combine(isMoved ? Folder : stagingDirectory, file), stage == "half written" ? bytes[..(bytes.Length / 2)] : bytes);
         }
 
-        foreach (var file in KeptJournal.FilesOf(Folder, from).Skip(moment == "half removed" ? 1 : 0).ToArray())
+        foreach (var file in JournalDirectory.FilesOf(Folder, from).Skip(stage == "half removed" ? 1 : 0).ToArray())
         {
-            if (moment is "half removed" or "half moved" or "moved")
+            if (stage is "half removed" or "half moved" or "moved")
             {
                 File.Delete(file);
             }
         }
 
-        if (moment != "half written")
+        if (stage != "half written")
         {
             var (code, _, error) = await RunAsync("inspect");
             Assert.Equal(ExitCode.Failure, code);
@@ -119,14 +119,14 @@ public sealed class ConvertTests : IDisposable
 
         RaftStorage.Open(new RaftStorageSettings { Directory = Root }, StoredFiles.Server, StoredFiles.Group).Dispose();
 
-        AssertHolds(stored.Rows, moment == "half written" ? from : to);
+        AssertJournalContains(stored.Rows, stage == "half written" ? from : to);
         Assert.Empty(Directory.GetDirectories(Folder, "convert*"));
     }
 
     [Fact]
-    public async Task A_running_server_and_a_damaged_journal_are_refused()
+    public async Task Conversion_is_refused_for_a_running_server_or_a_corrupt_journal()
     {
-        var stored = await StoredFiles.MakeAsync(JournalKind.Segments, isStopped: true);
+        var stored = await StoredFiles.CreateAsync(JournalKind.Segments, isStopped: true);
         StoredFiles.LayOut(Root, stored.Files);
         using (RaftStorage.Open(stored.Settings(Root), StoredFiles.Server, StoredFiles.Group))
         {
@@ -135,19 +135,19 @@ public sealed class ConvertTests : IDisposable
             Assert.Contains("is running server n1 of group kv", error, StringComparison.Ordinal);
         }
 
-        var file = KeptJournal.FilesOf(Folder, JournalKind.Segments).First();
+        var file = JournalDirectory.FilesOf(Folder, JournalKind.Segments).First();
         var bytes = await File.ReadAllBytesAsync(file);
         bytes[500] ^= 1;
         await File.WriteAllBytesAsync(file, bytes);
-        var before = StoredFiles.Take(Root);
+        var before = StoredFiles.Capture(Root);
 
         var (damaged, _, reason) = await RunAsync("convert", "--to", "sql");
 
         Assert.Equal(ExitCode.Failure, damaged);
         Assert.Contains("was not converted", reason, StringComparison.Ordinal);
-        var after = StoredFiles.Take(Root);
+        var after = StoredFiles.Capture(Root);
         Assert.All(before.Remove("owner"), file => Assert.Equal(file.Value, after[file.Key]));
-        Assert.Empty(KeptJournal.FilesOf(Folder, JournalKind.Sql));
+        Assert.Empty(JournalDirectory.FilesOf(Folder, JournalKind.Sql));
     }
 
     private static (JournalKind Kind, string Name) Other(JournalKind kind) =>
@@ -159,13 +159,13 @@ public sealed class ConvertTests : IDisposable
         Assert.True(opened.ConvertTo(Other(from).Kind));
     }
 
-    private void AssertHolds(ImmutableArray<JournalRow> rows, JournalKind kind)
+    private void AssertJournalContains(ImmutableArray<JournalRow> rows, JournalKind kind)
     {
-        Assert.NotEmpty(KeptJournal.FilesOf(Folder, kind));
-        Assert.Empty(KeptJournal.FilesOf(Folder, Other(kind).Kind));
+        Assert.NotEmpty(JournalDirectory.FilesOf(Folder, kind));
+        Assert.Empty(JournalDirectory.FilesOf(Folder, Other(kind).Kind));
         using var storage = Open(isReadOnly: true, out var opened);
-        Assert.Empty(opened.Refusals());
-        Assert.Null(opened.Damage());
+        Assert.Empty(opened.GetStartupErrors());
+        Assert.Null(opened.FindDamage());
         var found = opened.ReadJournal().ToArray();
         Assert.Equal(rows.Length, found.Length);
         Assert.All(rows.Zip(found, static (row, other) => row.IsSameAs(other)), Assert.True);

@@ -37,23 +37,23 @@ public sealed class DamagedStorageTests : IDisposable
     [InlineData("both kinds", "contains two journals")]
     [InlineData("a copy", "is a copy")]
     [Trait("Category", LongTest.Category)]
-    public async Task Inspect_names_what_a_start_from_SQLite_refuses(string damage, string reason)
+    public async Task Inspect_and_startup_report_the_same_damage_in_a_SQLite_journal(string damage, string reason)
     {
         var isKilled = damage.Contains("the log", StringComparison.Ordinal);
-        var stored = await StoredFiles.MakeAsync(JournalKind.Sql, isStopped: !isKilled, writes: 5);
-        var stopped = isKilled ? await StoredFiles.MakeAsync(JournalKind.Sql, isStopped: true, writes: 5) : stored;
+        var stored = await StoredFiles.CreateAsync(JournalKind.Sql, isStopped: !isKilled, writes: 5);
+        var stopped = isKilled ? await StoredFiles.CreateAsync(JournalKind.Sql, isStopped: true, writes: 5) : stored;
         var log = stored.Files.GetValueOrDefault("journal.db-wal", []);
         Assert.Equal(isKilled, log.Length > 10 * Page);
-        await RefusesAsync(stored, reason, damage switch
+        await AssertRejectedAsync(stored, reason, damage switch
         {
             "a page of zeros" => With(stored, "journal.db", Zeroed(stored.Files["journal.db"], 0)),
             "another file" => With(stored, "journal.db", stored.Files["snapshots.db"]).Remove("confirmed"),
             "the mark is ahead" => WithMark(stored, 1000),
             "the journal is older" => With(
-                await StoredFiles.MakeAsync(JournalKind.Sql, isStopped: true, writes: 2), "confirmed", stored.Files["confirmed"]),
+                await StoredFiles.CreateAsync(JournalKind.Sql, isStopped: true, writes: 2), "confirmed", stored.Files["confirmed"]),
             "the log is alone" => stored.Files.Remove("journal.db"),
-            "the header of the log" => With(stored, "journal.db-wal", Turned(log, 20)),
-            "a frame of the log" => With(stored, "journal.db-wal", Turned(log, 32 + (2 * (24 + Page)) + 1000)),
+            "the header of the log" => With(stored, "journal.db-wal", WithFlippedBit(log, 20)),
+            "a frame of the log" => With(stored, "journal.db-wal", WithFlippedBit(log, 32 + (2 * (24 + Page)) + 1000)),
             "the log is gone" => stored.Files.Remove("journal.db-wal").SetItem("confirmed", stopped.Files["confirmed"]),
             "the snapshots are none" => With(stored, "snapshots.db", "this is no database, and it never was one"u8.ToArray()),
             "both kinds" => With(stored, Segment.NameOf(1), []),
@@ -74,18 +74,18 @@ public sealed class DamagedStorageTests : IDisposable
     [InlineData("another server's file", "belongs to")]
     [InlineData("a copy", "is a copy")]
     [Trait("Category", LongTest.Category)]
-    public async Task Inspect_names_what_a_start_from_segments_refuses(string damage, string reason)
+    public async Task Inspect_and_startup_report_the_same_damage_in_a_segmented_journal(string damage, string reason)
     {
-        var stored = await StoredFiles.MakeAsync(JournalKind.Segments, isStopped: true);
+        var stored = await StoredFiles.CreateAsync(JournalKind.Segments, isStopped: true);
         var segments = stored.Files.Keys.Where(static name => name.StartsWith("journal-", StringComparison.Ordinal)).ToArray();
         Assert.True(segments.Length > 2);
         var last = stored.Files[segments[^1]];
         var used = Array.FindLastIndex(last, static octet => octet != 0) + 1;
-        await RefusesAsync(stored, reason, damage switch
+        await AssertRejectedAsync(stored, reason, damage switch
         {
-            "the header" => With(stored, segments[^1], Turned(last, 20)),
-            "the last record" => With(stored, segments[^1], Turned(last, used - 100)),
-            "an early record" => With(stored, segments[0], Turned(stored.Files[segments[0]], 200)),
+            "the header" => With(stored, segments[^1], WithFlippedBit(last, 20)),
+            "the last record" => With(stored, segments[^1], WithFlippedBit(last, used - 100)),
+            "an early record" => With(stored, segments[0], WithFlippedBit(stored.Files[segments[0]], 200)),
             "a sector of zeros at the end" => With(stored, segments[^1], Zeroed(last, used / 512, 512)),
             "the last file is gone" => stored.Files.Remove(segments[^1]),
             "the first file is gone" => stored.Files.Remove(segments[0]),
@@ -102,15 +102,15 @@ public sealed class DamagedStorageTests : IDisposable
     /// event in it.
     /// </summary>
     [Fact]
-    public async Task Each_page_of_a_journal_in_SQLite_that_is_zeroed_is_found()
+    public async Task Any_zeroed_page_of_a_SQLite_journal_is_detected()
     {
-        var stored = await StoredFiles.MakeAsync(JournalKind.Sql, isStopped: true, writes: 8, largest: 9000);
+        var stored = await StoredFiles.CreateAsync(JournalKind.Sql, isStopped: true, writes: 8, largest: 9000);
         var journal = stored.Files["journal.db"];
         var refused = 0;
         for (var page = 0; page < journal.Length / Page; page++)
         {
             StoredFiles.LayOut(Root, With(stored, "journal.db", Zeroed(journal, page)));
-            if (Start(stored) is not null)
+            if (TryStart(stored) is not null)
             {
                 refused++;
                 continue;
@@ -129,9 +129,9 @@ public sealed class DamagedStorageTests : IDisposable
     /// completely.
     /// </summary>
     [Fact]
-    public async Task Each_sector_of_the_write_ahead_log_that_is_zeroed_is_found_where_a_later_commit_follows()
+    public async Task Any_zeroed_write_ahead_log_sector_is_detected_if_a_later_commit_follows()
     {
-        var stored = await StoredFiles.MakeAsync(JournalKind.Sql, isStopped: false, writes: 6, largest: 3000);
+        var stored = await StoredFiles.CreateAsync(JournalKind.Sql, isStopped: false, writes: 6, largest: 3000);
         var log = stored.Files["journal.db-wal"];
         var frames = (log.Length - 32) / (24 + Page);
         var lastCommit = Enumerable.Range(0, frames - 1)
@@ -141,15 +141,15 @@ public sealed class DamagedStorageTests : IDisposable
             byte[] damaged = Zeroed(log, sector, 512);
             if (!damaged.AsSpan().SequenceEqual(log))
             {
-                Assert.NotNull(WriteAheadLogCheck.Problem(new MemoryStream(damaged)));
+                Assert.NotNull(WriteAheadLogCheck.FindDamage(new MemoryStream(damaged)));
             }
         }
 
-        Assert.Null(WriteAheadLogCheck.Problem(new MemoryStream(log)));
+        Assert.Null(WriteAheadLogCheck.FindDamage(new MemoryStream(log)));
         for (var length = 0; length < log.Length; length += 37)
         {
             // A crash may leave any prefix of the file, so truncation is not corruption.
-            Assert.Null(WriteAheadLogCheck.Problem(new MemoryStream(log[..length])));
+            Assert.Null(WriteAheadLogCheck.FindDamage(new MemoryStream(log[..length])));
         }
     }
 
@@ -158,25 +158,25 @@ public sealed class DamagedStorageTests : IDisposable
     [InlineData(JournalKind.Sql, false)]
     [InlineData(JournalKind.Segments, true)]
     [InlineData(JournalKind.Segments, false)]
-    public async Task Inspect_changes_nothing_and_makes_nothing(JournalKind journal, bool isStopped)
+    public async Task Inspect_neither_modifies_nor_creates_files(JournalKind journal, bool isStopped)
     {
-        var stored = await StoredFiles.MakeAsync(journal, isStopped, writes: 10);
+        var stored = await StoredFiles.CreateAsync(journal, isStopped, writes: 10);
         StoredFiles.LayOut(Root, stored.Files);
         var before = Directory.GetLastWriteTimeUtc(StoredFiles.Folder(Root));
         var (code, text, error) = await InspectAsync(stored);
         Assert.Contains($"events          {stored.Rows.Length} (1 to {stored.Rows.Length})", text, StringComparison.Ordinal);
         Assert.Equal(ExitCode.Success, code);
         Assert.Contains("lock cannot be locked", error, StringComparison.Ordinal);
-        Assert.Equal(stored.Files, StoredFiles.Take(Root), SameFile);
+        Assert.Equal(stored.Files, StoredFiles.Capture(Root), SameFile);
         Assert.Equal(before, Directory.GetLastWriteTimeUtc(StoredFiles.Folder(Root)));
     }
 
     [Processes.RootFact]
-    public async Task Inspect_reads_on_a_read_only_file_system()
+    public async Task Inspect_works_on_a_read_only_file_system()
     {
         foreach (var journal in (JournalKind[])[JournalKind.Sql, JournalKind.Segments])
         {
-            var stored = await StoredFiles.MakeAsync(journal, isStopped: false, writes: 10);
+            var stored = await StoredFiles.CreateAsync(journal, isStopped: false, writes: 10);
             StoredFiles.LayOut(Root, With(stored, "lock", []));
             Processes.Spawner.Run("mount", "--bind", Root, Root);
             try
@@ -198,9 +198,9 @@ public sealed class DamagedStorageTests : IDisposable
     [Theory]
     [InlineData(JournalKind.Sql)]
     [InlineData(JournalKind.Segments)]
-    public async Task Two_may_inspect_at_a_time_and_the_server_waits(JournalKind journal)
+    public async Task Readers_share_the_journal_lock_but_exclude_the_server(JournalKind journal)
     {
-        var stored = await StoredFiles.MakeAsync(journal, isStopped: true, writes: 3);
+        var stored = await StoredFiles.CreateAsync(journal, isStopped: true, writes: 3);
         StoredFiles.LayOut(Root, With(stored, "lock", []));
         var settings = stored.Settings(Root);
         using (StoppedServer.OpenReadOnly(settings, StoredFiles.Server, StoredFiles.Group))
@@ -223,7 +223,7 @@ public sealed class DamagedStorageTests : IDisposable
     private static ImmutableSortedDictionary<string, byte[]> With(StoredFiles stored, string name, byte[] bytes) =>
         stored.Files.SetItem(name, bytes);
 
-    private static byte[] Turned(byte[] bytes, int at)
+    private static byte[] WithFlippedBit(byte[] bytes, int at)
     {
         byte[] damaged = [.. bytes];
         damaged[at] ^= 1;
@@ -240,19 +240,19 @@ public sealed class DamagedStorageTests : IDisposable
     private ImmutableSortedDictionary<string, byte[]> WithMark(StoredFiles stored, long confirmed)
     {
         var directory = Directory.CreateDirectory(_directory["mark"]).FullName;
-        ConfirmedMark.Begin(directory, "raft/kv/n1", confirmed).Dispose();
+        ConfirmedMark.Create(directory, "raft/kv/n1", confirmed).Dispose();
         return With(stored, "confirmed", File.ReadAllBytes(Path.Combine(directory, "confirmed")));
     }
 
-    private async Task RefusesAsync(StoredFiles stored, string reason, ImmutableSortedDictionary<string, byte[]> damaged)
+    private async Task AssertRejectedAsync(StoredFiles stored, string reason, ImmutableSortedDictionary<string, byte[]> damaged)
     {
         StoredFiles.LayOut(Root, damaged);
         var (code, text, error) = await InspectAsync(stored);
         Assert.Equal(ExitCode.Failure, code);
         Assert.Contains(reason, text + error, StringComparison.Ordinal);
-        Assert.Equal(damaged, StoredFiles.Take(Root), SameFile);
+        Assert.Equal(damaged, StoredFiles.Capture(Root), SameFile);
 
-        var refusal = Start(stored);
+        var refusal = TryStart(stored);
         Assert.NotNull(refusal);
         Assert.DoesNotContain('\n', refusal);
         if (!reason.StartsWith("has no journal", StringComparison.Ordinal))
@@ -260,7 +260,7 @@ public sealed class DamagedStorageTests : IDisposable
             Assert.Contains(reason, refusal, StringComparison.Ordinal);
         }
 
-        var left = StoredFiles.Take(Root);
+        var left = StoredFiles.Capture(Root);
         Assert.All(damaged.Where(static file => file.Key.StartsWith("journal", StringComparison.Ordinal)), file =>
             Assert.True(
                 file.Key.EndsWith("-shm", StringComparison.Ordinal) || left[file.Key].AsSpan().SequenceEqual(file.Value),
@@ -268,7 +268,7 @@ public sealed class DamagedStorageTests : IDisposable
     }
 
     /// <summary>Opens the storage as a starting server does, and returns the error message, or null on success.</summary>
-    private string? Start(StoredFiles stored)
+    private string? TryStart(StoredFiles stored)
     {
         try
         {

@@ -40,7 +40,7 @@ public sealed class JournalAuditTests
     private static EntriesAppended Appended(params LogEntry[] entries) => new EntriesAppended([.. entries]);
 
     [Fact]
-    public void An_empty_journal_is_empty()
+    public void Empty_journal_produces_an_empty_report()
     {
         var report = Audit();
 
@@ -50,7 +50,7 @@ public sealed class JournalAuditTests
     }
 
     [Fact]
-    public void The_latest_event_of_each_kind_counts()
+    public void Report_reflects_the_latest_term_vote_entries_and_configuration()
     {
         var report = Audit(
             Term(1), Appended(ConfigurationEntry(1, 1, Three), Entry(2, 1), Entry(3, 1)), Term(2, "n2"),
@@ -68,7 +68,7 @@ public sealed class JournalAuditTests
     }
 
     [Fact]
-    public void Commands_are_shown_where_people_can_read_them()
+    public void Report_shows_human_readable_commands_and_truncates_long_ones()
     {
         var codec = new PayloadCodec([typeof(Serialization.Deposit)]);
         var report = Audit(Term(1), Appended(
@@ -82,7 +82,7 @@ public sealed class JournalAuditTests
     }
 
     [Fact]
-    public void A_configuration_whose_entry_was_replaced_counts_no_more()
+    public void Configuration_is_reverted_when_its_entry_is_overwritten()
     {
         var two = Configuration("n1", "n2");
         Assert.Equal(
@@ -95,7 +95,7 @@ public sealed class JournalAuditTests
     }
 
     [Fact]
-    public void A_damaged_row_is_named_and_the_listing_goes_on()
+    public void Corrupt_row_is_reported_and_the_audit_continues()
     {
         var rows = Rows(
             Term(1), Appended(ConfigurationEntry(1, 1, Three)), Appended(Entry(2, 1)), Appended(Entry(3, 1)), Term(2));
@@ -113,7 +113,7 @@ public sealed class JournalAuditTests
     }
 
     [Fact]
-    public void A_journal_that_no_node_would_start_from_has_a_problem()
+    public void Each_kind_of_unrecoverable_journal_is_reported_as_a_problem()
     {
         var rows = Rows(Term(1), Term(2), Term(3));
         Assert.Contains("events 2 to 2", Problem(rows[0], rows[2]), StringComparison.Ordinal);

@@ -9,7 +9,7 @@ namespace Raft.Tests.Maintenance;
 /// <summary>
 /// Tests that a stopped server's files keep their owner when an administrator runs maintenance commands as root.
 /// </summary>
-public sealed class OwnerTests : IDisposable
+public sealed class FileOwnershipTests : IDisposable
 {
     private const string Owner = "12345:23456";
 
@@ -18,7 +18,7 @@ public sealed class OwnerTests : IDisposable
     public void Dispose() => _directory.Dispose();
 
     [RootFact]
-    public async Task What_root_makes_in_a_servers_directory_belongs_to_the_server()
+    public async Task Files_created_by_root_belong_to_the_owner_of_the_server_directory()
     {
         var settings = new RaftStorageSettings { Directory = _directory["data"], Journal = JournalKind.Segments };
         await StoppedServerContract.SeedAsync(settings, "kv");
@@ -47,15 +47,15 @@ public sealed class OwnerTests : IDisposable
     }
 
     [RootFact]
-    public void A_file_that_is_replaced_keeps_its_owner_and_its_mode()
+    public void Replaced_file_keeps_its_owner_and_mode()
     {
         var file = _directory["n1.pfx"];
-        NewFile.Replace(file, static _ => [1], isDurable: true, UnixFileMode.UserRead | UnixFileMode.UserWrite);
+        AtomicFile.Replace(file, static _ => [1], isDurable: true, UnixFileMode.UserRead | UnixFileMode.UserWrite);
         Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, FileOwner.Of(file)!.Value.Mode);
         Spawner.Run("chown", Owner, file);
         Spawner.Run("chmod", "440", file);
 
-        NewFile.Replace(file, static _ => [2], isDurable: true, UnixFileMode.UserRead | UnixFileMode.UserWrite);
+        AtomicFile.Replace(file, static _ => [2], isDurable: true, UnixFileMode.UserRead | UnixFileMode.UserWrite);
 
         Assert.Equal([2], File.ReadAllBytes(file));
         Assert.Equal(new FileOwner(12345, 23456, UnixFileMode.UserRead | UnixFileMode.GroupRead), FileOwner.Of(file));

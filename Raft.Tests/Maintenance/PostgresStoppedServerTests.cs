@@ -15,14 +15,14 @@ public sealed class PostgresStoppedServerTests(PostgresFixture postgres)
         new() { Provider = StorageProvider.Postgres, ConnectionString = postgres.ConnectionString };
 
     [PostgresFact]
-    public Task Reads_what_a_server_left() => ReadsWhatAServerLeft(Settings, JournalContract.NewGroup());
+    public Task Journal_of_a_stopped_server_is_readable() => AssertJournalIsReadableAsync(Settings, JournalContract.NewGroup());
 
     [PostgresFact]
-    public Task Keeps_the_server_from_starting_meanwhile() =>
-        KeepsTheServerFromStartingMeanwhile(Settings, JournalContract.NewGroup());
+    public Task Maintenance_and_a_running_server_exclude_each_other() =>
+        AssertAccessIsExclusiveAsync(Settings, JournalContract.NewGroup());
 
     [PostgresFact]
-    public Task Appends_a_new_configuration() => AppendsANewConfiguration(Settings, JournalContract.NewGroup());
+    public Task Recovery_appends_a_new_configuration() => AssertRecoveryAppendsConfigurationAsync(Settings, JournalContract.NewGroup());
 
     [PostgresFact]
     public async Task Inspect_prints_the_journal()

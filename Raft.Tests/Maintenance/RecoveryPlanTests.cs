@@ -14,10 +14,10 @@ public sealed class RecoveryPlanTests
         new HardStateChanged(term, new ServerId("n2")));
 
     [Fact]
-    public void The_new_configuration_is_the_next_entry_in_a_later_term_and_no_vote_is_cast_in_it()
+    public void Plan_appends_the_new_configuration_in_a_new_term_without_a_vote()
     {
         var next = Configuration("n1", "n4");
-        var plan = RecoveryPlan.Make(N1, Journal(), next);
+        var plan = RecoveryPlan.Create(N1, Journal(), next);
 
         Assert.Equal((4L, 3L, 2L), (plan.Index, plan.TermBefore, plan.LastSequenceNr));
         var events = plan.Events(timestamp: 7);
@@ -28,10 +28,10 @@ public sealed class RecoveryPlanTests
     }
 
     [Fact]
-    public void A_recovered_journal_is_sound_and_its_new_configuration_is_in_force()
+    public void Recovered_journal_passes_the_audit_and_has_the_new_configuration()
     {
         var next = Configuration("n1");
-        var plan = RecoveryPlan.Make(N1, Journal(), next);
+        var plan = RecoveryPlan.Create(N1, Journal(), next);
 
         var after = Audit(
             [
@@ -49,21 +49,21 @@ public sealed class RecoveryPlanTests
     /// term but different predecessors, the AppendEntries consistency check would pass and the logs would stay divergent.
     /// </summary>
     [Fact]
-    public void The_term_is_beyond_any_that_other_servers_may_have_used()
+    public void Recovery_term_exceeds_any_term_that_other_servers_may_have_used()
     {
         var terms = new HashSet<long>();
         for (var number = 1; number <= 50; number++)
         {
             var server = new ServerId($"n{number}");
-            var term = RecoveryPlan.Make(server, Journal(number), Configuration(server.Value)).Term;
+            var term = RecoveryPlan.Create(server, Journal(number), Configuration(server.Value)).Term;
             Assert.True(term >= 1 << 20);
             Assert.True(terms.Add(term));
-            Assert.True(RecoveryPlan.Make(server, Journal(term), Configuration(server.Value)).Term >= term + (1 << 19));
+            Assert.True(RecoveryPlan.Create(server, Journal(term), Configuration(server.Value)).Term >= term + (1 << 19));
         }
     }
 
     [Fact]
-    public void A_recovery_that_is_impossible_is_refused_with_the_reason()
+    public void Impossible_recovery_is_refused_with_a_reason()
     {
         Assert.Contains("was never in a group", Refusal(Audit(), "n1"), StringComparison.Ordinal);
         Assert.Contains("n1 is not a voter", Refusal(Journal(), "n2"), StringComparison.Ordinal);
@@ -74,6 +74,6 @@ public sealed class RecoveryPlanTests
             StringComparison.Ordinal);
 
         static string Refusal(JournalReport journal, params string[] servers) =>
-            Assert.Throws<RecoveryRefusedException>(() => RecoveryPlan.Make(N1, journal, Configuration(servers))).Message;
+            Assert.Throws<RecoveryRefusedException>(() => RecoveryPlan.Create(N1, journal, Configuration(servers))).Message;
     }
 }

@@ -20,29 +20,29 @@ public sealed class SqliteStoppedServerTests : IDisposable
     public void Dispose() => _directory.Dispose();
 
     [Fact]
-    public Task Reads_what_a_server_left() => ReadsWhatAServerLeft(Settings, "kv");
+    public Task SQLite_journal_of_a_stopped_server_is_readable() => AssertJournalIsReadableAsync(Settings, "kv");
 
     [Fact]
-    public Task Keeps_the_server_from_starting_meanwhile() => KeepsTheServerFromStartingMeanwhile(Settings, "kv");
+    public Task Maintenance_and_a_running_server_exclude_each_other_on_a_SQLite_journal() => AssertAccessIsExclusiveAsync(Settings, "kv");
 
     [Fact]
-    public Task Appends_a_new_configuration() => AppendsANewConfiguration(Settings, "kv");
+    public Task Recovery_appends_a_new_configuration_to_a_SQLite_journal() => AssertRecoveryAppendsConfigurationAsync(Settings, "kv");
 
     [Fact]
-    public Task Reads_segments() => ReadsWhatAServerLeft(Settings with { Journal = JournalKind.Segments }, "kv");
+    public Task Segmented_journal_of_a_stopped_server_is_readable() => AssertJournalIsReadableAsync(Settings with { Journal = JournalKind.Segments }, "kv");
 
     [Fact]
-    public Task Keeps_the_server_from_starting_meanwhile_with_segments() =>
-        KeepsTheServerFromStartingMeanwhile(Settings with { Journal = JournalKind.Segments }, "kv");
+    public Task Maintenance_and_a_running_server_exclude_each_other_on_a_segmented_journal() =>
+        AssertAccessIsExclusiveAsync(Settings with { Journal = JournalKind.Segments }, "kv");
 
     [Fact]
-    public Task Appends_a_new_configuration_to_segments() =>
-        AppendsANewConfiguration(Settings with { Journal = JournalKind.Segments }, "kv");
+    public Task Recovery_appends_a_new_configuration_to_a_segmented_journal() =>
+        AssertRecoveryAppendsConfigurationAsync(Settings with { Journal = JournalKind.Segments }, "kv");
 
     [Theory]
     [InlineData(JournalKind.Sql)]
     [InlineData(JournalKind.Segments)]
-    public async Task A_server_that_found_safety_broken_is_readmitted_when_that_is_confirmed(JournalKind journal)
+    public async Task Readmit_clears_a_safety_violation_only_when_confirmed(JournalKind journal)
     {
         var settings = Settings with { Journal = journal };
         var file = _directory["node.conf"];
@@ -70,7 +70,7 @@ public sealed class SqliteStoppedServerTests : IDisposable
     }
 
     [Fact]
-    public async Task Recover_leaves_an_impossible_term_behind()
+    public async Task Recover_replaces_an_out_of_range_term()
     {
         await SeedAsync(Settings, "kv", new HardStateChanged(long.MaxValue - 1, default));
 
@@ -100,7 +100,7 @@ public sealed class SqliteStoppedServerTests : IDisposable
     }
 
     [Fact]
-    public async Task Reading_changes_nothing()
+    public async Task Reading_does_not_modify_the_journal()
     {
         await SeedAsync(Settings, "kv");
         var before = await File.ReadAllBytesAsync(Journal);
@@ -113,7 +113,7 @@ public sealed class SqliteStoppedServerTests : IDisposable
     }
 
     [Fact]
-    public void A_missing_journal_is_not_created()
+    public void Missing_journal_is_not_created()
     {
         var refusal = Assert.Throws<RaftConfigurationException>(() => StoppedServer.Open(Settings, new ServerId("n1"), "kv"));
 
@@ -154,7 +154,7 @@ public sealed class SqliteStoppedServerTests : IDisposable
     }
 
     [Fact]
-    public async Task A_damaged_journal_is_listed_and_not_recovered()
+    public async Task Corrupt_journal_can_be_inspected_but_not_recovered()
     {
         await SeedAsync(Settings, "kv");
         using (var connection = new SqliteConnection($"Data Source={Journal};Pooling=false"))
@@ -177,7 +177,7 @@ public sealed class SqliteStoppedServerTests : IDisposable
     }
 
     [Fact]
-    public async Task Recover_says_what_it_would_do_and_does_it_only_when_confirmed()
+    public async Task Recover_prints_its_plan_and_applies_it_only_when_confirmed()
     {
         await SeedAsync(Settings, "kv");
         var before = await File.ReadAllBytesAsync(Journal);
@@ -217,7 +217,7 @@ public sealed class SqliteStoppedServerTests : IDisposable
     [InlineData("[ { } ]", "is not a valid server id")]
     [InlineData("nonsense", "peers.json")]
     [InlineData("[]", "n1 is not a voter")]
-    public async Task A_malformed_file_of_servers_is_refused(string content, string reason)
+    public async Task Recover_rejects_a_malformed_peers_file(string content, string reason)
     {
         await SeedAsync(Settings, "kv");
         await File.WriteAllTextAsync(_directory["peers.json"], content);

@@ -10,7 +10,7 @@ namespace Raft.Tests.Maintenance;
 /// <summary>Test cases for the maintenance tools on a real journal, shared by all storage providers.</summary>
 internal static class StoppedServerContract
 {
-    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(30);
     private static readonly ServerId N1 = new("n1");
 
     /// <summary>Writes a journal through the plugin, as a node does: three entries in two terms, and a vote.</summary>
@@ -31,7 +31,7 @@ internal static class StoppedServerContract
                 new EntriesAppended([Entry(3, 2)]),
                 .. more,
             ];
-            await seed.Ask<JournalSeed.Done>(events, Limit);
+            await seed.Ask<JournalSeed.Done>(events, AskTimeout);
         }
         finally
         {
@@ -39,7 +39,7 @@ internal static class StoppedServerContract
         }
     }
 
-    public static async Task ReadsWhatAServerLeft(RaftStorageSettings settings, string group)
+    public static async Task AssertJournalIsReadableAsync(RaftStorageSettings settings, string group)
     {
         await SeedAsync(settings, group);
         using var server = StoppedServer.Open(settings, N1, group);
@@ -53,7 +53,7 @@ internal static class StoppedServerContract
         Assert.Equal(Configuration("n1", "n2", "n3"), report.Configuration!.Configuration);
     }
 
-    public static async Task KeepsTheServerFromStartingMeanwhile(RaftStorageSettings settings, string group)
+    public static async Task AssertAccessIsExclusiveAsync(RaftStorageSettings settings, string group)
     {
         await SeedAsync(settings, group);
         using (RaftStorage.Open(settings, N1, group))
@@ -70,21 +70,21 @@ internal static class StoppedServerContract
         RaftStorage.Open(settings, N1, group).Dispose();
     }
 
-    public static async Task AppendsANewConfiguration(RaftStorageSettings settings, string group)
+    public static async Task AssertRecoveryAppendsConfigurationAsync(RaftStorageSettings settings, string group)
     {
         await SeedAsync(settings, group);
         var next = Configuration("n1", "n9");
         using (var server = StoppedServer.Open(settings, N1, group))
         {
-            var plan = RecoveryPlan.Make(N1, server.Read(), next);
+            var plan = RecoveryPlan.Create(N1, server.Read(), next);
             await server.RecoverAsync(plan, TimeProvider.System);
 
             // A plan is valid only for the journal that it was computed from, so applying it twice fails.
             await Assert.ThrowsAnyAsync<InvalidOperationException>(() => server.RecoverAsync(plan, TimeProvider.System));
         }
 
-        using var again = StoppedServer.Open(settings, N1, group);
-        var report = again.Read();
+        using var reopened = StoppedServer.Open(settings, N1, group);
+        var report = reopened.Read();
         Assert.Empty(report.Problems);
         Assert.Equal((6L, 4L), (report.Events, report.LastIndex));
         Assert.Equal((4L, next), (report.Configuration!.Index, report.Configuration.Configuration));

@@ -10,32 +10,32 @@ public sealed class CatchUpTests
         1000, Milliseconds(0), electionTimeout: Milliseconds(100), timeout: Milliseconds(1000));
 
     [Fact]
-    public void A_server_that_lacks_entries_of_the_round_is_not_close()
+    public void Server_missing_entries_of_the_current_round_is_not_caught_up()
     {
-        Assert.False(_catchUp.IsClose(999, 1000, Milliseconds(10)));
+        Assert.False(_catchUp.IsCaughtUp(999, 1000, Milliseconds(10)));
         Assert.Equal(1, _catchUp.Rounds);
     }
 
     [Fact]
-    public void A_round_within_an_election_timeout_is_the_last() => Assert.True(_catchUp.IsClose(1000, 1500, Milliseconds(100)));
+    public void Round_shorter_than_an_election_timeout_completes_catch_up() => Assert.True(_catchUp.IsCaughtUp(1000, 1500, Milliseconds(100)));
 
     [Fact]
-    public void A_round_that_took_longer_is_followed_by_another()
+    public void Round_longer_than_an_election_timeout_starts_another_round()
     {
-        Assert.False(_catchUp.IsClose(1000, 1200, Milliseconds(101)));
+        Assert.False(_catchUp.IsCaughtUp(1000, 1200, Milliseconds(101)));
         Assert.Equal(2, _catchUp.Rounds);
-        Assert.False(_catchUp.IsClose(1199, 1250, Milliseconds(150)));
-        Assert.True(_catchUp.IsClose(1200, 1250, Milliseconds(201)));
+        Assert.False(_catchUp.IsCaughtUp(1199, 1250, Milliseconds(150)));
+        Assert.True(_catchUp.IsCaughtUp(1200, 1250, Milliseconds(201)));
     }
 
     [Fact]
-    public void A_slow_round_after_which_nothing_is_missing_is_enough() =>
-        Assert.True(_catchUp.IsClose(1000, 1000, Milliseconds(500)));
+    public void Slow_round_completes_catch_up_if_no_entries_remain() =>
+        Assert.True(_catchUp.IsCaughtUp(1000, 1000, Milliseconds(500)));
 
     [Fact]
-    public void Catching_up_ends_after_its_timeout()
+    public void Catch_up_expires_after_its_timeout()
     {
-        Assert.False(_catchUp.IsOver(Milliseconds(999)));
-        Assert.True(_catchUp.IsOver(Milliseconds(1000)));
+        Assert.False(_catchUp.HasTimedOut(Milliseconds(999)));
+        Assert.True(_catchUp.HasTimedOut(Milliseconds(1000)));
     }
 }

@@ -12,7 +12,7 @@ public sealed class ConfigurationHistoryTests
     private readonly ConfigurationHistory _history = new();
 
     [Fact]
-    public void The_history_begins_without_a_configuration()
+    public void History_starts_with_an_empty_configuration()
     {
         Assert.Same(Configuration.Empty, _history.Latest);
         Assert.Equal(0, _history.LatestIndex);
@@ -21,15 +21,15 @@ public sealed class ConfigurationHistoryTests
     }
 
     [Fact]
-    public void A_configuration_counts_from_its_append()
+    public void Configuration_takes_effect_when_it_is_appended()
     {
         Append(1, 3);
         Append(5, 4);
-        Assert.Equal((Of(4), 5), (_history.Latest, _history.LatestIndex));
+        Assert.Equal((WithVoters(4), 5), (_history.Latest, _history.LatestIndex));
     }
 
     [Fact]
-    public void The_history_names_the_first_configuration_of_a_higher_version()
+    public void History_finds_the_first_configuration_above_a_state_machine_version()
     {
         Configuration group = new([new Server(new ServerId("n1"), "akka.tcp://raft@n1:1")], new GroupIdentity(7));
         foreach (var (index, version) in new[] { (1, 0), (5, 1), (7, 1), (9, 3) })
@@ -53,36 +53,36 @@ public sealed class ConfigurationHistoryTests
     }
 
     [Fact]
-    public void Truncation_brings_back_the_one_before()
+    public void Truncation_restores_the_previous_configuration()
     {
         Append(1, 3);
         Append(5, 4);
         Append(7, 5);
         Assert.False(_history.TruncateFrom(8));
         Assert.True(_history.TruncateFrom(5));
-        Assert.Equal((Of(3), 1), (_history.Latest, _history.LatestIndex));
+        Assert.Equal((WithVoters(3), 1), (_history.Latest, _history.LatestIndex));
         Assert.True(_history.TruncateFrom(1));
         Assert.Same(Configuration.Empty, _history.Latest);
     }
 
     [Fact]
-    public void Commitment_forgets_only_what_truncation_can_no_longer_bring_back()
+    public void Commit_discards_only_configurations_that_truncation_cannot_restore()
     {
         Append(1, 3);
         Append(5, 4);
         Append(7, 5);
         _history.Commit(6);
-        _history.Forget(6);
-        Assert.Equal(Of(5), _history.Latest);
+        _history.CompactTo(6);
+        Assert.Equal(WithVoters(5), _history.Latest);
         Assert.True(_history.TruncateFrom(7));
-        Assert.Equal((Of(4), 5), (_history.Latest, _history.LatestIndex));
+        Assert.Equal((WithVoters(4), 5), (_history.Latest, _history.LatestIndex));
         _history.Commit(100);
-        _history.Forget(100);
-        Assert.Equal(Of(4), _history.Latest);
+        _history.CompactTo(100);
+        Assert.Equal(WithVoters(4), _history.Latest);
     }
 
-    private void Append(long index, int size) => Assert.True(_history.Append(ConfigurationEntry(index, 1, Of(size))));
+    private void Append(long index, int size) => Assert.True(_history.Append(ConfigurationEntry(index, 1, WithVoters(size))));
 
-    private static Configuration Of(int size) =>
+    private static Configuration WithVoters(int size) =>
         new([.. Voters(size).Select(static id => new Server(id, $"akka.tcp://raft@{id}:4053"))]);
 }

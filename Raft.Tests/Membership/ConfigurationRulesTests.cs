@@ -15,21 +15,21 @@ public sealed class ConfigurationRulesTests
 
     public static TheoryData<string, Configuration, MembershipRequest, string> Steps => new()
     {
-        { "a new voter joins as a nonvoter first", OneVoter, new AddVoter(Id(2), At(2)), "n1, n2 (nonvoter), then promoted" },
-        { "AddVoter for an existing voter", ThreeVoters, new AddVoter(Id(2), At(2)), "nothing to change" },
-        { "a voter changes its address", ThreeVoters, new AddVoter(Id(2), At(9)), "n1, n2 at 9, n3" },
-        { "a nonvoter is promoted", VoterAndNonvoter, new AddVoter(Id(2), At(2)), "nothing to change, then promoted" },
+        { "a new voter joins as a nonvoter first", OneVoter, new AddVoter(Id(2), AddressOf(2)), "n1, n2 (nonvoter), then promoted" },
+        { "AddVoter for an existing voter", ThreeVoters, new AddVoter(Id(2), AddressOf(2)), "nothing to change" },
+        { "a voter changes its address", ThreeVoters, new AddVoter(Id(2), AddressOf(9)), "n1, n2 at 9, n3" },
+        { "a nonvoter is promoted", VoterAndNonvoter, new AddVoter(Id(2), AddressOf(2)), "nothing to change, then promoted" },
         {
             "a nonvoter changes its address and is promoted",
             VoterAndNonvoter,
-            new AddVoter(Id(2), At(9)),
+            new AddVoter(Id(2), AddressOf(9)),
             "n1, n2 at 9 (nonvoter), then promoted"
         },
-        { "a new nonvoter", OneVoter, new AddNonvoter(Id(2), At(2)), "n1, n2 (nonvoter)" },
-        { "AddNonvoter for an existing nonvoter", VoterAndNonvoter, new AddNonvoter(Id(2), At(2)), "nothing to change" },
-        { "a nonvoter changes its address", VoterAndNonvoter, new AddNonvoter(Id(2), At(9)), "n1, n2 at 9 (nonvoter)" },
-        { "AddNonvoter does not demote a voter", ThreeVoters, new AddNonvoter(Id(2), At(2)), "nothing to change" },
-        { "AddNonvoter changes a voter's address", ThreeVoters, new AddNonvoter(Id(2), At(9)), "n1, n2 at 9, n3" },
+        { "a new nonvoter", OneVoter, new AddNonvoter(Id(2), AddressOf(2)), "n1, n2 (nonvoter)" },
+        { "AddNonvoter for an existing nonvoter", VoterAndNonvoter, new AddNonvoter(Id(2), AddressOf(2)), "nothing to change" },
+        { "a nonvoter changes its address", VoterAndNonvoter, new AddNonvoter(Id(2), AddressOf(9)), "n1, n2 at 9 (nonvoter)" },
+        { "AddNonvoter does not demote a voter", ThreeVoters, new AddNonvoter(Id(2), AddressOf(2)), "nothing to change" },
+        { "AddNonvoter changes a voter's address", ThreeVoters, new AddNonvoter(Id(2), AddressOf(9)), "n1, n2 at 9, n3" },
         { "a voter is demoted", ThreeVoters, new DemoteVoter(Id(1)), "n1 (nonvoter), n2, n3" },
         { "a nonvoter is demoted", VoterAndNonvoter, new DemoteVoter(Id(2)), "nothing to change" },
         { "the last voter is demoted", VoterAndNonvoter, new DemoteVoter(Id(1)), "refused: n1 is the last voter" },
@@ -38,11 +38,11 @@ public sealed class ConfigurationRulesTests
         { "a nonvoter is removed", VoterAndNonvoter, new RemoveServer(Id(2)), "n1" },
         { "the last voter is removed", VoterAndNonvoter, new RemoveServer(Id(1)), "refused: n1 is the last voter" },
         { "an unknown server is removed", OneVoter, new RemoveServer(Id(7)), "refused: server n7 is not a member" },
-        { "a new server with another server's address", ThreeVoters, new AddVoter(Id(4), At(2)), "refused: server n2 already has the address" },
+        { "a new server with another server's address", ThreeVoters, new AddVoter(Id(4), AddressOf(2)), "refused: server n2 already has the address" },
         {
             "a change to another server's address",
             ThreeVoters,
-            new AddNonvoter(Id(3), At(2)),
+            new AddNonvoter(Id(3), AddressOf(2)),
             "refused: server n2 already has the address"
         },
         { "an invalid address", OneVoter, new AddVoter(Id(2), "somewhere"), "refused: 'somewhere' is not an address" },
@@ -64,16 +64,16 @@ public sealed class ConfigurationRulesTests
 
     [Theory]
     [MemberData(nameof(Steps))]
-    public void A_request_changes_the_configuration_or_is_refused(
-        string what, Configuration current, MembershipRequest request, string expected)
+    public void Membership_request_produces_the_expected_configuration_or_is_refused(
+        string description, Configuration current, MembershipRequest request, string expected)
     {
-        Assert.NotEmpty(what);
+        Assert.NotEmpty(description);
         var step = ConfigurationRules.Step(current, 7, request);
-        Assert.StartsWith(expected, Text(step), StringComparison.Ordinal);
+        Assert.StartsWith(expected, Describe(step), StringComparison.Ordinal);
     }
 
     [Fact]
-    public void Only_a_nonvoter_is_promoted()
+    public void Only_a_nonvoter_can_be_promoted()
     {
         Assert.Equal(new Configuration([Voter(1), Voter(2)]), ConfigurationRules.Promote(VoterAndNonvoter, Id(2), default));
         Assert.Null(ConfigurationRules.Promote(VoterAndNonvoter, Id(1), default));
@@ -83,11 +83,11 @@ public sealed class ConfigurationRulesTests
     /// <summary>The safety argument of section 4.1: any majority before a change overlaps any majority after it.</summary>
     [Fact]
     [Trait("Category", TestSeed.Category)]
-    public void Majorities_before_and_after_any_step_overlap() =>
+    public void Majorities_before_and_after_any_membership_change_overlap() =>
         Gen.Select(Gen.Int[0, 3].Array[1, 6], Gen.Int[0, 3], Gen.Int[1, 7]).TryEach((kinds, command, number) =>
         {
             var current = new Configuration(
-                [.. kinds.Select((kind, place) => kind == 0 ? Nonvoter(place + 1) : Voter(place + 1))]);
+                [.. kinds.Select((kind, position) => kind == 0 ? Nonvoter(position + 1) : Voter(position + 1))]);
             if (current.Voters.IsEmpty)
             {
                 return;
@@ -95,8 +95,8 @@ public sealed class ConfigurationRulesTests
 
             MembershipRequest request = command switch
             {
-                0 => new AddVoter(Id(number), At(number)),
-                1 => new AddNonvoter(Id(number), At(number)),
+                0 => new AddVoter(Id(number), AddressOf(number)),
+                1 => new AddNonvoter(Id(number), AddressOf(number)),
                 2 => new DemoteVoter(Id(number)),
                 _ => new RemoveServer(Id(number)),
             };
@@ -113,22 +113,22 @@ public sealed class ConfigurationRulesTests
         Assert.False(after.Voters.IsEmpty);
     }
 
-    private static string Text(ConfigurationStep step) =>
+    private static string Describe(ConfigurationStep step) =>
         step.Refusal is { } reason ? $"refused: {reason}"
         : (step.Next is null ? "nothing to change" : string.Join(", ", step.Next.Servers.Select(NameOf)))
             + (step.Promotes ? ", then promoted" : string.Empty);
 
     private static string NameOf(Server server) =>
-        server.Id + (server.Address == At(9) ? " at 9" : string.Empty)
+        server.Id + (server.Address == AddressOf(9) ? " at 9" : string.Empty)
             + (server.Suffrage == Suffrage.Nonvoter ? " (nonvoter)" : string.Empty);
 
     private static ServerId Id(int number) => new($"n{number}");
 
-    private static string At(int number) => $"akka.tcp://raft@n{number}:1";
+    private static string AddressOf(int number) => $"akka.tcp://raft@n{number}:1";
 
-    private static Server Voter(int number) => new(Id(number), At(number));
+    private static Server Voter(int number) => new(Id(number), AddressOf(number));
 
-    private static Server Nonvoter(int number) => new(Id(number), At(number), Suffrage.Nonvoter);
+    private static Server Nonvoter(int number) => new(Id(number), AddressOf(number), Suffrage.Nonvoter);
 
     private static readonly GroupIdentity Group = new(7);
 
@@ -136,7 +136,7 @@ public sealed class ConfigurationRulesTests
         new([.. Enumerable.Range(1, 3).Select(number => Voter(number) with { Journal = JournalOf(number) })], Group);
 
     [Fact]
-    public void A_vote_belongs_to_a_journal()
+    public void Voter_status_is_bound_to_the_journal_identity()
     {
         Assert.True(Identified.IsVoter(Id(2), JournalOf(2)));
         Assert.False(Identified.IsVoter(Id(2), JournalOf(9)));
@@ -148,31 +148,31 @@ public sealed class ConfigurationRulesTests
     /// The server is demoted first and then promoted with its new journal. A single step would allow disjoint majorities.
     /// </summary>
     [Fact]
-    public void A_server_that_lost_its_journal_is_a_nonvoter_before_it_votes_with_the_new_one()
+    public void Server_that_lost_its_journal_is_demoted_before_it_votes_with_a_new_one()
     {
-        var without = ConfigurationRules.LoseJournal(Identified, Id(2))!;
+        var demoted = ConfigurationRules.DemoteAfterJournalLoss(Identified, Id(2))!;
         Assert.Equal(
             (Suffrage.Nonvoter, true, default, Group),
-            (without.Find(Id(2))!.Suffrage, without.Find(Id(2))!.RegainsVote, without.Find(Id(2))!.Journal, without.Identity));
-        AssertOverlap(Identified, without);
-        var again = ConfigurationRules.Promote(without, Id(2), JournalOf(9))!;
+            (demoted.Find(Id(2))!.Suffrage, demoted.Find(Id(2))!.RegainsVote, demoted.Find(Id(2))!.Journal, demoted.Identity));
+        AssertOverlap(Identified, demoted);
+        var promoted = ConfigurationRules.Promote(demoted, Id(2), JournalOf(9))!;
         Assert.Equal(
             (Suffrage.Voter, false, JournalOf(9)),
-            (again.Find(Id(2))!.Suffrage, again.Find(Id(2))!.RegainsVote, again.Find(Id(2))!.Journal));
-        AssertOverlap(without, again);
-        Assert.Null(ConfigurationRules.LoseJournal(without, Id(2)));
-        Assert.Null(ConfigurationRules.LoseJournal(new Configuration([Voter(1)], Group), Id(1)));
+            (promoted.Find(Id(2))!.Suffrage, promoted.Find(Id(2))!.RegainsVote, promoted.Find(Id(2))!.Journal));
+        AssertOverlap(demoted, promoted);
+        Assert.Null(ConfigurationRules.DemoteAfterJournalLoss(demoted, Id(2)));
+        Assert.Null(ConfigurationRules.DemoteAfterJournalLoss(new Configuration([Voter(1)], Group), Id(1)));
     }
 
     [Fact]
-    public void An_operator_may_cancel_that_a_server_regains_its_vote()
+    public void DemoteVoter_cancels_the_automatic_promotion_after_a_lost_journal()
     {
-        var without = ConfigurationRules.LoseJournal(Identified, Id(2))!;
-        Assert.False(ConfigurationRules.Step(without, 1, new DemoteVoter(Id(2))).Next!.Find(Id(2))!.RegainsVote);
+        var demoted = ConfigurationRules.DemoteAfterJournalLoss(Identified, Id(2))!;
+        Assert.False(ConfigurationRules.Step(demoted, 1, new DemoteVoter(Id(2))).Next!.Find(Id(2))!.RegainsVote);
     }
 
     [Fact]
-    public void A_first_configuration_always_makes_the_same_identity_and_another_one_another()
+    public void Group_identity_is_derived_deterministically_from_the_initial_configuration()
     {
         var first = GroupIdentity.Of(Identified);
         Assert.Equal(first, GroupIdentity.Of(Identified));

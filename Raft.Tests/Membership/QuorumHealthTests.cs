@@ -18,32 +18,32 @@ public sealed class QuorumHealthTests
     [InlineData("1 2 3 4", "1 2 3", "1 2", true, "removing an unresponsive voter repairs a group that has already stalled")]
     [InlineData("1 2 3 4", "1 2 3", "1", true, "removing an unresponsive voter never makes the quorum worse")]
     [InlineData("1 2 3", "1 2 3", "1", true, "no server loses its vote")]
-    public void A_change_that_leaves_no_healthy_majority_is_refused(
+    public void Change_that_leaves_no_healthy_majority_is_refused(
         string current, string next, string healthy, bool isAllowed, string because)
     {
         var numbers = healthy.Split(' ');
-        var reason = QuorumHealth.WhyNot(Of(current), Of(next), id => numbers.Contains(id.Value[1..]));
+        var reason = QuorumHealth.GetRejectionReason(WithVoters(current), WithVoters(next), id => numbers.Contains(id.Value[1..]));
         Assert.True(isAllowed == reason is null, $"{because}: {reason}");
     }
 
     [Fact]
-    public void The_reason_names_who_is_needed_and_who_is_silent() =>
+    public void Refusal_names_the_required_and_the_unresponsive_voters() =>
         Assert.StartsWith(
             "the group would lose its quorum without n2: 2 of the 2 remaining voters are needed, and n3 does not currently "
                 + "follow the leader.",
-            QuorumHealth.WhyNot(Of("1 2 3"), Of("1 3"), static id => id.Value != "n3"),
+            QuorumHealth.GetRejectionReason(WithVoters("1 2 3"), WithVoters("1 3"), static id => id.Value != "n3"),
             StringComparison.Ordinal);
 
     /// <summary>Nonvoters do not count, whether or not they respond.</summary>
     [Fact]
-    public void A_nonvoter_does_not_count_towards_a_healthy_majority()
+    public void Nonvoter_does_not_count_towards_a_healthy_majority()
     {
         var nonvoter = new Server(new ServerId("n4"), "a4", Suffrage.Nonvoter);
-        var current = new Configuration([.. Of("1 2 3").Servers, nonvoter]);
-        Assert.NotNull(QuorumHealth.WhyNot(current, current.Without(new ServerId("n2")), static id => id.Value != "n3"));
-        Assert.Null(QuorumHealth.WhyNot(current, current.Without(nonvoter.Id), static id => id.Value == "n1"));
+        var current = new Configuration([.. WithVoters("1 2 3").Servers, nonvoter]);
+        Assert.NotNull(QuorumHealth.GetRejectionReason(current, current.Without(new ServerId("n2")), static id => id.Value != "n3"));
+        Assert.Null(QuorumHealth.GetRejectionReason(current, current.Without(nonvoter.Id), static id => id.Value == "n1"));
     }
 
-    private static Configuration Of(string numbers) =>
+    private static Configuration WithVoters(string numbers) =>
         new([.. numbers.Split(' ').Select(static number => new Server(new ServerId($"n{number}"), $"a{number}"))]);
 }

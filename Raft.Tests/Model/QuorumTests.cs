@@ -14,7 +14,7 @@ public sealed class QuorumTests
     [InlineData(5, 3)]
     [InlineData(6, 4)]
     [InlineData(7, 4)]
-    public void A_majority_is_more_than_half(int voters, int size)
+    public void Quorum_is_more_than_half_of_the_voters(int voters, int size)
     {
         Assert.Equal(size, Quorum.SizeOf(voters));
         Assert.Equal(voters > 0, Quorum.IsReached(size, voters));
@@ -27,13 +27,13 @@ public sealed class QuorumTests
     [InlineData(new long[] { 9, 5, 7 }, 7)]
     [InlineData(new long[] { 6, 9, 7, 8 }, 7)]
     [InlineData(new long[] { 5, 9, 6, 8, 7 }, 7)]
-    public void A_majority_has_reached_the_lower_middle(long[] values, long reached) =>
+    public void Value_reached_by_a_quorum_is_the_lower_median(long[] values, long reached) =>
         Assert.Equal(reached, Quorum.ReachedBy<long>(values));
 
     /// <summary>For any values, a majority has reached the result, and no majority has exceeded it.</summary>
     [Fact]
     [Trait("Category", TestSeed.Category)]
-    public void No_higher_value_is_reached_by_a_majority() =>
+    public void ReachedBy_returns_the_highest_value_that_a_majority_has_reached() =>
         Gen.Long[0, 9].Array[1, 9].TryEach(
             static values =>
             {
@@ -43,6 +43,6 @@ public sealed class QuorumTests
             });
 
     [Fact]
-    public void Without_voters_nothing_is_reached() =>
+    public void ReachedBy_throws_without_voters() =>
         Assert.Throws<ArgumentException>(static () => Quorum.ReachedBy<long>([]));
 }

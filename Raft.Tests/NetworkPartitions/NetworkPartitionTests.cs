@@ -8,7 +8,7 @@ namespace Raft.Tests.NetworkPartitions;
 public sealed class NetworkPartitionTests(ITestOutputHelper output) : GroupTest(output, TestTime.Real)
 {
     [Fact]
-    public async Task Each_server_isolated_in_turn_costs_no_acknowledged_command()
+    public async Task Isolating_each_server_in_turn_loses_no_acknowledged_command()
     {
         StartGroup(3);
         await Leader();
@@ -21,13 +21,13 @@ public sealed class NetworkPartitionTests(ITestOutputHelper output) : GroupTest(
             await Apply(leader, $"without-{number}");
             acknowledged.Add($"without-{number}");
             Network.Heal();
-            await EveryoneApplied([.. acknowledged]);
+            await AwaitAllApplied([.. acknowledged]);
         }
     }
 
     [Fact]
     [Trait("Category", SlowTest.Category)]
-    public async Task Flapping_links_lose_nothing_and_repeat_nothing()
+    public async Task Flapping_links_neither_lose_nor_duplicate_commands()
     {
         StartGroup(3);
         var acknowledged = new List<string>();
@@ -61,7 +61,7 @@ public sealed class NetworkPartitionTests(ITestOutputHelper output) : GroupTest(
     }
 
     [Fact]
-    public async Task Lost_messages_are_sent_again()
+    public async Task Replication_completes_despite_dropped_messages()
     {
         StartGroup(3);
         var leader = await Leader();
@@ -70,6 +70,6 @@ public sealed class NetworkPartitionTests(ITestOutputHelper output) : GroupTest(
         var commands = Enumerable.Range(0, 200).Select(static number => $"c{number}").ToArray();
         await Task.WhenAll(commands.Select(command => Apply(leader, command)));
         Network.Heal();
-        await EveryoneApplied(commands);
+        await AwaitAllApplied(commands);
     }
 }

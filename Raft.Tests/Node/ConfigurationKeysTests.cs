@@ -17,10 +17,10 @@ public sealed class ConfigurationKeysTests
     [InlineData("raft.servers = [ { id = n1, adress = a }, { id = n2 } ]", "raft.servers[0].adress", "raft.servers[0].address")]
     [InlineData(
         "raft.servers = [ { id = n1 }, { id = n2, sufrage = nonvoter } ]", "raft.servers[1].sufrage", "raft.servers[1].suffrage")]
-    public void A_misspelt_key_is_found_with_the_nearest(string hocon, string key, string nearest)
+    public void Misspelled_key_is_reported_with_the_closest_match(string hocon, string key, string nearest)
     {
         var config = ConfigurationFactory.ParseString(hocon).WithFallback(RaftSettings.DefaultConfig());
-        Assert.Equal(new UnknownKey(key, nearest), Assert.Single(ConfigurationKeys.UnknownIn(config)));
+        Assert.Equal(new UnknownKey(key, nearest), Assert.Single(ConfigurationKeys.FindUnknown(config)));
     }
 
     [Theory]
@@ -30,9 +30,9 @@ public sealed class ConfigurationKeysTests
     [InlineData("raft.my-dispatcher { type = Dispatcher, throughput = 3 }\nraft.dispatcher = \"raft.my-dispatcher\"")]
     [InlineData("""raft.servers = [ { id = n1, address = "akka.tcp://raft@n1:1", suffrage = nonvoter } ]""")]
     [InlineData("raft { servers = [], snapshots {} }")]
-    public void A_known_key_or_one_of_the_users_own_is_accepted(string hocon) =>
+    public void Known_and_user_defined_keys_are_accepted(string hocon) =>
         Assert.Empty(
-            ConfigurationKeys.UnknownIn(ConfigurationFactory.ParseString(hocon).WithFallback(RaftSettings.DefaultConfig())));
+            ConfigurationKeys.FindUnknown(ConfigurationFactory.ParseString(hocon).WithFallback(RaftSettings.DefaultConfig())));
 }
 
 /// <summary>
@@ -41,7 +41,7 @@ public sealed class ConfigurationKeysTests
 public sealed class UnknownKeyWarningTests() : Akka.TestKit.Xunit2.TestKit("raft.hartbeat-timeout = 1s")
 {
     [Fact]
-    public void An_unknown_key_is_warned_of_when_the_library_starts() =>
+    public void Unknown_key_logs_a_warning_at_startup() =>
         EventFilter.Warning(contains: "raft.hartbeat-timeout is not a known setting; the closest match is raft.heartbeat-timeout")
             .ExpectOne(() => RaftExtension.Get(Sys));
 }

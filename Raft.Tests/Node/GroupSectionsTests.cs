@@ -6,7 +6,7 @@ namespace Raft.Tests.Node;
 /// <summary>Tests per-group sections in one configuration: inheritance of settings, and error messages.</summary>
 public sealed class GroupSectionsTests
 {
-    private const string Two = """
+    private const string TwoGroups = """
         raft {
           server-id = n1
           group = locks
@@ -21,37 +21,37 @@ public sealed class GroupSectionsTests
         """;
 
     [Fact]
-    public void Each_group_has_its_own_settings_and_the_common_ones_for_the_rest()
+    public void Group_section_overrides_the_common_settings_and_inherits_the_others()
     {
-        var config = ConfigurationFactory.ParseString(Two);
+        var config = ConfigurationFactory.ParseString(TwoGroups);
         var (ledger, locks) = (RaftSettings.Create(config, "ledger"), RaftSettings.Create(config, "locks"));
 
-        Assert.Equal(("ledger", "n1", 2.0, 3.0, 1.0), Some(ledger));
-        Assert.Equal(("locks", "n7", 0.7, 3.0, 3.0), Some(locks));
+        Assert.Equal(("ledger", "n1", 2.0, 3.0, 1.0), Summarize(ledger));
+        Assert.Equal(("locks", "n7", 0.7, 3.0, 3.0), Summarize(locks));
         Assert.Equal(["locks", "ledger"], RaftSettings.GroupsOf(config));
         Assert.Equal("locks", RaftSettings.Create(config).Group);
     }
 
     [Fact]
-    public void Later_files_change_single_settings_of_a_group()
+    public void Later_configuration_overrides_individual_settings_of_a_group()
     {
         var config = ConfigurationFactory.ParseString("raft.groups.ledger.heartbeat-timeout = 1s")
-            .WithFallback(ConfigurationFactory.ParseString(Two)).WithFallback(RaftSettings.DefaultConfig());
-        Assert.Equal(("ledger", "n1", 1.0, 3.0, 1.0), Some(RaftSettings.Create(config, "ledger")));
-        Assert.Equal(("locks", "n7", 0.7, 3.0, 3.0), Some(RaftSettings.Create(config, "locks")));
+            .WithFallback(ConfigurationFactory.ParseString(TwoGroups)).WithFallback(RaftSettings.DefaultConfig());
+        Assert.Equal(("ledger", "n1", 1.0, 3.0, 1.0), Summarize(RaftSettings.Create(config, "ledger")));
+        Assert.Equal(("locks", "n7", 0.7, 3.0, 3.0), Summarize(RaftSettings.Create(config, "locks")));
     }
 
     [Fact]
-    public void Without_sections_there_is_one_group_and_others_have_its_settings()
+    public void Without_group_sections_every_group_uses_the_common_settings()
     {
         var config = ConfigurationFactory.ParseString("raft { server-id = n1, group = counter, heartbeat-timeout = 500ms }");
         Assert.Equal(["counter"], RaftSettings.GroupsOf(config));
         Assert.Equal("counter", RaftSettings.Create(config).Group);
-        Assert.Equal(("other", "n1", 0.5, 1.0, 3.0), Some(RaftSettings.Create(config, "other")));
+        Assert.Equal(("other", "n1", 0.5, 1.0, 3.0), Summarize(RaftSettings.Create(config, "other")));
     }
 
     [Fact]
-    public void A_groups_name_may_have_dots()
+    public void Group_name_may_contain_dots()
     {
         var config = ConfigurationFactory.ParseString("""
             raft { server-id = n1, groups { "eu.ledger" { heartbeat-timeout = 800ms } } }
@@ -69,12 +69,12 @@ public sealed class GroupSectionsTests
     [InlineData("raft.groups.ledger = 5", "ledger", "raft.groups.ledger = '5': must be a section")]
     [InlineData("raft.groups = ledger", "ledger", "raft.groups = 'ledger': must be a section")]
     [InlineData("raft.groups { \"a b\" {} }", "ledger", "raft.groups = 'a b': is not a valid group name")]
-    public void A_mistake_is_named_with_its_path_and_value(string hocon, string? group, string message)
+    public void Invalid_setting_is_reported_with_its_path_and_value(string hocon, string? group, string message)
     {
         var config = ConfigurationFactory.ParseString(hocon).WithFallback("raft.server-id = n1");
-        var wrong = Assert.Throws<RaftConfigurationException>(
+        var error = Assert.Throws<RaftConfigurationException>(
             () => group is null ? RaftSettings.Create(config) : RaftSettings.Create(config, group));
-        Assert.StartsWith(message, wrong.Message, StringComparison.Ordinal);
+        Assert.StartsWith(message, error.Message, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -86,13 +86,13 @@ public sealed class GroupSectionsTests
     [InlineData(
         "raft.groups.ledger.servers = [ { id = n1, adress = a } ]",
         "raft.groups.ledger.servers[0].adress", "raft.groups.ledger.servers[0].address")]
-    public void A_misspelt_key_of_a_group_is_found_with_the_nearest(string hocon, string key, string nearest)
+    public void Misspelled_key_in_a_group_section_is_reported_with_the_closest_match(string hocon, string key, string nearest)
     {
         var config = ConfigurationFactory.ParseString(hocon).WithFallback(RaftSettings.DefaultConfig());
-        Assert.Equal(new UnknownKey(key, nearest), Assert.Single(ConfigurationKeys.UnknownIn(config)));
+        Assert.Equal(new UnknownKey(key, nearest), Assert.Single(ConfigurationKeys.FindUnknown(config)));
     }
 
-    private static (string Group, string Server, double Heartbeat, double Election, double Stall) Some(RaftSettings settings) => (
+    private static (string Group, string Server, double Heartbeat, double Election, double Stall) Summarize(RaftSettings settings) => (
         settings.Group,
         settings.ServerId.Value,
         settings.HeartbeatTimeout.TotalSeconds,

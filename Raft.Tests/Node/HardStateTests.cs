@@ -6,7 +6,7 @@ namespace Raft.Tests.Node;
 public sealed class HardStateTests
 {
     [Fact]
-    public void What_the_journal_tells_is_durable()
+    public void Recovered_term_and_vote_are_durable()
     {
         var state = new HardState();
         state.Recover(3, default);
@@ -17,19 +17,19 @@ public sealed class HardStateTests
     }
 
     [Fact]
-    public void A_term_that_is_entered_is_not_durable_yet()
+    public void New_term_is_not_durable_until_it_is_marked_durable()
     {
         var state = new HardState();
         state.Recover(3, Server1);
-        state.Enter(4, default);
+        state.Set(4, default);
 
         Assert.Equal((4, default, 3), (state.Term, state.VotedFor, state.DurableTerm));
-        state.BeDurable(4);
+        state.MarkDurable(4);
         Assert.Equal(4, state.DurableTerm);
     }
 
     [Fact]
-    public void A_journal_whose_term_goes_back_is_refused()
+    public void Recovery_rejects_a_journal_whose_term_decreases()
     {
         var state = new HardState();
         state.Recover(3, Server1);
@@ -39,7 +39,7 @@ public sealed class HardStateTests
     }
 
     [Fact]
-    public void A_journal_that_votes_twice_in_a_term_is_refused()
+    public void Recovery_rejects_a_journal_with_two_votes_in_one_term()
     {
         var state = new HardState();
         state.Recover(3, Server1);

@@ -10,26 +10,26 @@ namespace Raft.Tests.Node;
 /// <summary>
 /// Tests the node's mailbox limits: which messages are bounded, how they are rejected, and which are always accepted.
 /// </summary>
-public sealed class IntakeMailboxTests : Akka.TestKit.Xunit2.TestKit
+public sealed class NodeMailboxTests : Akka.TestKit.Xunit2.TestKit
 {
     private const int MaxRequests = 64;
     private const int MaxBytes = 1024 * 1024;
 
     private readonly TestProbe _flood;
     private readonly TestProbe _other;
-    private readonly IntakeQueue _queue;
+    private readonly NodeMessageQueue _queue;
 
-    public IntakeMailboxTests(ITestOutputHelper output)
+    public NodeMailboxTests(ITestOutputHelper output)
         : base("akka.test.single-expect-default = 10s", "intake", output)
     {
         _ = RaftExtension.Get(Sys);
         _flood = CreateTestProbe("flood");
         _other = CreateTestProbe("other");
-        _queue = new IntakeQueue(TestActor, MaxRequests, MaxBytes);
+        _queue = new NodeMessageQueue(TestActor, MaxRequests, MaxBytes);
     }
 
     [Fact]
-    public async Task Requests_beyond_the_bound_are_answered_and_not_kept()
+    public async Task Requests_over_the_count_limit_are_rejected_with_Overloaded()
     {
         for (var sent = 0; sent < 1000; sent++)
         {
@@ -37,8 +37,8 @@ public sealed class IntakeMailboxTests : Akka.TestKit.Xunit2.TestKit
         }
 
         Assert.InRange(_queue.Requests, MaxRequests / 2, MaxRequests - (MaxRequests / 8));
-        var kept = _queue.Count;
-        for (var refused = 0; refused < 1000 - kept; refused++)
+        var queued = _queue.Count;
+        for (var refused = 0; refused < 1000 - queued; refused++)
         {
             await _flood.ExpectMsgAsync<Overloaded>();
         }
@@ -47,7 +47,7 @@ public sealed class IntakeMailboxTests : Akka.TestKit.Xunit2.TestKit
     }
 
     [Fact]
-    public async Task Bytes_are_bounded_too()
+    public async Task Requests_over_the_byte_limit_are_rejected_with_Overloaded()
     {
         for (var sent = 0; sent < 20; sent++)
         {
@@ -59,7 +59,7 @@ public sealed class IntakeMailboxTests : Akka.TestKit.Xunit2.TestKit
     }
 
     [Fact]
-    public async Task A_flood_leaves_room_for_another_sender_and_commands_leave_room_for_operators()
+    public async Task Command_flood_leaves_capacity_for_other_senders_and_for_operator_requests()
     {
         for (var sent = 0; sent < 1000; sent++)
         {
@@ -81,7 +81,7 @@ public sealed class IntakeMailboxTests : Akka.TestKit.Xunit2.TestKit
     }
 
     [Fact]
-    public void Messages_that_are_no_requests_and_shutdowns_are_always_taken()
+    public void Full_mailbox_still_accepts_peer_messages_and_Shutdown()
     {
         for (var sent = 0; sent < 1000; sent++)
         {
@@ -99,7 +99,7 @@ public sealed class IntakeMailboxTests : Akka.TestKit.Xunit2.TestKit
     }
 
     [Fact]
-    public void Requests_come_out_in_order_and_make_room()
+    public void Requests_are_dequeued_in_order_and_release_their_capacity()
     {
         for (var round = 0; round < 10; round++)
         {
@@ -109,10 +109,10 @@ public sealed class IntakeMailboxTests : Akka.TestKit.Xunit2.TestKit
                 Enqueue(new Read(sent++), _flood);
             }
 
-            for (var taken = 0; taken < sent; taken++)
+            for (var dequeued = 0; dequeued < sent; dequeued++)
             {
                 Assert.True(_queue.TryDequeue(out var envelope));
-                Assert.Equal(taken, ((Read)envelope.Message).Query);
+                Assert.Equal(dequeued, ((Read)envelope.Message).Query);
             }
 
             Assert.Equal((0, 0L, false), (_queue.Requests, _queue.Bytes, _queue.HasMessages));
@@ -120,15 +120,15 @@ public sealed class IntakeMailboxTests : Akka.TestKit.Xunit2.TestKit
     }
 
     [Fact]
-    public async Task Requests_of_many_threads_are_all_answered()
+    public async Task Concurrent_requests_are_each_dequeued_or_rejected()
     {
         const int Threads = 4;
         const int Each = 50_000;
         using var done = new CountdownEvent(Threads);
-        var answers = 0;
-        var sender = Sys.ActorOf(Props.Create(() => new CountingActor(() => Interlocked.Increment(ref answers))));
-        var taken = 0;
-        var telling = Enumerable.Range(0, Threads).Select(_ => Task.Run(() =>
+        var responses = 0;
+        var sender = Sys.ActorOf(Props.Create(() => new CountingActor(() => Interlocked.Increment(ref responses))));
+        var dequeued = 0;
+        var sending = Enumerable.Range(0, Threads).Select(_ => Task.Run(() =>
         {
             for (var sent = 0; sent < Each; sent++)
             {
@@ -141,38 +141,38 @@ public sealed class IntakeMailboxTests : Akka.TestKit.Xunit2.TestKit
         {
             while (!done.IsSet || _queue.HasMessages)
             {
-                taken += _queue.TryDequeue(out var _) ? 1 : 0;
+                dequeued += _queue.TryDequeue(out var _) ? 1 : 0;
             }
         });
-        await Task.WhenAll(telling);
-        await AwaitAssertAsync(() => Assert.Equal(Threads * Each, taken + Volatile.Read(ref answers)));
+        await Task.WhenAll(sending);
+        await AwaitAssertAsync(() => Assert.Equal(Threads * Each, dequeued + Volatile.Read(ref responses)));
         Assert.Equal((0, 0L), (_queue.Requests, _queue.Bytes));
     }
 
     [Fact]
-    public void A_message_that_comes_after_the_actors_end_is_a_dead_letter()
+    public void Message_enqueued_after_the_actor_stops_becomes_a_dead_letter()
     {
-        var dead = new UnboundedMessageQueue();
+        var deadLetters = new UnboundedMessageQueue();
         Enqueue(new Read("before"), _flood);
-        _queue.CleanUp(TestActor, dead);
+        _queue.CleanUp(TestActor, deadLetters);
 
         Enqueue(new Read("after"), _flood);
         Enqueue(new Shutdown(), _flood);
 
-        Assert.Equal(3, dead.Count);
+        Assert.Equal(3, deadLetters.Count);
         Assert.Equal((0, 0, 0L), (_queue.Count, _queue.Requests, _queue.Bytes));
     }
 
     [Fact]
-    public async Task No_message_is_lost_between_its_sender_and_the_actors_end()
+    public async Task No_message_is_lost_when_enqueue_races_with_mailbox_cleanup()
     {
         for (var round = 0; round < 200; round++)
         {
-            var queue = new IntakeQueue(TestActor, maxRequests: 1024, MaxBytes);
-            var dead = new UnboundedMessageQueue();
+            var queue = new NodeMessageQueue(TestActor, maxRequests: 1024, MaxBytes);
+            var deadLetters = new UnboundedMessageQueue();
             const int Sent = 100;
             using var begin = new Barrier(2);
-            var telling = Task.Run(() =>
+            var sending = Task.Run(() =>
             {
                 begin.SignalAndWait();
                 for (var sent = 0; sent < Sent; sent++)
@@ -181,21 +181,21 @@ public sealed class IntakeMailboxTests : Akka.TestKit.Xunit2.TestKit
                 }
             });
             begin.SignalAndWait();
-            queue.CleanUp(TestActor, dead);
-            await telling;
-            Assert.Equal((Sent, 0), (dead.Count, queue.Count));
+            queue.CleanUp(TestActor, deadLetters);
+            await sending;
+            Assert.Equal((Sent, 0), (deadLetters.Count, queue.Count));
         }
     }
 
     [Theory]
     [InlineData("max-requests = 1")]
     [InlineData("max-bytes = 1KiB")]
-    public void Wrong_settings_are_refused_by_name(string setting)
+    public void Invalid_settings_are_rejected_with_the_mailbox_id(string setting)
     {
         var config = ConfigurationFactory.ParseString(setting)
-            .WithFallback(RaftSettings.DefaultConfig().GetConfig(IntakeMailbox.Id));
-        var refused = Assert.Throws<RaftConfigurationException>(() => new IntakeMailbox(Sys.Settings, config));
-        Assert.Contains(IntakeMailbox.Id, refused.Message, StringComparison.Ordinal);
+            .WithFallback(RaftSettings.DefaultConfig().GetConfig(NodeMailbox.Id));
+        var refused = Assert.Throws<RaftConfigurationException>(() => new NodeMailbox(Sys.Settings, config));
+        Assert.Contains(NodeMailbox.Id, refused.Message, StringComparison.Ordinal);
     }
 
     private void Enqueue(object message, IActorRef sender) => _queue.Enqueue(TestActor, new Envelope(message, sender, Sys));

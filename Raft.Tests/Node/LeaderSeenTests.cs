@@ -3,55 +3,55 @@ using static Raft.Tests.Infrastructure.LogBuilder;
 
 namespace Raft.Tests.Node;
 
-public sealed class LeaderSeenTests
+public sealed class LeaderTrackerTests
 {
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
 
     [Fact]
-    public void A_leader_lives_for_a_while_after_it_was_heard()
+    public void Leader_is_live_for_one_timeout_after_the_last_contact()
     {
-        var seen = new LeaderSeen(startedAt: TimeSpan.Zero);
-        seen.Change(Server1, "akka.tcp://raft@there:1");
-        Assert.False(seen.IsLive(Second, Second));
+        var tracker = new LeaderTracker(startedAt: TimeSpan.Zero);
+        tracker.Set(Server1, "akka.tcp://raft@there:1");
+        Assert.False(tracker.IsLive(Second, Second));
 
-        seen.Hear(Second);
+        tracker.RecordContact(Second);
 
-        Assert.True(seen.IsLive(1.9 * Second, Second));
-        Assert.False(seen.IsLive(2 * Second, Second));
+        Assert.True(tracker.IsLive(1.9 * Second, Second));
+        Assert.False(tracker.IsLive(2 * Second, Second));
     }
 
     [Fact]
-    public void Without_a_leader_none_lives_whoever_was_heard()
+    public void Cleared_leader_is_not_live_despite_recent_contact()
     {
-        var seen = new LeaderSeen(startedAt: TimeSpan.Zero);
-        seen.Change(Server1);
-        seen.Hear(Second);
+        var tracker = new LeaderTracker(startedAt: TimeSpan.Zero);
+        tracker.Set(Server1);
+        tracker.RecordContact(Second);
 
-        seen.Change(default);
+        tracker.Set(default);
 
-        Assert.False(seen.IsLive(Second, Second));
+        Assert.False(tracker.IsLive(Second, Second));
     }
 
     [Fact]
-    public void Who_led_a_term_is_remembered_when_the_leader_is_not()
+    public void Second_leader_in_a_term_is_detected_after_the_first_is_cleared()
     {
-        var seen = new LeaderSeen(startedAt: TimeSpan.Zero);
-        seen.Lead(3, Server1);
-        seen.Change(default);
+        var tracker = new LeaderTracker(startedAt: TimeSpan.Zero);
+        tracker.RecordTermLeader(3, Server1);
+        tracker.Set(default);
 
-        var broken = Assert.Throws<SafetyBrokenException>(() => seen.CheckSole(3, Server2));
-        Assert.False(broken.IsOfCommitted);
-        Assert.Contains($"but {Server1} is", broken.Message, StringComparison.Ordinal);
-        seen.CheckSole(3, Server1);
-        seen.CheckSole(4, Server2);
+        var violation = Assert.Throws<SafetyBrokenException>(() => tracker.CheckElectionSafety(3, Server2));
+        Assert.False(violation.AffectsCommitted);
+        Assert.Contains($"but {Server1} is", violation.Message, StringComparison.Ordinal);
+        tracker.CheckElectionSafety(3, Server1);
+        tracker.CheckElectionSafety(4, Server2);
     }
 
     [Fact]
-    public void A_leader_may_be_forgotten_right_after_a_start()
+    public void Node_assumes_that_a_leader_may_exist_for_one_timeout_after_startup()
     {
-        var seen = new LeaderSeen(startedAt: Second);
+        var tracker = new LeaderTracker(startedAt: Second);
 
-        Assert.True(seen.MayBeForgotten(1.9 * Second, Second));
-        Assert.False(seen.MayBeForgotten(2 * Second, Second));
+        Assert.True(tracker.StartedWithin(1.9 * Second, Second));
+        Assert.False(tracker.StartedWithin(2 * Second, Second));
     }
 }

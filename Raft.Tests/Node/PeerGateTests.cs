@@ -5,76 +5,76 @@ using static Raft.Tests.Infrastructure.LogBuilder;
 
 namespace Raft.Tests.Node;
 
-public sealed class PeerGateTests
+public sealed class PeerFilterTests
 {
     private static readonly Configuration Members = new(
         [new Server(Server1, "akka.tcp://raft@n1:1"), new Server(Server2, "akka.tcp://raft@n2:1", Suffrage.Nonvoter)]);
 
-    private static readonly PeerHeader Proper = new(ProtocolVersion.Current, "test", Server2, Server1, 5)
+    private static readonly PeerHeader ValidHeader = new(ProtocolVersion.Current, "test", Server2, Server1, 5)
     {
         Identity = new PeerIdentity(new GroupIdentity(1), new JournalIdentity(22), default),
     };
 
-    private readonly PeerGate _gate = new("test", Server1);
-    private readonly RepeatedLines _lines = new();
+    private readonly PeerFilter _filter = new("test", Server1);
+    private readonly LogDeduplicator _deduplicator = new();
 
     [Fact]
-    public void A_members_message_passes()
+    public void Message_from_a_member_is_accepted()
     {
-        Assert.Null(Refusal(Proper));
-        Assert.Null(Refusal(Proper with { Term = 0 }));
+        Assert.Null(RejectionReason(ValidHeader));
+        Assert.Null(RejectionReason(ValidHeader with { Term = 0 }));
     }
 
     [Fact]
-    public void Without_a_configuration_any_server_of_the_group_is_heard() =>
+    public void Server_without_a_configuration_accepts_any_sender_in_its_group() =>
         Assert.Null(
-            _gate.Refusal(
-                new Heartbeat(Proper with { From = new ServerId("n9") }, 1),
+            _filter.GetRejection(
+                new Heartbeat(ValidHeader with { From = new ServerId("n9") }, 1),
                 Configuration.Empty,
                 default,
                 hasLiveLeader: false,
                 default));
 
     [Fact]
-    public void Another_version_is_refused()
+    public void Unsupported_protocol_version_is_rejected()
     {
-        Assert.Contains("version 99", Refusal(Proper with { Version = 99 }), StringComparison.Ordinal);
-        Assert.NotNull(_gate.Refusal(new UnknownVersionMessage(Proper, "H"), Members, default, false, default));
+        Assert.Contains("version 99", RejectionReason(ValidHeader with { Version = 99 }), StringComparison.Ordinal);
+        Assert.NotNull(_filter.GetRejection(new UnknownVersionMessage(ValidHeader, "H"), Members, default, false, default));
     }
 
     [Fact]
-    public void Another_group_is_refused() =>
-        Assert.Contains("group 'other'", Refusal(Proper with { Group = "other" }), StringComparison.Ordinal);
+    public void Message_from_another_group_is_rejected() =>
+        Assert.Contains("group 'other'", RejectionReason(ValidHeader with { Group = "other" }), StringComparison.Ordinal);
 
     [Fact]
-    public void A_message_for_another_server_is_refused() =>
-        Assert.Contains("addressed to server n3", Refusal(Proper with { To = Server3 }), StringComparison.Ordinal);
+    public void Message_addressed_to_another_server_is_rejected() =>
+        Assert.Contains("addressed to server n3", RejectionReason(ValidHeader with { To = Server3 }), StringComparison.Ordinal);
 
     [Fact]
-    public void A_second_server_with_its_own_id_is_refused() =>
-        Assert.Contains("another server running with the same id", Refusal(Proper with { From = Server1 }), StringComparison.Ordinal);
+    public void Sender_with_the_receivers_own_id_is_rejected() =>
+        Assert.Contains("another server running with the same id", RejectionReason(ValidHeader with { From = Server1 }), StringComparison.Ordinal);
 
     [Fact]
-    public void A_negative_term_is_refused() =>
-        Assert.Contains("-1", Refusal(Proper with { Term = -1 }), StringComparison.Ordinal);
+    public void Negative_term_is_rejected() =>
+        Assert.Contains("-1", RejectionReason(ValidHeader with { Term = -1 }), StringComparison.Ordinal);
 
     [Fact]
-    public void A_term_that_cannot_be_is_refused()
+    public void Implausibly_high_term_is_rejected()
     {
         var own = new LocalIdentity(default, HasEntries: true, Term: 7);
-        var step = Proper with { Term = 7 + TermLimits.LargestStep };
+        var step = ValidHeader with { Term = 7 + TermLimits.MaxIncrease };
         Assert.Contains(
             "exceeds the highest valid term",
-            RefusalBy(own with { HasEntries = false }, new Heartbeat(Proper with { Term = long.MaxValue }, 1)),
+            RejectionReasonFor(own with { HasEntries = false }, new Heartbeat(ValidHeader with { Term = long.MaxValue }, 1)),
             StringComparison.Ordinal);
         Assert.Contains(
             "too far ahead of this server's term 7",
-            RefusalBy(own, new Heartbeat(step with { Term = step.Term + 1 }, 1)),
+            RejectionReasonFor(own, new Heartbeat(step with { Term = step.Term + 1 }, 1)),
             StringComparison.Ordinal);
-        Assert.Null(RefusalBy(own, new Heartbeat(step, 1)));
+        Assert.Null(RejectionReasonFor(own, new Heartbeat(step, 1)));
 
         // An empty server cannot know how far its group's term has advanced.
-        Assert.Null(RefusalBy(own with { HasEntries = false }, new Heartbeat(Proper with { Term = TermLimits.Highest }, 1)));
+        Assert.Null(RejectionReasonFor(own with { HasEntries = false }, new Heartbeat(ValidHeader with { Term = TermLimits.MaxTerm }, 1)));
     }
 
     /// <summary>
@@ -82,45 +82,45 @@ public sealed class PeerGateTests
     /// 4.1).
     /// </summary>
     [Fact]
-    public void A_stranger_is_heard_by_a_server_without_a_leader_if_it_brings_a_log_along()
+    public void Leaderless_server_accepts_only_AppendEntries_and_vote_requests_from_a_nonmember()
     {
-        Assert.Null(RefusalOfStranger(new AppendEntries(Stranger, 1, 1, 1, [], 1), hasLiveLeader: false));
-        Assert.Null(RefusalOfStranger(new RequestVote(Stranger, 9, 9, false), hasLiveLeader: false));
-        Assert.Null(RefusalOfStranger(new RequestPreVote(Stranger, 9, 9), hasLiveLeader: false));
+        Assert.Null(NonMemberRejectionReason(new AppendEntries(NonMemberHeader, 1, 1, 1, [], 1), hasLiveLeader: false));
+        Assert.Null(NonMemberRejectionReason(new RequestVote(NonMemberHeader, 9, 9, false), hasLiveLeader: false));
+        Assert.Null(NonMemberRejectionReason(new RequestPreVote(NonMemberHeader, 9, 9), hasLiveLeader: false));
         foreach (var message in new IPeerMessage[]
         {
-            new Heartbeat(Stranger, 1),
-            new VoteResponse(Stranger, true),
-            new PreVoteResponse(Stranger, 9, true),
-            new ForwardedRequest(Stranger, new GetStatus()),
+            new Heartbeat(NonMemberHeader, 1),
+            new VoteResponse(NonMemberHeader, true),
+            new PreVoteResponse(NonMemberHeader, 9, true),
+            new ForwardedRequest(NonMemberHeader, new GetStatus()),
         })
         {
-            Assert.Contains("n3 is not a member", RefusalOfStranger(message, hasLiveLeader: false), StringComparison.Ordinal);
+            Assert.Contains("n3 is not a member", NonMemberRejectionReason(message, hasLiveLeader: false), StringComparison.Ordinal);
         }
     }
 
     [Fact]
-    public void A_stranger_is_refused_where_a_leader_lives() =>
+    public void Nonmember_is_rejected_while_the_leader_is_live() =>
         Assert.All(
             new IPeerMessage[]
             {
-                new AppendEntries(Stranger, 1, 1, 1, [], 1),
-                new RequestVote(Stranger, 9, 9, true),
-                new RequestPreVote(Stranger, 9, 9),
-                new Heartbeat(Stranger, 1),
+                new AppendEntries(NonMemberHeader, 1, 1, 1, [], 1),
+                new RequestVote(NonMemberHeader, 9, 9, true),
+                new RequestPreVote(NonMemberHeader, 9, 9),
+                new Heartbeat(NonMemberHeader, 1),
             },
             message => Assert.Contains(
-                "n3 is not a member", RefusalOfStranger(message, hasLiveLeader: true), StringComparison.Ordinal));
+                "n3 is not a member", NonMemberRejectionReason(message, hasLiveLeader: true), StringComparison.Ordinal));
 
     [Fact]
-    public void A_leader_that_is_followed_is_heard_though_it_is_no_member_here() =>
-        Assert.Null(_gate.Refusal(new Heartbeat(Stranger, 1), Members, Server3, hasLiveLeader: true, default));
+    public void Current_leader_is_accepted_although_it_is_not_in_the_local_configuration() =>
+        Assert.Null(_filter.GetRejection(new Heartbeat(NonMemberHeader, 1), Members, Server3, hasLiveLeader: true, default));
 
     [Fact]
-    public void Another_group_of_the_same_name_is_refused()
+    public void Group_with_the_same_name_but_another_identity_is_rejected()
     {
         var own = new LocalIdentity(new GroupIdentity(1), HasEntries: true);
-        var foreign = Proper with
+        var foreign = ValidHeader with
         {
             Identity = new PeerIdentity(new GroupIdentity(2), new JournalIdentity(22), new JournalIdentity(11)),
         };
@@ -132,7 +132,7 @@ public sealed class PeerGateTests
             new VoteResponse(foreign, true),
         })
         {
-            Assert.Contains("another group of this name", RefusalBy(own, message), StringComparison.Ordinal);
+            Assert.Contains("another group of this name", RejectionReasonFor(own, message), StringComparison.Ordinal);
         }
     }
 
@@ -146,32 +146,32 @@ public sealed class PeerGateTests
     [InlineData(1, 0, false, false)]
     [InlineData(1, 0, true, true)]
     [InlineData(1, 1, false, true)]
-    public void A_server_of_another_kind_is_refused(byte own, byte theirs, bool isOfGroup, bool passes)
+    public void Sender_with_another_group_kind_is_rejected(byte own, byte sender, bool hasGroupIdentity, bool isAccepted)
     {
-        var header = Proper with { Identity = Proper.Identity! with { Kind = (GroupKind)theirs } };
+        var header = ValidHeader with { Identity = ValidHeader.Identity! with { Kind = (GroupKind)sender } };
         var entries = new AppendEntries(header, 1, 0, 0, [], 0);
-        var local = new LocalIdentity(isOfGroup ? Proper.Identity.Group : default, HasEntries: isOfGroup);
+        var local = new LocalIdentity(hasGroupIdentity ? ValidHeader.Identity.Group : default, HasEntries: hasGroupIdentity);
 
-        var refusal = new PeerGate("test", Server1, (GroupKind)own).Refusal(entries, Members, default, false, local);
+        var refusal = new PeerFilter("test", Server1, (GroupKind)own).GetRejection(entries, Members, default, false, local);
 
-        Assert.Equal(passes ? null : PeerRefusalKind.Group, refusal?.Kind);
+        Assert.Equal(isAccepted ? null : PeerRefusalKind.Group, refusal?.Kind);
     }
 
     /// <summary>
     /// An empty server may respond, because the leader has to catch it up. It may not act as a leader or a candidate.
     /// </summary>
     [Fact]
-    public void A_server_that_does_not_know_the_group_may_answer_and_not_ask()
+    public void Sender_without_the_group_identity_may_send_responses_but_not_requests()
     {
         var own = new LocalIdentity(new GroupIdentity(1), HasEntries: true);
         foreach (var header in new[]
         {
-            Proper with { Identity = null },
-            Proper with { Identity = new PeerIdentity(default, new JournalIdentity(22), default) },
+            ValidHeader with { Identity = null },
+            ValidHeader with { Identity = new PeerIdentity(default, new JournalIdentity(22), default) },
         })
         {
-            Assert.Null(RefusalBy(own, new AppendEntriesResponse(header, 1, true, 1, 0, 0)));
-            Assert.Null(RefusalBy(own, new VoteResponse(header, true)));
+            Assert.Null(RejectionReasonFor(own, new AppendEntriesResponse(header, 1, true, 1, 0, 0)));
+            Assert.Null(RejectionReasonFor(own, new VoteResponse(header, true)));
             foreach (var message in new IPeerMessage[]
             {
                 new Heartbeat(header, 1),
@@ -181,62 +181,62 @@ public sealed class PeerGateTests
                 new TimeoutNow(header),
             })
             {
-                Assert.Contains("does not have this group's identity", RefusalBy(own, message), StringComparison.Ordinal);
+                Assert.Contains("does not have this group's identity", RejectionReasonFor(own, message), StringComparison.Ordinal);
             }
         }
     }
 
     /// <summary>Entries without a group identity would produce a journal that the next start rejects.</summary>
     [Fact]
-    public void An_empty_server_takes_entries_only_from_a_leader_that_names_its_group()
+    public void Empty_server_accepts_entries_only_from_a_leader_with_a_group_identity()
     {
-        var unnamed = Proper with { Identity = null };
-        Assert.NotNull(RefusalBy(default, new AppendEntries(unnamed, 1, 0, 0, [], 0)));
-        Assert.Null(RefusalBy(default, new AppendEntries(Proper, 1, 0, 0, [], 0)));
-        Assert.Null(RefusalBy(default, new RequestFounding(unnamed, Members)));
+        var withoutIdentity = ValidHeader with { Identity = null };
+        Assert.NotNull(RejectionReasonFor(default, new AppendEntries(withoutIdentity, 1, 0, 0, [], 0)));
+        Assert.Null(RejectionReasonFor(default, new AppendEntries(ValidHeader, 1, 0, 0, [], 0)));
+        Assert.Null(RejectionReasonFor(default, new RequestBootstrap(withoutIdentity, Members)));
     }
 
     [Fact]
-    public void A_request_for_a_pledge_is_always_heard()
+    public void Bootstrap_vote_request_is_accepted_even_from_a_nonmember()
     {
         var own = new LocalIdentity(new GroupIdentity(1), HasEntries: true);
-        Assert.Null(RefusalBy(own, new RequestPledge(Stranger, Members)));
+        Assert.Null(RejectionReasonFor(own, new RequestBootstrapVote(NonMemberHeader, Members)));
     }
 
     [Fact]
-    public void The_same_refusal_is_logged_once_in_a_while()
+    public void Repeated_rejection_is_logged_once_per_interval()
     {
-        Assert.True(_lines.ShouldLog(Server2, "a", Milliseconds(0)));
-        Assert.False(_lines.ShouldLog(Server2, "a", Milliseconds(29_999)));
-        Assert.True(_lines.ShouldLog(Server2, "b", Milliseconds(1)));
-        Assert.True(_lines.ShouldLog(Server3, "a", Milliseconds(1)));
-        Assert.True(_lines.ShouldLog(Server2, "a", Milliseconds(30_000)));
+        Assert.True(_deduplicator.ShouldLog(Server2, "a", Milliseconds(0)));
+        Assert.False(_deduplicator.ShouldLog(Server2, "a", Milliseconds(29_999)));
+        Assert.True(_deduplicator.ShouldLog(Server2, "b", Milliseconds(1)));
+        Assert.True(_deduplicator.ShouldLog(Server3, "a", Milliseconds(1)));
+        Assert.True(_deduplicator.ShouldLog(Server2, "a", Milliseconds(30_000)));
     }
 
     [Fact]
-    public void A_flood_of_made_up_senders_is_neither_logged_nor_remembered_one_by_one()
+    public void Flood_of_forged_sender_ids_produces_a_bounded_number_of_log_messages()
     {
         var logged = Enumerable.Range(0, 10_000)
-            .Count(number => _lines.ShouldLog(new ServerId($"x{number}"), "stranger", Milliseconds(number)));
+            .Count(number => _deduplicator.ShouldLog(new ServerId($"x{number}"), "stranger", Milliseconds(number)));
         Assert.InRange(logged, 1, 70);
         Assert.Equal(
             0,
             Enumerable.Range(0, 10_000)
-                .Count(number => _lines.ShouldLog(new ServerId($"x{number}"), "stranger", Milliseconds(10_000))));
+                .Count(number => _deduplicator.ShouldLog(new ServerId($"x{number}"), "stranger", Milliseconds(10_000))));
     }
 
     /// <summary>Reasons include values chosen by the sender, so every message could have a different one.</summary>
     [Fact]
-    public void Refusals_are_logged_by_kind_whatever_the_messages_say()
+    public void Rejections_are_deduplicated_by_kind_regardless_of_message_content()
     {
         var logged = 0;
         for (var number = 0; number < 100_000; number++)
         {
-            var refusal = _gate.Refusal(
-                new Heartbeat(Proper with { Term = -1 - number, From = new ServerId($"x{number}") }, number), Members, default,
+            var refusal = _filter.GetRejection(
+                new Heartbeat(ValidHeader with { Term = -1 - number, From = new ServerId($"x{number}") }, number), Members, default,
                 false, default);
-            logged += _gate.ShouldLog(refusal!.Kind, new ServerId($"x{number}"), Members, Milliseconds(0)) ? 1 : 0;
-            logged += _gate.ShouldLog(refusal.Kind, Server2, Members, Milliseconds(0)) ? 1 : 0;
+            logged += _filter.ShouldLog(refusal!.Kind, new ServerId($"x{number}"), Members, Milliseconds(0)) ? 1 : 0;
+            logged += _filter.ShouldLog(refusal.Kind, Server2, Members, Milliseconds(0)) ? 1 : 0;
         }
 
         Assert.Equal(2, logged);
@@ -244,25 +244,25 @@ public sealed class PeerGateTests
 
     /// <summary>A past flood must not permanently suppress the logging of a member's rejections.</summary>
     [Fact]
-    public void After_a_flood_a_refusal_is_logged_again()
+    public void Rejections_are_logged_again_after_a_flood()
     {
         for (var number = 0; number < 10_000; number++)
         {
-            _lines.ShouldLog(new ServerId($"x{number}"), "stranger", Milliseconds(0));
+            _deduplicator.ShouldLog(new ServerId($"x{number}"), "stranger", Milliseconds(0));
         }
 
-        Assert.True(_lines.ShouldLog(Server2, "a", Milliseconds(60_000)));
-        Assert.True(_lines.ShouldLog(Server3, "b", Milliseconds(60_000)), "more than one rejection must be logged");
+        Assert.True(_deduplicator.ShouldLog(Server2, "a", Milliseconds(60_000)));
+        Assert.True(_deduplicator.ShouldLog(Server3, "b", Milliseconds(60_000)), "more than one rejection must be logged");
     }
 
-    private static PeerHeader Stranger => Proper with { From = Server3 };
+    private static PeerHeader NonMemberHeader => ValidHeader with { From = Server3 };
 
-    private string? RefusalBy(LocalIdentity own, IPeerMessage message) =>
-        _gate.Refusal(message, Members, default, hasLiveLeader: false, own)?.Reason;
+    private string? RejectionReasonFor(LocalIdentity own, IPeerMessage message) =>
+        _filter.GetRejection(message, Members, default, hasLiveLeader: false, own)?.Reason;
 
-    private string? Refusal(PeerHeader header) =>
-        _gate.Refusal(new Heartbeat(header, 1), Members, default, hasLiveLeader: false, default)?.Reason;
+    private string? RejectionReason(PeerHeader header) =>
+        _filter.GetRejection(new Heartbeat(header, 1), Members, default, hasLiveLeader: false, default)?.Reason;
 
-    private string? RefusalOfStranger(IPeerMessage message, bool hasLiveLeader) =>
-        _gate.Refusal(message, Members, Server2, hasLiveLeader, default)?.Reason;
+    private string? NonMemberRejectionReason(IPeerMessage message, bool hasLiveLeader) =>
+        _filter.GetRejection(message, Members, Server2, hasLiveLeader, default)?.Reason;
 }

@@ -35,18 +35,18 @@ public sealed class RaftSettingsTests
         { "raft.replication.response-timeout", "0 ms", Valid with { Replication = new() { ResponseTimeout = default } } },
         { "raft.replication.min-backoff", "0 ms", Valid with { Replication = new() { MinBackoff = default } } },
         { "raft.replication.max-backoff", "1 ms", Valid with { Replication = new() { MaxBackoff = Milliseconds(1) } } },
-        { "raft.intake.max-commands-in-flight", "0", Valid with { Intake = new() { MaxCommandsInFlight = 0 } } },
-        { "raft.intake.max-command-bytes", "0", Valid with { Intake = new() { MaxCommandBytes = 0 } } },
-        { "raft.intake.max-bytes-in-flight", "5", Valid with { Intake = new() { MaxBytesInFlight = 5 } } },
-        { "raft.intake.max-commands-waiting", "-1", Valid with { Intake = new() { MaxCommandsWaiting = -1 } } },
-        { "raft.intake.enqueue-timeout", "-1 ms", Valid with { Intake = new() { EnqueueTimeout = Milliseconds(-1) } } },
-        { "raft.intake.max-reads-waiting", "0", Valid with { Intake = new() { MaxReadsWaiting = 0 } } },
+        { "raft.intake.max-commands-in-flight", "0", Valid with { Admission = new() { MaxCommandsInFlight = 0 } } },
+        { "raft.intake.max-command-bytes", "0", Valid with { Admission = new() { MaxCommandBytes = 0 } } },
+        { "raft.intake.max-bytes-in-flight", "5", Valid with { Admission = new() { MaxBytesInFlight = 5 } } },
+        { "raft.intake.max-commands-waiting", "-1", Valid with { Admission = new() { MaxCommandsWaiting = -1 } } },
+        { "raft.intake.enqueue-timeout", "-1 ms", Valid with { Admission = new() { EnqueueTimeout = Milliseconds(-1) } } },
+        { "raft.intake.max-reads-waiting", "0", Valid with { Admission = new() { MaxReadsWaiting = 0 } } },
         { "raft.journal.max-entries-per-event", "0", Valid with { Journal = new() { MaxEntriesPerEvent = 0 } } },
         { "raft.journal.max-bytes-per-event", "0", Valid with { Journal = new() { MaxBytesPerEvent = 0 } } },
         { "raft.journal.stall-timeout", "0 ms", Valid with { Journal = new() { StallTimeout = default } } },
     };
 
-    public static TheoryData<string, string, string> Unreadable => new()
+    public static TheoryData<string, string, string> Unparsable => new()
     {
         { "raft.server-id", "a b", "raft.server-id = \"a b\"" },
         { "raft.server-id", "''", "raft.server-id = \"\"" },
@@ -80,19 +80,19 @@ public sealed class RaftSettingsTests
     };
 
     [Fact]
-    public void The_defaults_are_valid() => Assert.Same(Valid, Valid.Validate());
+    public void Default_settings_are_valid() => Assert.Same(Valid, Valid.Validate());
 
     [Theory]
     [MemberData(nameof(Invalid))]
-    public void A_refusal_names_the_setting_and_its_value(string setting, string value, RaftSettings settings)
+    public void Validation_error_names_the_setting_and_its_value(string setting, string value, RaftSettings settings)
     {
         var refused = Assert.Throws<RaftConfigurationException>(settings.Validate);
         Assert.StartsWith($"{setting} = '{value}': ", refused.Message, StringComparison.Ordinal);
     }
 
     [Theory]
-    [MemberData(nameof(Unreadable))]
-    public void An_unreadable_setting_is_named(string setting, string value, string line)
+    [MemberData(nameof(Unparsable))]
+    public void Parse_error_names_the_setting_and_its_value(string setting, string value, string line)
     {
         var refused = Assert.Throws<RaftConfigurationException>(() => Read(line));
         Assert.StartsWith(setting, refused.Message, StringComparison.Ordinal);
@@ -100,14 +100,14 @@ public sealed class RaftSettingsTests
     }
 
     [Fact]
-    public void A_server_must_have_an_id()
+    public void Server_id_is_required()
     {
         var refused = Assert.Throws<RaftConfigurationException>(() => RaftSettings.Create(ConfigurationFactory.Empty));
         Assert.StartsWith("raft.server-id = ''", refused.Message, StringComparison.Ordinal);
     }
 
     [Fact]
-    public void Servers_are_read_in_their_order()
+    public void Initial_servers_keep_their_configured_order()
     {
         var settings = Read("""
             raft.servers = [

@@ -17,12 +17,12 @@ public sealed class ReferenceConfTests
     ];
 
     [Fact]
-    public void The_defaults_are_those_of_the_records()
+    public void Defaults_in_reference_conf_equal_the_defaults_of_the_settings_records()
     {
-        var (read, made) = (Values(RaftSettingsTests.Read("")), Values(
+        var (read, constructed) = (Values(RaftSettingsTests.Read("")), Values(
             new RaftSettings { Group = "default", ServerId = Server1 }));
-        Assert.Equal(made.Keys, read.Keys);
-        Assert.Equal(made, read);
+        Assert.Equal(constructed.Keys, read.Keys);
+        Assert.Equal(constructed, read);
     }
 
     [Fact]
@@ -41,14 +41,14 @@ public sealed class ReferenceConfTests
         var before = Values(RaftSettingsTests.Read(""));
         foreach (var (name, value) in before)
         {
-            var (hocon, expected) = Another(name, value);
+            var (hocon, expected) = NonDefaultValue(name, value);
             var after = Values(RaftSettingsTests.Read($"raft.{name} = {hocon}"));
             Assert.Equal(expected, after[name]);
             Assert.All(before.Keys.Where(other => other != name), other => Assert.Equal(before[other], after[other]));
         }
     }
 
-    private static (string Hocon, object Expected) Another(string name, object value) => (name, value) switch
+    private static (string Hocon, object Expected) NonDefaultValue(string name, object value) => (name, value) switch
     {
         ("server-id", _) => ("n7", "n7"),
         ("servers", _) => ("""[{ id = n7, address = "akka.tcp://raft@n7:1" }]""", "n7@akka.tcp://raft@n7:1"),
@@ -78,20 +78,20 @@ public sealed class ReferenceConfTests
             {
                 var value = property.GetValue(record)!;
                 var key = prefix + Key(property.Name);
-                if (value is MembershipSettings or DiscoverySettings or ReplicationSettings or IntakeSettings or JournalSettings
+                if (value is MembershipSettings or DiscoverySettings or ReplicationSettings or AdmissionSettings or JournalSettings
                     or ReadSettings or SessionSettings or SnapshotSettings or WatchSettings or IntegritySettings)
                 {
                     Add(value, key + ".");
                 }
                 else
                 {
-                    values.Add(key, Plain(value));
+                    values.Add(key, Normalize(value));
                 }
             }
         }
     }
 
-    private static object Plain(object value) => value switch
+    private static object Normalize(object value) => value switch
     {
         TimeSpan or bool or long => value,
         int number => (long)number,
@@ -110,8 +110,8 @@ public sealed class ReferenceConfTests
         nameof(RaftSettings.StateMachineName) => "state-machine.name",
         nameof(RaftSettings.StateMachineMaxBatchSize) => "state-machine.max-batch-size",
         nameof(RaftSettings.StateMachineCommitInterval) => "state-machine.commit-interval",
-        _ => string.Concat(property.Select(static (letter, place) =>
-            char.IsUpper(letter) ? $"{(place > 0 ? "-" : "")}{char.ToLowerInvariant(letter)}" : letter.ToString())),
+        _ => string.Concat(property.Select(static (letter, position) =>
+            char.IsUpper(letter) ? $"{(position > 0 ? "-" : "")}{char.ToLowerInvariant(letter)}" : letter.ToString())),
     };
 
     private static IEnumerable<string> Keys(HoconObject section, string prefix) => section.Items.SelectMany(item =>

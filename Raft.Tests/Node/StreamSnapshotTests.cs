@@ -9,7 +9,7 @@ public sealed class StreamSnapshotTests
     [InlineData(1)]
     [InlineData(64 * 1024)]
     [InlineData(200_001)]
-    public void Bytes_written_to_the_snapshots_stream_are_read_from_the_restores_stream(int length)
+    public void Bytes_round_trip_through_StreamSnapshot_and_StreamRestore(int length)
     {
         var written = new byte[length];
         new Random(length).NextBytes(written);

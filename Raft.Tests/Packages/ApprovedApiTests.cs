@@ -10,7 +10,7 @@ namespace Raft.Tests.Packages;
 /// </summary>
 public sealed class ApprovedApiTests
 {
-    private const string Approval = "RAFT_APPROVE_API";
+    private const string ApprovalVariable = "RAFT_APPROVE_API";
 
     // The excluded attribute names a compiler-generated class, whose number changes with the surrounding code.
     private static readonly ApiGeneratorOptions Options = new()
@@ -21,17 +21,17 @@ public sealed class ApprovedApiTests
 
     /// <summary>The projects that are packed as libraries. Templates and tools have no public API.</summary>
     public static TheoryData<string> Packages => [.. RepositoryFiles.All
-        .Where(static file => file.EndsWith(".csproj", StringComparison.Ordinal) && Has(file, "IsPackable", "true")
-            && !Has(file, "PackageType", "Template") && !Has(file, "PackAsTool", "true"))
+        .Where(static file => file.EndsWith(".csproj", StringComparison.Ordinal) && HasProperty(file, "IsPackable", "true")
+            && !HasProperty(file, "PackageType", "Template") && !HasProperty(file, "PackAsTool", "true"))
         .Select(static file => Path.GetFileNameWithoutExtension(file))];
 
     [Theory]
     [MemberData(nameof(Packages))]
-    public void The_public_API_is_the_approved_one(string package)
+    public void Public_API_matches_the_approved_file(string package)
     {
         var file = Path.Combine(RepositoryFiles.Root, "Raft.Tests", "Packages", "Approved", package + ".txt");
         var found = Load(package).GeneratePublicApi(Options).ReplaceLineEndings("\n") + "\n";
-        if (Environment.GetEnvironmentVariable(Approval) == "1")
+        if (Environment.GetEnvironmentVariable(ApprovalVariable) == "1")
         {
             File.WriteAllText(file, found);
         }
@@ -46,7 +46,7 @@ public sealed class ApprovedApiTests
             {Missing(found, from: approved)}
             Gone:
             {Missing(approved, from: found)}
-            If that is right, run this test with {Approval}=1, commit {file}, and say in CHANGELOG.md what users must change.
+            If that is right, run this test with {ApprovalVariable}=1, commit {file}, and say in CHANGELOG.md what users must change.
             """);
     }
 
@@ -56,7 +56,7 @@ public sealed class ApprovedApiTests
     public void Every_dependency_is_used(string package)
     {
         var used = Load(package).GetReferencedAssemblies().Select(static assembly => assembly.Name);
-        var named = XDocument.Load(Path.Combine(RepositoryFiles.Root, RepositoryFiles.DirectoryOf(package), package + ".csproj"))
+        var declared = XDocument.Load(Path.Combine(RepositoryFiles.Root, RepositoryFiles.DirectoryOf(package), package + ".csproj"))
             .Descendants()
             .Where(static element => element.Name.LocalName is "PackageReference" or "ProjectReference")
             .Where(static element => element.Attribute("PrivateAssets") is null)
@@ -65,14 +65,14 @@ public sealed class ApprovedApiTests
             .Select(static name => name == "SQLitePCLRaw.bundle_e_sqlite3" ? "SQLitePCLRaw.batteries_v2" : name)
             .Select(static name => name.Contains('/', StringComparison.Ordinal) ? Path.GetFileNameWithoutExtension(name) : name);
 
-        Assert.Empty(named.Except(used));
+        Assert.Empty(declared.Except(used));
     }
 
     private static Assembly Load(string package) => package == "Raft.Aspire"
         ? Assembly.LoadFrom(Path.Combine(RepositoryFiles.OutputOf(package), package + ".dll"))
         : Assembly.Load(package);
 
-    private static bool Has(string file, string property, string value) =>
+    private static bool HasProperty(string file, string property, string value) =>
         XDocument.Load(Path.Combine(RepositoryFiles.Root, file)).Descendants(property).Any(element => element.Value == value);
 
     private static string Missing(string lines, string from) =>

@@ -6,13 +6,13 @@ namespace Raft.Tests.Packages;
 public sealed class OptionalPackageTests
 {
     [Fact]
-    public void A_package_that_is_there_is_found() =>
-        Assert.NotNull(OptionalPackage.Find<IObjectFormats>("Raft.Hyperion", "HyperionFormats"));
+    public void Installed_package_is_found() =>
+        Assert.NotNull(OptionalPackage.TryCreate<IObjectFormats>("Raft.Hyperion", "HyperionFormats"));
 
     [Fact]
-    public void One_that_is_missing_is_named_with_what_to_do()
+    public void Missing_package_error_names_the_package_and_the_remedy()
     {
-        Assert.Null(OptionalPackage.Find<IObjectFormats>("Raft.Nowhere", "Anything"));
+        Assert.Null(OptionalPackage.TryCreate<IObjectFormats>("Raft.Nowhere", "Anything"));
 
         var refusal = Assert.Throws<RaftConfigurationException>(
             () => OptionalPackage.Require<IObjectFormats>("Raft.Nowhere", "Anything", "raft.storage.provider = 'postgres'"));

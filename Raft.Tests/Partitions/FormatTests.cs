@@ -12,10 +12,10 @@ namespace Raft.Tests.Partitions;
 /// Golden bytes of release 0.1.0, which must never change. They are derived from property names, and an unreadable command is
 /// ignored, so after a rename a replica would silently skip its own log.
 /// </summary>
-public sealed class FormatTests
+public sealed class PartitionFormatTests
 {
     [Fact]
-    public void The_commands_of_the_map_keep_their_bytes() => Keep<MapCommand>(
+    public void Map_commands_keep_their_serialized_format() => AssertRoundTrips<MapCommand>(
         """{"$type":"begin","Partitions":1}""",
         """{"$type":"split","Id":1}""",
         """{"$type":"merge","From":1,"Into":2}""",
@@ -33,14 +33,14 @@ public sealed class FormatTests
         """{"$type":"moved","Move":1}""");
 
     [Fact]
-    public void Commands_for_partitions_that_split_say_nothing_of_fixed_ones()
+    public void Commands_for_splittable_partitions_omit_the_fixed_partition_fields()
     {
-        Assert.Equal("""{"$type":"begin","Partitions":1}"""u8, PartitionJson.Write<MapCommand>(new BeginState(1)));
+        Assert.Equal("""{"$type":"begin","Partitions":1}"""u8, PartitionJson.Write<MapCommand>(new InitializeMap(1)));
         Assert.Equal("""{"$type":"open","Slots":[1]}"""u8, PartitionJson.Write<PartitionCommand>(new OpenPartition([1])));
     }
 
     [Fact]
-    public void The_commands_for_fixed_partitions_keep_their_bytes()
+    public void Fixed_partition_commands_keep_their_serialized_format()
     {
         var begin = """{"$type":"begin","Partitions":1,"IsFixed":true}"""u8.ToArray();
         var open = """{"$type":"open","Slots":[1],"Map":"ab"}"""u8.ToArray();
@@ -50,7 +50,7 @@ public sealed class FormatTests
     }
 
     [Fact]
-    public void The_commands_of_a_partition_keep_their_bytes() => Keep<PartitionCommand>(
+    public void Partition_commands_keep_their_serialized_format() => AssertRoundTrips<PartitionCommand>(
         """{"$type":"open","Slots":[1]}""",
         """{"$type":"freeze","Move":1,"Slots":[2]}""",
         """{"$type":"take","Piece":{"Copy":{"Move":1,"Length":2,"Hash":"AB","Version":3},"Offset":1,"Bytes":"AQ=="}}""",
@@ -58,20 +58,20 @@ public sealed class FormatTests
         """{"$type":"timed","Slot":1,"Bytes":"AQ=="}""");
 
     [Fact]
-    public void Queries_and_answers_keep_their_bytes()
+    public void Queries_and_results_keep_their_serialized_format()
     {
-        Keep<PartitionQuery>(
+        AssertRoundTrips<PartitionQuery>(
             """{"$type":"piece","Move":1,"Offset":2,"MaxBytes":3}""",
             """{"$type":"members"}""",
             """{"$type":"changes","Slot":1,"From":2,"Prefix":"AQ=="}""");
-        Keep<StepAnswer>("""{"IsDone":true,"Taken":1}""");
-        Keep<ReadMap>("""{"Known":1}""");
-        Keep<MapAnswer>("""{"Map":null,"Refusal":"no"}""");
+        AssertRoundTrips<StepResult>("""{"IsDone":true,"Taken":1}""");
+        AssertRoundTrips<ReadMap>("""{"Known":1}""");
+        AssertRoundTrips<MapResult>("""{"Map":null,"Refusal":"no"}""");
         Assert.Equal("F6", Convert.ToHexString((byte[])SlotEnvelope.Refusal));
     }
 
     [Fact]
-    public void The_snapshot_of_the_map_keeps_its_bytes() => KeepSnapshot(new MapMachine(), """
+    public void Map_snapshot_keeps_its_serialized_format() => AssertSnapshotRoundTrips(new MapMachine(), """
         {"Identity":"ab","Generation":9,"LastId":2,
         "Servers":[{"Id":"a","Address":"b","IsMember":false,"Zone":"z","Use":1,"Discards":[2],"Ordered":3}],
         "Partitions":[{"Id":1,"Replicas":["a"],"Wanted":["a"],"IsFounded":true,"Changed":4}],"Owners":[1],
@@ -79,7 +79,7 @@ public sealed class FormatTests
         """);
 
     [Fact]
-    public void The_snapshot_of_a_partition_keeps_its_bytes() => KeepSnapshot(
+    public void Partition_snapshot_keeps_its_serialized_format() => AssertSnapshotRoundTrips(
         new PartitionMachine(static () => new OneBlock(), new PayloadCodec([])),
         """
         {"IsOpen":true,"Members":{"Index":1,"All":[{"Id":"a","Address":"b","IsVoter":true}]},"Concluded":2,
@@ -92,21 +92,21 @@ public sealed class FormatTests
         "the state of a slot");
 
     [Fact]
-    public void The_snapshot_and_the_bookmark_of_a_fixed_partition_keep_their_bytes()
+    public void Fixed_partition_snapshot_and_bookmark_keep_their_serialized_format()
     {
-        const string Head = """{"Partition":{"Map":"ab","Slots":{"First":1,"Count":2}},"Members":{"Index":3,"All":[]}}""";
+        const string Header = """{"Partition":{"Map":"ab","Slots":{"First":1,"Count":2}},"Members":{"Index":3,"All":[]}}""";
         var disk = new OneBlockOnDisk();
         using var machine = new FixedPartitionMachine(disk, new PayloadCodec([]));
-        KeepSnapshot(machine, Head, "the state");
+        AssertSnapshotRoundTrips(machine, Header, "the state");
         machine.Commit("bookmark"u8.ToArray());
-        Assert.Equal($"\u00F7W\0\0\0{Head}bookmark", Encoding.Latin1.GetString(disk.Bookmark.Span));
+        Assert.Equal($"\u00F7W\0\0\0{Header}bookmark", Encoding.Latin1.GetString(disk.Bookmark.Span));
 
         using var next = new FixedPartitionMachine(disk, new PayloadCodec([]));
         Assert.Equal("bookmark"u8, next.Open("anywhere").Span);
-        Assert.Equal(Head, Encoding.Latin1.GetString(next.TakeSnapshot().Blocks().First().Span));
+        Assert.Equal(Header, Encoding.Latin1.GetString(next.TakeSnapshot().Blocks().First().Span));
     }
 
-    private static void Keep<T>(params string[] texts)
+    private static void AssertRoundTrips<T>(params string[] texts)
         where T : class
     {
         var read = Array.ConvertAll(texts, static text => PartitionJson.Read<T>(Encoding.UTF8.GetBytes(text)));
@@ -118,7 +118,7 @@ public sealed class FormatTests
             read.Select(static one => one.GetType()));
     }
 
-    private static void KeepSnapshot(IStateMachine machine, params string[] texts)
+    private static void AssertSnapshotRoundTrips(IStateMachine machine, params string[] texts)
     {
         var blocks = Array.ConvertAll(texts, static text => text.ReplaceLineEndings(string.Empty));
         using var restore = machine.BeginRestore();

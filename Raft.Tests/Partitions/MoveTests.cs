@@ -12,7 +12,7 @@ namespace Raft.Tests.Partitions;
 /// Tests slot moves between the state machines of two partitions, without actors. Each is restored from its snapshot before
 /// every command.
 /// </summary>
-public sealed class MoveTests
+public sealed class SlotMoveTests
 {
     private static readonly PayloadCodec Codec = new([]);
 
@@ -25,10 +25,10 @@ public sealed class MoveTests
     [InlineData("apples", 982)]
     [InlineData("order-17", 458)]
     [InlineData("größe", 845)]
-    public void A_key_keeps_its_slot_forever(string key, int slot) => Assert.Equal(slot, Slots.Of(key));
+    public void Key_to_slot_mapping_never_changes(string key, int slot) => Assert.Equal(slot, Slots.Of(key));
 
     [Fact]
-    public void A_slot_moves_with_its_state_and_its_timer_while_its_neighbour_serves()
+    public void Slot_moves_with_its_state_and_timer_while_other_slots_stay_available()
     {
         _source.Write(1, "moves");
         Assert.True(_source.Step(new FreezeSlots(7, [1])).IsDone);
@@ -48,7 +48,7 @@ public sealed class MoveTests
     }
 
     [Fact]
-    public void A_target_with_an_older_version_takes_no_copy()
+    public void Target_with_an_older_state_machine_version_rejects_the_slot()
     {
         _source.Version = 2;
         _source.Step(new FreezeSlots(7, [1]));
@@ -59,7 +59,7 @@ public sealed class MoveTests
     }
 
     [Fact]
-    public void A_snapshot_that_cannot_be_read_never_leaves_its_source()
+    public void Slot_whose_snapshot_cannot_be_restored_stays_at_the_source()
     {
         _source.Write(1, "unreadable");
         _source.IsRebuilt = false;
@@ -81,7 +81,7 @@ public sealed class MoveTests
     [InlineData("""{"$type":"timed","Slot":-1,"Bytes":""}""")]
     [InlineData("""{"$type":"split","Id":0}""")]
     [InlineData("""{"$type":"use","Server":null,"Use":1}""")]
-    public void A_stray_command_changes_nothing(string text)
+    public void Malformed_command_leaves_the_partition_and_the_map_unchanged(string text)
     {
         var (bytes, map) = (Encoding.UTF8.GetBytes(text), new MapMachine());
 
@@ -93,12 +93,12 @@ public sealed class MoveTests
     }
 
     [Fact]
-    public void No_group_is_restored_by_hand() => Assert.All<IStateMachine>(
+    public void Partition_and_map_groups_reject_a_manual_restore() => Assert.All<IStateMachine>(
         [_source.Machine, new MapMachine()],
         static machine => Assert.Throws<NotSupportedException>(machine.BeginRestore().Check));
 
     [Fact]
-    public void Slots_cannot_share_an_instance()
+    public void Slots_cannot_share_a_state_machine_instance()
     {
         var only = new Note();
 
@@ -111,16 +111,16 @@ public sealed class MoveTests
     {
         for (var offset = 0; ;)
         {
-            var read = PartitionJson.Write<PartitionQuery>(new ReadPiece(move, offset, 20));
-            var take = new TakePiece(PartitionJson.Read<Piece>(_source.Machine.Query(read)));
-            var answer = _target.Step(take);
-            Assert.Equal(answer, _target.Step(take));
-            if (answer.IsDone || answer.Taken == offset)
+            var read = PartitionJson.Write<PartitionQuery>(new ReadSlotChunk(move, offset, 20));
+            var install = new InstallSlotChunk(PartitionJson.Read<SlotChunk>(_source.Machine.Query(read)));
+            var response = _target.Step(install);
+            Assert.Equal(response, _target.Step(install));
+            if (response.IsDone || response.Taken == offset)
             {
-                return answer.IsDone;
+                return response.IsDone;
             }
 
-            offset = answer.Taken;
+            offset = response.Taken;
         }
     }
 
@@ -141,7 +141,7 @@ public sealed class MoveTests
 
         public bool IsRebuilt { get; set; } = true;
 
-        public StepAnswer Step(PartitionCommand command) => PartitionJson.Read<StepAnswer>(Apply(PartitionJson.Write(command)));
+        public StepResult Step(PartitionCommand command) => PartitionJson.Read<StepResult>(Apply(PartitionJson.Write(command)));
 
         public object? Write(int slot, string text) => Apply(default, text, SlotEnvelope.Wrap(slot, []));
 

@@ -20,7 +20,7 @@ namespace Raft.Tests.Partitions;
 /// <summary>Tests partitioned groups in real in-process hosts, with sockets and files.</summary>
 public sealed class PartitionHostingTests : IAsyncLifetime, IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(120);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(120);
     private static readonly string[] Keys = [.. Enumerable.Range(0, 20).Select(static number => $"key-{number}")];
 
     private readonly TemporaryDirectory _directory = new();
@@ -31,7 +31,7 @@ public sealed class PartitionHostingTests : IAsyncLifetime, IDisposable
 
     [Fact]
     [Trait("Category", LongTest.Category)]
-    public async Task A_state_is_split_and_a_replica_leaves_and_comes_back_and_all_start_again()
+    public async Task State_survives_a_split_replica_moves_and_a_restart_of_all_servers()
     {
         using var authority = new Certificates("authority");
         await StartFourAsync(authority);
@@ -52,11 +52,11 @@ public sealed class PartitionHostingTests : IAsyncLifetime, IDisposable
 
         await CountAsync(3);
         Assert.Equal(512, (await Client.GetMapAsync()).SlotsOf(first.Id).Length);
-        Assert.Equal(3, (await Client.For(Keys[0]).ReadAsync(new Count(Keys[0]), timeout: Patience)).Result);
+        Assert.Equal(3, (await Client.For(Keys[0]).ReadAsync(new Count(Keys[0]), timeout: WaitTimeout)).Result);
     }
 
     [Fact]
-    public async Task An_application_with_its_own_actor_system_has_partitions_too()
+    public async Task Partitioned_group_works_in_the_applications_own_actor_system()
     {
         var hocon = $$"""
             akka { loglevel = OFF, stdout-loglevel = OFF }
@@ -78,10 +78,10 @@ public sealed class PartitionHostingTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
-    public async Task The_data_of_an_ordinary_group_is_not_taken_for_a_map()
+    public async Task Partitioned_group_refuses_to_start_on_the_data_of_an_ordinary_group()
     {
         await StartAllAsync(1, AddGroup);
-        await _hosts[0].Services.GetRequiredService<RaftClient>().ApplyAsync(new Count("a"), Patience);
+        await _hosts[0].Services.GetRequiredService<RaftClient>().ApplyAsync(new Count("a"), WaitTimeout);
         await DisposeAsync();
 
         var refusal = await Assert.ThrowsAsync<RaftConfigurationException>(() => StartAllAsync(1, AddPartitions));
@@ -90,7 +90,7 @@ public sealed class PartitionHostingTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
-    public async Task The_data_of_a_map_is_not_taken_for_an_ordinary_group()
+    public async Task Ordinary_group_refuses_to_start_on_the_data_of_a_partition_map()
     {
         await StartAllAsync(1, AddPartitions);
         await CountAsync(1);
@@ -102,7 +102,7 @@ public sealed class PartitionHostingTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
-    public async Task The_map_of_fixed_partitions_is_not_taken_for_one_that_splits()
+    public async Task Splittable_partitions_refuse_to_start_on_the_map_of_fixed_partitions()
     {
         Directory.CreateDirectory(_directory["data/counts/n0"]);
         await File.WriteAllBytesAsync(_directory["data/counts/n0/map-of-fixed-partitions"], []);
@@ -118,24 +118,24 @@ public sealed class PartitionHostingTests : IAsyncLifetime, IDisposable
     [Theory]
     [InlineData(0)]
     [InlineData(1)]
-    public async Task An_ordinary_group_and_a_map_of_one_name_never_begin_together(int ordinary)
+    public async Task Ordinary_group_and_partition_map_with_the_same_name_never_bootstrap_together(int ordinary)
     {
-        using var log = new AwaitedLog("Rename one of the groups", Patience);
+        using var log = new AwaitedLog("Rename one of the groups", WaitTimeout);
         await StartAllAsync(2, services =>
             (_hosts.Count == ordinary ? AddGroup : (Action<IServiceCollection>)AddPartitions)(
                 services.AddSingleton<ILoggerProvider>(log)));
 
         var client = _hosts[ordinary].Services.GetRequiredService<RaftClient>();
-        using var giveUp = new CancellationTokenSource();
-        var (applied, refused) = (client.ApplyAsync(new Count("a"), Patience, giveUp.Token), log.NextAsync());
+        using var cancellation = new CancellationTokenSource();
+        var (applied, refused) = (client.ApplyAsync(new Count("a"), WaitTimeout, cancellation.Token), log.NextAsync());
 
         Assert.Same(refused, await Task.WhenAny(applied, refused));
         Assert.Contains("rejected RequestBootstrapVote", await refused);
-        await giveUp.CancelAsync();
+        await cancellation.CancelAsync();
     }
 
     [Fact]
-    public async Task The_map_does_not_acknowledge_the_command_of_an_application()
+    public async Task Map_group_rejects_application_commands()
     {
         await StartAllAsync(1, AddPartitions);
         var runtime = _hosts[0].Services.GetRequiredService<RaftRuntime>();
@@ -143,13 +143,13 @@ public sealed class PartitionHostingTests : IAsyncLifetime, IDisposable
 
         foreach (var command in new object[] { new Count("a"), "a"u8.ToArray() })
         {
-            var refusal = await Assert.ThrowsAsync<RaftRequestException>(() => client.ApplyAsync(command, Patience));
+            var refusal = await Assert.ThrowsAsync<RaftRequestException>(() => client.ApplyAsync(command, WaitTimeout));
             Assert.Contains("PartitionClient", Assert.IsType<InvalidRequest>(refusal.Failure).Reason);
         }
     }
 
     [Fact]
-    public async Task Code_that_was_written_for_one_group_gets_no_client_of_the_map()
+    public async Task Resolving_a_single_group_client_for_a_partitioned_group_fails()
     {
         await StartAllAsync(1, AddPartitions);
 
@@ -160,9 +160,9 @@ public sealed class PartitionHostingTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
-    public async Task No_empty_state_begins_beside_the_replicas_of_a_lost_map()
+    public async Task Server_with_replicas_of_a_lost_map_does_not_bootstrap_empty_partitions()
     {
-        using var log = new AwaitedLog("restore the map that it belongs to", Patience);
+        using var log = new AwaitedLog("restore the map that it belongs to", WaitTimeout);
         await StartAllAsync(1, AddPartitions);
         await CountAsync(1);
         await DisposeAsync();
@@ -183,30 +183,30 @@ public sealed class PartitionHostingTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
-    public async Task A_dictionary_keeps_its_versions_transactions_and_watchers_while_its_slot_moves()
+    public async Task Dictionary_keeps_versions_transactions_and_watchers_across_a_slot_move()
     {
         await StartAllAsync(1, static services =>
             services.AddRaft(static raft => raft.AddDictionary<string, int>("prices", partitions: 2)));
-        await AwaitAsync(static map => !map.Owners.IsEmpty && map.Partitions.All(static partition => partition.IsFounded));
-        using var patience = new CancellationTokenSource(Patience);
+        await AwaitAsync(static map => !map.Owners.IsEmpty && map.Partitions.All(static partition => partition.IsBootstrapped));
+        using var deadline = new CancellationTokenSource(WaitTimeout);
         var prices = _hosts[0].Services.GetRequiredService<IReplicatedDictionary<string, int>>();
-        await using var watcher = prices.WatchAsync(patience.Token).GetAsyncEnumerator();
+        await using var watcher = prices.WatchAsync(deadline.Token).GetAsyncEnumerator();
 
         // Advance the slot's indexes far beyond those of the partition that it will move to.
         var before = (await Task.WhenAll(Enumerable.Range(0, 100).Select(_ => prices.SetAsync("tea", 1)))).Max();
         Assert.Equal(("tea", 1), await NextAsync(watcher));
         await MoveAllAwayFromAsync("prices");
         Assert.Equal(before, (await prices.GetAllAsync()).Version);
-        await using var caughtUp = prices.WatchAfterAsync(before, patience.Token).GetAsyncEnumerator();
-        await using var beyond = prices.WatchAfterAsync(before + 1000, patience.Token).GetAsyncEnumerator();
-        Assert.IsType<ChangesForgotten>((await Assert.ThrowsAsync<RaftRequestException>(() => NextAsync(beyond))).Failure);
+        await using var caughtUp = prices.WatchAfterAsync(before, deadline.Token).GetAsyncEnumerator();
+        await using var beyond = prices.WatchAfterAsync(before + 1000, deadline.Token).GetAsyncEnumerator();
+        Assert.IsType<ChangesCompacted>((await Assert.ThrowsAsync<RaftRequestException>(() => NextAsync(beyond))).Failure);
         Assert.True(await prices.TryCommitAsync(change => change.Set("tea", 2, ifVersion: before).Set("cake", 3)));
 
         Assert.Equal([("cake", 3), ("tea", 2)], new[] { await NextAsync(watcher), await NextAsync(watcher) }.Order());
         Assert.Equal(("tea", 2), await NextAsync(caughtUp));
         var all = await prices.GetAllAsync();
         Assert.True(all.Version > before);
-        await using var later = prices.WatchAfterAsync(all.Version, patience.Token).GetAsyncEnumerator();
+        await using var later = prices.WatchAfterAsync(all.Version, deadline.Token).GetAsyncEnumerator();
         var waiting = NextAsync(later);
         await prices.SetAsync("milk", 4);
         Assert.Equal(("milk", 4), await waiting);
@@ -220,39 +220,39 @@ public sealed class PartitionHostingTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
-    public async Task A_watcher_of_a_slot_waits_for_a_command_and_does_not_poll()
+    public async Task Slot_watch_request_waits_for_a_change_instead_of_returning_immediately()
     {
         await StartAllAsync(1, static services =>
             services.AddRaft(static raft => raft.AddDictionary<string, int>("prices", partitions: 1)));
         var slot = Client.For("prices");
-        var now = await slot.RequestAsync<ChangesRead>(new ReadChanges(0, default), Patience);
-        var briefly = new ReadChanges(now.Next, default) { Wait = TimeSpan.FromMilliseconds(500) };
+        var now = await slot.RequestAsync<ChangesRead>(new ReadChanges(0, default), WaitTimeout);
+        var shortWait = new ReadChanges(now.Next, default) { Wait = TimeSpan.FromMilliseconds(500) };
 
         var clock = Stopwatch.StartNew();
-        Assert.Empty((await slot.RequestAsync<ChangesRead>(briefly, Patience)).Changes);
+        Assert.Empty((await slot.RequestAsync<ChangesRead>(shortWait, WaitTimeout)).Changes);
 
-        Assert.True(clock.Elapsed > briefly.Wait / 2, $"the response arrived after {clock.Elapsed}");
+        Assert.True(clock.Elapsed > shortWait.Wait / 2, $"the response arrived after {clock.Elapsed}");
     }
 
     [Fact]
-    public async Task A_lock_stays_with_its_holder_while_its_slot_moves_and_tokens_go_on_rising()
+    public async Task Lock_keeps_its_holder_and_fencing_tokens_keep_increasing_across_a_slot_move()
     {
         var settings = new CoordinationSettings { TimeToLive = TimeSpan.FromMinutes(5) };
         await StartAllAsync(1, services => services.AddRaft(raft => raft.AddLocks(settings: settings, partitions: 2)));
-        var mine = _hosts[0].Services.GetRequiredService<CoordinationClient>();
-        await using var theirs = new CoordinationClient(Client.For, settings);
-        await Task.WhenAll(Enumerable.Range(0, 100).Select(_ => Client.For("lane-25").ApplyAsync(new byte[1], Patience)));
-        var held = await mine.AcquireAsync("invoices", Patience);
+        var holder = _hosts[0].Services.GetRequiredService<CoordinationClient>();
+        await using var contender = new CoordinationClient(Client.For, settings);
+        await Task.WhenAll(Enumerable.Range(0, 100).Select(_ => Client.For("lane-25").ApplyAsync(new byte[1], WaitTimeout)));
+        var held = await holder.AcquireAsync("invoices", WaitTimeout);
 
         // All software versions must map this lock name to this slot.
-        await using var ofLane = new CoordinationClient(Client.For("lane-25"), settings);
-        Assert.Equal(held!.Token, Assert.Single((await ofLane.InspectAsync("invoices")).Holders).Token);
+        await using var slotClient = new CoordinationClient(Client.For("lane-25"), settings);
+        Assert.Equal(held!.Token, Assert.Single((await slotClient.InspectAsync("invoices")).Holders).Token);
         await MoveAllAwayFromAsync("lane-25");
 
-        Assert.Null(await theirs.AcquireAsync("invoices"));
-        Assert.NotNull(await theirs.AcquireAsync("orders"));
+        Assert.Null(await contender.AcquireAsync("invoices"));
+        Assert.NotNull(await contender.AcquireAsync("orders"));
         await held.DisposeAsync();
-        Assert.True((await theirs.AcquireAsync("invoices"))!.Token > held.Token);
+        Assert.True((await contender.AcquireAsync("invoices"))!.Token > held.Token);
     }
 
     public Task InitializeAsync() => Task.CompletedTask;
@@ -279,7 +279,7 @@ public sealed class PartitionHostingTests : IAsyncLifetime, IDisposable
         await StartAllAsync(
             4,
             static services => AddPartitions(
-                services.AddRaft(static raft => raft.ConfigureClients(static client => client with { Timeout = Patience }))),
+                services.AddRaft(static raft => raft.ConfigureClients(static client => client with { Timeout = WaitTimeout }))),
             authority);
     }
 
@@ -315,7 +315,7 @@ public sealed class PartitionHostingTests : IAsyncLifetime, IDisposable
     /// <summary>Merges the partition that owns a key into the other partition.</summary>
     private async Task MoveAllAwayFromAsync(string key)
     {
-        await AwaitAsync(static map => map.Partitions.All(static partition => partition.IsFounded));
+        await AwaitAsync(static map => map.Partitions.All(static partition => partition.IsBootstrapped));
         var map = await Client.GetMapAsync();
         var from = map.Owners[Slots.Of(key)];
         await Client.MergeAsync(from, map.Partitions.Single(partition => partition.Id != from).Id);
@@ -323,14 +323,14 @@ public sealed class PartitionHostingTests : IAsyncLifetime, IDisposable
     }
 
     private Task CountAsync(int expected) => Task.WhenAll(Keys.Select(
-        async key => Assert.Equal(expected, (await Client.For(key).ApplyAsync(new Count(key), Patience)).Result)));
+        async key => Assert.Equal(expected, (await Client.For(key).ApplyAsync(new Count(key), WaitTimeout)).Result)));
 
-    private async Task AwaitAsync(Func<PartitionMap, bool> holds)
+    private async Task AwaitAsync(Func<PartitionMap, bool> condition)
     {
-        using var patience = new CancellationTokenSource(Patience);
-        while (!holds(await Client.GetMapAsync(patience.Token)))
+        using var deadline = new CancellationTokenSource(WaitTimeout);
+        while (!condition(await Client.GetMapAsync(deadline.Token)))
         {
-            await Task.Delay(100, patience.Token);
+            await Task.Delay(100, deadline.Token);
         }
     }
 

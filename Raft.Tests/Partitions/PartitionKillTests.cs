@@ -23,11 +23,11 @@ public sealed class PartitionKillTests(ITestOutputHelper output) : IDisposable
     private const string Name = "notes";
     private const int Writers = 8;
 
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromMinutes(3);
 
     private readonly HostGroup _group = new(
         output,
-        static options => options with { Program = AppContext.BaseDirectory, Assembly = "Raft.Tests.dll", Command = Name },
+        static options => options with { ProgramDirectory = AppContext.BaseDirectory, Assembly = "Raft.Tests.dll", Command = Name },
         size: 5);
 
     // Each key is written once. An acknowledged key maps to its position among the notes of its slot.
@@ -37,13 +37,13 @@ public sealed class PartitionKillTests(ITestOutputHelper output) : IDisposable
 
     // Half of the writers target the slots that are moving or will move next.
     private volatile int[] _hotSlots = [];
-    private volatile bool _isOver;
+    private volatile bool _isStopping;
     private long _lastKey;
 
     private string Servers => string.Join(',', _group.Hosts.Select(host => $"{host.Id}@{_group.AddressOf(host)}"));
 
     [Fact]
-    public async Task Each_acknowledged_write_is_in_its_place_once_after_splits_merges_moves_and_kills()
+    public async Task Acknowledged_writes_are_stored_exactly_once_after_splits_merges_moves_and_kills()
     {
         StartServers();
         var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
@@ -54,8 +54,8 @@ public sealed class PartitionKillTests(ITestOutputHelper output) : IDisposable
         try
         {
             var runtime = application.Services.GetRequiredService<RaftRuntime>();
-            _client = PartitionClient.Start(runtime.ActorSystem, runtime.ClientSettingsOf(Name) with { Timeout = Patience });
-            await AwaitAsync("begun", static map => map.Partitions.Count(static one => one.IsFounded) == 16);
+            _client = PartitionClient.Start(runtime.ActorSystem, runtime.ClientSettingsOf(Name) with { Timeout = WaitTimeout });
+            await AwaitAsync("begun", static map => map.Partitions.Count(static one => one.IsBootstrapped) == 16);
             var writers = Task.WhenAll(Enumerable.Range(0, Writers).Select(writer => Task.Run(() => WriteAsync(writer))));
             var rounds = Environment.GetEnvironmentVariable("RAFT_TEST_PARTITION_ROUNDS") ?? "1";
             for (var round = int.Parse(rounds, CultureInfo.InvariantCulture); round > 0; round--)
@@ -63,13 +63,13 @@ public sealed class PartitionKillTests(ITestOutputHelper output) : IDisposable
                 await ReshapeAndKillAsync();
             }
 
-            _isOver = true;
+            _isStopping = true;
             await writers;
             await CheckAsync();
         }
         finally
         {
-            _isOver = true;
+            _isStopping = true;
             await application.StopAsync();
         }
     }
@@ -95,7 +95,7 @@ public sealed class PartitionKillTests(ITestOutputHelper output) : IDisposable
     {
         foreach (var host in _group.Hosts)
         {
-            host.Configure(host.Options.Environment.SetItems(new Dictionary<string, string>
+            host.SetEnvironment(host.Options.Environment.SetItems(new Dictionary<string, string>
             {
                 ["ASPNETCORE_URLS"] = host.Options.Http.ToString(),
                 ["Raft__ServerId"] = host.Id,
@@ -117,30 +117,30 @@ public sealed class PartitionKillTests(ITestOutputHelper output) : IDisposable
         var before = await _client.GetMapAsync();
         var bySize = before.Owners.Distinct().OrderByDescending(id => before.SlotsOf(id).Length).ToArray();
         var (source, target) = (bySize[0], bySize[^1]);
-        var emptied = before.Find(source)!.Wanted[0];
-        var replicas = before.Partitions.Where(one => one.Replicas.Contains(emptied) && before.Owners.Contains(one.Id)).ToList();
-        await _client.SetUseAsync(emptied, ServerUse.None);
+        var drained = before.Find(source)!.Wanted[0];
+        var replicas = before.Partitions.Where(one => one.Replicas.Contains(drained) && before.Owners.Contains(one.Id)).ToList();
+        await _client.SetUseAsync(drained, ServerUse.None);
 
         // Killing the map's leader also kills the mover and the planner. If no leader is known at the moment, any server will
         // do.
         var mover = (await _client.MapGroup.RequestAsync<RaftStatus>(new GetStatus())).LeaderId;
-        var split = await KillDuringAsync(await _client.SplitAsync(source), mover.IsNone ? emptied : mover.Value);
+        var split = await KillDuringAsync(await _client.SplitAsync(source), mover.IsNone ? drained : mover.Value);
         Assert.Equal(17, split.Owners.Distinct().Count());
 
         string? leader = null;
         await _group.EventuallyAsync(
-            async () => Assert.NotNull(leader = (await _client.GetStatusAsync()).Partitions.Single(IsTarget).Leader), Patience);
+            async () => Assert.NotNull(leader = (await _client.GetStatusAsync()).Partitions.Single(IsTarget).Leader), WaitTimeout);
         var merged = await KillDuringAsync(await _client.MergeAsync(source, target), leader!);
         Assert.Empty(merged.SlotsOf(source));
 
         await AwaitAsync(
-            $"replicas have left {emptied}",
-            map => replicas.Count(one => map.Find(one.Id)?.Replicas.Contains(emptied) != true) >= Math.Min(2, replicas.Count));
-        await _client.SetUseAsync(emptied, ServerUse.Full);
+            $"replicas have left {drained}",
+            map => replicas.Count(one => map.Find(one.Id)?.Replicas.Contains(drained) != true) >= Math.Min(2, replicas.Count));
+        await _client.SetUseAsync(drained, ServerUse.Full);
         using var http = new HttpClient();
         await _group.EventuallyAsync(
             () => Task.WhenAll(_group.Hosts.Select(host => http.GetStringAsync($"{host.Options.Http}raft/health/ready"))),
-            Patience);
+            WaitTimeout);
 
         bool IsTarget(PartitionStatus partition) => partition.Id == target;
     }
@@ -157,11 +157,11 @@ public sealed class PartitionKillTests(ITestOutputHelper output) : IDisposable
         var done = await AwaitAsync("all slots have moved", static map => map is { Reshaping: null, Move: null });
 
         // Ensures that some writes reach the slots in their new partition, however slow the machine is.
-        await Task.WhenAll(slots.Select(slot => NoteAsync(KeyOf([slot]))));
+        await Task.WhenAll(slots.Select(slot => WriteNoteAsync(NextKeyIn([slot]))));
         return done;
     }
 
-    private async Task<PartitionMap> AwaitAsync(string what, Func<PartitionMap, bool> holds)
+    private async Task<PartitionMap> AwaitAsync(string description, Func<PartitionMap, bool> condition)
     {
         var map = new PartitionMap();
         await _group.EventuallyAsync(
@@ -169,27 +169,27 @@ public sealed class PartitionKillTests(ITestOutputHelper output) : IDisposable
             {
                 map = await _client.GetMapAsync();
                 _hotSlots = [.. (map.Reshaping?.Slots ?? []).Take(12)];
-                Assert.True(holds(map), $"still waiting for: {what}");
+                Assert.True(condition(map), $"still waiting for: {description}");
             },
-            Patience);
-        _group.Log($"{what}; {map.Reshaping?.Slots.Length ?? 0} slots left to move, {_acknowledged.Count} writes acknowledged");
+            WaitTimeout);
+        _group.Log($"{description}; {map.Reshaping?.Slots.Length ?? 0} slots left to move, {_acknowledged.Count} writes acknowledged");
         return map;
     }
 
     /// <summary>Returns a new key in one of the given slots, or in any slot if none is given.</summary>
-    private string KeyOf(int[] slots) => Enumerable.Range(0, int.MaxValue)
+    private string NextKeyIn(int[] slots) => Enumerable.Range(0, int.MaxValue)
         .Select(_ => $"{Interlocked.Increment(ref _lastKey)}").First(key => slots is [] || slots.Contains(Slots.Of(key)));
 
     private async Task WriteAsync(int writer)
     {
-        while (!_isOver)
+        while (!_isStopping)
         {
             // The delay leaves CPU time for five servers on a machine with few cores.
-            await Task.WhenAll(NoteAsync(KeyOf(writer % 2 == 0 ? _hotSlots : [])), Task.Delay(40));
+            await Task.WhenAll(WriteNoteAsync(NextKeyIn(writer % 2 == 0 ? _hotSlots : [])), Task.Delay(40));
         }
     }
 
-    private async Task NoteAsync(string key)
+    private async Task WriteNoteAsync(string key)
     {
         try
         {

@@ -15,11 +15,11 @@ using Raft.Tests.Processes;
 namespace Raft.Tests.Partitions;
 
 /// <summary>Tests the operator tools against an application with one server and two partitions.</summary>
-[Collection(ProcessGroup.OperatingLane)]
+[Collection(ProcessGroup.OperationsCollection)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class PartitionOperatorTests(ITestOutputHelper output) : IAsyncLifetime, IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromMinutes(2);
 
     private readonly TemporaryDirectory _directory = new();
     private readonly int[] _ports = HostGroup.FreePorts(2);
@@ -30,13 +30,13 @@ public sealed class PartitionOperatorTests(ITestOutputHelper output) : IAsyncLif
     private string Url => $"http://127.0.0.1:{_ports[1]}";
 
     [BrowserFact]
-    public async Task The_tool_gives_orders_and_the_dashboard_shows_their_effect()
+    public async Task Partition_commands_take_effect_and_appear_in_the_dashboard()
     {
         var ids = await AwaitSlotsAsync(512, 512);
-        string[][] orders = [["split", ids[0]], ["merge", ids[0], ids[1]], ["cancel"], ["use", "n1", "none"]];
-        foreach (var order in orders)
+        string[][] commands = [["split", ids[0]], ["merge", ids[0], ids[1]], ["cancel"], ["use", "n1", "none"]];
+        foreach (var command in commands)
         {
-            Assert.Contains("this request is disabled", await RunAsync("readers", 1, order));
+            Assert.Contains("this request is disabled", await RunAsync("readers", 1, command));
         }
 
         Assert.Contains("this request is disabled", await RunAsync("closed", 1));
@@ -56,40 +56,40 @@ public sealed class PartitionOperatorTests(ITestOutputHelper output) : IAsyncLif
         await AwaitSlotsAsync(0, 768, 256, 0);
         Assert.Matches(@"(?s)retire.* 768 .* none +3 ", await RunAsync("readers", 0));
 
-        var patience = (int)Patience.TotalMilliseconds;
+        var timeoutMilliseconds = (int)WaitTimeout.TotalMilliseconds;
         await using var browser = await Puppeteer.LaunchAsync(new LaunchOptions
         {
             ExecutablePath = BrowserFactAttribute.Browser,
             Args = ["--no-sandbox", "--disable-gpu"],
-            Timeout = patience,
+            Timeout = timeoutMilliseconds,
         });
         await using var page = await browser.NewPageAsync();
-        page.DefaultTimeout = patience;
+        page.DefaultTimeout = timeoutMilliseconds;
         await page.GoToAsync($"{Url}/readers");
         await page.WaitForFunctionAsync(
             @"() => /retire.*768\s+n1.*n1\s+up\s+none/s.test(document.body.innerText)",
-            new WaitForFunctionOptions { Timeout = patience, PollingInterval = 100 });
+            new WaitForFunctionOptions { Timeout = timeoutMilliseconds, PollingInterval = 100 });
     }
 
     [Fact]
     [Trait("Category", ProcessGroup.Smoke)]
-    public async Task A_server_that_starts_is_not_ready_until_its_replicas_have_caught_up()
+    public async Task Restarted_server_is_not_ready_until_its_replicas_have_caught_up()
     {
         var client = _application.Services.GetRequiredService<PartitionClient>();
-        await client.ForSlot(0).ApplyAsync(new Note("any"), Patience);
-        var held = (await client.GetMapAsync()).Owners[0];
+        await client.ForSlot(0).ApplyAsync(new Note("any"), WaitTimeout);
+        var blockedPartition = (await client.GetMapAsync()).Owners[0];
         await DisposeAsync();
         _mayChange.Reset();
         await InitializeAsync();
 
-        var first = await AwaitAsync("raft/health/ready", answer =>
-            (bool?)answer["ready"] == true || $"{answer["reason"]}".EndsWith($"caught up yet: {held}", StringComparison.Ordinal));
+        var first = await AwaitAsync("raft/health/ready", response =>
+            (bool?)response["ready"] == true || $"{response["reason"]}".EndsWith($"caught up yet: {blockedPartition}", StringComparison.Ordinal));
         Assert.False((bool)first["ready"]!);
         var checks = await _application.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync();
         Assert.Equal(HealthStatus.Unhealthy, checks.Entries["raft-notes-ready"].Status);
 
         _mayChange.Set();
-        await AwaitAsync("raft/health/ready", static answer => (bool?)answer["ready"] == true);
+        await AwaitAsync("raft/health/ready", static response => (bool?)response["ready"] == true);
     }
 
     public async Task InitializeAsync()
@@ -141,25 +141,25 @@ public sealed class PartitionOperatorTests(ITestOutputHelper output) : IAsyncLif
     /// <summary>Waits until the partitions have settled with the given slot counts, and returns their ids.</summary>
     private async Task<string[]> AwaitSlotsAsync(params int[] slots)
     {
-        var status = await AwaitAsync("readers/partitions", answer => (bool?)answer["isReshaping"] == false
-            && !answer.ToJsonString().Contains("\"begin\"", StringComparison.Ordinal)
-            && answer["partitions"]!.AsArray().Select(static one => (int)one!["slots"]!).SequenceEqual(slots));
+        var status = await AwaitAsync("readers/partitions", response => (bool?)response["isReshaping"] == false
+            && !response.ToJsonString().Contains("\"begin\"", StringComparison.Ordinal)
+            && response["partitions"]!.AsArray().Select(static one => (int)one!["slots"]!).SequenceEqual(slots));
         return [.. status["partitions"]!.AsArray().Select(static one => one!["id"]!.ToString())];
     }
 
-    private async Task<JsonNode> AwaitAsync(string path, Func<JsonNode, bool> holds)
+    private async Task<JsonNode> AwaitAsync(string path, Func<JsonNode, bool> condition)
     {
-        using var patience = new CancellationTokenSource(Patience);
+        using var deadline = new CancellationTokenSource(WaitTimeout);
         while (true)
         {
             using var response = await _http.GetAsync($"{Url}/{path}");
-            var answer = JsonNode.Parse(await response.Content.ReadAsStringAsync())!;
-            if (holds(answer))
+            var result = JsonNode.Parse(await response.Content.ReadAsStringAsync())!;
+            if (condition(result))
             {
-                return answer;
+                return result;
             }
 
-            Assert.False(patience.IsCancellationRequested, answer.ToJsonString());
+            Assert.False(deadline.IsCancellationRequested, result.ToJsonString());
             await Task.Delay(100);
         }
     }

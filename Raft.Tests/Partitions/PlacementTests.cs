@@ -16,58 +16,58 @@ public sealed class PlacementTests
     private readonly SimulatedWorld _world = new(1, new Trace(keepsText: false));
     private PartitionedState _state = null!;
     private PartitionRules _rules = null!;
-    private Action<object, Action<object>> _ask = null!;
+    private Action<object, Action<object>> _send = null!;
 
     private IEnumerable<string?> Leaders => _state.Map.Partitions.Select(one => _state.LeaderOf(one.Id)?.Id.Value);
 
     private IEnumerable<string> Replicas => _state.Map.Partitions.SelectMany(static one => one.Replicas);
 
     [Fact]
-    public void A_server_that_returns_gets_its_leaders_back_but_not_within_a_minute()
+    public void Restarted_server_regains_leaderships_but_recently_elected_leaders_stay_a_minute()
     {
         Start(new PartitionPlan(3, 6));
-        Within(15, () => AreEven(Leaders, 3));
+        RunUntilWithin(15, () => AreBalanced(Leaders, 3));
 
         _state.Processes[0].Kill();
-        Within(5, () => !Leaders.Contains(null));
+        RunUntilWithin(5, () => !Leaders.Contains(null));
         var terms = Terms();
-        _state.Processes[0].Begin();
+        _state.Processes[0].StartProcess();
 
         // Only partitions that still have their first leader, from term 2, may transfer leadership within the first minute.
-        Within(120, () => AreEven(Leaders, 3));
+        RunUntilWithin(120, () => AreBalanced(Leaders, 3));
         Assert.All(Terms(), (term, at) => Assert.True(term == terms[at] || terms[at] == 2 || _world.Elapsed.TotalMinutes > 1));
 
         List<long> Terms() => [.. _state.Map.Partitions.Select(one => _state.LeaderOf(one.Id)!.Observe()!.Value.Term)];
     }
 
     [Fact]
-    public void A_server_that_is_about_to_stop_is_emptied_at_once()
+    public void Server_marked_NoLeaders_transfers_its_leaderships_immediately()
     {
         Start(new PartitionPlan(3, 6));
-        Within(15, () => AreEven(Leaders, 3));
+        RunUntilWithin(15, () => AreBalanced(Leaders, 3));
 
         Request(new Apply(PartitionJson.Write<MapCommand>(new SetUse("n2", ServerUse.NoLeaders))));
 
-        Within(6, () => !Leaders.Contains("n2") && AreEven(Leaders, 2));
+        RunUntilWithin(6, () => !Leaders.Contains("n2") && AreBalanced(Leaders, 2));
     }
 
     [Fact]
-    public void Two_busy_partitions_get_two_servers()
+    public void Leaders_of_two_busy_partitions_move_to_different_servers()
     {
         Start(new PartitionPlan(3, 6) { Settings = new() { MinLeadership = TimeSpan.FromSeconds(2) } });
-        Within(15, () => AreEven(Leaders, 3));
+        RunUntilWithin(15, () => AreBalanced(Leaders, 3));
         var busy = _state.Map.Partitions.Select(static one => one.Id).Where(id => _state.LeaderOf(id)!.Id.Value == "n1").ToList();
 
         busy.ForEach(id => Write(_state.Map.SlotsOf(id)[0], TimeSpan.FromMilliseconds(7)));
 
-        Within(20, () => AreEven(Leaders, 3) && _state.LeaderOf(busy[0])!.Id != _state.LeaderOf(busy[1])!.Id);
+        RunUntilWithin(20, () => AreBalanced(Leaders, 3) && _state.LeaderOf(busy[0])!.Id != _state.LeaderOf(busy[1])!.Id);
     }
 
     [Fact]
-    public void A_server_with_a_slow_disk_loses_its_leaders()
+    public void Server_with_a_slow_disk_loses_its_leaderships()
     {
         Start(new PartitionPlan(3, 3) { Settings = new() { MinLeadership = TimeSpan.FromSeconds(2) } });
-        Within(15, () => AreEven(Leaders, 3));
+        RunUntilWithin(15, () => AreBalanced(Leaders, 3));
         _state.Map.Partitions.ToList().ForEach(one => Write(_state.Map.SlotsOf(one.Id)[0], TimeSpan.FromMilliseconds(100)));
 
         // The write time is below raft.journal.stall-timeout, so no leader steps down on its own.
@@ -76,23 +76,23 @@ public sealed class PlacementTests
             replica.Disk.Faults = new() { WriteTime = TimeSpan.FromSeconds(1.2) };
         }
 
-        Within(20, () => !Leaders.Contains("n1") && !Leaders.Contains(null));
+        RunUntilWithin(20, () => !Leaders.Contains("n1") && !Leaders.Contains(null));
     }
 
     [Fact]
-    public void Replicas_move_to_a_new_server_and_off_a_dead_one_and_keep_to_their_zones()
+    public void Replicas_move_to_a_new_server_and_off_a_dead_one_and_stay_spread_across_zones()
     {
         Start(new PartitionPlan(7, 6) { Spare = 1, Zones = 3, Settings = new() { ReplaceAfter = TimeSpan.FromSeconds(10) } });
-        Assert.True(AreEven(Replicas, 6));
+        Assert.True(AreBalanced(Replicas, 6));
 
         Request(new AddVoter(_state.Processes[6].Id, _state.Processes[6].Address));
-        Within(40, () =>
+        RunUntilWithin(40, () =>
         {
             Assert.InRange(Replicas.Count(), 18, 19);
             return _state.IsSettled && Replicas.Count(static server => server == "n7") == 2;
         });
         _state.Processes[1].Kill();
-        Within(60, () => _state.IsSettled && !Replicas.Contains("n2"));
+        RunUntilWithin(60, () => _state.IsSettled && !Replicas.Contains("n2"));
 
         Assert.All(_state.Map.Partitions, one => Assert.Equal(
             ["zone-0", "zone-1", "zone-2"], one.Replicas.Select(id => _state.Map.FindServer(id)!.Zone).Order()));
@@ -108,30 +108,30 @@ public sealed class PlacementTests
         Assert.True(_state.Map.FindServer("n1")!.IsMember);
 
         Request(new Apply(PartitionJson.Write<MapCommand>(new SetUse("n1", ServerUse.None))));
-        Within(60, () => _state.IsSettled && !Replicas.Contains("n1"));
+        RunUntilWithin(60, () => _state.IsSettled && !Replicas.Contains("n1"));
         Assert.IsType<ConfigurationChanged>(ResponseTo(remove));
 
         object? ResponseTo(IRaftRequest request)
         {
             object? response = null;
-            _ask(new ClientRequest(request), received => response = received);
-            Within(60, () => response is not null);
+            _send(new ClientRequest(request), received => response = received);
+            RunUntilWithin(60, () => response is not null);
             return response;
         }
     }
 
     [Fact]
-    public void A_server_that_is_removed_by_force_leaves_all_partitions()
+    public void Forcibly_removed_server_leaves_all_partitions()
     {
         Start(new PartitionPlan(4, 3));
 
         Request(new RemoveServer(new ServerId("n1")) { Force = true });
 
-        Within(60, () => _state.IsSettled && _state.Map.FindServer("n1") is null);
+        RunUntilWithin(60, () => _state.IsSettled && _state.Map.FindServer("n1") is null);
         Assert.Equal(9, Replicas.Count());
     }
 
-    private static bool AreEven(IEnumerable<string?> servers, int count) =>
+    private static bool AreBalanced(IEnumerable<string?> servers, int count) =>
         !servers.Contains(null) && servers.CountBy(static server => server!).Select(static one => one.Value).ToList() is var all
         && all.Count == count && all.Max() == all.Min();
 
@@ -139,21 +139,21 @@ public sealed class PlacementTests
     {
         var group = new CheckedPartitions(_world, plan);
         (_state, _rules) = (group.State, group.Rules);
-        _ask = _state.StartClient();
-        Within(20, () => _state.IsSettled);
+        _send = _state.StartClient();
+        RunUntilWithin(20, () => _state.IsSettled);
     }
 
-    private void Request(IRaftRequest request) => _ask(new ClientRequest(request), static _ => { });
+    private void Request(IRaftRequest request) => _send(new ClientRequest(request), static _ => { });
 
-    private void Write(int slot, TimeSpan every) => _world.Schedule(every, null, () =>
+    private void Write(int slot, TimeSpan interval) => _world.Schedule(interval, null, () =>
     {
-        _ask(new SlotRequest(slot, new ClientRequest(new Apply(1L))), static _ => { });
-        Write(slot, every);
+        _send(new SlotRequest(slot, new ClientRequest(new Apply(1L))), static _ => { });
+        Write(slot, interval);
     });
 
-    private void Within(int seconds, Func<bool> holds)
+    private void RunUntilWithin(int seconds, Func<bool> condition)
     {
-        for (var end = _world.Elapsed + TimeSpan.FromSeconds(seconds); !holds();)
+        for (var end = _world.Elapsed + TimeSpan.FromSeconds(seconds); !condition();)
         {
             Assert.True(_world.Elapsed < end, $"leaders: {string.Join(' ', Leaders)}; replicas: {string.Join(' ', Replicas)}");
             _world.RunUntil(_world.Elapsed + TimeSpan.FromMilliseconds(100));

@@ -13,20 +13,20 @@ public sealed class ReplicaHealthTests
     [InlineData("n2 n3 removed-1", null)]
     [InlineData("n2 removed-1 removed-2", "most replicas of these partitions are on removed servers: 1")]
     [InlineData("n1 n2 n3", "the replicas of these partitions do not respond or know no leader: 1")]
-    public async Task Replication_health_reports_stranded_partitions_and_own_replicas_that_are_down(string on, string? expected)
+    public async Task Replication_health_reports_stranded_partitions_and_failed_local_replicas(string replicas, string? expected)
     {
         var map = new PartitionMap
         {
-            Servers = [.. on.Split(' ').Select(static id => new PartitionServer(id, id) { IsMember = id[0] == 'n' })],
-            Partitions = [new Partition(1) { Replicas = [.. on.Split(' ')], IsFounded = true }],
+            Servers = [.. replicas.Split(' ').Select(static id => new PartitionServer(id, id) { IsMember = id[0] == 'n' })],
+            Partitions = [new Partition(1) { Replicas = [.. replicas.Split(' ')], IsBootstrapped = true }],
             Owners = [1],
         };
         using var system = ActorSystem.Create("health", "akka { loglevel = OFF, stdout-loglevel = OFF }");
-        Respond("raft-notes", new ReadResult(1, PartitionJson.Write(new MapAnswer(map))));
+        Respond("raft-notes", new ReadResult(1, PartitionJson.Write(new MapResult(map))));
         Respond("raft-notes.p1", new Unavailable("its journal has failed"));
         var health = new ReplicaHealth(system, new RaftSettings { Group = "notes", ServerId = new ServerId("n1") });
 
-        var reason = await health.WhyNotReplicatingAsync(TimeSpan.FromMinutes(1), CancellationToken.None);
+        var reason = await health.FindReplicationProblemAsync(TimeSpan.FromMinutes(1), CancellationToken.None);
 
         Assert.Equal(expected, reason?.Split(';')[0]);
 

@@ -6,10 +6,10 @@ namespace Raft.Tests.Partitions;
 public sealed class SurveyReportTests
 {
     [Fact]
-    public void It_has_leaders_load_silent_servers_and_a_hand_over_that_still_waits()
+    public void Report_lists_leaders_load_unresponsive_servers_and_pending_leadership_transfers()
     {
         ImmutableArray<string> servers = ["n1", "n2", "n3"];
-        var partition = new Partition(1) { Replicas = servers, Wanted = servers, IsFounded = true };
+        var partition = new Partition(1) { Replicas = servers, Wanted = servers, IsBootstrapped = true };
         var map = new PartitionMap
         {
             Servers = [.. servers.Select(static id => new PartitionServer(id, id) { Zone = string.Empty })],
@@ -21,14 +21,14 @@ public sealed class SurveyReportTests
         var (survey, leader) = (new Survey(TimeSpan.Zero), new ServerId("n1"));
         for (var second = 1; second <= 2; second++)
         {
-            for (var id = Partition.OfMap; id <= 2; id++)
+            for (var id = Partition.MapId; id <= 2; id++)
             {
                 var index = 100 * id * second;
                 var status = new RaftStatus(
                     "any", leader, RaftRole.Leader, 5, leader, leader, null, index, index, 1, index, 5, index, members, 0, null,
                     []);
-                survey.Note(id, status);
-                survey.Note(id, status with { ServerId = new ServerId("n2"), Role = RaftRole.Follower });
+                survey.Record(id, status);
+                survey.Record(id, status with { ServerId = new ServerId("n2"), Role = RaftRole.Follower });
             }
 
             survey.EndRound(map, TimeSpan.FromSeconds(second));

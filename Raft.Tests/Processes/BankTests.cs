@@ -16,7 +16,7 @@ namespace Raft.Tests.Processes;
 /// is killed, <c>RAFT_TEST_BANK_DAMAGES</c> how often a random file is corrupted, and <c>RAFT_TEST_BANK_PARTITIONS</c> the
 /// number of partitions for the accounts.
 /// </summary>
-[Collection(ProcessGroup.WaitingLane)]
+[Collection(ProcessGroup.WaitingCollection)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class BankTests : IDisposable
 {
@@ -31,14 +31,14 @@ public sealed class BankTests : IDisposable
         storage.segment-size = 64KiB
         """;
 
-    private static readonly TimeSpan PatiencePerStep = TimeSpan.FromMinutes(3);
+    private static readonly TimeSpan StepTimeout = TimeSpan.FromMinutes(3);
 
     private static readonly int Partitions =
         int.TryParse(Environment.GetEnvironmentVariable(PartitionsVariable), out var count) ? count : 0;
 
     private readonly ITestOutputHelper _output;
     private readonly TemporaryDirectory _directory = new();
-    private readonly CancellationTokenSource _giveUp = new();
+    private readonly CancellationTokenSource _cancellation = new();
     private readonly Stopwatch _time = Stopwatch.StartNew();
     private readonly Branch[] _branches;
     private readonly HostProcess[] _processes;
@@ -59,18 +59,18 @@ public sealed class BankTests : IDisposable
                 Directory = _directory[branch.Id],
                 Configuration = JsonSerializer.Serialize(_branches.Prepend(branch)),
                 Http = branch.Http,
-                Program = AppContext.BaseDirectory,
+                ProgramDirectory = AppContext.BaseDirectory,
                 Assembly = "Raft.Tests.dll",
                 Command = "bank",
                 Environment = ImmutableDictionary<string, string>.Empty.Add(PartitionsVariable, $"{Partitions}"),
             })),
         ];
-        _customers = new Customers(_branches, Accounts, _giveUp.Token);
+        _customers = new Customers(_branches, Accounts, _cancellation.Token);
     }
 
     [Fact]
     [Trait("Category", ProcessGroup.Smoke)]
-    public async Task No_money_is_lost_or_made_by_kills_damaged_files_a_lost_disk_and_a_full_stop()
+    public async Task Money_is_conserved_despite_kills_corrupt_files_a_lost_disk_and_a_full_outage()
     {
         var kills = int.TryParse(Environment.GetEnvironmentVariable("RAFT_TEST_BANK_KILLS"), out var wanted) ? wanted : 2;
         var random = new Random(TestSeed.Value);
@@ -116,8 +116,8 @@ public sealed class BankTests : IDisposable
         _processes[lost].Kill();
         Directory.Delete(_processes[lost].Options.DataDirectory, recursive: true);
         await StepAsync($"{lost} lost its disk", MoreTransfersAsync());
-        var filled = groups.Zip(before, (group, status) => StatusAsync(auditor, _branches[lost], group, status.CommitIndex));
-        await StepAsync($"{lost} is a voter again", Task.WhenAll(filled));
+        var caughtUp = groups.Zip(before, (group, status) => StatusAsync(auditor, _branches[lost], group, status.CommitIndex));
+        await StepAsync($"{lost} is a voter again", Task.WhenAll(caughtUp));
 
         // All accounts recover after this, a third of them on the server whose state came from a state transfer.
         Array.ForEach(_processes, static process => process.Send(Signal.Kill));
@@ -131,7 +131,7 @@ public sealed class BankTests : IDisposable
         Assert.Empty((await check).Wrong);
         Assert.Equal(Accounts * Customers.FirstDeposit, (await check).Sum);
 
-        var stored = await auditor.AllAsync(auditor.Queries.CurrentAllEvents(Offset.NoOffset()));
+        var stored = await auditor.ToListAsync(auditor.Queries.CurrentAllEvents(Offset.NoOffset()));
         await EntityGroup.EventuallyAsync(() => seen.Count >= stored.Count || projection.IsCompleted);
         Assert.Null(projection.Exception);
         Assert.Equal(Bookings(stored), Bookings(seen));
@@ -142,7 +142,7 @@ public sealed class BankTests : IDisposable
 
     public void Dispose()
     {
-        _giveUp.Cancel();
+        _cancellation.Cancel();
         foreach (var process in _processes)
         {
             process.Dispose();
@@ -151,7 +151,7 @@ public sealed class BankTests : IDisposable
         }
 
         _customers.Dispose();
-        _giveUp.Dispose();
+        _cancellation.Dispose();
         _directory.Dispose();
     }
 
@@ -176,9 +176,9 @@ public sealed class BankTests : IDisposable
     /// <summary>
     /// Waits for a step, and meanwhile restarts any process that is not running, because the cluster may also down one.
     /// </summary>
-    private async Task StepAsync(string what, Task step)
+    private async Task StepAsync(string description, Task step)
     {
-        _giveUp.CancelAfter(PatiencePerStep);
+        _cancellation.CancelAfter(StepTimeout);
         do
         {
             foreach (var process in _processes.Where(static process => !process.IsRunning))
@@ -189,14 +189,14 @@ public sealed class BankTests : IDisposable
         }
         while (await Task.WhenAny(step, Task.Delay(200)) != step);
 
-        _output.WriteLine($"{_time.Elapsed.TotalSeconds:0} s: {what} ({step.Status}), {_customers.Booked} transfers");
+        _output.WriteLine($"{_time.Elapsed.TotalSeconds:0} s: {description} ({step.Status}), {_customers.Booked} transfers");
         await step;
     }
 
     /// <summary>Corrupts a file of the leader or of a random server, and waits until the group is healthy again.</summary>
     private async Task DamageAsync(Application auditor, string group, int round, Random random)
     {
-        var before = await AwaitWholeAsync(auditor, group, "the group is healthy");
+        var before = await AwaitHealthyAsync(auditor, group, "the group is healthy");
         var victim = round % 2 == 0 ? int.Parse(before[0].LeaderId.Value, provider: null) : random.Next(3);
         var directory = Path.Combine(_processes[victim].Options.DataDirectory, group, $"{victim}");
         var database = Path.Combine(directory, "state", "entities.db");
@@ -215,25 +215,25 @@ public sealed class BankTests : IDisposable
 
         var damage = FileDamage.Inflict(files[random.Next(files.Length)], random);
         await StepAsync($"{victim} ({before[victim].Role}): {damage}", MoreTransfersAsync());
-        var after = await AwaitWholeAsync(auditor, group, "the group is healthy again");
+        var after = await AwaitHealthyAsync(auditor, group, "the group is healthy again");
         _output.WriteLine($"repairs: {string.Join(", ", after.Select(static status => status.Integrity.Repairs))}");
     }
 
     /// <summary>Waits until a new consistency check finds all three replicas equal and no server reports a problem.</summary>
-    private async Task<RaftStatus[]> AwaitWholeAsync(Application auditor, string group, string what)
+    private async Task<RaftStatus[]> AwaitHealthyAsync(Application auditor, string group, string description)
     {
-        var whole = CheckAsync();
-        await StepAsync(what, whole);
-        return await whole;
+        var healthy = CheckAsync();
+        await StepAsync(description, healthy);
+        return await healthy;
 
         async Task<RaftStatus[]> CheckAsync()
         {
             var settings = new RaftClientSettings { Group = group, Contacts = [.. _branches.Select(AddressOf)] };
             var system = RaftRuntime.Of(auditor.System).ActorSystem;
-            var client = RaftClient.Start(system, settings with { Timeout = PatiencePerStep }, $"verify-{Guid.NewGuid():N}");
+            var client = RaftClient.Start(system, settings with { Timeout = StepTimeout }, $"verify-{Guid.NewGuid():N}");
             while (true)
             {
-                var check = await client.VerifyReplicasAsync(cancellation: _giveUp.Token);
+                var check = await client.VerifyReplicasAsync(cancellationToken: _cancellation.Token);
                 Assert.True(check.Outcome is CheckOutcome.Consistent or CheckOutcome.Inconclusive, check.Summary);
                 var statuses = await Task.WhenAll(_branches.Select(branch => StatusAsync(auditor, branch, group, 0)));
                 if (check.Replicas.All(static replica => replica.Outcome == ReplicaOutcome.Agrees)
@@ -249,9 +249,9 @@ public sealed class BankTests : IDisposable
     // This many transfers succeed only once all shards have been reallocated.
     private async Task MoreTransfersAsync()
     {
-        for (var enough = _customers.Booked + 400; _customers.Booked < enough;)
+        for (var target = _customers.Booked + 400; _customers.Booked < target;)
         {
-            await Task.Delay(50, _giveUp.Token);
+            await Task.Delay(50, _cancellation.Token);
         }
     }
 
@@ -262,14 +262,14 @@ public sealed class BankTests : IDisposable
         var server = system.Provider.ResolveActorRef($"{AddressOf(branch)}/user/raft-{group}");
         while (true)
         {
-            var answer = await Task.WhenAny(server.Ask(new GetStatus(), TimeSpan.FromSeconds(1)));
-            if (answer.IsCompletedSuccessfully && await answer is RaftStatus { NotServing: null } status
+            var response = await Task.WhenAny(server.Ask(new GetStatus(), TimeSpan.FromSeconds(1)));
+            if (response.IsCompletedSuccessfully && await response is RaftStatus { NotServing: null } status
                 && status.FirstLogIndex > index && status.Configuration.Find(status.ServerId)?.Suffrage == Suffrage.Voter)
             {
                 return status;
             }
 
-            await Task.Delay(100, _giveUp.Token);
+            await Task.Delay(100, _cancellation.Token);
         }
     }
 }

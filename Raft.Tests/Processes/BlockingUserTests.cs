@@ -16,13 +16,13 @@ namespace Raft.Tests.Processes;
 /// </summary>
 [Collection(ProcessGroup.Name)]
 [Trait("Category", ProcessGroup.Category)]
-public sealed class BlockingUserTests : IAsyncLifetime, IDisposable
+public sealed class BlockingUserCodeTests : IAsyncLifetime, IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(60);
 
     private readonly TemporaryDirectory _directory = new();
     private readonly List<(ActorSystem System, RaftStorage Storage, IActorRef Raft, Machine Machine)> _servers = [];
-    private readonly TaskCompletionSource _end = new();
+    private readonly TaskCompletionSource _unblock = new();
     private RaftClient _client = null!;
     private int _leader;
     private volatile bool _isBlocked;
@@ -51,13 +51,13 @@ public sealed class BlockingUserTests : IAsyncLifetime, IDisposable
         }
 
         _client = RaftClient.Start(_servers[0].System, new RaftClientSettings { Group = "blocked", Contacts = [.. addresses] });
-        await _client.ApplyAsync(new byte[1], Patience);
-        _leader = (await _servers[0].Raft.Ask<RaftStatus>(new GetStatus(), Patience)).Role == RaftRole.Leader ? 0 : 1;
+        await _client.ApplyAsync(new byte[1], WaitTimeout);
+        _leader = (await _servers[0].Raft.Ask<RaftStatus>(new GetStatus(), WaitTimeout)).Role == RaftRole.Leader ? 0 : 1;
     }
 
     public async Task DisposeAsync()
     {
-        _end.SetResult();
+        _unblock.SetResult();
         await Task.WhenAll(_servers.Select(static server => server.System.Terminate()));
     }
 
@@ -68,7 +68,7 @@ public sealed class BlockingUserTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
-    public async Task A_follower_whose_state_machine_blocks_the_reading_thread_hears_its_leader()
+    public async Task Commits_continue_when_a_followers_state_machine_blocks_the_socket_thread()
     {
         _servers[1 - _leader].Machine.OnApply = () =>
         {
@@ -77,39 +77,39 @@ public sealed class BlockingUserTests : IAsyncLifetime, IDisposable
                 Block();
             }
         };
-        await CommitsGoOnAsync();
+        await AssertCommitsContinueAsync();
     }
 
     [Fact]
-    public async Task A_client_actor_that_blocks_at_its_answer_holds_nobody_up()
+    public async Task Commits_continue_when_a_client_actor_blocks_on_its_response()
     {
         var (leader, block) = (_servers[_leader], (Action)Block);
         leader.Raft.Tell(new Apply(new byte[1]), leader.System.ActorOf(Props.Create(() => new Client(block))));
-        await CommitsGoOnAsync();
+        await AssertCommitsContinueAsync();
     }
 
     [Fact]
-    public async Task A_task_that_blocks_at_its_answer_holds_nobody_up()
+    public async Task Commits_continue_when_a_task_continuation_blocks_on_its_response()
     {
         _ = Task.Run(async () =>
         {
             await _client.ApplyAsync(new byte[1]);
             Block();
         });
-        await CommitsGoOnAsync();
+        await AssertCommitsContinueAsync();
     }
 
     /// <summary>
     /// Under this load, the chain watchdog also takes work away from threads that are only waiting for a CPU core.
     /// </summary>
     [Fact]
-    public async Task At_a_load_of_70_the_follower_hears_its_leader()
+    public async Task Leadership_is_stable_while_70_busy_processes_compete_for_the_CPU()
     {
         // At each step a thread waits behind dozens of others, hence the long timeout. A connection that is never read would
         // still exceed it.
         var timeout = TimeSpan.FromSeconds(4);
         var reload = new ReloadSettings { HeartbeatTimeout = timeout, ElectionTimeout = timeout, LeaderLeaseTimeout = timeout };
-        await Task.WhenAll(_servers.Select(server => server.Raft.Ask<SettingsReloaded>(reload, Patience)));
+        await Task.WhenAll(_servers.Select(server => server.Raft.Ask<SettingsReloaded>(reload, WaitTimeout)));
         var term = (await _client.ApplyAsync(new byte[1])).Term;
 
         // Each busy loop exits on its own, in case this process dies.
@@ -120,7 +120,7 @@ public sealed class BlockingUserTests : IAsyncLifetime, IDisposable
         {
             for (var clock = Stopwatch.StartNew(); clock.Elapsed < 3 * timeout;)
             {
-                Assert.Equal(term, (await _client.ApplyAsync(new byte[1], Patience)).Term);
+                Assert.Equal(term, (await _client.ApplyAsync(new byte[1], WaitTimeout)).Term);
             }
         }
         finally
@@ -133,19 +133,19 @@ public sealed class BlockingUserTests : IAsyncLifetime, IDisposable
     private void Block()
     {
         _isBlocked = true;
-        _end.Task.Wait();
+        _unblock.Task.Wait();
     }
 
     /// <summary>
     /// Commits commands until user code blocks, and then for longer than an election timeout, and checks that the term does
     /// not change.
     /// </summary>
-    private async Task CommitsGoOnAsync()
+    private async Task AssertCommitsContinueAsync()
     {
         var term = (await _client.ApplyAsync(new byte[1])).Term;
         for (var clock = Stopwatch.StartNew(); !_isBlocked; await _client.ApplyAsync(new byte[1]))
         {
-            Assert.True(clock.Elapsed < Patience, "the user code never blocked");
+            Assert.True(clock.Elapsed < WaitTimeout, "the user code never blocked");
         }
 
         for (var clock = Stopwatch.StartNew(); clock.Elapsed < TimeSpan.FromSeconds(2.5);)
@@ -154,9 +154,9 @@ public sealed class BlockingUserTests : IAsyncLifetime, IDisposable
         }
     }
 
-    private sealed class Client(Action onAnswer) : UntypedActor
+    private sealed class Client(Action onResponse) : UntypedActor
     {
-        protected override void OnReceive(object message) => onAnswer();
+        protected override void OnReceive(object message) => onResponse();
     }
 
     private sealed class Machine : IStateMachine

@@ -15,7 +15,7 @@ public sealed class BusyClientTests(ITestOutputHelper output)
     private const int Locks = 1_000;
 
     [Fact]
-    public async Task Ten_thousand_commands_at_a_time_are_done_and_cost_no_lock()
+    public async Task Ten_thousand_concurrent_commands_succeed_without_losing_a_lock()
     {
         using var group = new HostGroup(output, static options => options with
         {

@@ -10,8 +10,8 @@ public enum CertificateFault
 {
     None,
     Expired,
-    EndsSoon,
-    FromTomorrow,
+    ExpiresSoon,
+    NotYetValid,
     SelfSigned,
     WrongName,
 }
@@ -21,7 +21,7 @@ internal sealed class Certificates : IDisposable
 {
     public const string Password = "of the test";
 
-    private static readonly DateTimeOffset From = DateTimeOffset.UtcNow.AddDays(-1);
+    private static readonly DateTimeOffset NotBefore = DateTimeOffset.UtcNow.AddDays(-1);
     private readonly X509Certificate2 _authority;
 
     public Certificates(string name)
@@ -33,7 +33,7 @@ internal sealed class Certificates : IDisposable
         request.CertificateExtensions.Add(
             new X509KeyUsageExtension(X509KeyUsageFlags.KeyCertSign | X509KeyUsageFlags.CrlSign, critical: true));
         request.CertificateExtensions.Add(new X509SubjectKeyIdentifierExtension(request.PublicKey, critical: false));
-        _authority = request.CreateSelfSigned(From, From.AddDays(100));
+        _authority = request.CreateSelfSigned(NotBefore, NotBefore.AddDays(100));
     }
 
     /// <summary>Writes the CA certificate, for use as SSL_CERT_FILE.</summary>
@@ -61,7 +61,7 @@ internal sealed class Certificates : IDisposable
         """;
 
     /// <summary>A chain policy that trusts only this CA.</summary>
-    public X509ChainPolicy Trust => new()
+    public X509ChainPolicy ChainPolicy => new()
     {
         TrustMode = X509ChainTrustMode.CustomRootTrust,
         CustomTrustStore = { X509CertificateLoader.LoadCertificate(_authority.RawData) },
@@ -74,7 +74,7 @@ internal sealed class Certificates : IDisposable
     /// <param name="uris">The URI subject alternative names, which state the holder's identity.</param>
     public string WriteServer(string path, CertificateFault fault = CertificateFault.None, params string[] uris)
     {
-        using var certificate = Server(Path.GetFileNameWithoutExtension(path), fault, uris);
+        using var certificate = CreateServerCertificate(Path.GetFileNameWithoutExtension(path), fault, uris);
 
         // Replace the file atomically, as an operator should, so that no reader sees a partial file.
         File.WriteAllBytes(path + ".new", certificate.Export(X509ContentType.Pkcs12, Password));
@@ -83,7 +83,7 @@ internal sealed class Certificates : IDisposable
     }
 
     /// <summary>Creates a server certificate for 127.0.0.1.</summary>
-    public X509Certificate2 Server(string name, CertificateFault fault = CertificateFault.None, params string[] uris)
+    public X509Certificate2 CreateServerCertificate(string name, CertificateFault fault = CertificateFault.None, params string[] uris)
     {
         using var key = RSA.Create(2048);
         var request = new CertificateRequest($"CN={name}", key, HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1);
@@ -110,13 +110,13 @@ internal sealed class Certificates : IDisposable
         var end = fault switch
         {
             CertificateFault.Expired => DateTimeOffset.UtcNow.AddMinutes(-5),
-            CertificateFault.EndsSoon => DateTimeOffset.UtcNow.AddDays(3),
-            _ => From.AddDays(90),
+            CertificateFault.ExpiresSoon => DateTimeOffset.UtcNow.AddDays(3),
+            _ => NotBefore.AddDays(90),
         };
-        var begin = fault == CertificateFault.FromTomorrow ? DateTimeOffset.UtcNow.AddDays(1) : From;
+        var begin = fault == CertificateFault.NotYetValid ? DateTimeOffset.UtcNow.AddDays(1) : NotBefore;
         if (fault == CertificateFault.SelfSigned)
         {
-            return request.CreateSelfSigned(From, end);
+            return request.CreateSelfSigned(NotBefore, end);
         }
 
         using var signed = request.Create(

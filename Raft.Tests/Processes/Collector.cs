@@ -12,19 +12,19 @@ internal sealed record CollectedSpan(string Host, string TraceId, string Name);
 /// Receives the telemetry that hosts export over OTLP. The numbers in this class are field numbers of the OpenTelemetry
 /// protocol.
 /// </summary>
-internal sealed class Collector : IAsyncDisposable
+internal sealed class OtlpCollector : IAsyncDisposable
 {
     private readonly ConcurrentQueue<ByteString> _metrics = new();
     private readonly ConcurrentQueue<ByteString> _traces = new();
     private readonly WebApplication _application;
 
-    private Collector()
+    private OtlpCollector()
     {
         var builder = WebApplication.CreateSlimBuilder();
         builder.WebHost.UseUrls("http://127.0.0.1:0");
         _application = builder.Build();
-        Keep("/v1/metrics", _metrics);
-        Keep("/v1/traces", _traces);
+        MapExportEndpoint("/v1/metrics", _metrics);
+        MapExportEndpoint("/v1/traces", _traces);
     }
 
     public IEnumerable<CollectedSpan> Spans =>
@@ -38,9 +38,9 @@ internal sealed class Collector : IAsyncDisposable
         select new CollectedSpan(
             host, Convert.ToHexStringLower(Fields(span, 1).Single().Span), Fields(span, 5).Single().ToStringUtf8());
 
-    public static async Task<Collector> StartAsync()
+    public static async Task<OtlpCollector> StartAsync()
     {
-        var collector = new Collector();
+        var collector = new OtlpCollector();
         await collector._application.StartAsync();
         return collector;
     }
@@ -50,7 +50,7 @@ internal sealed class Collector : IAsyncDisposable
         _metrics.Any(export => export.Span.IndexOf(System.Text.Encoding.UTF8.GetBytes(name)) >= 0);
 
     /// <summary>Configures a host to export to this collector five times per second.</summary>
-    public HostOptions Watch(HostOptions options) => options with
+    public HostOptions ConfigureExport(HostOptions options) => options with
     {
         Environment = options.Environment.AddRange(new Dictionary<string, string>
         {
@@ -82,6 +82,6 @@ internal sealed class Collector : IAsyncDisposable
         return found.DrainToImmutable();
     }
 
-    private void Keep(string path, ConcurrentQueue<ByteString> exports) => _application.MapPost(path, async context =>
+    private void MapExportEndpoint(string path, ConcurrentQueue<ByteString> exports) => _application.MapPost(path, async context =>
         exports.Enqueue(await ByteString.FromStreamAsync(context.Request.Body, context.RequestAborted)));
 }

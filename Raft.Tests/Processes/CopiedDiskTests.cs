@@ -5,12 +5,12 @@ namespace Raft.Tests.Processes;
 /// <summary>
 /// Tests a server whose data directory was backed up and later copied back (docs/repair.md, "What may I do").
 /// </summary>
-[Collection(ProcessGroup.StartingLane)]
+[Collection(ProcessGroup.RestartCollection)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class CopiedDiskTests(ITestOutputHelper output)
 {
     [Fact]
-    public async Task A_host_that_is_given_an_older_copy_of_its_data_says_so_and_ends_and_an_empty_one_is_filled_up()
+    public async Task Host_refuses_to_start_from_a_copied_data_directory_but_catches_up_from_an_empty_one()
     {
         using var group = new HostGroup(output);
         await group.StartAsync();
@@ -19,14 +19,14 @@ public sealed class CopiedDiskTests(ITestOutputHelper output)
         var leader = await group.LeaderAsync();
         var host = group.Hosts.First(other => other != leader);
         Assert.Equal(0, await host.TerminateAsync());
-        DirectoryCopy.Make(host.Options.DataDirectory, group.Path("backup"));
+        DirectoryCopy.Create(host.Options.DataDirectory, group.Path("backup"));
         host.Start();
         var second = await leader.Client.PutAsync("key", "after the backup");
         await group.ConvergedAsync(second.Index);
         Assert.Equal(0, await host.TerminateAsync());
 
         Directory.Delete(host.Options.DataDirectory, recursive: true);
-        DirectoryCopy.Make(group.Path("backup"), host.Options.DataDirectory);
+        DirectoryCopy.Create(group.Path("backup"), host.Options.DataDirectory);
         host.Start();
         Assert.NotEqual(0, await host.ExitAsync());
         var line = Assert.Single(host.Error.Split('\n'), static line => line.Contains(" is a copy: ", StringComparison.Ordinal));

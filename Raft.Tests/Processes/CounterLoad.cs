@@ -13,18 +13,18 @@ internal sealed class CounterLoad : IAsyncDisposable
 {
     private const int Counters = 8;
 
-    private static readonly TimeSpan AfterFailure = TimeSpan.FromMilliseconds(100);
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(2);
 
     private readonly HostClient[] _hosts;
     private readonly CancellationTokenSource _stop = new();
     private readonly Task[] _running;
     private int _increments;
-    private int _copies;
+    private int _retries;
 
     public CounterLoad(IReadOnlyList<HostProcess> hosts, int clients)
     {
-        _hosts = [.. hosts.Select(static host => host.NewClient(Patience))];
+        _hosts = [.. hosts.Select(static host => host.NewClient(RequestTimeout))];
         _running = [.. Enumerable.Range(0, clients).Select(
             number => Task.Run(() => RunAsync(new Random(TestSeed.Value + number))))];
     }
@@ -33,7 +33,7 @@ internal sealed class CounterLoad : IAsyncDisposable
     public int Increments => Volatile.Read(ref _increments);
 
     /// <summary>The number of times that a write was retried because its outcome was unknown.</summary>
-    public int Copies => Volatile.Read(ref _copies);
+    public int Retries => Volatile.Read(ref _retries);
 
     /// <summary>Stops issuing new writes, and waits until every client knows the outcome of its last write.</summary>
     public async Task FinishAsync()
@@ -49,7 +49,7 @@ internal sealed class CounterLoad : IAsyncDisposable
         for (var counter = 0; counter < Counters; counter++)
         {
             var read = await host.Client.GetAsync(Key(counter));
-            Assert.Equal(Known.Done, read.Outcome);
+            Assert.Equal(KnownOutcome.Done, read.Outcome);
             sum += Value(read);
         }
 
@@ -66,13 +66,13 @@ internal sealed class CounterLoad : IAsyncDisposable
 
     private static string Key(int counter) => $"counter-{counter}";
 
-    private static int Value(HostAnswer read) => read.Status == 200 ? int.Parse(read.Text, CultureInfo.InvariantCulture) : 0;
+    private static int Value(HostResponse read) => read.Status == 200 ? int.Parse(read.Text, CultureInfo.InvariantCulture) : 0;
 
-    private HostClient Any(Random random) => _hosts[random.Next(_hosts.Length)];
+    private HostClient RandomHost(Random random) => _hosts[random.Next(_hosts.Length)];
 
     private async Task RunAsync(Random random)
     {
-        if (await BeginAsync(random) is not { } session)
+        if (await OpenSessionAsync(random) is not { } session)
         {
             return;
         }
@@ -80,42 +80,42 @@ internal sealed class CounterLoad : IAsyncDisposable
         for (var sequence = 1L; !_stop.IsCancellationRequested; sequence++)
         {
             var key = Key(random.Next(Counters));
-            var read = await Any(random).GetAsync(key);
-            if (read.Outcome == Known.Done)
+            var read = await RandomHost(random).GetAsync(key);
+            if (read.Outcome == KnownOutcome.Done)
             {
                 await IncrementAsync(random, key, read, (session, sequence));
             }
             else
             {
-                await Task.Delay(AfterFailure);
+                await Task.Delay(RetryDelay);
             }
         }
     }
 
-    private async Task<long?> BeginAsync(Random random)
+    private async Task<long?> OpenSessionAsync(Random random)
     {
         while (!_stop.IsCancellationRequested)
         {
-            var answer = await Any(random).AdministerAsync(HttpMethod.Post, "/sessions");
-            if (answer.Status == 201)
+            var response = await RandomHost(random).AdministerAsync(HttpMethod.Post, "/sessions");
+            if (response.Status == 201)
             {
-                using var document = JsonDocument.Parse(answer.Text);
+                using var document = JsonDocument.Parse(response.Text);
                 return document.RootElement.GetProperty("session").GetInt64();
             }
 
-            await Task.Delay(AfterFailure);
+            await Task.Delay(RetryDelay);
         }
 
         return null;
     }
 
-    private async Task IncrementAsync(Random random, string key, HostAnswer read, (long Id, long Sequence) session)
+    private async Task IncrementAsync(Random random, string key, HostResponse read, (long Id, long Sequence) session)
     {
         var value = (Value(read) + 1).ToString(CultureInfo.InvariantCulture);
         while (true)
         {
-            var answer = await Any(random).PutAsync(key, value, read.Index, session);
-            switch (answer.Status)
+            var response = await RandomHost(random).PutAsync(key, value, read.Index, session);
+            switch (response.Status)
             {
                 case 200:
                     Interlocked.Increment(ref _increments);
@@ -124,8 +124,8 @@ internal sealed class CounterLoad : IAsyncDisposable
                     // Another client updated the counter first.
                     return;
                 default:
-                    Interlocked.Increment(ref _copies);
-                    await Task.Delay(AfterFailure);
+                    Interlocked.Increment(ref _retries);
+                    await Task.Delay(RetryDelay);
                     break;
             }
         }

@@ -6,17 +6,17 @@ namespace Raft.Tests.Processes;
 /// Tests real network partitions between hosts in network namespaces: packets are dropped silently, and no connection is
 /// closed.
 /// </summary>
-[Collection(ProcessGroup.WaitingLane)]
+[Collection(ProcessGroup.WaitingCollection)]
 [Trait("Category", ProcessGroup.Category)]
-public sealed class CutNetworkTests(ITestOutputHelper output)
+public sealed class RealNetworkPartitionTests(ITestOutputHelper output)
 {
     /// <summary>
     /// The maximum time for the group to recover after a partition heals, with a margin for a busy machine.
     /// </summary>
-    private static readonly TimeSpan HealBound = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan RecoveryTimeout = TimeSpan.FromSeconds(15);
 
     [RootFact]
-    public async Task A_leader_that_was_cut_off_for_over_a_minute_comes_back_without_a_restart()
+    public async Task Leader_partitioned_for_over_a_minute_rejoins_without_a_restart()
     {
         using var network = new NamespaceNetwork();
         using var group = new HostGroup(output, network);
@@ -34,8 +34,8 @@ public sealed class CutNetworkTests(ITestOutputHelper output)
 
         // The old leader steps down, and serves neither writes nor linearizable reads.
         await group.EventuallyAsync(async () => Assert.NotEqual("leader", (await old.Client.StatusAsync())?.Role));
-        Assert.NotEqual(Known.Done, (await old.Client.PutAsync("lost", "x")).Outcome);
-        Assert.Equal(Known.NotDone, (await old.Client.GetAsync("lost")).Outcome);
+        Assert.NotEqual(KnownOutcome.Done, (await old.Client.PutAsync("lost", "x")).Outcome);
+        Assert.Equal(KnownOutcome.NotDone, (await old.Client.GetAsync("lost")).Outcome);
         Assert.Equal(503, (await old.Client.ReadyAsync()).Status);
         await load.ProgressAsync(group);
         await Task.Delay(TimeSpan.FromSeconds(65) - clock.Elapsed);
@@ -43,13 +43,13 @@ public sealed class CutNetworkTests(ITestOutputHelper output)
 
         network.Heal();
         var healed = await group.EventuallyAsync(
-            async () => Assert.Equal(200, (await old.Client.ReadyAsync()).Status), HealBound);
+            async () => Assert.Equal(200, (await old.Client.ReadyAsync()).Status), RecoveryTimeout);
         await group.LeaderAsync();
         await load.ProgressAsync(group);
-        await load.HoldAsync();
+        await load.PauseAsync();
         load.Check(await group.ConvergedAsync(load.LastIndex));
         group.Log($"{old.Id} rejoined {healed} after the partition healed; {load}");
-        Assert.InRange(healed, TimeSpan.Zero, HealBound);
+        Assert.InRange(healed, TimeSpan.Zero, RecoveryTimeout);
         Assert.Equal(processes, group.Hosts.Select(static host => host.ProcessId));
         Assert.All(group.Hosts, static host => Assert.False(host.HasExited));
         Assert.All(
@@ -57,7 +57,7 @@ public sealed class CutNetworkTests(ITestOutputHelper output)
     }
 
     [RootFact]
-    public async Task A_leader_that_is_heard_but_hears_nothing_makes_way_and_comes_back()
+    public async Task Leader_that_can_send_but_not_receive_is_replaced_and_rejoins_without_an_election()
     {
         using var network = new NamespaceNetwork();
         using var group = new HostGroup(output, network);
@@ -79,8 +79,8 @@ public sealed class CutNetworkTests(ITestOutputHelper output)
 
         network.Heal();
         var healed = await group.EventuallyAsync(
-            async () => Assert.Equal(200, (await old.Client.ReadyAsync()).Status), HealBound);
-        await load.HoldAsync();
+            async () => Assert.Equal(200, (await old.Client.ReadyAsync()).Status), RecoveryTimeout);
+        await load.PauseAsync();
         load.Check(await group.ConvergedAsync(load.LastIndex));
         group.Log($"{old.Id} rejoined {healed} after the partition healed; {load}");
 

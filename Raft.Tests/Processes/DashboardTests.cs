@@ -11,7 +11,7 @@ public sealed class BrowserFactAttribute : FactAttribute
     internal const string Browser = "/usr/bin/chromium";
 
     public BrowserFactAttribute() =>
-        Skip = BuildServer.IsHere || File.Exists(Browser) ? null : $"requires {Browser} (apt-get install chromium)";
+        Skip = BuildServer.IsDetected || File.Exists(Browser) ? null : $"requires {Browser} (apt-get install chromium)";
 }
 
 /// <summary>Tests the dashboard of three real hosts in a real browser.</summary>
@@ -19,10 +19,10 @@ public sealed class BrowserFactAttribute : FactAttribute
 [Trait("Category", ProcessGroup.Category)]
 public sealed class DashboardTests(ITestOutputHelper output)
 {
-    private static readonly WaitForFunctionOptions Patience = new() { Timeout = 60_000, PollingInterval = 50 };
+    private static readonly WaitForFunctionOptions WaitOptions = new() { Timeout = 60_000, PollingInterval = 50 };
 
     [BrowserFact]
-    public async Task It_shows_members_a_new_leader_and_the_progress_of_a_snapshot()
+    public async Task Dashboard_shows_members_a_leader_change_and_snapshot_transfer_progress()
     {
         // Send small chunks one at a time, so that a snapshot transfer takes several seconds.
         using var group = new HostGroup(output, static options => options with
@@ -45,35 +45,35 @@ public sealed class DashboardTests(ITestOutputHelper output)
             DefaultViewport = new ViewPortOptions { Width = 1100, Height = 900 },
         });
         await using var page = await browser.NewPageAsync();
-        var troubles = new List<string>();
-        page.Console += (_, said) => troubles.Add(said.Message.Text);
-        page.PageError += (_, failed) => troubles.Add(failed.Message);
+        var errors = new List<string>();
+        page.Console += (_, logged) => errors.Add(logged.Message.Text);
+        page.PageError += (_, failed) => errors.Add(failed.Message);
         page.Request += (_, sent) =>
         {
             if (!sent.Request.Url.StartsWith(others[0].Options.Http.ToString(), StringComparison.Ordinal)
                 && !sent.Request.Url.StartsWith("data:", StringComparison.Ordinal))
             {
-                troubles.Add($"unexpected request to {sent.Request.Url}");
+                errors.Add($"unexpected request to {sent.Request.Url}");
             }
         };
         await page.GoToAsync(others[0].Options.Http.ToString());
         await page.WaitForFunctionAsync(
             "id => document.querySelectorAll('#members tr').length == 3 && document.querySelector('.leads')"
                 + "?.parentElement.textContent.startsWith(id)",
-            Patience, leader.Id);
+            WaitOptions, leader.Id);
 
         var clock = Stopwatch.StartNew();
         leader.Kill();
         await page.WaitForFunctionAsync(
             "id => document.querySelector('.leads')?.parentElement.textContent.startsWith(id) === false",
-            Patience, leader.Id);
+            WaitOptions, leader.Id);
         group.Log($"the new leader was shown after {clock.ElapsedMilliseconds} ms");
         Assert.InRange(clock.Elapsed, TimeSpan.Zero, TimeSpan.FromSeconds(5));
 
         for (var i = 0; i < 8; i++)
         {
             Assert.Equal(
-                Known.Done,
+                KnownOutcome.Done,
                 (await others[0].Client.PutAsync($"large{i.ToString(CultureInfo.InvariantCulture)}", new string('x', 1_000_000)))
                     .Outcome);
         }
@@ -81,26 +81,26 @@ public sealed class DashboardTests(ITestOutputHelper output)
         var successor = await group.LeaderAsync(others);
         Assert.Equal(200, (await successor.Client.AdministerAsync(HttpMethod.Post, "/snapshots")).Status);
         leader.Start();
-        await page.WaitForFunctionAsync("() => document.querySelector('#members progress')?.value > 0", Patience);
+        await page.WaitForFunctionAsync("() => document.querySelector('#members progress')?.value > 0", WaitOptions);
         var first = await page.EvaluateExpressionAsync<double>("document.querySelector('#members progress').value");
-        await SaveAsync(page, "light");
+        await SaveScreenshotAsync(page, "light");
         await page.WaitForFunctionAsync(
             "first => !document.querySelector('#members progress') || document.querySelector('#members progress').value > first",
-            Patience, first);
+            WaitOptions, first);
         await page.WaitForFunctionAsync(
-            "() => !document.querySelector('#members progress') && !document.querySelector('#members .bad')", Patience);
+            "() => !document.querySelector('#members progress') && !document.querySelector('#members .bad')", WaitOptions);
 
         await page.EmulateMediaFeaturesAsync(
             [new MediaFeatureValue { MediaFeature = MediaFeature.PrefersColorScheme, Value = "dark" }]);
-        await SaveAsync(page, "dark");
+        await SaveScreenshotAsync(page, "dark");
         await page.SetViewportAsync(new ViewPortOptions { Width = 390, Height = 844, DeviceScaleFactor = 2 });
         Assert.True(await page.EvaluateExpressionAsync<bool>("document.documentElement.scrollWidth <= innerWidth"));
-        await SaveAsync(page, "phone");
-        Assert.Empty(troubles);
+        await SaveScreenshotAsync(page, "phone");
+        Assert.Empty(errors);
     }
 
     /// <summary>Saves a screenshot for the docs if <c>RAFT_TEST_PICTURES</c> names a directory.</summary>
-    private static async Task SaveAsync(IPage page, string name)
+    private static async Task SaveScreenshotAsync(IPage page, string name)
     {
         if (Environment.GetEnvironmentVariable("RAFT_TEST_PICTURES") is { Length: > 0 } directory)
         {

@@ -7,12 +7,12 @@ namespace Raft.Tests.Processes;
 /// Tests hosts that start from hocon/discovery.conf, like those in docker-compose.yml: each is configured with only the seed
 /// nodes and its own identity.
 /// </summary>
-[Collection(ProcessGroup.WaitingLane)]
+[Collection(ProcessGroup.WaitingCollection)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class DiscoveryTests(ITestOutputHelper output)
 {
     [Fact]
-    public async Task Three_hosts_form_a_group_a_fourth_joins_and_one_that_was_killed_comes_back_at_another_port()
+    public async Task Three_hosts_bootstrap_a_fourth_joins_and_a_killed_host_rejoins_on_another_port()
     {
         using var group = new HostGroup(output, size: 4, members: 3);
         foreach (var host in group.Hosts)
@@ -25,7 +25,7 @@ public sealed class DiscoveryTests(ITestOutputHelper output)
         await using var load = new WriteLoad(group.Hosts.Take(3).ToArray(), writers: 2, listers: 1);
         await load.ProgressAsync(group, 20);
         group.Hosts[3].Start();
-        await AllAreMembersAsync(group);
+        await WaitUntilAllAreVotersAsync(group);
 
         // The cluster keeps the dead member until its server is seen at another address. Until then new members stay in the
         // Joining state, which is enough for discovery.
@@ -40,7 +40,7 @@ public sealed class DiscoveryTests(ITestOutputHelper output)
             Assert.Contains($":{port}", members.Text, StringComparison.Ordinal);
         });
         await load.ProgressAsync(group, 20);
-        await load.HoldAsync();
+        await load.PauseAsync();
         load.Check(await group.ConvergedAsync(load.LastIndex));
         group.Log(load.ToString());
     }
@@ -50,7 +50,7 @@ public sealed class DiscoveryTests(ITestOutputHelper output)
     /// shut down the minority's actor system.
     /// </summary>
     [RootFact]
-    public async Task A_minority_that_is_cut_off_for_longer_than_a_resolver_waits_comes_back_without_a_restart()
+    public async Task Minority_partitioned_beyond_the_split_brain_resolver_timeout_rejoins_without_a_restart()
     {
         using var network = new NamespaceNetwork();
         using var group = new HostGroup(output, network);
@@ -61,20 +61,20 @@ public sealed class DiscoveryTests(ITestOutputHelper output)
 
         await group.StartAsync();
         var processes = group.Hosts.Select(static host => host.ProcessId).ToArray();
-        var cut = await group.LeaderAsync();
-        var others = group.Hosts.Where(host => host != cut).ToArray();
-        network.Cut(NumberOf(cut));
+        var isolated = await group.LeaderAsync();
+        var others = group.Hosts.Where(host => host != isolated).ToArray();
+        network.Cut(NumberOf(isolated));
         await group.LeaderAsync(others);
         await Task.Delay(TimeSpan.FromSeconds(40));
-        Assert.False(cut.HasExited);
+        Assert.False(isolated.HasExited);
         Assert.NotEqual(0, (await others[0].Client.PutAsync("meanwhile", "x")).Index);
         network.Heal();
-        await group.EventuallyAsync(async () => Assert.Equal(200, (await cut.Client.ReadyAsync()).Status));
+        await group.EventuallyAsync(async () => Assert.Equal(200, (await isolated.Client.ReadyAsync()).Status));
         await group.LeaderAsync();
         await group.ConvergedAsync();
         await group.EventuallyAsync(async () =>
         {
-            var status = (await cut.Client.AdministerAsync(HttpMethod.Get, "/status")).Text;
+            var status = (await isolated.Client.AdministerAsync(HttpMethod.Get, "/status")).Text;
             Assert.DoesNotContain("\"reachable\":false", status, StringComparison.OrdinalIgnoreCase);
         });
         Assert.Equal(processes, group.Hosts.Select(static host => host.ProcessId));
@@ -87,7 +87,7 @@ public sealed class DiscoveryTests(ITestOutputHelper output)
     /// environment variables. The servers host a lock group next to the key-value group.
     /// </summary>
     [Fact]
-    public async Task Hosts_that_prove_themselves_by_certificates_begin_a_group_and_take_in_another()
+    public async Task Hosts_authenticated_by_certificates_bootstrap_a_group_and_admit_another_host()
     {
         using var group = new HostGroup(
             output, static options => options with
@@ -95,16 +95,16 @@ public sealed class DiscoveryTests(ITestOutputHelper output)
                 Files = [HoconFiles.PathOf("discovery.conf"), HoconFiles.PathOf("locks.conf")],
             }, size: 4, scheme: "akka.ssl.tcp", members: 3);
         Directory.CreateDirectory(group.Hosts[0].Options.Directory);
-        var (code, said) = group.Hosts[0].Run(
+        var (code, printed) = group.Hosts[0].Run(
             "certificates", "--out", group.Path("certificates"), "--authority", group.Path("authority"),
             "--servers", "n1=127.0.0.1,n2=127.0.0.1,n3=127.0.0.1,n4=127.0.0.1",
             "--group", "kv,locks");
-        Assert.True(code == 0, said);
+        Assert.True(code == 0, printed);
         var seeds = string.Join(',', group.Hosts.Take(3).Select(host => $"127.0.0.1:{group.AddressOf(host).Port}"));
         foreach (var host in group.Hosts)
         {
             host.Reconfigure("# the variables say all\n");
-            host.Configure(new Dictionary<string, string>
+            host.SetEnvironment(new Dictionary<string, string>
             {
                 ["RAFT_SERVER_ID"] = host.Id,
                 ["RAFT_GROUP"] = "kv",
@@ -123,8 +123,8 @@ public sealed class DiscoveryTests(ITestOutputHelper output)
 
         await group.StartAsync();
         group.Hosts[3].Start();
-        await AllAreMembersAsync(group);
-        Assert.Equal(Known.Done, (await group.Hosts[3].Client.PutAsync("a", "b")).Outcome);
+        await WaitUntilAllAreVotersAsync(group);
+        Assert.Equal(KnownOutcome.Done, (await group.Hosts[3].Client.PutAsync("a", "b")).Outcome);
         await group.ConvergedAsync();
         await group.EventuallyAsync(async () => Assert.Equal(
             200, (await group.Hosts[3].Client.AdministerAsync(HttpMethod.Post, "/locks/a?owner=me")).Status));
@@ -132,7 +132,7 @@ public sealed class DiscoveryTests(ITestOutputHelper output)
             group.Hosts, static host => Assert.DoesNotContain("sender's certificate", host.Output, StringComparison.Ordinal));
     }
 
-    private static async Task AllAreMembersAsync(HostGroup group) => await group.EventuallyAsync(async () =>
+    private static async Task WaitUntilAllAreVotersAsync(HostGroup group) => await group.EventuallyAsync(async () =>
     {
         var members = await group.Hosts[0].Client.AdministerAsync(HttpMethod.Get, "/members");
         Assert.All(group.Hosts, host => Assert.Contains($"\"{host.Id}\"", members.Text, StringComparison.Ordinal));

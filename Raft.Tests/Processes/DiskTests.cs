@@ -1,14 +1,14 @@
 namespace Raft.Tests.Processes;
 
 /// <summary>Tests hosts with full disks and with corrupt or deleted files.</summary>
-[Collection(ProcessGroup.OperatingLane)]
+[Collection(ProcessGroup.OperationsCollection)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class DiskTests(ITestOutputHelper output)
 {
     [RootTheory]
     [InlineData("sql")]
     [InlineData("segments")]
-    public async Task A_full_disk_takes_out_its_own_server_only_and_freed_space_brings_it_back(string journal)
+    public async Task Full_disk_stops_only_its_own_server_which_recovers_when_space_is_freed(string journal)
     {
         using var group = new HostGroup(output, options => OnSmallDisk(HostGroup.WithJournal(options, journal)));
         await group.StartAsync();
@@ -20,14 +20,14 @@ public sealed class DiskTests(ITestOutputHelper output)
         await FillAndFreeAsync(group, load, group.Hosts.First(host => host != leader));
         await FillAndFreeAsync(group, load, await group.LeaderAsync());
 
-        await load.HoldAsync();
+        await load.PauseAsync();
         await load.CheckListsAsync(group);
         Assert.Equal(processes, group.Hosts.Select(static host => host.ProcessId));
         Assert.All(group.Hosts, static host => Assert.False(host.HasExited));
     }
 
     [Fact]
-    public async Task A_damaged_journal_is_refused_until_it_is_restored_and_the_others_go_on()
+    public async Task Server_with_a_corrupt_journal_stays_out_until_it_is_restored_while_the_others_continue()
     {
         using var group = new HostGroup(output, static options => HostGroup.WithJournal(options, "sql"));
         await group.StartAsync();
@@ -39,7 +39,7 @@ public sealed class DiskTests(ITestOutputHelper output)
 
         await WithDamageAsync(group, load, victim, journal, () => journal.CorruptRowWith("w0-000003"));
         await WithDamageAsync(group, load, victim, journal, journal.DeleteMiddleRow);
-        await load.HoldAsync();
+        await load.PauseAsync();
         await load.CheckListsAsync(group);
     }
 
@@ -48,7 +48,7 @@ public sealed class DiskTests(ITestOutputHelper output)
     /// gone after a restart.
     /// </summary>
     [Fact]
-    public async Task A_host_whose_snapshot_file_is_deleted_says_so_and_loses_nothing()
+    public async Task Host_reports_a_deleted_snapshot_file_and_loses_no_write()
     {
         using var group = new HostGroup(
             output,
@@ -113,7 +113,7 @@ public sealed class DiskTests(ITestOutputHelper output)
             Assert.True(ready.Status == 200, ready.Text);
         });
         await load.ProgressAsync(group);
-        await load.HoldAsync();
+        await load.PauseAsync();
         load.Check(await group.ConvergedAsync(load.LastIndex));
         load.Resume();
         group.Log($"{victim.Id} was ready {healed} after disk space was freed; {load}");
@@ -158,7 +158,7 @@ public sealed class DiskTests(ITestOutputHelper output)
         victim.Start();
         await group.LeaderAsync();
         await load.ProgressAsync(group);
-        await load.HoldAsync();
+        await load.PauseAsync();
         load.Check(await group.ConvergedAsync(load.LastIndex));
         load.Resume();
     }

@@ -16,11 +16,11 @@ internal sealed class FakeClock(string file)
     /// <summary>
     /// The reason why fake clocks are unavailable on this machine, or <see langword="null"/> if they are available.
     /// </summary>
-    public static string? Reason { get; } = Library is null ? "requires libfaketime (apt-get install faketime)" : null;
+    public static string? SkipReason { get; } = Library is null ? "requires libfaketime (apt-get install faketime)" : null;
 
     /// <summary>The environment variables to start the process with.</summary>
     public ImmutableDictionary<string, string> Environment { get; } = ImmutableDictionary<string, string>.Empty
-        .Add("LD_PRELOAD", Library ?? throw new InvalidOperationException(Reason))
+        .Add("LD_PRELOAD", Library ?? throw new InvalidOperationException(SkipReason))
         .Add("FAKETIME_TIMESTAMP_FILE", file)
         .Add("FAKETIME_CACHE_DURATION", "1")
         .Add("FAKETIME_DONT_FAKE_MONOTONIC", "1")
@@ -44,5 +44,5 @@ internal sealed class FakeClock(string file)
 /// <summary>Marks a test that changes clocks. Without libfaketime the test is skipped, or fails if CI=true.</summary>
 public sealed class ClockFactAttribute : FactAttribute
 {
-    public ClockFactAttribute() => Skip = BuildServer.IsHere ? null : FakeClock.Reason;
+    public ClockFactAttribute() => Skip = BuildServer.IsDetected ? null : FakeClock.SkipReason;
 }

@@ -11,7 +11,7 @@ internal sealed class FencedLedger
 {
     private readonly Lock _lock = new();
     private readonly Dictionary<string, long> _highest = [];
-    private readonly Dictionary<Grant, (long From, long To)> _beliefs = [];
+    private readonly Dictionary<Grant, (long From, long To)> _heldIntervals = [];
 
     /// <summary>The number of writes rejected because an earlier write had a higher token.</summary>
     public int Refused { get; private set; }
@@ -20,10 +20,10 @@ internal sealed class FencedLedger
     public int Writes { get; private set; }
 
     /// <summary>The number of grants with at least one write.</summary>
-    public int Grants => _beliefs.Count;
+    public int Grants => _heldIntervals.Count;
 
     /// <summary>Records an output line if it is a write, and returns whether it is.</summary>
-    public bool Take(string line)
+    public bool TryRecord(string line)
     {
         if (line.Split(' ') is not ["write", var lease, var token, var writer, var time])
         {
@@ -44,8 +44,8 @@ internal sealed class FencedLedger
                 _highest[lease] = grant.Token;
             }
 
-            var (from, to) = _beliefs.GetValueOrDefault(grant, (at, at));
-            _beliefs[grant] = (Math.Min(from, at), Math.Max(to, at));
+            var (from, to) = _heldIntervals.GetValueOrDefault(grant, (at, at));
+            _heldIntervals[grant] = (Math.Min(from, at), Math.Max(to, at));
         }
 
         return true;
@@ -56,7 +56,7 @@ internal sealed class FencedLedger
     {
         lock (_lock)
         {
-            return _beliefs.Where(belief => belief.Value.To >= time).Select(static belief => belief.Key.Lease).Distinct().Count();
+            return _heldIntervals.Where(interval => interval.Value.To >= time).Select(static interval => interval.Key.Lease).Distinct().Count();
         }
     }
 
@@ -64,15 +64,15 @@ internal sealed class FencedLedger
     /// Returns the pairs of grants of the same lease that violate mutual exclusion or token order: both writers believed that
     /// they held the lease at the same time, or the later grant's token is not higher.
     /// </summary>
-    public IReadOnlyList<string> Faults()
+    public IReadOnlyList<string> Violations()
     {
         lock (_lock)
         {
-            return [.. _beliefs.GroupBy(static belief => belief.Key.Lease).SelectMany(static grants => FaultsOf([.. grants]))];
+            return [.. _heldIntervals.GroupBy(static interval => interval.Key.Lease).SelectMany(static grants => ViolationsOf([.. grants]))];
         }
     }
 
-    private static IEnumerable<string> FaultsOf(KeyValuePair<Grant, (long From, long To)>[] grants)
+    private static IEnumerable<string> ViolationsOf(KeyValuePair<Grant, (long From, long To)>[] grants)
     {
         Array.Sort(grants, static (one, other) => one.Value.From.CompareTo(other.Value.From));
         return grants.Zip(grants.Skip(1), static (one, next) =>

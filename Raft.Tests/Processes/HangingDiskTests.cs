@@ -9,28 +9,28 @@ namespace Raft.Tests.Processes;
 [Trait("Category", ProcessGroup.Category)]
 public sealed class HangingDiskTests(ITestOutputHelper output)
 {
-    private const string Unharmed = "locks";
+    private const string HealthyGroup = "locks";
 
-    private static readonly string[] Hanging = ["kv", "ledger", "orders", "stock"];
+    private static readonly string[] HungGroups = ["kv", "ledger", "orders", "stock"];
 
     [LoopDiskFact]
-    public async Task Groups_whose_disk_hangs_do_not_hold_up_another_group_of_their_host()
+    public async Task Groups_on_a_hung_disk_do_not_block_another_group_on_the_same_host()
     {
         using var disk = new LoopDisk();
         using var hosts = new HostGroup(output, options => options with
         {
             Configuration = options.Configuration + $$"""
                 raft.groups {
-                  {{string.Join("\n", Hanging.Select((group, place) => $$"""
+                  {{string.Join("\n", HungGroups.Select((group, index) => $$"""
                     {{group}} {
                       storage {
                         directory = "{{(options.Id == "n1" ? disk.Root : ".")}}/data"
-                        journal = {{(place % 2 == 0 ? "sql" : "segments")}}
+                        journal = {{(index % 2 == 0 ? "sql" : "segments")}}
                       }
                       snapshots { threshold-entries = 100, interval = 200ms }
                     }
                     """))}}
-                  {{Unharmed}} {
+                  {{HealthyGroup}} {
                     heartbeat-timeout = 500ms
                     leader-lease-timeout = 250ms
                     storage.journal = segments
@@ -41,42 +41,42 @@ public sealed class HangingDiskTests(ITestOutputHelper output)
         });
         await hosts.StartAsync();
         using var n1 = new HttpClient { BaseAddress = hosts["n1"].Options.Http, Timeout = TimeSpan.FromSeconds(15) };
-        foreach (var group in Hanging.Append(Unharmed))
+        foreach (var group in HungGroups.Append(HealthyGroup))
         {
-            await hosts.EventuallyAsync(() => LeadAsync(n1, group));
+            await hosts.EventuallyAsync(() => EnsureLeaderAsync(n1, group));
         }
 
-        var term = (await StatusAsync(n1, Unharmed)).Term;
+        var term = (await StatusAsync(n1, HealthyGroup)).Term;
         using var stop = new CancellationTokenSource();
-        var answered = new ConcurrentQueue<long>();
+        var responseTimes = new ConcurrentQueue<long>();
         Task[] clients =
         [
-            .. Hanging.Select(group => WriteAsync(n1, group, new ConcurrentQueue<long>(), stop.Token)),
-            WriteAsync(n1, Unharmed, answered, stop.Token),
-            WriteAsync(n1, Unharmed, answered, stop.Token),
+            .. HungGroups.Select(group => WriteAsync(n1, group, new ConcurrentQueue<long>(), stop.Token)),
+            WriteAsync(n1, HealthyGroup, responseTimes, stop.Token),
+            WriteAsync(n1, HealthyGroup, responseTimes, stop.Token),
         ];
         await Task.Delay(TimeSpan.FromSeconds(1));
-        var before = await GapAsync(answered, TimeSpan.FromSeconds(2));
+        var before = await LongestGapAsync(responseTimes, TimeSpan.FromSeconds(2));
         Spawner.Run("fsfreeze", "--freeze", disk.Root);
         try
         {
-            var first = await GapAsync(answered, TimeSpan.FromSeconds(3));
+            var first = await LongestGapAsync(responseTimes, TimeSpan.FromSeconds(3));
             var threads = ThreadsOf(hosts["n1"]);
-            var then = await GapAsync(answered, TimeSpan.FromSeconds(5));
+            var then = await LongestGapAsync(responseTimes, TimeSpan.FromSeconds(5));
             var more = ThreadsOf(hosts["n1"]) - threads;
             output.WriteLine($"longest gaps {before}, {first}, {then}; {threads} threads, and {more} more after 5 s");
 
             // The affected groups have detected the hang: a leader whose journal hangs steps down.
             Assert.All(
-                await Task.WhenAll(Hanging.Select(group => StatusAsync(n1, group))),
+                await Task.WhenAll(HungGroups.Select(group => StatusAsync(n1, group))),
                 static status => Assert.NotEqual("leader", status.Role));
-            Assert.Equal(("leader", term), await StatusAsync(n1, Unharmed));
+            Assert.Equal(("leader", term), await StatusAsync(n1, HealthyGroup));
             Assert.InRange(first, TimeSpan.Zero, before + TimeSpan.FromSeconds(1));
             Assert.InRange(then, TimeSpan.Zero, before + TimeSpan.FromSeconds(1));
 
             // Writes that wait for the disk block threads that the whole process shares, but their number must not keep
             // growing.
-            Assert.InRange(more, -100, 2 * Hanging.Length);
+            Assert.InRange(more, -100, 2 * HungGroups.Length);
         }
         finally
         {
@@ -91,7 +91,7 @@ public sealed class HangingDiskTests(ITestOutputHelper output)
     /// With a single client, the follower writes entries to its journal on the thread that reads the leader's messages.
     /// </summary>
     [LoopDiskFact]
-    public async Task A_follower_whose_disk_hangs_hears_its_leader_and_confirms_nothing()
+    public async Task Follower_with_a_hung_disk_responds_to_heartbeats_but_acknowledges_no_entries()
     {
         using var disk = new LoopDisk();
 
@@ -110,13 +110,13 @@ public sealed class HangingDiskTests(ITestOutputHelper output)
             "segments"));
         await hosts.StartAsync();
         using var n1 = new HttpClient { BaseAddress = hosts["n1"].Options.Http };
-        await hosts.EventuallyAsync(() => LeadAsync(n1, "kv"));
+        await hosts.EventuallyAsync(() => EnsureLeaderAsync(n1, "kv"));
         for (var number = 0; number < 500; number++)
         {
             await hosts["n1"].Client.PutAsync("key", "value");
         }
 
-        await hosts.EventuallyAsync(() => LeadAsync(n1, "kv"));
+        await hosts.EventuallyAsync(() => EnsureLeaderAsync(n1, "kv"));
         await hosts.ConvergedAsync();
         var before = await StatusAsync(n1, "kv");
         Spawner.Run("fsfreeze", "--freeze", disk.Root);
@@ -130,7 +130,7 @@ public sealed class HangingDiskTests(ITestOutputHelper output)
             Spawner.Run("fsfreeze", "--unfreeze", disk.Root);
         }
 
-        Assert.Equal(Known.Done, (await write).Outcome);
+        Assert.Equal(KnownOutcome.Done, (await write).Outcome);
         Assert.Equal(before, await StatusAsync(n1, "kv"));
     }
 
@@ -140,12 +140,12 @@ public sealed class HangingDiskTests(ITestOutputHelper output)
         return process.Threads.Count;
     }
 
-    private static async Task LeadAsync(HttpClient host, string group)
+    private static async Task EnsureLeaderAsync(HttpClient host, string group)
     {
         if ((await StatusAsync(host, group)).Role != "leader")
         {
-            using var answer = await host.PostAsync($"/groups/{group}/leader?to=n1", null);
-            Assert.True(answer.IsSuccessStatusCode, await answer.Content.ReadAsStringAsync());
+            using var response = await host.PostAsync($"/groups/{group}/leader?to=n1", null);
+            Assert.True(response.IsSuccessStatusCode, await response.Content.ReadAsStringAsync());
         }
     }
 
@@ -156,26 +156,26 @@ public sealed class HangingDiskTests(ITestOutputHelper output)
     }
 
     /// <summary>Measures the longest interval without a response during the given time, starting now.</summary>
-    private static async Task<TimeSpan> GapAsync(ConcurrentQueue<long> answered, TimeSpan duration)
+    private static async Task<TimeSpan> LongestGapAsync(ConcurrentQueue<long> responseTimes, TimeSpan duration)
     {
-        answered.Clear();
+        responseTimes.Clear();
         var start = Stopwatch.GetTimestamp();
         await Task.Delay(duration);
-        long[] times = [start, .. answered.Order(), Stopwatch.GetTimestamp()];
+        long[] times = [start, .. responseTimes.Order(), Stopwatch.GetTimestamp()];
         return times.Skip(1).Zip(times, static (later, earlier) => Stopwatch.GetElapsedTime(earlier, later)).Max();
     }
 
-    private static async Task WriteAsync(HttpClient host, string group, ConcurrentQueue<long> answered, CancellationToken stop)
+    private static async Task WriteAsync(HttpClient host, string group, ConcurrentQueue<long> responseTimes, CancellationToken stop)
     {
         while (!stop.IsCancellationRequested)
         {
             using var value = new StringContent("value");
             try
             {
-                using var answer = await host.PutAsync($"/groups/{group}/kv/key", value, stop);
-                if (answer.IsSuccessStatusCode)
+                using var response = await host.PutAsync($"/groups/{group}/kv/key", value, stop);
+                if (response.IsSuccessStatusCode)
                 {
-                    answered.Enqueue(Stopwatch.GetTimestamp());
+                    responseTimes.Enqueue(Stopwatch.GetTimestamp());
                 }
                 else
                 {

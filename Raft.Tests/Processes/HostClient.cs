@@ -8,7 +8,7 @@ using System.Text.Json;
 namespace Raft.Tests.Processes;
 
 /// <summary>The outcome of a write or read, as far as the client knows it.</summary>
-internal enum Known
+internal enum KnownOutcome
 {
     Done,
     NotDone,
@@ -16,7 +16,7 @@ internal enum Known
 }
 
 /// <summary>A host's response to a request. <paramref name="Status"/> is 0 if there was no response.</summary>
-internal sealed record HostAnswer(int Status, Known Outcome, long Index, string Text);
+internal sealed record HostResponse(int Status, KnownOutcome Outcome, long Index, string Text);
 
 /// <summary>The status that a host reports for itself.</summary>
 internal sealed record HostStatus(
@@ -30,7 +30,7 @@ internal sealed class HostClient : IDisposable
 {
     private readonly HttpClient _http;
 
-    public HostClient(string id, Uri address, NetworkNamespace? place, TimeSpan patience)
+    public HostClient(string id, Uri address, NetworkNamespace? networkNamespace, TimeSpan timeout)
     {
         Id = id;
         var handler = new SocketsHttpHandler
@@ -38,15 +38,15 @@ internal sealed class HostClient : IDisposable
             PooledConnectionIdleTimeout = TimeSpan.FromSeconds(5),
             ConnectTimeout = TimeSpan.FromSeconds(2),
         };
-        if (place is not null)
+        if (networkNamespace is not null)
         {
-            handler.ConnectCallback = async (context, cancellation) =>
+            handler.ConnectCallback = async (context, cancellationToken) =>
             {
-                var socket = place.CreateSocket();
+                var socket = networkNamespace.CreateSocket();
                 try
                 {
                     await socket.ConnectAsync(
-                        IPEndPoint.Parse($"{context.DnsEndPoint.Host}:{context.DnsEndPoint.Port}"), cancellation);
+                        IPEndPoint.Parse($"{context.DnsEndPoint.Host}:{context.DnsEndPoint.Port}"), cancellationToken);
                     return new NetworkStream(socket, ownsSocket: true);
                 }
                 catch
@@ -57,7 +57,7 @@ internal sealed class HostClient : IDisposable
             };
         }
 
-        _http = new HttpClient(handler) { BaseAddress = address, Timeout = patience };
+        _http = new HttpClient(handler) { BaseAddress = address, Timeout = timeout };
     }
 
     public string Id { get; }
@@ -66,7 +66,7 @@ internal sealed class HostClient : IDisposable
     /// Writes a key. If a version is given, the write succeeds only if the key has that version; 0 requires that the key does
     /// not exist.
     /// </summary>
-    public Task<HostAnswer> PutAsync(
+    public Task<HostResponse> PutAsync(
         string key, string value, long? version = null, (long Id, long Sequence)? session = null) => WriteAsync(() =>
     {
         var request = new HttpRequestMessage(HttpMethod.Put, "/kv/" + key) { Content = new StringContent(value) };
@@ -92,20 +92,20 @@ internal sealed class HostClient : IDisposable
     /// Reads a key. The response's index is the key's version, or 0 if the key does not exist. The outcome is Done for 200
     /// and 404.
     /// </summary>
-    public async Task<HostAnswer> GetAsync(string key, bool stale = false)
+    public async Task<HostResponse> GetAsync(string key, bool stale = false)
     {
         try
         {
             using var response = await _http.GetAsync($"/kv/{key}" + (stale ? "?consistency=stale" : string.Empty));
             var text = await response.Content.ReadAsStringAsync();
             return response.StatusCode is HttpStatusCode.OK or HttpStatusCode.NotFound
-                ? new HostAnswer((int)response.StatusCode, Known.Done, IndexOf(response), text)
-                : new HostAnswer((int)response.StatusCode, Known.NotDone, 0, text);
+                ? new HostResponse((int)response.StatusCode, KnownOutcome.Done, IndexOf(response), text)
+                : new HostResponse((int)response.StatusCode, KnownOutcome.NotDone, 0, text);
         }
         catch (Exception failure)
             when (failure is HttpRequestException or TaskCanceledException or IOException or SocketException)
         {
-            return new HostAnswer(0, Known.NotDone, 0, failure.Message);
+            return new HostResponse(0, KnownOutcome.NotDone, 0, failure.Message);
         }
     }
 
@@ -142,13 +142,13 @@ internal sealed class HostClient : IDisposable
     /// <summary>Returns the host's status, or <see langword="null"/> if it has none or does not respond.</summary>
     public async Task<HostStatus?> StatusAsync()
     {
-        var answer = await AskAsync("/status");
-        if (answer.Status != 200)
+        var response = await GetPathAsync("/status");
+        if (response.Status != 200)
         {
             return null;
         }
 
-        using var document = JsonDocument.Parse(answer.Text);
+        using var document = JsonDocument.Parse(response.Text);
         var root = document.RootElement;
         return new HostStatus(
             root.GetProperty("serverId").GetString()!,
@@ -161,69 +161,69 @@ internal sealed class HostClient : IDisposable
     }
 
     /// <summary>Sends an administrative request, and returns the response's status code and body.</summary>
-    public async Task<HostAnswer> AdministerAsync(HttpMethod method, string target)
+    public async Task<HostResponse> AdministerAsync(HttpMethod method, string target)
     {
         try
         {
             using var request = new HttpRequestMessage(method, target);
             using var response = await _http.SendAsync(request);
-            return new HostAnswer((int)response.StatusCode, Known.Done, 0, await response.Content.ReadAsStringAsync());
+            return new HostResponse((int)response.StatusCode, KnownOutcome.Done, 0, await response.Content.ReadAsStringAsync());
         }
         catch (Exception failure)
             when (failure is HttpRequestException or TaskCanceledException or IOException or SocketException)
         {
-            return new HostAnswer(0, Known.Unknown, 0, failure.Message);
+            return new HostResponse(0, KnownOutcome.Unknown, 0, failure.Message);
         }
     }
 
     /// <summary>Requests <c>/health/ready</c>.</summary>
-    public Task<HostAnswer> ReadyAsync() => AskAsync("/health/ready");
+    public Task<HostResponse> ReadyAsync() => GetPathAsync("/health/ready");
 
     public void Dispose() => _http.Dispose();
 
     private static long IndexOf(HttpResponseMessage response, string header = "X-Raft-Index") =>
         response.Headers.TryGetValues(header, out var values) ? long.Parse(values.Single(), CultureInfo.InvariantCulture) : 0;
 
-    public async Task<HostAnswer> AskAsync(string path)
+    public async Task<HostResponse> GetPathAsync(string path)
     {
         try
         {
             using var response = await _http.GetAsync(path);
-            return new HostAnswer((int)response.StatusCode, Known.Done, 0, await response.Content.ReadAsStringAsync());
+            return new HostResponse((int)response.StatusCode, KnownOutcome.Done, 0, await response.Content.ReadAsStringAsync());
         }
         catch (Exception failure)
             when (failure is HttpRequestException or TaskCanceledException or IOException or SocketException)
         {
-            return new HostAnswer(0, Known.NotDone, 0, failure.Message);
+            return new HostResponse(0, KnownOutcome.NotDone, 0, failure.Message);
         }
     }
 
-    private async Task<HostAnswer> WriteAsync(Func<HttpRequestMessage> make)
+    private async Task<HostResponse> WriteAsync(Func<HttpRequestMessage> createRequest)
     {
         try
         {
-            using var request = make();
+            using var request = createRequest();
             using var response = await _http.SendAsync(request);
             var text = await response.Content.ReadAsStringAsync();
             using var document = JsonDocument.Parse(text);
             var outcome = document.RootElement.GetProperty("outcome").GetString() switch
             {
-                "done" => Known.Done,
-                "notDone" => Known.NotDone,
-                "unknown" => Known.Unknown,
+                "done" => KnownOutcome.Done,
+                "notDone" => KnownOutcome.NotDone,
+                "unknown" => KnownOutcome.Unknown,
                 var other => throw new InvalidOperationException($"{Id} responded with the unexpected outcome '{other}'"),
             };
-            return new HostAnswer((int)response.StatusCode, outcome, IndexOf(response), text);
+            return new HostResponse((int)response.StatusCode, outcome, IndexOf(response), text);
         }
         catch (HttpRequestException failure) when (failure.HttpRequestError == HttpRequestError.ConnectionError)
         {
-            return new HostAnswer(0, Known.NotDone, 0, failure.Message);
+            return new HostResponse(0, KnownOutcome.NotDone, 0, failure.Message);
         }
         catch (Exception failure)
             when (failure is HttpRequestException or TaskCanceledException or IOException or SocketException or JsonException)
         {
             // The request was interrupted, and may have reached the host.
-            return new HostAnswer(0, Known.Unknown, 0, failure.Message);
+            return new HostResponse(0, KnownOutcome.Unknown, 0, failure.Message);
         }
     }
 }

@@ -11,7 +11,7 @@ internal sealed class HostGroup : IDisposable
 {
     private const int Ports = 12000;
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
 
     // Ports are assigned round-robin, so that no test gets the port of another test's host while that host is down.
@@ -48,7 +48,7 @@ internal sealed class HostGroup : IDisposable
             Directory = Path(number),
             Configuration = number <= _members
                 ? Configuration(number, Servers, $"http://127.0.0.1:{ports[(2 * number) - 1]}")
-                : Joining(number, ports[2 * (number - 1)], $"http://127.0.0.1:{ports[(2 * number) - 1]}"),
+                : JoiningConfiguration(number, ports[2 * (number - 1)], $"http://127.0.0.1:{ports[(2 * number) - 1]}"),
             Http = new Uri($"http://127.0.0.1:{ports[(2 * number) - 1]}"),
         })))];
     }
@@ -167,7 +167,7 @@ internal sealed class HostGroup : IDisposable
     /// Returns a configuration with a listening address and no server list, for a host that joins a group or whose journal
     /// already holds the group's configuration.
     /// </summary>
-    public static string Joining(int number, int port, string http) => Configuration(number, "[]", http)
+    public static string JoiningConfiguration(int number, int port, string http) => Configuration(number, "[]", http)
         + $"akka.remote.dot-netty.tcp {{ hostname = \"127.0.0.1\", port = {port} }}\n";
 
     /// <summary>
@@ -195,11 +195,11 @@ internal sealed class HostGroup : IDisposable
         HostProcess? leader = null;
         await EventuallyAsync(async () =>
         {
-            var views = await Task.WhenAll(among.Select(static host => host.Client.StatusAsync()));
-            Assert.All(views, static view => Assert.NotNull(view));
-            var named = Assert.Single(views.Select(static view => view!.Leader).Distinct());
-            leader = Assert.Single(among, host => host.Id == named);
-            Assert.Equal("leader", views.Single(view => view!.ServerId == named)!.Role);
+            var statuses = await Task.WhenAll(among.Select(static host => host.Client.StatusAsync()));
+            Assert.All(statuses, static status => Assert.NotNull(status));
+            var leaderId = Assert.Single(statuses.Select(static status => status!.Leader).Distinct());
+            leader = Assert.Single(among, host => host.Id == leaderId);
+            Assert.Equal("leader", statuses.Single(status => status!.ServerId == leaderId)!.Role);
         });
         return leader!;
     }
@@ -214,10 +214,10 @@ internal sealed class HostGroup : IDisposable
         HostListing? common = null;
         await EventuallyAsync(async () =>
         {
-            var views = await Task.WhenAll(among.Select(static host => host.Client.StatusAsync()));
-            Assert.All(views, static view => Assert.NotNull(view));
-            var applied = Assert.Single(views.Select(static view => view!.LastApplied).Distinct());
-            Assert.Equal(applied, views.Max(static view => view!.CommitIndex));
+            var statuses = await Task.WhenAll(among.Select(static host => host.Client.StatusAsync()));
+            Assert.All(statuses, static status => Assert.NotNull(status));
+            var applied = Assert.Single(statuses.Select(static status => status!.LastApplied).Distinct());
+            Assert.Equal(applied, statuses.Max(static status => status!.CommitIndex));
             Assert.True(applied >= atLeast, $"the applied index is {applied}, expected at least {atLeast}");
             var listings = await Task.WhenAll(among.Select(host => host.Client.ListAsync(prefix)));
             Assert.Single(listings.Select(static listing => listing.AppliedIndex).Distinct());
@@ -228,7 +228,7 @@ internal sealed class HostGroup : IDisposable
     }
 
     /// <summary>Retries an assertion until it passes or a generous timeout elapses, and returns the time it took.</summary>
-    public async Task<TimeSpan> EventuallyAsync(Func<Task> assertion, TimeSpan? patience = null)
+    public async Task<TimeSpan> EventuallyAsync(Func<Task> assertion, TimeSpan? timeout = null)
     {
         var clock = Stopwatch.StartNew();
         while (true)
@@ -240,7 +240,7 @@ internal sealed class HostGroup : IDisposable
             }
             catch (Exception failure) when (failure is Xunit.Sdk.XunitException or HttpRequestException or TaskCanceledException)
             {
-                if (clock.Elapsed > (patience ?? Patience))
+                if (clock.Elapsed > (timeout ?? Timeout))
                 {
                     Log($"timed out after {clock.Elapsed}");
                     await LogStatusAsync();
@@ -259,7 +259,7 @@ internal sealed class HostGroup : IDisposable
         {
             try
             {
-                Log($"{host.Id}: {(await host.Client.AskAsync("/status")).Text}");
+                Log($"{host.Id}: {(await host.Client.GetPathAsync("/status")).Text}");
             }
             catch (Exception silence) when (silence is HttpRequestException or TaskCanceledException)
             {

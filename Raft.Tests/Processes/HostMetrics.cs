@@ -18,12 +18,12 @@ internal sealed class HostMetrics
 
     private static CultureInfo Culture => CultureInfo.InvariantCulture;
 
-    public static async Task<HostMetrics> OfAsync(HostProcess host)
+    public static async Task<HostMetrics> ScrapeAsync(HostProcess host)
     {
-        var answer = await host.Client.AskAsync("/metrics");
-        return answer.Status == 200
-            ? new HostMetrics(answer.Text)
-            : throw new HttpRequestException($"failed to scrape the metrics of {host.Id}: {answer.Text}");
+        var response = await host.Client.GetPathAsync("/metrics");
+        return response.Status == 200
+            ? new HostMetrics(response.Text)
+            : throw new HttpRequestException($"failed to scrape the metrics of {host.Id}: {response.Text}");
     }
 
     /// <summary>Gets the value of a series that has only the server's labels, or of the series for the given peer.</summary>

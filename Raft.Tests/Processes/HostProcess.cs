@@ -42,11 +42,11 @@ internal sealed record HostOptions
     /// The directory of the current build of Raft.Host: the tests' output directory, or <c>RAFT_TEST_HOST</c> if it is set,
     /// for example to test the build in the container image (<c>.ci/image</c>).
     /// </summary>
-    public static string Today { get; } =
+    public static string CurrentBuild { get; } =
         System.Environment.GetEnvironmentVariable("RAFT_TEST_HOST") is { Length: > 0 } given ? given : AppContext.BaseDirectory;
 
     /// <summary>The directory that contains the host's assemblies.</summary>
-    public string Program { get; init; } = Today;
+    public string ProgramDirectory { get; init; } = CurrentBuild;
 
     public string DataDirectory => Path.Combine(Directory, "data");
 }
@@ -54,7 +54,7 @@ internal sealed record HostOptions
 /// <summary>Runs Raft.Host in a separate process.</summary>
 internal sealed class HostProcess : IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
 
     private readonly Lock _lock = new();
     private readonly StringBuilder _output = new();
@@ -89,13 +89,13 @@ internal sealed class HostProcess : IDisposable
     private Process Running => _process ?? throw new InvalidOperationException($"{Id} was not started");
 
     /// <summary>Creates a client with the given timeout. The host's own request timeout is 10 s.</summary>
-    public HostClient NewClient(TimeSpan patience) => new(Id, Options.Http, Options.Namespace, patience);
+    public HostClient NewClient(TimeSpan timeout) => new(Id, Options.Http, Options.Namespace, timeout);
 
     /// <summary>Replaces the configuration, starting with the next restart.</summary>
     public void Reconfigure(string configuration) => Options = Options with { Configuration = configuration };
 
     /// <summary>Replaces the environment variables, starting with the next restart.</summary>
-    public void Configure(ImmutableDictionary<string, string> environment) =>
+    public void SetEnvironment(ImmutableDictionary<string, string> environment) =>
         Options = Options with { Environment = environment };
 
     /// <summary>Replaces the command, starting with the next restart.</summary>
@@ -109,7 +109,7 @@ internal sealed class HostProcess : IDisposable
         string[] command =
         [
             .. Options.Wrapper,
-            "dotnet", Path.Combine(Options.Program, Options.Assembly), Options.Command,
+            "dotnet", Path.Combine(Options.ProgramDirectory, Options.Assembly), Options.Command,
             .. Options.Files.Append(file).SelectMany(static name => new[] { "--config", name }),
         ];
         var start = new ProcessStartInfo(command[0], command[1..])
@@ -132,7 +132,7 @@ internal sealed class HostProcess : IDisposable
         }
 
         // The image's code is precompiled. Recompiling it would take half the CPU time of a short-lived process.
-        if (Options.Program == HostOptions.Today && HostOptions.Today != AppContext.BaseDirectory)
+        if (Options.ProgramDirectory == HostOptions.CurrentBuild && HostOptions.CurrentBuild != AppContext.BaseDirectory)
         {
             start.Environment["DOTNET_TC_CallCountingDelayMs"] = $"{30_000:X}";
         }
@@ -180,7 +180,7 @@ internal sealed class HostProcess : IDisposable
     }
 
     private Process StartCommand(string[] arguments) => Spawner.Start(
-        new ProcessStartInfo("dotnet", [Path.Combine(HostOptions.Today, "Raft.Host.dll"), .. arguments])
+        new ProcessStartInfo("dotnet", [Path.Combine(HostOptions.CurrentBuild, "Raft.Host.dll"), .. arguments])
         {
             WorkingDirectory = Options.Directory,
             RedirectStandardOutput = true,
@@ -203,7 +203,7 @@ internal sealed class HostProcess : IDisposable
     /// <summary>Waits for the process to exit, and returns its exit code.</summary>
     public async Task<int> ExitAsync()
     {
-        using var limit = new CancellationTokenSource(Patience);
+        using var limit = new CancellationTokenSource(Timeout);
         await Running.WaitForExitAsync(limit.Token);
         return Running.ExitCode;
     }

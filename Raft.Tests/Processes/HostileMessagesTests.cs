@@ -10,7 +10,7 @@ namespace Raft.Tests.Processes;
 [Trait("Category", ProcessGroup.Category)]
 public sealed class HostileMessagesTests(ITestOutputHelper output)
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(20);
 
     /// <summary>The ids of the serializers for which Akka.NET resolves the manifest as a type name.</summary>
     private static readonly int[] Serializers = [0, 1, 2, 3, 4, 6, 7, 8, 22];
@@ -18,7 +18,7 @@ public sealed class HostileMessagesTests(ITestOutputHelper output)
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task A_type_nested_so_deep_that_its_name_overflows_the_stack_ends_no_process(bool tls)
+    public async Task Type_name_nested_deeply_enough_to_overflow_the_stack_does_not_crash_the_host(bool tls)
     {
         const int Depth = 30_000;
         using var directory = new TemporaryDirectory();
@@ -28,7 +28,7 @@ public sealed class HostileMessagesTests(ITestOutputHelper output)
         var host = await group.LeaderAsync();
         var process = host.ProcessId;
         var secured = tls ? TlsOf(directory, authority) : string.Empty;
-        var stranger = Stranger.Start(
+        var attacker = ExternalActorSystem.Start(
             secured + Forgery.Hocon + "akka.remote.dot-netty.tcp { maximum-frame-size = 8MiB, send-buffer-size = 8MiB }",
             RaftRemoting.Defaults);
         try
@@ -40,38 +40,38 @@ public sealed class HostileMessagesTests(ITestOutputHelper output)
                 To("/user/nobody").Tell(new Forgery(serializer, name, [1]));
             }
 
-            Assert.IsType<LeaderInfo>(await To("/user/raft-kv").Ask<object>(new GetLeader(), Patience));
+            Assert.IsType<LeaderInfo>(await To("/user/raft-kv").Ask<object>(new GetLeader(), Timeout));
             Assert.False(host.HasExited);
             Assert.Equal(process, host.ProcessId);
-            Assert.Equal(Known.Done, (await host.Client.PutAsync("after", "it")).Outcome);
+            Assert.Equal(KnownOutcome.Done, (await host.Client.PutAsync("after", "it")).Outcome);
             var line = Assert.Single(
                 host.Output.Split('\n'), static line => line.Contains("rejected a message", StringComparison.Ordinal));
             Assert.DoesNotContain(List + List + List, line, StringComparison.Ordinal);
         }
         finally
         {
-            await stranger.Terminate();
+            await attacker.Terminate();
         }
 
-        IActorRef To(string path) => ((ExtendedActorSystem)stranger).Provider.ResolveActorRef(group.Addresses[0] + path);
+        IActorRef To(string path) => ((ExtendedActorSystem)attacker).Provider.ResolveActorRef(group.Addresses[0] + path);
     }
 
     /// <summary>
     /// Without certificates a server cannot authenticate the sender, but it can detect that a response is unsolicited.
     /// </summary>
     [Fact]
-    public async Task Answers_in_a_members_name_to_names_that_can_be_guessed_elect_depose_and_end_nobody()
+    public async Task Forged_responses_to_guessable_actor_paths_change_no_role_and_crash_no_host()
     {
         using var group = new HostGroup(output);
         await group.StartAsync();
         var host = await group.LeaderAsync();
-        Assert.Equal(Known.Done, (await host.Client.PutAsync("before", "it")).Outcome);
+        Assert.Equal(KnownOutcome.Done, (await host.Client.PutAsync("before", "it")).Outcome);
         var processes = group.Hosts.Select(static member => member.ProcessId).ToArray();
-        using var stranger = Stranger.Start();
+        using var attacker = ExternalActorSystem.Start();
         var before = new List<RaftStatus>();
         foreach (var address in group.Addresses)
         {
-            before.Add(await To(address, "/user/raft-kv").Ask<RaftStatus>(new GetStatus(), Patience));
+            before.Add(await To(address, "/user/raft-kv").Ask<RaftStatus>(new GetStatus(), Timeout));
         }
 
         foreach (var receiver in before)
@@ -90,19 +90,19 @@ public sealed class HostileMessagesTests(ITestOutputHelper output)
                 $"/node/snapshot-{name}-1", $"/node/probe-{name}",
             })
                 {
-                    foreach (var answer in Answers(header))
+                    foreach (var response in ForgedResponses(header))
                     {
-                        To(address, "/user/raft-kv" + path).Tell(answer);
+                        To(address, "/user/raft-kv" + path).Tell(response);
                     }
                 }
             }
         }
 
-        Assert.Equal(Known.Done, (await host.Client.PutAsync("after", "it")).Outcome);
+        Assert.Equal(KnownOutcome.Done, (await host.Client.PutAsync("after", "it")).Outcome);
         foreach (var (address, known) in group.Addresses.Zip(before))
         {
             // This request uses the same connection, so it arrives after all the forged messages.
-            var after = await To(address, "/user/raft-kv").Ask<RaftStatus>(new GetStatus(), Patience);
+            var after = await To(address, "/user/raft-kv").Ask<RaftStatus>(new GetStatus(), Timeout);
             Assert.Equal((known.Role, known.Term, known.LeaderId), (after.Role, after.Term, after.LeaderId));
         }
 
@@ -125,10 +125,10 @@ public sealed class HostileMessagesTests(ITestOutputHelper output)
                 4);
         });
 
-        IActorRef To(string address, string path) => ((ExtendedActorSystem)stranger).Provider.ResolveActorRef(address + path);
+        IActorRef To(string address, string path) => ((ExtendedActorSystem)attacker).Provider.ResolveActorRef(address + path);
     }
 
-    private static IEnumerable<IPeerMessage> Answers(PeerHeader header)
+    private static IEnumerable<IPeerMessage> ForgedResponses(PeerHeader header)
     {
         for (var term = header.Term; term < header.Term + 3; term++)
         {
@@ -139,32 +139,32 @@ public sealed class HostileMessagesTests(ITestOutputHelper output)
             yield return new AppendEntriesResponse(now, 1, true, 1_000_000, 0, 0);
             yield return new AppendEntriesResponse(now, 1, false, 0, 1, 1);
             yield return new InstallSnapshotResponse(now, 1, InstallStatus.Installed, 0);
-            yield return new PledgeResponse(now, null);
+            yield return new BootstrapVoteResponse(now, null);
         }
     }
 
     [Fact]
-    public async Task The_host_has_a_second_fence_where_the_door_is_taken_away()
+    public async Task Host_ignores_remote_stop_messages_even_with_the_inbound_filter_disabled()
     {
-        const string Open = "\nraft.door.enabled = off\n";
+        const string FilterDisabled = "\nraft.door.enabled = off\n";
         using var group = new HostGroup(
-            output, static options => options with { Configuration = options.Configuration + Open }, size: 1);
+            output, static options => options with { Configuration = options.Configuration + FilterDisabled }, size: 1);
         await group.StartAsync();
         var host = await group.LeaderAsync();
         var address = group.Addresses[0];
-        using var stranger = Stranger.Start();
-        var raft = (IInternalActorRef)((ExtendedActorSystem)stranger).Provider.ResolveActorRef(address + "/user/raft-kv");
-        Assert.IsType<LeaderInfo>(await raft.Ask<object>(new GetLeader(), Patience));
+        using var attacker = ExternalActorSystem.Start();
+        var raft = (IInternalActorRef)((ExtendedActorSystem)attacker).Provider.ResolveActorRef(address + "/user/raft-kv");
+        Assert.IsType<LeaderInfo>(await raft.Ask<object>(new GetLeader(), Timeout));
         raft.Tell(PoisonPill.Instance);
         raft.Stop();
-        stranger.ActorSelection(address + "/user/raft-kv").Tell(PoisonPill.Instance);
-        stranger.ActorSelection(address + "/user/raft-kv/*").Tell(PoisonPill.Instance);
-        stranger.ActorSelection(address + "/user").Tell(PoisonPill.Instance);
+        attacker.ActorSelection(address + "/user/raft-kv").Tell(PoisonPill.Instance);
+        attacker.ActorSelection(address + "/user/raft-kv/*").Tell(PoisonPill.Instance);
+        attacker.ActorSelection(address + "/user").Tell(PoisonPill.Instance);
 
         // This request uses the same connection, so it arrives after all the stop messages.
-        Assert.IsType<LeaderInfo>(await raft.Ask<object>(new GetLeader(), Patience));
-        Assert.Equal(Known.Done, (await host.Client.PutAsync("after", "it")).Outcome);
-        await stranger.Terminate();
+        Assert.IsType<LeaderInfo>(await raft.Ask<object>(new GetLeader(), Timeout));
+        Assert.Equal(KnownOutcome.Done, (await host.Client.PutAsync("after", "it")).Outcome);
+        await attacker.Terminate();
     }
 
     private HostGroup NewGroup(TemporaryDirectory directory, Certificates authority, bool tls) =>

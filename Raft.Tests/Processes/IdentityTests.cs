@@ -11,40 +11,40 @@ namespace Raft.Tests.Processes;
 public sealed class IdentityTests(ITestOutputHelper output)
 {
     private const long HighTerm = 1000;
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(20);
 
     [Fact]
-    public async Task With_the_certificate_of_one_server_nobody_speaks_for_another()
+    public async Task Certificate_of_one_server_cannot_impersonate_another()
     {
         using var directory = new TemporaryDirectory();
         using var authority = new Certificates("the group's authority");
         using var group = NewGroup(directory, authority);
         await group.StartAsync();
         var leader = await group.LeaderAsync();
-        Assert.Equal(Known.Done, (await leader.Client.PutAsync("before", "it")).Outcome);
+        Assert.Equal(KnownOutcome.Done, (await leader.Client.PutAsync("before", "it")).Outcome);
         var before = await group.ConvergedAsync();
         var term = (await leader.Client.StatusAsync())!.Term;
-        var (victim, thief) = (group.Hosts.First(host => host != leader), group.Hosts.Last(host => host != leader));
-        using var stranger = Outsider(Secure(directory["authority.pem"], directory[thief.Id + ".pfx"]));
+        var (victim, compromised) = (group.Hosts.First(host => host != leader), group.Hosts.Last(host => host != leader));
+        using var attacker = StartExternalSystem(TlsHocon(directory["authority.pem"], directory[compromised.Id + ".pfx"]));
 
         // If accepted, these messages would corrupt a follower's log, stop the leader, or end its term.
-        await ForgeAsync(group, stranger, victim, leader, term, repeat: 20);
-        await ForgeAsync(group, stranger, leader, victim, term, repeat: 20);
+        await ForgeAsync(group, attacker, victim, leader, term, repeat: 20);
+        await ForgeAsync(group, attacker, leader, victim, term, repeat: 20);
 
         // This request uses the same connection, so it arrives after all the forged messages. The stolen certificate is a
         // server's, which may send client requests.
         foreach (var host in new[] { victim, leader })
         {
-            Assert.IsType<LeaderInfo>(await To(stranger, group, host).Ask<object>(new GetLeader(), Patience));
-            await SaysAsync(group, host, $"the sender's certificate is that of server '{thief.Id}' of group 'kv'");
+            Assert.IsType<LeaderInfo>(await To(attacker, group, host).Ask<object>(new GetLeader(), Timeout));
+            await WaitForLogAsync(group, host, $"the sender's certificate is that of server '{compromised.Id}' of group 'kv'");
         }
 
-        await UnchangedAsync(group, leader, term, before);
-        await stranger.Terminate();
+        await AssertUnchangedAsync(group, leader, term, before);
+        await attacker.Terminate();
     }
 
     [Fact]
-    public async Task A_clients_certificate_is_a_clients()
+    public async Task Client_certificate_permits_client_requests_but_not_peer_messages()
     {
         using var directory = new TemporaryDirectory();
         using var authority = new Certificates("the group's authority");
@@ -54,24 +54,24 @@ public sealed class IdentityTests(ITestOutputHelper output)
         var term = (await leader.Client.StatusAsync())!.Term;
         var before = await group.ConvergedAsync();
         var victim = group.Hosts.First(host => host != leader);
-        using var client = Outsider(Secure(
+        using var client = StartExternalSystem(TlsHocon(
             directory["authority.pem"],
             authority.WriteServer(directory["app.pfx"], CertificateFault.None, "raft://kv/client/app")));
         await ForgeAsync(group, client, victim, leader, term, repeat: 20);
         await ForgeAsync(group, client, leader, victim, term, repeat: 20);
-        Assert.IsType<LeaderInfo>(await To(client, group, victim).Ask<object>(new GetLeader(), Patience));
-        await UnchangedAsync(group, leader, term, before);
-        await SaysAsync(group, victim, "the sender's certificate is that of client 'app' of group 'kv'");
+        Assert.IsType<LeaderInfo>(await To(client, group, victim).Ask<object>(new GetLeader(), Timeout));
+        await AssertUnchangedAsync(group, leader, term, before);
+        await WaitForLogAsync(group, victim, "the sender's certificate is that of client 'app' of group 'kv'");
 
         // The response arrives on a connection that the server opens to the client, and authenticates with its server
         // certificate.
         Assert.IsType<Applied>(await To(client, group, leader).Ask<object>(
-            new ApplyBarrier(), Patience));
+            new ApplyBarrier(), Timeout));
         await client.Terminate();
     }
 
     [Fact]
-    public async Task A_certificate_of_another_authority_is_refused_though_the_machine_trusts_it()
+    public async Task Certificate_from_another_CA_is_rejected_even_if_the_machine_trusts_it()
     {
         using var directory = new TemporaryDirectory();
         using var authority = new Certificates("the group's authority");
@@ -83,17 +83,17 @@ public sealed class IdentityTests(ITestOutputHelper output)
             directory, authority, options => options with { Environment = options.Environment.Add("SSL_CERT_FILE", trusted) });
         await group.StartAsync();
         var leader = await group.LeaderAsync();
-        using var stranger = Outsider(Secure(
+        using var attacker = StartExternalSystem(TlsHocon(
             string.Empty, other.WriteServer(directory["forged.pfx"], CertificateFault.None, "raft://kv/server/n2"),
             suppress: true));
         await Assert.ThrowsAsync<AskTimeoutException>(
-            () => To(stranger, group, leader).Ask<object>(new GetLeader(), TimeSpan.FromSeconds(5)));
-        await SaysAsync(group, leader, "has an unknown issuer: raft.tls.authority does not hold 'CN=another authority'");
-        await stranger.Terminate();
+            () => To(attacker, group, leader).Ask<object>(new GetLeader(), TimeSpan.FromSeconds(5)));
+        await WaitForLogAsync(group, leader, "has an unknown issuer: raft.tls.authority does not hold 'CN=another authority'");
+        await attacker.Terminate();
     }
 
     [Fact]
-    public async Task No_other_process_takes_a_servers_address()
+    public async Task Handshake_that_claims_another_servers_address_is_rejected()
     {
         using var directory = new TemporaryDirectory();
         using var authority = new Certificates("the group's authority");
@@ -101,15 +101,15 @@ public sealed class IdentityTests(ITestOutputHelper output)
         await group.StartAsync();
         var leader = await group.LeaderAsync();
         var term = (await leader.Client.StatusAsync())!.Term;
-        var (victim, thief) = (group.Hosts.First(host => host != leader), group.Hosts.Last(host => host != leader));
+        var (victim, compromised) = (group.Hosts.First(host => host != leader), group.Hosts.Last(host => host != leader));
 
         // The attacker claims the leader's address with its own UID. To Akka.NET that looks like a restarted leader.
-        using var stranger = Outsider(
+        using var attacker = StartExternalSystem(
             $"akka.remote.dot-netty.tcp.public-port = {group.AddressOf(leader).Port}\n"
-            + Secure(directory["authority.pem"], directory[thief.Id + ".pfx"]));
+            + TlsHocon(directory["authority.pem"], directory[compromised.Id + ".pfx"]));
         for (var time = 0; time < 20; time++)
         {
-            To(stranger, group, victim).Tell(new GetLeader());
+            To(attacker, group, victim).Tell(new GetLeader());
             await Task.Delay(100);
         }
 
@@ -120,12 +120,12 @@ public sealed class IdentityTests(ITestOutputHelper output)
             return Task.CompletedTask;
         });
         Assert.Equal(term, (await victim.Client.StatusAsync())!.Term);
-        Assert.Equal(Known.Done, (await victim.Client.PutAsync("after", "it")).Outcome);
-        await stranger.Terminate();
+        Assert.Equal(KnownOutcome.Done, (await victim.Client.PutAsync("after", "it")).Outcome);
+        await attacker.Terminate();
     }
 
     [Fact]
-    public async Task A_group_moves_to_identities_server_by_server()
+    public async Task Group_enables_certificate_identities_by_a_rolling_restart()
     {
         using var directory = new TemporaryDirectory();
         using var authority = new Certificates("the group's authority");
@@ -135,7 +135,7 @@ public sealed class IdentityTests(ITestOutputHelper output)
             options => options with
             {
                 Configuration = options.Configuration
-                    + Secure(string.Empty, authority.WriteServer(directory[options.Id + ".pfx"])),
+                    + TlsHocon(string.Empty, authority.WriteServer(directory[options.Id + ".pfx"])),
                 Environment = options.Environment.Add("SSL_CERT_FILE", trusted),
             },
             scheme: "akka.ssl.tcp");
@@ -146,13 +146,13 @@ public sealed class IdentityTests(ITestOutputHelper output)
         // One server runs with identities = log while the others' certificates do not carry identities yet.
         await RestartAsync(group, group.Hosts[0], $"raft.tls {{ authority = \"{trusted}\", identities = log }}\n");
         await load.ProgressAsync(group);
-        await SaysAsync(group, group.Hosts[0], "raft.tls.identities = on would reject");
+        await WaitForLogAsync(group, group.Hosts[0], "raft.tls.identities = on would reject");
 
         // The new certificates are reloaded without a restart, but open connections keep using the old ones.
         foreach (var host in group.Hosts)
         {
             authority.WriteServer(directory[host.Id + ".pfx"], CertificateFault.None, $"raft://kv/server/{host.Id}");
-            await SaysAsync(group, host, "reloaded the certificate");
+            await WaitForLogAsync(group, host, "reloaded the certificate");
         }
 
         foreach (var host in group.Hosts)
@@ -161,12 +161,12 @@ public sealed class IdentityTests(ITestOutputHelper output)
             await load.ProgressAsync(group);
         }
 
-        await load.HoldAsync();
+        await load.PauseAsync();
         load.Check(await group.ConvergedAsync(load.LastIndex));
     }
 
     [Fact]
-    public async Task A_host_does_not_start_with_the_certificate_of_another_server()
+    public async Task Host_refuses_to_start_with_another_servers_certificate()
     {
         using var directory = new TemporaryDirectory();
         using var authority = new Certificates("the group's authority");
@@ -184,7 +184,7 @@ public sealed class IdentityTests(ITestOutputHelper output)
     /// <summary>
     /// Waits for a log line, which leaves the process through a different channel than responses and may arrive later.
     /// </summary>
-    private static Task<TimeSpan> SaysAsync(HostGroup group, HostProcess host, string text) => group.EventuallyAsync(() =>
+    private static Task<TimeSpan> WaitForLogAsync(HostGroup group, HostProcess host, string text) => group.EventuallyAsync(() =>
     {
         Assert.Contains(text, host.Output, StringComparison.Ordinal);
         return Task.CompletedTask;
@@ -200,9 +200,9 @@ public sealed class IdentityTests(ITestOutputHelper output)
 
     /// <summary>Sends the messages that a malicious member could forge in another member's name.</summary>
     private static async Task ForgeAsync(
-        HostGroup group, ActorSystem stranger, HostProcess target, HostProcess claimed, long term, int repeat)
+        HostGroup group, ActorSystem attacker, HostProcess target, HostProcess claimed, long term, int repeat)
     {
-        using var status = JsonDocument.Parse((await target.Client.AskAsync("/status")).Text);
+        using var status = JsonDocument.Parse((await target.Client.GetPathAsync("/status")).Text);
         Assert.True(GroupIdentity.TryParse(status.RootElement.GetProperty("identity").GetString(), out var identity));
         var last = status.RootElement.GetProperty("lastLogIndex").GetInt64();
         PeerHeader Header(long of) => new(ProtocolVersion.Current, "kv", new ServerId(claimed.Id), new ServerId(target.Id), of)
@@ -223,15 +223,15 @@ public sealed class IdentityTests(ITestOutputHelper output)
             ];
             foreach (var message in forged)
             {
-                To(stranger, group, target).Tell(message);
-                stranger.ActorSelection(group.AddressOf(target) + "/user/raft-kv").Tell(message);
+                To(attacker, group, target).Tell(message);
+                attacker.ActorSelection(group.AddressOf(target) + "/user/raft-kv").Tell(message);
             }
 
             await Task.Delay(50);
         }
     }
 
-    private static async Task UnchangedAsync(HostGroup group, HostProcess leader, long term, HostListing before)
+    private static async Task AssertUnchangedAsync(HostGroup group, HostProcess leader, long term, HostListing before)
     {
         var clock = Stopwatch.StartNew();
         while (clock.Elapsed < TimeSpan.FromSeconds(3))
@@ -246,15 +246,15 @@ public sealed class IdentityTests(ITestOutputHelper output)
         }
 
         Assert.Equal(before.Keys, (await group.ConvergedAsync()).Keys);
-        Assert.Equal(Known.Done, (await leader.Client.PutAsync("after", "it")).Outcome);
+        Assert.Equal(KnownOutcome.Done, (await leader.Client.PutAsync("after", "it")).Outcome);
     }
 
     private static IActorRef To(ActorSystem system, HostGroup group, HostProcess host) =>
         ((ExtendedActorSystem)system).Provider.ResolveActorRef($"{group.AddressOf(host)}/user/raft-kv");
 
-    private static ActorSystem Outsider(string tls) => Stranger.Start(tls, RaftRemoting.Defaults, "raft");
+    private static ActorSystem StartExternalSystem(string tls) => ExternalActorSystem.Start(tls, RaftRemoting.Defaults, "raft");
 
-    private static string Secure(string authority, string certificate, bool suppress = false) =>
+    private static string TlsHocon(string authority, string certificate, bool suppress = false) =>
         $"\nraft.tls.authority = \"{authority}\"\n{Certificates.Settings(certificate, suppress)}";
 
     private HostGroup NewGroup(
@@ -265,7 +265,7 @@ public sealed class IdentityTests(ITestOutputHelper output)
             output,
             options => (change ?? (static same => same))(options with
             {
-                Configuration = options.Configuration + Secure(
+                Configuration = options.Configuration + TlsHocon(
                     pinned,
                     authority.WriteServer(
                         directory[options.Id + ".pfx"], CertificateFault.None, $"raft://kv/server/{options.Id}")),

@@ -81,14 +81,14 @@ internal sealed class JournalFile(HostProcess host)
             System.IO.Directory.Delete(directory, recursive: true);
         }
 
-        DirectoryCopy.Make(Directory, directory);
+        DirectoryCopy.Create(Directory, directory);
     }
 
     /// <summary>Restores a copy, and marks it as the latest one by deleting its origin file (docs/repair.md).</summary>
     public void RestoreFrom(string directory)
     {
         System.IO.Directory.Delete(Directory, recursive: true);
-        DirectoryCopy.Make(directory, Directory);
+        DirectoryCopy.Create(directory, Directory);
         File.Delete(Path.Combine(Directory, "origin"));
     }
 

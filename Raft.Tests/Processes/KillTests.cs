@@ -4,7 +4,7 @@ using Raft.Tests.Infrastructure;
 namespace Raft.Tests.Processes;
 
 /// <summary>Kills (kill -9) one or all servers at random moments.</summary>
-[Collection(ProcessGroup.StartingLane)]
+[Collection(ProcessGroup.RestartCollection)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class KillTests(ITestOutputHelper output)
 {
@@ -12,7 +12,7 @@ public sealed class KillTests(ITestOutputHelper output)
     [InlineData("sql", 8)]
     [InlineData("segments", 20)]
     [Trait("Category", ProcessGroup.Smoke)]
-    public async Task Kills_under_load_lose_nothing_and_repeat_nothing(string journal, int rounds)
+    public async Task Killing_servers_under_load_neither_loses_nor_duplicates_writes(string journal, int rounds)
     {
         var random = new Random(TestSeed.Value);
         using var group = new HostGroup(output, options => HostGroup.WithJournal(options, journal));
@@ -33,7 +33,7 @@ public sealed class KillTests(ITestOutputHelper output)
                 await Task.Delay(random.Next(4) * 500);
                 Array.ForEach(killed, static host => host.Start());
                 await group.LeaderAsync();
-                await load.HoldAsync();
+                await load.PauseAsync();
                 load.Check(await group.ConvergedAsync(load.LastIndex));
                 load.Resume();
                 group.Log(
@@ -41,7 +41,7 @@ public sealed class KillTests(ITestOutputHelper output)
                         + $"{clock.Elapsed}; {load}");
             }
 
-            await load.HoldAsync();
+            await load.PauseAsync();
             load.Check(await group.ConvergedAsync(load.LastIndex));
             await load.CheckListsAsync(group);
             Assert.True(load.Acknowledged > rounds * 20);

@@ -15,7 +15,7 @@ public sealed class LeaseFaultTests : IDisposable
 {
     private const int Size = 3;
     private const int Leases = 17;
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(90);
 
     // Long enough for Akka.Cluster to detect the failure and wait for stable-after, and for the Akka lease to expire.
     private static readonly TimeSpan Takeover = TimeSpan.FromSeconds(14);
@@ -33,8 +33,8 @@ public sealed class LeaseFaultTests : IDisposable
     private readonly HostProcess[] _members;
 
     // The number of cluster members that each process sees.
-    private readonly int[] _seen = new int[Size];
-    private long _changed;
+    private readonly int[] _memberCounts = new int[Size];
+    private long _lastChange;
     private volatile int _lastWriter;
 
     public LeaseFaultTests(ITestOutputHelper output)
@@ -45,54 +45,54 @@ public sealed class LeaseFaultTests : IDisposable
         {
             Id = $"n{index + 1}",
             Assembly = "Raft.Tests.dll",
-            Program = AppContext.BaseDirectory,
+            ProgramDirectory = AppContext.BaseDirectory,
             Command = "member",
             Directory = _directory[$"{index + 1}"],
             Http = new Uri("http://127.0.0.1:1"),
-            Configuration = Configuration(index + 1, begins: index == 0),
-            OnLine = line => Take(index, line),
+            Configuration = Configuration(index + 1, formsCluster: index == 0),
+            OnLine = line => OnOutputLine(index, line),
             Environment = clock.Environment,
         }))];
     }
 
     [ClockFact]
-    public async Task No_two_processes_believe_at_one_moment_that_they_have_the_same_lease()
+    public async Task No_two_processes_believe_they_hold_the_same_Akka_lease_at_the_same_time()
     {
         for (var index = 0; index < Size; index++)
         {
             _clocks[index].Set(TimeSpan.Zero);
             _members[index].Start();
-            _members[index].Reconfigure(Configuration(index + 1, begins: false));
+            _members[index].Reconfigure(Configuration(index + 1, formsCluster: false));
         }
 
-        await UntilAllWorkAsync();
+        await UntilAllLeasesAreHeldAsync();
         var clock = Stopwatch.StartNew();
-        for (var strike = 0; clock.Elapsed < Duration; strike++)
+        for (var fault = 0; clock.Elapsed < Duration; fault++)
         {
             // Wait for a complete, stable cluster. Losing two of three members at once would end the cluster, and no member
             // forms a new one. So would killing the member that holds the resolver's lease, because the others could not
             // acquire it. Also, a member whose clock is set back while it is joining never joins, because Akka.NET waits on
             // the wall clock.
-            var rest = strike > 0 ? MemberConfiguration.ReleaseAfter : TimeSpan.Zero;
+            var settleTime = fault > 0 ? MemberConfiguration.ReleaseAfter : TimeSpan.Zero;
             await UntilAsync(
-                () => _seen.All(static count => count == Size) && Stopwatch.GetElapsedTime(Volatile.Read(ref _changed)) > rest,
+                () => _memberCounts.All(static count => count == Size) && Stopwatch.GetElapsedTime(Volatile.Read(ref _lastChange)) > settleTime,
                 "The cluster is not complete");
             Array.ForEach(_clocks, clock => clock.Set(TimeSpan.FromSeconds(_random.Next(-100_000_000, 100_000_000))));
-            await StrikeAsync(strike, _lastWriter);
-            Volatile.Write(ref _changed, Stopwatch.GetTimestamp());
+            await InjectFaultAsync(fault, _lastWriter);
+            Volatile.Write(ref _lastChange, Stopwatch.GetTimestamp());
         }
 
-        await UntilAllWorkAsync();
+        await UntilAllLeasesAreHeldAsync();
         _output.WriteLine($"{_ledger.Grants} grants, {_ledger.Writes} writes, {_ledger.Refused} of them rejected");
-        Assert.Empty(_ledger.Faults());
+        Assert.Empty(_ledger.Violations());
     }
 
     public void Dispose()
     {
         foreach (var member in _members)
         {
-            var told = member.Output.Split('\n').Where(static line => !line.StartsWith("write ", StringComparison.Ordinal));
-            _output.WriteLine($"{member.Id}:\n{string.Join('\n', told)}\n{member.Error}");
+            var logLines = member.Output.Split('\n').Where(static line => !line.StartsWith("write ", StringComparison.Ordinal));
+            _output.WriteLine($"{member.Id}:\n{string.Join('\n', logLines)}\n{member.Error}");
             Kill(member);
             member.Dispose();
         }
@@ -100,34 +100,34 @@ public sealed class LeaseFaultTests : IDisposable
         _directory.Dispose();
     }
 
-    private void Take(int index, string line)
+    private void OnOutputLine(int index, string line)
     {
-        if (_ledger.Take(line))
+        if (_ledger.TryRecord(line))
         {
             _lastWriter = index;
         }
         else if (line.Split(' ') is ["members", var count])
         {
-            _seen[index] = int.Parse(count, CultureInfo.InvariantCulture);
-            Volatile.Write(ref _changed, Stopwatch.GetTimestamp());
+            _memberCounts[index] = int.Parse(count, CultureInfo.InvariantCulture);
+            Volatile.Write(ref _lastChange, Stopwatch.GetTimestamp());
         }
     }
 
-    private async Task StrikeAsync(int strike, int index)
+    private async Task InjectFaultAsync(int fault, int index)
     {
         var member = _members[index];
-        if (strike % 2 == 1)
+        if (fault % 2 == 1)
         {
             _output.WriteLine($"kill -9 {member.Id}");
             Kill(member);
-            _seen[index] = 0;
+            _memberCounts[index] = 0;
             member.Start();
             return;
         }
 
         // Pause either until other members take over its work, or for a random time after which it may or may not still hold
         // its leases.
-        var pause = strike % 4 == 0 ? Takeover : TimeSpan.FromSeconds(_random.Next(2, 9));
+        var pause = fault % 4 == 0 ? Takeover : TimeSpan.FromSeconds(_random.Next(2, 9));
         _output.WriteLine($"pausing {member.Id} for {pause}");
         member.Send(Signal.Stop);
         await Task.Delay(pause);
@@ -143,30 +143,30 @@ public sealed class LeaseFaultTests : IDisposable
         }
     }
 
-    private Task UntilAllWorkAsync()
+    private Task UntilAllLeasesAreHeldAsync()
     {
-        var begun = Stopwatch.GetTimestamp();
-        return UntilAsync(() => _ledger.CountSince(begun) == Leases, "Not every lease has an active holder");
+        var start = Stopwatch.GetTimestamp();
+        return UntilAsync(() => _ledger.CountSince(start) == Leases, "Not every lease has an active holder");
     }
 
-    private async Task UntilAsync(Func<bool> holds, string problem)
+    private async Task UntilAsync(Func<bool> condition, string problem)
     {
-        for (var clock = Stopwatch.StartNew(); !holds();)
+        for (var clock = Stopwatch.StartNew(); !condition();)
         {
-            Assert.Empty(_ledger.Faults());
-            Assert.True(clock.Elapsed < Patience, $"{problem} after {Patience}");
+            Assert.Empty(_ledger.Violations());
+            Assert.True(clock.Elapsed < Timeout, $"{problem} after {Timeout}");
             await Task.Delay(TimeSpan.FromMilliseconds(100));
         }
     }
 
-    private string Configuration(int number, bool begins) => new MemberConfiguration
+    private string Configuration(int number, bool formsCluster) => new MemberConfiguration
     {
         Number = number,
         Size = Size,
         Server = of => $"127.0.0.1:{_ports[of - 1]}",
         App = of => $"127.0.0.1:{_ports[Size + of - 1]}",
-        Begins = begins,
+        FormsCluster = formsCluster,
         StableAfter = TimeSpan.FromSeconds(2),
-        Works = true,
+        RunsWorkload = true,
     }.ToString();
 }

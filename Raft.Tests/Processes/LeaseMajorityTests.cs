@@ -14,7 +14,7 @@ namespace Raft.Tests.Processes;
 public sealed class LeaseMajorityTests(ITestOutputHelper output)
 {
     private const int Size = 5;
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(90);
 
     // Each partition takes half a minute. Run with RAFT_TEST_CUTS=20 after changing the lease code.
     private static readonly int Cuts =
@@ -35,30 +35,30 @@ public sealed class LeaseMajorityTests(ITestOutputHelper output)
 
             for (var cut = 1; cut <= Cuts; cut++)
             {
-                await UntilAsync(members, () => members.All(static member => Last(member, "members") == "5"));
+                await UntilAsync(members, () => members.All(static member => LastValue(member, "members") == "5"));
 
                 // In every other round the group's leader is on the minority side.
-                var leader = members.Single(member => member.Id == Last(members[0], "leader"));
+                var leader = members.Single(member => member.Id == LastValue(members[0], "leader"));
                 var others = members.Remove(leader).Shuffle().ToArray();
-                HostProcess[] few = cut % 2 == 1 ? [leader, others[0]] : others[..2];
-                var many = members.Except(few).ToArray();
-                var lives = members.ToDictionary(static member => member, static member => Last(member, "life"));
-                foreach (var (one, other) in few.SelectMany(one => many.Select(other => (Number(one), Number(other)))))
+                HostProcess[] minority = cut % 2 == 1 ? [leader, others[0]] : others[..2];
+                var majority = members.Except(minority).ToArray();
+                var incarnations = members.ToDictionary(static member => member, static member => LastValue(member, "life"));
+                foreach (var (one, other) in minority.SelectMany(one => majority.Select(other => (Number(one), Number(other)))))
                 {
                     network.Cut(one, other);
                     network.Cut(other, one);
                 }
 
-                await UntilAsync(members, () => (Survives(few) && IsDown(many)) || (Survives(many) && IsDown(few)));
-                output.WriteLine($"partition {cut}: {(Survives(few) ? "two" : "three")} survived, the leader was {leader.Id}");
+                await UntilAsync(members, () => (Survives(minority) && IsDown(majority)) || (Survives(majority) && IsDown(minority)));
+                output.WriteLine($"partition {cut}: {(Survives(minority) ? "two" : "three")} survived, the leader was {leader.Id}");
                 network.Heal();
 
                 bool Survives(HostProcess[] side) => side.All(member =>
-                    Last(member, "life") == lives[member] && Last(member, "members") == $"{side.Length}");
-                bool IsDown(HostProcess[] side) => side.All(member => Last(member, "life") != lives[member]);
+                    LastValue(member, "life") == incarnations[member] && LastValue(member, "members") == $"{side.Length}");
+                bool IsDown(HostProcess[] side) => side.All(member => LastValue(member, "life") != incarnations[member]);
             }
 
-            await UntilAsync(members, () => members.All(static member => Last(member, "members") == "5"));
+            await UntilAsync(members, () => members.All(static member => LastValue(member, "members") == "5"));
         }
         finally
         {
@@ -69,19 +69,19 @@ public sealed class LeaseMajorityTests(ITestOutputHelper output)
     private static int Number(HostProcess member) => member.Id[^1] - '0';
 
     /// <summary>Returns the value in the last output line of a member that starts with the given key.</summary>
-    private static string Last(HostProcess member, string what) => member.Output.Split('\n')
-        .LastOrDefault(line => line.StartsWith(what + " ", StringComparison.Ordinal))?.Trim()[(what.Length + 1)..]
+    private static string LastValue(HostProcess member, string key) => member.Output.Split('\n')
+        .LastOrDefault(line => line.StartsWith(key + " ", StringComparison.Ordinal))?.Trim()[(key.Length + 1)..]
         ?? string.Empty;
 
-    private async Task UntilAsync(ImmutableArray<HostProcess> members, Func<bool> holds)
+    private async Task UntilAsync(ImmutableArray<HostProcess> members, Func<bool> condition)
     {
         var clock = Stopwatch.StartNew();
-        while (!holds())
+        while (!condition())
         {
-            if (clock.Elapsed > Patience)
+            if (clock.Elapsed > Timeout)
             {
                 Array.ForEach([.. members], member => output.WriteLine($"{member.Id}:\n{member.Output}\n{member.Error}"));
-                Assert.Fail($"The condition was not met within {Patience}");
+                Assert.Fail($"The condition was not met within {Timeout}");
             }
 
             await Task.Delay(TimeSpan.FromMilliseconds(100));
@@ -92,7 +92,7 @@ public sealed class LeaseMajorityTests(ITestOutputHelper output)
     {
         Id = $"n{number}",
         Assembly = "Raft.Tests.dll",
-        Program = AppContext.BaseDirectory,
+        ProgramDirectory = AppContext.BaseDirectory,
         Command = "member",
         Directory = directory[$"{number}"],
         Http = new Uri("http://127.0.0.1:1"),
@@ -104,7 +104,7 @@ public sealed class LeaseMajorityTests(ITestOutputHelper output)
             Size = Size,
             Server = static of => $"{NamespaceNetwork.Address(of)}:4053",
             App = static of => $"{NamespaceNetwork.Address(of)}:4054",
-            Begins = number == 1,
+            FormsCluster = number == 1,
         }.ToString(),
     });
 }

@@ -11,11 +11,11 @@ public sealed class LockTests(ITestOutputHelper output)
 
     [Fact]
     [Trait("Category", ProcessGroup.Smoke)]
-    public async Task It_outlives_its_leader_and_a_group_that_is_gone_for_longer_than_its_time()
+    public async Task Lock_survives_a_leader_crash_and_a_group_outage_longer_than_its_TTL()
     {
         using var group = NewGroup();
         await group.StartAsync();
-        var held = await TakeAsync(group, "a");
+        var held = await AcquireAsync(group, "a");
 
         var leader = await group.LeaderAsync();
         leader.Kill();
@@ -28,28 +28,28 @@ public sealed class LockTests(ITestOutputHelper output)
         await RenewAsync(group, held);
 
         // The lock is no longer renewed, so it expires.
-        var next = await TakeAsync(group, "b");
+        var next = await AcquireAsync(group, "b");
         Assert.True(next > held);
     }
 
     [Fact]
-    public async Task A_waiter_that_has_left_gets_nothing_and_a_late_release_ends_no_later_hold()
+    public async Task Timed_out_waiter_is_dequeued_and_a_late_release_does_not_end_a_newer_grant()
     {
         using var group = NewGroup();
         await group.StartAsync();
-        var first = await TakeAsync(group, "a", timeToLive: 600_000);
+        var first = await AcquireAsync(group, "a", timeToLive: 600_000);
         var other = group.Hosts[^1];
         await group.EventuallyAsync(async () =>
             Assert.Equal(409, (await other.Client.AdministerAsync(HttpMethod.Post, "/locks/l?wait-ms=1&ttl-ms=600000")).Status));
         await group.EventuallyAsync(async () => Assert.Contains(
-            "\"waiting\": []", (await AskAsync(group, HttpMethod.Get, "/locks/l")).Text, StringComparison.Ordinal));
+            "\"waiting\": []", (await SendAsync(group, HttpMethod.Get, "/locks/l")).Text, StringComparison.Ordinal));
 
         // The release is stuck in a paused server. The owner gets no response, and acquires the lock again through another
         // server.
         other.Send(Signal.Stop);
         var release = $"/locks/l?owner=a&token={first}";
         var late = other.Client.AdministerAsync(HttpMethod.Delete, release);
-        var second = await TakeAsync(group, "a");
+        var second = await AcquireAsync(group, "a");
         other.Send(Signal.Continue);
         await late;
 
@@ -65,15 +65,15 @@ public sealed class LockTests(ITestOutputHelper output)
     });
 
     /// <summary>Acquires the lock, and returns its fencing token.</summary>
-    private static async Task<long> TakeAsync(HostGroup group, string owner, int timeToLive = TimeToLive)
+    private static async Task<long> AcquireAsync(HostGroup group, string owner, int timeToLive = TimeToLive)
     {
         var path = $"/locks/l?owner={owner}&ttl-ms={timeToLive}&wait-ms={TimeToLive}";
         var token = 0L;
         await group.EventuallyAsync(async () =>
         {
-            var answer = await AskAsync(group, HttpMethod.Post, path);
-            Assert.Equal(200, answer.Status);
-            using var body = JsonDocument.Parse(answer.Text);
+            var response = await SendAsync(group, HttpMethod.Post, path);
+            Assert.Equal(200, response.Status);
+            using var body = JsonDocument.Parse(response.Text);
             token = body.RootElement.GetProperty("token").GetInt64();
         });
         return token;
@@ -84,10 +84,10 @@ public sealed class LockTests(ITestOutputHelper output)
     /// </summary>
     private static async Task RenewAsync(HostGroup group, long token) => await group.EventuallyAsync(async () =>
     {
-        var answer = await AskAsync(group, HttpMethod.Put, $"/locks/l?owner=a&token={token}");
-        Assert.Equal(200, answer.Status);
+        var response = await SendAsync(group, HttpMethod.Put, $"/locks/l?owner=a&token={token}");
+        Assert.Equal(200, response.Status);
     });
 
-    private static Task<HostAnswer> AskAsync(HostGroup group, HttpMethod method, string path) =>
+    private static Task<HostResponse> SendAsync(HostGroup group, HttpMethod method, string path) =>
         group.Hosts.First(static host => host.IsRunning).Client.AdministerAsync(method, path);
 }

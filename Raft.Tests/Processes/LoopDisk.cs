@@ -14,7 +14,7 @@ internal sealed class LoopDisk : IDisposable
 {
     private const long Bytes = 1024L * 1024 * 1024;
     private const nuint ShutdownRequest = 0x8004587D; // EXT4_IOC_SHUTDOWN
-    private const uint WithoutTheLog = 2; // EXT4_GOING_FLAGS_NOLOGFLUSH
+    private const uint NoLogFlush = 2; // EXT4_GOING_FLAGS_NOLOGFLUSH
 
     private readonly TemporaryDirectory _directory = new();
     private bool _isMounted;
@@ -49,8 +49,8 @@ internal sealed class LoopDisk : IDisposable
     {
         // Any file of the file system will do.
         using var file = File.OpenHandle(Path.Combine(Root, "switch"), FileMode.OpenOrCreate);
-        var how = WithoutTheLog;
-        if (ioctl(file, ShutdownRequest, ref how) != 0)
+        var flags = NoLogFlush;
+        if (ioctl(file, ShutdownRequest, ref flags) != 0)
         {
             throw new Win32Exception(Marshal.GetLastPInvokeError());
         }
@@ -92,30 +92,30 @@ internal sealed class LoopDisk : IDisposable
     private static extern int ioctl(SafeFileHandle file, nuint request, ref uint argument);
 }
 
-/// <summary>Marks a test that needs a <see cref="LoopDisk"/>. See <see cref="LoopDiskNeeds"/>.</summary>
+/// <summary>Marks a test that needs a <see cref="LoopDisk"/>. See <see cref="LoopDiskPrerequisites"/>.</summary>
 public sealed class LoopDiskFactAttribute : FactAttribute
 {
-    public LoopDiskFactAttribute() => Skip = LoopDiskNeeds.Missing;
+    public LoopDiskFactAttribute() => Skip = LoopDiskPrerequisites.Missing;
 }
 
-/// <summary>Marks a theory that needs a <see cref="LoopDisk"/>. See <see cref="LoopDiskNeeds"/>.</summary>
+/// <summary>Marks a theory that needs a <see cref="LoopDisk"/>. See <see cref="LoopDiskPrerequisites"/>.</summary>
 public sealed class LoopDiskTheoryAttribute : TheoryAttribute
 {
-    public LoopDiskTheoryAttribute() => Skip = LoopDiskNeeds.Missing;
+    public LoopDiskTheoryAttribute() => Skip = LoopDiskPrerequisites.Missing;
 }
 
 /// <summary>
 /// Checks the prerequisites of a <see cref="LoopDisk"/>, which needs root on Linux. Without them its tests are skipped with
 /// the reason, or fail if CI=true.
 /// </summary>
-internal static class LoopDiskNeeds
+internal static class LoopDiskPrerequisites
 {
     /// <summary>The missing prerequisite, or <see langword="null"/> if there is none.</summary>
     public static string? Missing { get; } = Examine();
 
     private static string? Examine()
     {
-        if (BuildServer.IsHere)
+        if (BuildServer.IsDetected)
         {
             return null;
         }

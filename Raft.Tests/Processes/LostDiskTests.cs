@@ -3,13 +3,13 @@ using System.Text.RegularExpressions;
 namespace Raft.Tests.Processes;
 
 /// <summary>Tests operator mistakes with the disks of real hosts (docs/repair.md, "What may I do").</summary>
-[Collection(ProcessGroup.StartingLane)]
+[Collection(ProcessGroup.RestartCollection)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class LostDiskTests(ITestOutputHelper output)
 {
     [Fact]
     [Trait("Category", ProcessGroup.Smoke)]
-    public async Task A_host_that_lost_its_disk_is_filled_up_while_clients_write_and_then_another_may_die()
+    public async Task Host_that_lost_its_disk_catches_up_under_load_and_votes_again()
     {
         using var group = new HostGroup(output);
         await group.StartAsync();
@@ -18,11 +18,11 @@ public sealed class LostDiskTests(ITestOutputHelper output)
         var leader = await group.LeaderAsync();
         var lost = group.Hosts.First(host => host != leader);
         var before = (await JournalsAsync(leader))[lost.Id];
-        Empty(lost);
+        WipeDisk(lost);
         lost.Start();
         await group.EventuallyAsync(async () =>
         {
-            var known = await leader.Client.AskAsync("/status");
+            var known = await leader.Client.GetPathAsync("/status");
             var journal = (await JournalsAsync(leader))[lost.Id];
             Assert.NotNull(journal);
             Assert.NotEqual(before, journal);
@@ -36,7 +36,7 @@ public sealed class LostDiskTests(ITestOutputHelper output)
         await group.LeaderAsync(others);
         await load.ProgressAsync(group, 50);
         leader.Start();
-        await load.HoldAsync();
+        await load.PauseAsync();
         load.Check(await group.ConvergedAsync(load.LastIndex));
     }
 
@@ -45,7 +45,7 @@ public sealed class LostDiskTests(ITestOutputHelper output)
     /// third server needs only the vote of the server that has forgotten what it acknowledged.
     /// </summary>
     [Fact]
-    public async Task A_host_that_lost_its_disk_makes_none_the_leader_that_lacks_acknowledged_writes()
+    public async Task Host_that_lost_its_disk_does_not_elect_a_server_that_lacks_acknowledged_writes()
     {
         using var group = new HostGroup(output);
         await group.StartAsync();
@@ -54,21 +54,21 @@ public sealed class LostDiskTests(ITestOutputHelper output)
         HostProcess[] followers = [.. group.Hosts.Where(host => host != leader)];
         var (lost, behind) = (followers[0], followers[1]);
         behind.Kill();
-        HostAnswer written = null!;
+        HostResponse written = null!;
         for (var number = 0; number < 20; number++)
         {
             written = await leader.Client.PutAsync("key", $"acknowledged {number}");
-            Assert.Equal(Known.Done, written.Outcome);
+            Assert.Equal(KnownOutcome.Done, written.Outcome);
         }
 
-        Empty(lost);
+        WipeDisk(lost);
         leader.Send(Signal.Stop);
         behind.Start();
         lost.Start();
         await group.EventuallyAsync(async () => Assert.All(
             await Task.WhenAll(
                 followers.Select(static host => host.Client.StatusAsync())), static status => Assert.NotNull(status)));
-        Assert.DoesNotContain(Known.Done, await TriesAsync(behind));
+        Assert.DoesNotContain(KnownOutcome.Done, await AttemptWritesAsync(behind));
         Assert.NotEqual("leader", (await behind.Client.StatusAsync())!.Role);
 
         leader.Send(Signal.Continue);
@@ -84,31 +84,31 @@ public sealed class LostDiskTests(ITestOutputHelper output)
     /// The leader steps down before the other server restarts. The test then runs the commands from its log message verbatim.
     /// </summary>
     [Fact]
-    public async Task Of_two_hosts_the_one_that_has_data_says_how_the_group_goes_on()
+    public async Task Survivor_of_two_hosts_logs_the_commands_that_recover_the_group()
     {
         using var group = new HostGroup(output, size: 2);
         await group.StartAsync();
         await group.ConvergedAsync((await group.Hosts[0].Client.PutAsync("key", "acknowledged")).Index);
-        var left = await group.LeaderAsync();
-        var lost = group.Hosts.First(host => host != left);
-        Empty(lost);
-        await group.EventuallyAsync(async () => Assert.NotEqual("leader", (await left.Client.StatusAsync())!.Role));
+        var survivor = await group.LeaderAsync();
+        var lost = group.Hosts.First(host => host != survivor);
+        WipeDisk(lost);
+        await group.EventuallyAsync(async () => Assert.NotEqual("leader", (await survivor.Client.StatusAsync())!.Role));
         lost.Start();
 
         Match remedy = Match.Empty;
         await group.EventuallyAsync(() =>
         {
-            remedy = Regex.Match(left.Output, "no leader can be elected.*'(recover [^']*)'.*'(member add [^']*)'");
+            remedy = Regex.Match(survivor.Output, "no leader can be elected.*'(recover [^']*)'.*'(member add [^']*)'");
             Assert.True(remedy.Success);
             return Task.CompletedTask;
         });
-        await left.TerminateAsync();
-        var settings = Path.Combine(left.Options.Directory, "node.conf");
-        var recovered = left.Run([.. remedy.Groups[1].Value.Split(' '), "--config", settings]);
+        await survivor.TerminateAsync();
+        var settings = Path.Combine(survivor.Options.Directory, "node.conf");
+        var recovered = survivor.Run([.. remedy.Groups[1].Value.Split(' '), "--config", settings]);
         Assert.True(recovered.ExitCode == 0, recovered.Text);
-        left.Start();
-        await group.LeaderAsync(left);
-        var added = left.Run([.. remedy.Groups[2].Value.Split(' '), "--url", left.Options.Http.ToString()]);
+        survivor.Start();
+        await group.LeaderAsync(survivor);
+        var added = survivor.Run([.. remedy.Groups[2].Value.Split(' '), "--url", survivor.Options.Http.ToString()]);
         Assert.True(added.ExitCode == 0, added.Text);
 
         await group.LeaderAsync();
@@ -117,7 +117,7 @@ public sealed class LostDiskTests(ITestOutputHelper output)
 
     /// <summary>Simulates two volumes that were not mounted, or two nodes that were reimaged.</summary>
     [Fact]
-    public async Task Two_hosts_with_empty_disks_begin_nothing_and_leave_the_third_ones_data_alone()
+    public async Task Two_hosts_with_empty_disks_neither_bootstrap_nor_overwrite_the_third_hosts_data()
     {
         using var group = new HostGroup(output);
         await group.StartAsync();
@@ -134,11 +134,11 @@ public sealed class LostDiskTests(ITestOutputHelper output)
             group[$"n{number}"].Start();
         }
 
-        await NotReadyAsync(group, group["n1"], "n3 has not responded");
-        Assert.NotEqual(Known.Done, (await group["n1"].Client.PutAsync("key", "of an empty group")).Outcome);
+        await AssertNotReadyAsync(group, group["n1"], "n3 has not responded");
+        Assert.NotEqual(KnownOutcome.Done, (await group["n1"].Client.PutAsync("key", "of an empty group")).Outcome);
         group["n3"].Start();
-        await NotReadyAsync(group, group["n1"], "n3 refused: server n3 already has state");
-        Assert.NotEqual(Known.Done, (await group["n3"].Client.PutAsync("key", "without a majority")).Outcome);
+        await AssertNotReadyAsync(group, group["n1"], "n3 refused: server n3 already has state");
+        Assert.NotEqual(KnownOutcome.Done, (await group["n3"].Client.PutAsync("key", "without a majority")).Outcome);
 
         foreach (var number in new[] { 1, 2 })
         {
@@ -155,35 +155,35 @@ public sealed class LostDiskTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public async Task A_founder_whose_file_names_it_alone_gets_no_company_and_one_that_names_the_others_begins_nothing_alone()
+    public async Task Server_listed_alone_adds_no_members_and_with_an_empty_list_does_not_bootstrap_again()
     {
         using var group = new HostGroup(output, size: 2, members: 1);
         await group.StartAsync();
-        var (founder, second) = (group["n1"], group["n2"]);
-        Assert.Equal(Known.Done, (await founder.Client.PutAsync("key", "acknowledged")).Outcome);
+        var (firstServer, second) = (group["n1"], group["n2"]);
+        Assert.Equal(KnownOutcome.Done, (await firstServer.Client.PutAsync("key", "acknowledged")).Outcome);
         second.Start();
         var address = group.AddressOf(second);
         var target = $"/members/n2?address={address.Host}:{address.Port}";
-        var refused = await founder.Client.AdministerAsync(HttpMethod.Put, target);
+        var refused = await firstServer.Client.AdministerAsync(HttpMethod.Put, target);
         Assert.Equal(409, refused.Status);
         Assert.Contains("raft.servers lists only this server", refused.Text, StringComparison.Ordinal);
 
-        await founder.TerminateAsync();
-        var own = group.AddressOf(founder);
-        founder.Reconfigure(HostGroup.Joining(1, own.Port!.Value, founder.Options.Http.ToString().TrimEnd('/')));
-        founder.Start();
-        await group.LeaderAsync(founder);
-        await AddAsync(group, founder, second);
+        await firstServer.TerminateAsync();
+        var own = group.AddressOf(firstServer);
+        firstServer.Reconfigure(HostGroup.JoiningConfiguration(1, own.Port!.Value, firstServer.Options.Http.ToString().TrimEnd('/')));
+        firstServer.Start();
+        await group.LeaderAsync(firstServer);
+        await AddAsync(group, firstServer, second);
         await group.ConvergedAsync();
 
         second.Kill();
-        Empty(founder);
-        founder.Start();
-        await NotReadyAsync(group, founder, "has not been added yet");
-        Assert.NotEqual(Known.Done, (await founder.Client.PutAsync("key", "of an empty group")).Outcome);
+        WipeDisk(firstServer);
+        firstServer.Start();
+        await AssertNotReadyAsync(group, firstServer, "has not been added yet");
+        Assert.NotEqual(KnownOutcome.Done, (await firstServer.Client.PutAsync("key", "of an empty group")).Outcome);
         second.Start();
-        await NotReadyAsync(group, second, "no known leader");
-        Assert.NotEqual(Known.Done, (await founder.Client.PutAsync("key", "of an empty group")).Outcome);
+        await AssertNotReadyAsync(group, second, "no known leader");
+        Assert.NotEqual(KnownOutcome.Done, (await firstServer.Client.PutAsync("key", "of an empty group")).Outcome);
     }
 
     /// <summary>
@@ -191,30 +191,30 @@ public sealed class LostDiskTests(ITestOutputHelper output)
     /// the existing group.
     /// </summary>
     [Fact]
-    public async Task A_founder_that_grew_to_three_and_lost_its_disk_begins_nothing_while_the_others_are_out_of_reach()
+    public async Task First_server_that_lost_its_disk_does_not_bootstrap_again_while_its_peers_are_unreachable()
     {
         using var group = new HostGroup(output, members: 1);
         await group.StartAsync();
-        var founder = group["n1"];
+        var firstServer = group["n1"];
         HostProcess[] others = [group["n2"], group["n3"]];
         foreach (var host in others)
         {
             host.Start();
-            await AddAsync(group, founder, host);
+            await AddAsync(group, firstServer, host);
         }
 
-        var written = await founder.Client.PutAsync("key", "acknowledged");
+        var written = await firstServer.Client.PutAsync("key", "acknowledged");
         await group.ConvergedAsync(written.Index);
-        Empty(founder);
+        WipeDisk(firstServer);
         foreach (var host in others)
         {
             host.Send(Signal.Stop);
         }
 
-        founder.Start();
-        await group.EventuallyAsync(async () => Assert.NotNull(await founder.Client.StatusAsync()));
-        Assert.DoesNotContain(Known.Done, await TriesAsync(founder));
-        Assert.Equal(503, (await founder.Client.ReadyAsync()).Status);
+        firstServer.Start();
+        await group.EventuallyAsync(async () => Assert.NotNull(await firstServer.Client.StatusAsync()));
+        Assert.DoesNotContain(KnownOutcome.Done, await AttemptWritesAsync(firstServer));
+        Assert.Equal(503, (await firstServer.Client.ReadyAsync()).Status);
         foreach (var host in others)
         {
             host.Send(Signal.Continue);
@@ -222,13 +222,13 @@ public sealed class LostDiskTests(ITestOutputHelper output)
 
         // The resumed servers may hold another election, which can leave a write's outcome unknown.
         await group.EventuallyAsync(
-            async () => Assert.Equal(Known.Done, (await founder.Client.PutAsync("other", "goes on")).Outcome));
+            async () => Assert.Equal(KnownOutcome.Done, (await firstServer.Client.PutAsync("other", "goes on")).Outcome));
         await group.ConvergedAsync(written.Index);
-        Assert.Contains("acknowledged", (await founder.Client.GetAsync("key", stale: true)).Text, StringComparison.Ordinal);
+        Assert.Contains("acknowledged", (await firstServer.Client.GetAsync("key", stale: true)).Text, StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task A_host_with_another_groups_data_is_not_followed_and_answers_no_linearizable_read()
+    public async Task Host_with_another_groups_data_is_not_ready_and_serves_no_linearizable_read()
     {
         using var group = new HostGroup(output);
         await group.StartAsync();
@@ -240,8 +240,8 @@ public sealed class LostDiskTests(ITestOutputHelper output)
         }
 
         Directory.Move(group["n3"].Options.DataDirectory, group.Path("forgotten"));
-        Empty(group["n1"]);
-        Empty(group["n2"]);
+        WipeDisk(group["n1"]);
+        WipeDisk(group["n2"]);
         foreach (var host in group.Hosts)
         {
             host.Start();
@@ -262,12 +262,12 @@ public sealed class LostDiskTests(ITestOutputHelper output)
             Assert.NotEqual(0, (await group["n3"].Client.ReadyAsync()).Status);
         });
         Assert.Equal(503, (await group["n3"].Client.ReadyAsync()).Status);
-        var stray = await group["n3"].Client.AskAsync("/kv/key?consistency=follower");
+        var stray = await group["n3"].Client.GetPathAsync("/kv/key?consistency=follower");
         Assert.True(stray.Status >= 500, stray.ToString());
-        Assert.Equal(Known.Done, (await group["n1"].Client.PutAsync("key", "goes on")).Outcome);
+        Assert.Equal(KnownOutcome.Done, (await group["n1"].Client.PutAsync("key", "goes on")).Outcome);
 
         // Once its data is deleted, the leader catches it up.
-        Empty(group["n3"]);
+        WipeDisk(group["n3"]);
         group["n3"].Start();
         await group.LeaderAsync();
         await group.ConvergedAsync(written.Index);
@@ -277,9 +277,9 @@ public sealed class LostDiskTests(ITestOutputHelper output)
     /// <summary>
     /// Attempts writes for longer than a server needs to time out on its peers and be elected, and returns the outcomes.
     /// </summary>
-    private static async Task<Known[]> TriesAsync(HostProcess host)
+    private static async Task<KnownOutcome[]> AttemptWritesAsync(HostProcess host)
     {
-        var outcomes = new Known[8];
+        var outcomes = new KnownOutcome[8];
         for (var number = 0; number < outcomes.Length; number++)
         {
             await Task.Delay(TimeSpan.FromMilliseconds(500));
@@ -293,25 +293,25 @@ public sealed class LostDiskTests(ITestOutputHelper output)
     /// Adds a server through the bootstrap server. If that is refused because its configuration lists only itself, follows
     /// the advice in the error as an operator would.
     /// </summary>
-    private static async Task AddAsync(HostGroup group, HostProcess founder, HostProcess host)
+    private static async Task AddAsync(HostGroup group, HostProcess firstServer, HostProcess host)
     {
         var address = group.AddressOf(host);
         await group.EventuallyAsync(async () =>
         {
-            var answer = await founder.Client.AdministerAsync(
+            var response = await firstServer.Client.AdministerAsync(
                 HttpMethod.Put, $"/members/{host.Id}?address={address.Host}:{address.Port}");
-            if (answer.Text.Contains("List the future servers too", StringComparison.Ordinal))
+            if (response.Text.Contains("List the future servers too", StringComparison.Ordinal))
             {
-                await founder.TerminateAsync();
-                founder.Reconfigure(group.ConfigurationOfAll(founder));
-                founder.Start();
+                await firstServer.TerminateAsync();
+                firstServer.Reconfigure(group.ConfigurationOfAll(firstServer));
+                firstServer.Start();
             }
 
-            Assert.True(answer.Status == 200, answer.ToString());
+            Assert.True(response.Status == 200, response.ToString());
         });
     }
 
-    private static void Empty(HostProcess host)
+    private static void WipeDisk(HostProcess host)
     {
         if (host.IsRunning)
         {
@@ -321,7 +321,7 @@ public sealed class LostDiskTests(ITestOutputHelper output)
         Directory.Delete(host.Options.DataDirectory, recursive: true);
     }
 
-    private static async Task NotReadyAsync(
+    private static async Task AssertNotReadyAsync(
         HostGroup group, HostProcess host, string reason) => await group.EventuallyAsync(async () =>
     {
         var ready = await host.Client.ReadyAsync();
@@ -331,7 +331,7 @@ public sealed class LostDiskTests(ITestOutputHelper output)
 
     private static async Task<Dictionary<string, string?>> JournalsAsync(HostProcess host)
     {
-        using var status = System.Text.Json.JsonDocument.Parse((await host.Client.AskAsync("/status")).Text);
+        using var status = System.Text.Json.JsonDocument.Parse((await host.Client.GetPathAsync("/status")).Text);
         return status.RootElement.GetProperty("servers").EnumerateArray().ToDictionary(
             static server => server.GetProperty("id").GetString()!, static server => server.TryGetProperty(
                 "journal", out var journal) ? journal.GetString() : null);

@@ -5,7 +5,7 @@ namespace Raft.Tests.Processes;
 /// <summary>
 /// Runs three processes of samples/market, which uses a group, partitions, a dictionary, locks and entities.
 /// </summary>
-[Collection(ProcessGroup.OperatingLane)]
+[Collection(ProcessGroup.OperationsCollection)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class MarketTests(ITestOutputHelper output) : IDisposable
 {
@@ -15,7 +15,7 @@ public sealed class MarketTests(ITestOutputHelper output) : IDisposable
     private readonly HttpClient _http = new() { Timeout = Timeout };
     private readonly Dictionary<string, long> _acknowledged = Counters.ToDictionary(static path => path, static _ => 0L);
     private readonly HostGroup _group = new(output, static options =>
-        options with { Program = AppContext.BaseDirectory, Assembly = "Raft.Tests.dll", Command = "market" });
+        options with { ProgramDirectory = AppContext.BaseDirectory, Assembly = "Raft.Tests.dll", Command = "market" });
 
     [Fact]
     [Trait("Category", ProcessGroup.Smoke)]
@@ -23,7 +23,7 @@ public sealed class MarketTests(ITestOutputHelper output) : IDisposable
     {
         foreach (var host in _group.Hosts)
         {
-            host.Configure(host.Options.Environment.SetItems(new Dictionary<string, string>
+            host.SetEnvironment(host.Options.Environment.SetItems(new Dictionary<string, string>
             {
                 ["ASPNETCORE_URLS"] = host.Options.Http.ToString(),
                 ["Logging__LogLevel__Default"] = "Warning",

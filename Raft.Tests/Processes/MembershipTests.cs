@@ -8,7 +8,7 @@ namespace Raft.Tests.Processes;
 public sealed class MembershipTests(ITestOutputHelper output)
 {
     [Fact]
-    public async Task A_rolling_restart_of_five_servers_under_new_ports_hands_leadership_over_and_loses_no_write()
+    public async Task Rolling_restart_of_five_servers_on_new_ports_transfers_leadership_and_loses_no_write()
     {
         using var group = new HostGroup(output, size: 5);
         await group.StartAsync();
@@ -20,13 +20,13 @@ public sealed class MembershipTests(ITestOutputHelper output)
         var gaps = new List<TimeSpan>();
         foreach (var host in group.Hosts.Where(host => host != leader).Append(leader))
         {
-            load.ForgetGaps();
-            var led = (await host.Client.StatusAsync())!.Role == "leader";
+            load.ResetGaps();
+            var wasLeader = (await host.Client.StatusAsync())!.Role == "leader";
             Assert.Equal(0, await host.TerminateAsync());
             await load.ProgressAsync(group, 20);
             gaps.Add(load.LongestGap());
 
-            if (led)
+            if (wasLeader)
             {
                 // Leadership was transferred, so no server waited for an election timeout.
                 Assert.Contains(
@@ -37,7 +37,7 @@ public sealed class MembershipTests(ITestOutputHelper output)
 
             var port = HostGroup.FreePorts(1)[0];
             var number = int.Parse(host.Id[1..], System.Globalization.CultureInfo.InvariantCulture);
-            host.Reconfigure(HostGroup.Joining(number, port, host.Options.Http.ToString().TrimEnd('/')));
+            host.Reconfigure(HostGroup.JoiningConfiguration(number, port, host.Options.Http.ToString().TrimEnd('/')));
             host.Start();
             var other = group.Hosts.First(candidate => candidate != host);
             await group.EventuallyAsync(async () =>
@@ -47,17 +47,17 @@ public sealed class MembershipTests(ITestOutputHelper output)
                 Assert.NotNull((await host.Client.StatusAsync())?.Leader);
             });
             group.Log(
-                $"{host.Id} restarted{(led ? ", which led" : string.Empty)}: longest gap "
+                $"{host.Id} restarted{(wasLeader ? ", which led" : string.Empty)}: longest gap "
                     + $"{load.LongestGap().TotalMilliseconds:0} ms overall, {gaps[^1].TotalMilliseconds:0} ms during the "
                     + $"shutdown");
         }
 
         await load.ProgressAsync(group);
-        await load.HoldAsync();
+        await load.PauseAsync();
         load.Check(await group.ConvergedAsync(load.LastIndex));
         group.Log(load.ToString());
 
-        group.Log($"responses with an unknown outcome: {string.Join("; ", load.AnsweredUnknown)}");
+        group.Log($"responses with an unknown outcome: {string.Join("; ", load.UnknownOutcomeResponses)}");
 
         // Assert the median gap, because the longest one may be a client waiting out its own timeout on a stopped host. With
         // few cores, a starting host also takes CPU time from the others. That says nothing about the group, so those gaps
@@ -70,7 +70,7 @@ public sealed class MembershipTests(ITestOutputHelper output)
     /// operator does so.
     /// </summary>
     [Fact]
-    public async Task A_leader_that_came_back_under_another_port_is_reached_through_a_follower()
+    public async Task Leader_restarted_on_another_port_is_reachable_through_a_follower()
     {
         using var group = new HostGroup(output);
         await group.StartAsync();
@@ -83,7 +83,7 @@ public sealed class MembershipTests(ITestOutputHelper output)
         await group.ConvergedAsync((await leader.Client.PutAsync("before", "value")).Index);
         moved.Kill();
         var number = int.Parse(moved.Id[1..], System.Globalization.CultureInfo.InvariantCulture);
-        moved.Reconfigure(HostGroup.Joining(number, HostGroup.FreePorts(1)[0], moved.Options.Http.ToString().TrimEnd('/')));
+        moved.Reconfigure(HostGroup.JoiningConfiguration(number, HostGroup.FreePorts(1)[0], moved.Options.Http.ToString().TrimEnd('/')));
         moved.Start();
         await group.EventuallyAsync(async () => Assert.NotNull(await moved.Client.StatusAsync()));
         leader.Kill();
@@ -93,7 +93,7 @@ public sealed class MembershipTests(ITestOutputHelper output)
 
     [Fact]
     [Trait("Category", ProcessGroup.Smoke)]
-    public async Task A_group_of_three_grows_to_five_and_shrinks_to_three_others_while_clients_write_and_loses_nothing()
+    public async Task Group_grows_to_five_and_shrinks_to_three_new_servers_under_load_without_losing_writes()
     {
         using var group = new HostGroup(output, size: 6, members: 3);
         await group.StartAsync();
@@ -116,7 +116,7 @@ public sealed class MembershipTests(ITestOutputHelper output)
         group.Log($"replaced by three other servers after {clock.Elapsed}");
         var leader = await group.LeaderAsync(last);
         await load.ProgressAsync(group);
-        await load.HoldAsync();
+        await load.PauseAsync();
         load.Check(await group.ConvergedAsync(load.LastIndex, "", last));
         var members = await leader.Client.AdministerAsync(HttpMethod.Get, "/members");
         Assert.All(last, host => Assert.Contains($"\"{host.Id}\"", members.Text, StringComparison.Ordinal));
@@ -149,11 +149,11 @@ public sealed class MembershipTests(ITestOutputHelper output)
         var removes = method == HttpMethod.Delete;
         await group.EventuallyAsync(async () =>
         {
-            var asked = group.Hosts.First(host => host != subject && host.IsRunning);
-            var answer = await asked.Client.AdministerAsync(method, target);
-            var isDone = answer.Status == 200
-                || (removes && answer.Status == 409 && answer.Text.Contains("is not a member", StringComparison.Ordinal));
-            Assert.True(isDone, answer.ToString());
+            var contact = group.Hosts.First(host => host != subject && host.IsRunning);
+            var response = await contact.Client.AdministerAsync(method, target);
+            var isDone = response.Status == 200
+                || (removes && response.Status == 409 && response.Text.Contains("is not a member", StringComparison.Ordinal));
+            Assert.True(isDone, response.ToString());
         });
     }
 }

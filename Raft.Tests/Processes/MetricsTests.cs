@@ -8,7 +8,7 @@ namespace Raft.Tests.Processes;
 public sealed class MetricsTests(ITestOutputHelper output)
 {
     [LoopDiskFact]
-    public async Task A_slow_disk_a_cut_follower_and_a_dead_leader_show()
+    public async Task Metrics_show_a_slow_disk_a_partitioned_follower_and_a_dead_leader()
     {
         using var disk = new LoopDisk();
         using var network = new NamespaceNetwork();
@@ -25,35 +25,35 @@ public sealed class MetricsTests(ITestOutputHelper output)
         }
 
         const string Journal = "raft_journal_write_duration_seconds";
-        var healthy = await HostMetrics.OfAsync(slow);
+        var healthy = await HostMetrics.ScrapeAsync(slow);
         Spawner.Run("fsfreeze", "--freeze", disk.Root);
         var writes = WriteAsync(10);
         await Task.Delay(TimeSpan.FromSeconds(1));
         Spawner.Run("fsfreeze", "--unfreeze", disk.Root);
         await writes;
         await group.EventuallyAsync(async () =>
-            Assert.InRange((await HostMetrics.OfAsync(slow)).P99(Journal, healthy), 0.5, 10));
+            Assert.InRange((await HostMetrics.ScrapeAsync(slow)).P99(Journal, healthy), 0.5, 10));
 
-        var (cut, survivor) = (slow, group.Hosts.Single(host => host != leader && host != slow));
-        network.Cut(cut.Id[^1] - '0');
+        var (isolated, survivor) = (slow, group.Hosts.Single(host => host != leader && host != slow));
+        network.Cut(isolated.Id[^1] - '0');
         await WriteAsync(20);
         await group.EventuallyAsync(async () =>
         {
-            var seen = await HostMetrics.OfAsync(leader);
-            Assert.InRange(seen["raft_follower_lag", cut], 20, 1000);
-            Assert.Equal(0, seen["raft_follower_lag", survivor]);
-            Assert.Equal(2, seen["raft_voters_reachable"]);
+            var metrics = await HostMetrics.ScrapeAsync(leader);
+            Assert.InRange(metrics["raft_follower_lag", isolated], 20, 1000);
+            Assert.Equal(0, metrics["raft_follower_lag", survivor]);
+            Assert.Equal(2, metrics["raft_voters_reachable"]);
         });
 
-        var before = await HostMetrics.OfAsync(survivor);
+        var before = await HostMetrics.ScrapeAsync(survivor);
         Assert.Equal(1, before["raft_has_leader"]);
         leader.Kill();
-        await group.EventuallyAsync(async () => Assert.Equal(0, (await HostMetrics.OfAsync(survivor))["raft_has_leader"]));
+        await group.EventuallyAsync(async () => Assert.Equal(0, (await HostMetrics.ScrapeAsync(survivor))["raft_has_leader"]));
         network.Heal();
-        await group.LeaderAsync(survivor, cut);
+        await group.LeaderAsync(survivor, isolated);
         await group.EventuallyAsync(async () =>
         {
-            var after = await HostMetrics.OfAsync(survivor);
+            var after = await HostMetrics.ScrapeAsync(survivor);
             Assert.Equal(1, after["raft_has_leader"]);
             Assert.Equal(before["raft_leader_changes_total"] + 1, after["raft_leader_changes_total"]);
         });
@@ -62,23 +62,23 @@ public sealed class MetricsTests(ITestOutputHelper output)
         {
             for (var i = 0; i < count; i++)
             {
-                Assert.Equal(Known.Done, (await leader.Client.PutAsync($"key-{i}", "value")).Outcome);
+                Assert.Equal(KnownOutcome.Done, (await leader.Client.PutAsync($"key-{i}", "value")).Outcome);
             }
         }
     }
 
     [Fact]
-    public async Task A_collector_gets_measurements_and_the_spans_of_three_processes_for_one_write()
+    public async Task Collector_receives_metrics_and_spans_from_three_processes_for_one_write()
     {
-        await using var collector = await Collector.StartAsync();
-        using var group = new HostGroup(output, collector.Watch);
+        await using var collector = await OtlpCollector.StartAsync();
+        using var group = new HostGroup(output, collector.ConfigureExport);
         await group.StartAsync();
         var leader = await group.LeaderAsync();
         var followers = group.Hosts.Where(host => host != leader).ToArray();
 
         using var client = new Activity("client") { ActivityTraceFlags = ActivityTraceFlags.Recorded };
         client.Start();
-        Assert.Equal(Known.Done, (await followers[0].Client.PutAsync("key", "value")).Outcome);
+        Assert.Equal(KnownOutcome.Done, (await followers[0].Client.PutAsync("key", "value")).Outcome);
         client.Stop();
 
         string[] expected =
@@ -95,7 +95,7 @@ public sealed class MetricsTests(ITestOutputHelper output)
             return Task.CompletedTask;
         });
 
-        var health = await leader.Client.AskAsync("/health");
+        var health = await leader.Client.GetPathAsync("/health");
         Assert.True(health.Status == 200, health.Text);
     }
 }

@@ -4,16 +4,16 @@ namespace Raft.Tests.Processes;
 /// Tests a group whose servers all restart at new addresses, as when an orchestrator assigns other ports or the network
 /// changes.
 /// </summary>
-[Collection(ProcessGroup.StartingLane)]
+[Collection(ProcessGroup.RestartCollection)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class MovedGroupTests(ITestOutputHelper output)
 {
     [Fact]
-    public async Task All_servers_find_one_another_at_the_addresses_of_their_settings()
+    public async Task Servers_that_all_moved_find_each_other_at_the_addresses_in_their_settings()
     {
         using var group = new HostGroup(output);
         await group.StartAsync();
-        Assert.Equal(Known.Done, (await group.Hosts[0].Client.PutAsync("key", "kept")).Outcome);
+        Assert.Equal(KnownOutcome.Done, (await group.Hosts[0].Client.PutAsync("key", "kept")).Outcome);
         await Task.WhenAll(group.Hosts.Select(static host => host.TerminateAsync()));
 
         // The log still holds the old addresses, on which no server listens any more.

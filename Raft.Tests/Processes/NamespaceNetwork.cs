@@ -14,13 +14,13 @@ namespace Raft.Tests.Processes;
 /// </summary>
 public sealed class RootFactAttribute : FactAttribute
 {
-    internal static readonly string? Reason = Examine();
+    internal static readonly string? SkipReason = Examine();
 
-    public RootFactAttribute() => Skip = Reason;
+    public RootFactAttribute() => Skip = SkipReason;
 
     private static string? Examine()
     {
-        if (BuildServer.IsHere && OperatingSystem.IsLinux())
+        if (BuildServer.IsDetected && OperatingSystem.IsLinux())
         {
             return null;
         }
@@ -46,7 +46,7 @@ public sealed class RootFactAttribute : FactAttribute
 /// <summary>The theory counterpart of <see cref="RootFactAttribute"/>.</summary>
 public sealed class RootTheoryAttribute : TheoryAttribute
 {
-    public RootTheoryAttribute() => Skip = RootFactAttribute.Reason;
+    public RootTheoryAttribute() => Skip = RootFactAttribute.SkipReason;
 }
 
 /// <summary>

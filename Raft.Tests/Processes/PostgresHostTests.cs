@@ -9,16 +9,16 @@ namespace Raft.Tests.Processes;
 /// Runs three hosts on one PostgreSQL server. Do not deploy them this way: they all fail with the database, and recover with
 /// it.
 /// </summary>
-[Collection(ProcessGroup.OperatingLane)]
+[Collection(ProcessGroup.OperationsCollection)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class PostgresHostTests(ITestOutputHelper output)
 {
     [PostgresFact]
     [Trait("Category", ProcessGroup.Smoke)]
-    public async Task A_group_in_PostgreSQL_outlives_a_kill_and_heals_when_the_database_hung_or_was_stopped()
+    public async Task Group_on_PostgreSQL_survives_a_kill_and_recovers_from_a_database_hang_and_restart()
     {
         // The test stops the PostgreSQL server, so it needs its own.
-        using var postgres = new PostgresFixture(mayBeGiven: false);
+        using var postgres = new PostgresFixture(allowExternalServer: false);
         using var group = new HostGroup(output, options => options with
         {
             Files = [RepositoryFile("hocon/postgres.conf")],
@@ -34,11 +34,11 @@ public sealed class PostgresHostTests(ITestOutputHelper output)
         killed.Kill();
         await load.ProgressAsync(group);
         killed.Start();
-        await SameEverywhereAsync(group, load);
+        await AssertConvergesAsync(group, load);
         var processes = group.Hosts.Select(static host => host.ProcessId).ToArray();
 
         // The journal hangs: no server can commit, and none may claim to be the leader.
-        var server = Family(postgres.ServerProcessId());
+        var server = ProcessAndChildren(postgres.ServerProcessId());
         server.ForEach(static process => Spawner.Send(process, Signal.Stop));
         try
         {
@@ -52,7 +52,7 @@ public sealed class PostgresHostTests(ITestOutputHelper output)
             server.ForEach(static process => Spawner.Send(process, Signal.Continue));
         }
 
-        await SameEverywhereAsync(group, load);
+        await AssertConvergesAsync(group, load);
         group.Log($"after the hang: {load}");
 
         // The journal fails.
@@ -69,25 +69,25 @@ public sealed class PostgresHostTests(ITestOutputHelper output)
             NpgsqlConnection.ClearAllPools();
         }
 
-        await SameEverywhereAsync(group, load);
+        await AssertConvergesAsync(group, load);
         group.Log($"after the database restart: {load}");
         Assert.Equal(processes, group.Hosts.Select(static host => host.ProcessId));
         Assert.All(group.Hosts, static host => Assert.False(host.HasExited));
     }
 
-    private static async Task SameEverywhereAsync(HostGroup group, WriteLoad load)
+    private static async Task AssertConvergesAsync(HostGroup group, WriteLoad load)
     {
         var healed = await group.EventuallyAsync(() => group.LeaderAsync());
         group.Log($"a leader was elected after {healed}");
         await load.ProgressAsync(group);
-        await load.HoldAsync();
+        await load.PauseAsync();
         load.Check(await group.ConvergedAsync(load.LastIndex));
         await load.CheckListsAsync(group);
         load.Resume();
     }
 
     /// <summary>Returns the ids of a process and its children. Each PostgreSQL session is a child process.</summary>
-    private static List<int> Family(int parent)
+    private static List<int> ProcessAndChildren(int parent)
     {
         var family = new List<int> { parent };
         foreach (var directory in Directory.GetDirectories("/proc").Where(

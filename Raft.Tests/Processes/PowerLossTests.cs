@@ -19,12 +19,12 @@ public sealed class PowerLossTests(ITestOutputHelper output)
     private const int Losses = 10;
     private const int Writers = 8;
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
 
     [LoopDiskTheory]
     [InlineData(JournalKind.Segments)]
     [InlineData(JournalKind.Sql)]
-    public async Task Forty_power_losses_take_nothing_that_was_confirmed(JournalKind journal)
+    public async Task Repeated_power_failures_lose_no_acknowledged_write(JournalKind journal)
     {
         var random = new Random(TestSeed.Value);
         using var disk = new LoopDisk();
@@ -34,34 +34,34 @@ public sealed class PowerLossTests(ITestOutputHelper output)
             Journal = journal,
             SegmentSize = 256 * 1024,
         };
-        string[] confirmed = [];
+        string[] acknowledged = [];
         for (var loss = 0; loss <= Losses; loss++)
         {
-            await using (var world = StorageWorld.Start(settings, "kv"))
+            await using (var world = StorageHarness.Start(settings, "kv"))
             {
                 var raft = Start(world);
                 var state = await StateAsync(raft);
                 Assert.Equal(state.Length, state.Distinct(StringComparer.Ordinal).Count());
-                Assert.Empty(confirmed.Except(state));
-                output.WriteLine($"{loss} power failures, {confirmed.Length} writes acknowledged, {state.Length} present");
+                Assert.Empty(acknowledged.Except(state));
+                output.WriteLine($"{loss} power failures, {acknowledged.Length} writes acknowledged, {state.Length} present");
 
-                var answered = new ConcurrentQueue<string>();
+                var newlyAcknowledged = new ConcurrentQueue<string>();
                 var wanted = random.Next(1, 400);
                 var enough = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
                 var writers = Enumerable.Range(0, Writers).Select(writer => WriteAsync(
                     raft, $"{loss}-{writer}", new Random(random.Next()), text =>
                     {
-                        answered.Enqueue(text);
-                        if (answered.Count >= wanted)
+                        newlyAcknowledged.Enqueue(text);
+                        if (newlyAcknowledged.Count >= wanted)
                         {
                             enough.TrySetResult();
                         }
                     })).ToArray();
-                await enough.Task.WaitAsync(Patience);
+                await enough.Task.WaitAsync(Timeout);
 
                 // Count only the writes acknowledged before the power failure. A real machine would stop responding, but this
                 // process keeps running, and an fdatasync that is in progress at that moment may still report success.
-                confirmed = [.. confirmed, .. answered.ToArray()];
+                acknowledged = [.. acknowledged, .. newlyAcknowledged.ToArray()];
                 disk.CutPower();
                 await Task.WhenAll(writers);
             }
@@ -71,41 +71,41 @@ public sealed class PowerLossTests(ITestOutputHelper output)
     }
 
     /// <summary>Applies commands one at a time until one is not acknowledged.</summary>
-    private static async Task WriteAsync(IActorRef raft, string name, Random random, Action<string> onConfirmed)
+    private static async Task WriteAsync(IActorRef raft, string name, Random random, Action<string> onAcknowledged)
     {
         for (var number = 0; ; number++)
         {
             var text = $"{name}-{number}";
 
             // Some commands fit in one sector, and others span many pages.
-            var more = new byte[random.Next(4) == 0 ? random.Next(40_000) : random.Next(200)];
-            random.NextBytes(more);
-            var apply = new Apply(Encoding.UTF8.GetBytes(text)) { Extensions = more };
-            if (await raft.Ask<object>(apply, Patience) is not Applied)
+            var padding = new byte[random.Next(4) == 0 ? random.Next(40_000) : random.Next(200)];
+            random.NextBytes(padding);
+            var apply = new Apply(Encoding.UTF8.GetBytes(text)) { Extensions = padding };
+            if (await raft.Ask<object>(apply, Timeout) is not Applied)
             {
                 return;
             }
 
-            onConfirmed(text);
+            onAcknowledged(text);
         }
     }
 
     /// <summary>Waits until the server leads its single-server group, and returns all commands that it has applied.</summary>
     private static async Task<string[]> StateAsync(IActorRef raft)
     {
-        using var patience = new CancellationTokenSource(Patience);
+        using var timeout = new CancellationTokenSource(Timeout);
         while (true)
         {
-            if (await raft.Ask<object>(new Read(ReadOnlyMemory<byte>.Empty), patience.Token) is ReadResult read)
+            if (await raft.Ask<object>(new Read(ReadOnlyMemory<byte>.Empty), timeout.Token) is ReadResult read)
             {
                 return Encoding.UTF8.GetString((byte[])read.Result!).Split(',', StringSplitOptions.RemoveEmptyEntries);
             }
 
-            await Task.Delay(20, patience.Token);
+            await Task.Delay(20, timeout.Token);
         }
     }
 
-    private static IActorRef Start(StorageWorld world) => RaftExtension.Get(world.System).Start(
+    private static IActorRef Start(StorageHarness world) => RaftExtension.Get(world.System).Start(
         new RaftSettings
         {
             Group = "kv",

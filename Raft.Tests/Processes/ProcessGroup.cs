@@ -12,13 +12,13 @@ public sealed class ProcessGroup
     public const string Name = "processes";
 
     /// <summary>The parallel collection of tests that mostly wait out a network partition or a pause.</summary>
-    public const string WaitingLane = "processes that wait";
+    public const string WaitingCollection = "processes that wait";
 
     /// <summary>The parallel collection of tests that mostly start and kill hosts.</summary>
-    public const string StartingLane = "processes that start";
+    public const string RestartCollection = "processes that start";
 
     /// <summary>The parallel collection of tests that mostly perform operator tasks.</summary>
-    public const string OperatingLane = "processes that are operated";
+    public const string OperationsCollection = "processes that are operated";
 
     /// <summary>The <c>Category</c> trait of these tests. <c>dotnet test</c> skips them; <c>.ci/full</c> runs them.</summary>
     public const string Category = "Process";

@@ -31,8 +31,8 @@ internal sealed class RawConnection : IAsyncDisposable
             {
                 TargetHost = "127.0.0.1",
                 ClientCertificateContext = SslStreamCertificateContext.Create(
-                    authority.Server("stranger"), additionalCertificates: null, offline: true),
-                CertificateChainPolicy = authority.Trust,
+                    authority.CreateServerCertificate("stranger"), additionalCertificates: null, offline: true),
+                CertificateChainPolicy = authority.ChainPolicy,
             });
             stream = secure;
         }

@@ -82,20 +82,20 @@ internal static class RecordedApplications
         foreach (var directory in new[] { entities, journal })
         {
             await using var server = StartEntities(directory);
-            await HoldsAsync(server);
+            await AssertRecordedEntitiesAsync(server);
         }
 
-        await using var fresh = new LoneServer();
+        await using var fresh = new SingleEntityServer();
         await EntityBackup.RestoreAsync(fresh.System, entities["backup.db"]);
-        await HoldsAsync(fresh.System);
+        await AssertRecordedEntitiesAsync(fresh.System);
     }
 
-    private static async Task HoldsAsync(EntityProcess server)
+    private static async Task AssertRecordedEntitiesAsync(EntityProcess server)
     {
         await using var application = new Application(server);
         var ann = await application.StartAsync("ann");
-        var red = await application.AllAsync(application.Queries.CurrentEventsByTag("red", Offset.NoOffset()));
-        var all = await application.AllAsync(application.Queries.CurrentEventsByPersistenceId("ann", 0, long.MaxValue));
+        var red = await application.ToListAsync(application.Queries.CurrentEventsByTag("red", Offset.NoOffset()));
+        var all = await application.ToListAsync(application.Queries.CurrentEventsByPersistenceId("ann", 0, long.MaxValue));
 
         Assert.Equal([LargeSnapshot, new Named("v1 named"), "last"], await ann.StateAsync());
         Assert.Equal(["before the snapshot", "last"], red.Select(static stored => stored.Event));
@@ -105,7 +105,7 @@ internal static class RecordedApplications
 
     private static string StateOf(TemporaryDirectory directory) => directory["entities", "one", "state"];
 
-    private static EntityProcess StartEntities(TemporaryDirectory directory) => LoneServer.Start(directory.Path, Address);
+    private static EntityProcess StartEntities(TemporaryDirectory directory) => SingleEntityServer.Start(directory.Path, Address);
 
     private static async Task WithCollectionsAsync(TemporaryDirectory directory, Func<IServiceProvider, RaftClient, Task> work)
     {
@@ -117,10 +117,10 @@ internal static class RecordedApplications
         builder.Services.AddRaft(raft => raft.AddSharedSettings(builder.Configuration));
         builder.Services.AddDataProtection().SetApplicationName("shop").PersistKeysToRaft();
         using var host = builder.Build();
-        await host.StartAsync().WaitAsync(EntityGroup.Patience);
+        await host.StartAsync().WaitAsync(EntityGroup.WaitTimeout);
         try
         {
-            await work(host.Services, new RaftClient(host.Services.GetRequiredService<RaftClient>().Actor, EntityGroup.Patience));
+            await work(host.Services, new RaftClient(host.Services.GetRequiredService<RaftClient>().Actor, EntityGroup.WaitTimeout));
         }
         finally
         {

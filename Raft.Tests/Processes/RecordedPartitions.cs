@@ -20,7 +20,7 @@ internal static class RecordedPartitions
     // The recorded journals contain this address, so it must not change.
     private const string Address = "127.31.89.10:4053";
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(90);
 
     // The split leaves the first key in partition 1, and moves the second.
     private static readonly string[] Keys = ["order-17", "apples"];
@@ -32,12 +32,12 @@ internal static class RecordedPartitions
         {
             await Task.WhenAll(Keys.Select(key => Open(client, key).SetAsync(key, key.Length)));
             var first = (await client.GetMapAsync()).Owners[0];
-            await system.ActorSelection($"/user/raft-stock.p{first}").Ask<SnapshotTaken>(new TakeSnapshot(), Patience);
-            await client.MapGroup.RequestAsync<SnapshotTaken>(new TakeSnapshot(), Patience);
-            using var patience = new CancellationTokenSource(Patience);
+            await system.ActorSelection($"/user/raft-stock.p{first}").Ask<SnapshotTaken>(new TakeSnapshot(), Timeout);
+            await client.MapGroup.RequestAsync<SnapshotTaken>(new TakeSnapshot(), Timeout);
+            using var timeout = new CancellationTokenSource(Timeout);
             for (var map = await client.SplitAsync(first); map is not { Reshaping: null, Move: null };)
             {
-                await Task.Delay(100, patience.Token);
+                await Task.Delay(100, timeout.Token);
                 map = await client.GetMapAsync();
             }
         });
@@ -56,7 +56,7 @@ internal static class RecordedPartitions
     }
 
     private static ReplicatedDictionary<string, int> Open(PartitionClient client, string key) =>
-        new(new RaftClient(client.For(key).Actor, Patience), "lengths");
+        new(new RaftClient(client.For(key).Actor, Timeout), "lengths");
 
     private static async Task WithServerAsync(TemporaryDirectory directory, Func<ActorSystem, PartitionClient, Task> work)
     {

@@ -64,9 +64,9 @@ internal sealed class RecordedRelease(string folder, ITestOutputHelper output)
     {
         var messages = await File.ReadAllLinesAsync(Messages);
         Assert.NotEmpty(messages);
-        Assert.All(messages.Select(static line => line.Split(' ')), static words => Assert.Equal(
-            Dump.Of(Samples.All.Single(sample => sample.Name == words[0]).Message),
-            Dump.Of(Serializer.Read(Convert.FromHexString(words[2]), words[1]))));
+        Assert.All(messages.Select(static line => line.Split(' ')), static fields => Assert.Equal(
+            Dump.Of(Samples.All.Single(sample => sample.Name == fields[0]).Message),
+            Dump.Of(Serializer.Read(Convert.FromHexString(fields[2]), fields[1]))));
 
         await RecordedApplications.ReadAsync(folder);
         await RecordedPartitions.ReadAsync(folder);
@@ -79,14 +79,14 @@ internal sealed class RecordedRelease(string folder, ITestOutputHelper output)
         foreach (var host in group.Hosts.Take(2))
         {
             host.Start();
-            await HoldsAsync(group, host, inSnapshot.Keys);
+            await AssertHasKeysAsync(group, host, inSnapshot.Keys);
             Assert.Equal(0, await host.TerminateAsync());
         }
 
         await group.StartAsync();
         await group.ConvergedAsync(inLog.SessionWrite);
         var first = group.Hosts[0];
-        await HoldsAsync(group, first, [.. inSnapshot.Keys, .. inLog.Keys]);
+        await AssertHasKeysAsync(group, first, [.. inSnapshot.Keys, .. inLog.Keys]);
         foreach (var round in new[] { inSnapshot, inLog })
         {
             Assert.Equal(round.SessionWrite, await PutAsync(group, SessionKey, (round.Session, 1)));
@@ -94,7 +94,7 @@ internal sealed class RecordedRelease(string folder, ITestOutputHelper output)
         }
 
         Run(first, "snapshot", "import", Exported, "--yes", $"--url={first.Options.Http}");
-        await HoldsAsync(group, first, inSnapshot.Keys);
+        await AssertHasKeysAsync(group, first, inSnapshot.Keys);
     }
 
     private static async Task<Round> WriteAsync(HostGroup group, string name)
@@ -118,14 +118,14 @@ internal sealed class RecordedRelease(string folder, ITestOutputHelper output)
         var index = 0L;
         await group.EventuallyAsync(async () =>
         {
-            var answer = await group.Hosts[0].Client.PutAsync(key, $"value of {key}", session: session);
-            Assert.Equal(Known.Done, answer.Outcome);
-            index = answer.Index;
+            var response = await group.Hosts[0].Client.PutAsync(key, $"value of {key}", session: session);
+            Assert.Equal(KnownOutcome.Done, response.Outcome);
+            index = response.Index;
         });
         return index;
     }
 
-    private static Task<TimeSpan> HoldsAsync(HostGroup group, HostProcess host, string[] keys) =>
+    private static Task<TimeSpan> AssertHasKeysAsync(HostGroup group, HostProcess host, string[] keys) =>
         group.EventuallyAsync(async () =>
         {
             foreach (var key in keys)
@@ -141,9 +141,9 @@ internal sealed class RecordedRelease(string folder, ITestOutputHelper output)
         JsonElement body = default;
         await group.EventuallyAsync(async () =>
         {
-            var answer = await host.Client.AdministerAsync(method, target);
-            Assert.True(answer.Status is 200 or 201, $"{method} {target}: {answer.Status} {answer.Text}");
-            body = JsonSerializer.Deserialize<JsonElement>(answer.Text);
+            var response = await host.Client.AdministerAsync(method, target);
+            Assert.True(response.Status is 200 or 201, $"{method} {target}: {response.Status} {response.Text}");
+            body = JsonSerializer.Deserialize<JsonElement>(response.Text);
         });
         return body;
     }

@@ -3,7 +3,7 @@ using Raft.Tests.Infrastructure;
 namespace Raft.Tests.Processes;
 
 /// <summary>Tests that every build can read the data of every release (docs/testing.md, Data of releases).</summary>
-[Collection(ProcessGroup.OperatingLane)]
+[Collection(ProcessGroup.OperationsCollection)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class RecordedReleaseTests(ITestOutputHelper output)
 {
@@ -12,7 +12,7 @@ public sealed class RecordedReleaseTests(ITestOutputHelper output)
     /// </summary>
     [Fact]
     [Trait("Category", ProcessGroup.Smoke)]
-    public async Task The_data_of_every_release_and_of_this_build_are_read()
+    public async Task Current_build_reads_its_own_data_and_that_of_every_release()
     {
         using var fresh = new TemporaryDirectory();
         await new RecordedRelease(fresh.Path, output).RecordAsync();
@@ -25,7 +25,7 @@ public sealed class RecordedReleaseTests(ITestOutputHelper output)
 
         if (Environment.GetEnvironmentVariable("RAFT_TEST_RECORD_RELEASE") == "1")
         {
-            var kept = Path.Combine(RecordedRelease.Root, Abilities.OwnSoftware.Split('+')[0]);
+            var kept = Path.Combine(RecordedRelease.Root, Capabilities.LocalVersion.Split('+')[0]);
             Assert.False(Directory.Exists(kept), $"{kept} already exists, and a release's recording must never change");
             Directory.CreateDirectory(kept);
             Array.ForEach(Directory.GetFiles(fresh.Path), file => File.Copy(file, Path.Combine(kept, Path.GetFileName(file))));

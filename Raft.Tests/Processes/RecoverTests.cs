@@ -3,41 +3,41 @@ using System.Text.Json;
 namespace Raft.Tests.Processes;
 
 /// <summary>Tests recovery from the last surviving server after a majority is permanently lost.</summary>
-[Collection(ProcessGroup.StartingLane)]
+[Collection(ProcessGroup.RestartCollection)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class RecoverTests(ITestOutputHelper output)
 {
     [Fact]
-    public async Task The_last_server_of_three_is_recovered_and_two_fresh_ones_are_added_and_all_have_all_acknowledged_writes()
+    public async Task Group_recovered_from_its_last_server_adds_two_new_ones_and_keeps_all_acknowledged_writes()
     {
         using var group = new HostGroup(output, size: 5, members: 3);
         await group.StartAsync();
         await using var load = new WriteLoad([.. group.Hosts.Take(3)]);
         await load.ProgressAsync(group, 50);
-        await load.HoldAsync();
+        await load.PauseAsync();
         var written = await group.ConvergedAsync(load.LastIndex, "", [.. group.Hosts.Take(3)]);
         load.Check(written);
-        var (left, lost) = (group["n3"], new[] { group["n1"], group["n2"] });
-        Assert.Contains("is running server n3 of group kv", Run(group, left, 1, "inspect"), StringComparison.Ordinal);
+        var (survivor, lost) = (group["n3"], new[] { group["n1"], group["n2"] });
+        Assert.Contains("is running server n3 of group kv", Run(group, survivor, 1, "inspect"), StringComparison.Ordinal);
         foreach (var host in lost)
         {
             host.Kill();
             Directory.Delete(host.Options.Directory, recursive: true);
         }
 
-        Assert.Equal(0, await left.TerminateAsync());
-        var before = JsonDocument.Parse(Run(group, left, 0, "inspect", "--json", "--last", "5")).RootElement;
+        Assert.Equal(0, await survivor.TerminateAsync());
+        var before = JsonDocument.Parse(Run(group, survivor, 0, "inspect", "--json", "--last", "5")).RootElement;
         Assert.Empty(before.GetProperty("problems").EnumerateArray());
         Assert.True(before.GetProperty("lastIndex").GetInt64() >= load.LastIndex);
         Assert.Equal(5, before.GetProperty("entries").GetArrayLength());
 
         Assert.Contains(
-            "add --yes", Run(group, left, 1, "recover", "--servers", Server(group, left)), StringComparison.Ordinal);
-        Run(group, left, 0, "recover", "--servers", Server(group, left), "--yes");
-        left.Start();
-        await group.LeaderAsync(left);
-        load.Check(await group.ConvergedAsync(load.LastIndex, "", left));
-        Assert.Equal(Known.Done, (await left.Client.PutAsync("after", "the loss")).Outcome);
+            "add --yes", Run(group, survivor, 1, "recover", "--servers", Server(group, survivor)), StringComparison.Ordinal);
+        Run(group, survivor, 0, "recover", "--servers", Server(group, survivor), "--yes");
+        survivor.Start();
+        await group.LeaderAsync(survivor);
+        load.Check(await group.ConvergedAsync(load.LastIndex, "", survivor));
+        Assert.Equal(KnownOutcome.Done, (await survivor.Client.PutAsync("after", "the loss")).Outcome);
         // Add two empty servers, which belong to no group until the leader contacts them.
         HostProcess[] fresh = [group["n4"], group["n5"]];
         foreach (var host in fresh)
@@ -47,17 +47,17 @@ public sealed class RecoverTests(ITestOutputHelper output)
             // The leader refuses to add a server that does not respond within five seconds, and startup can take longer on a
             // busy machine.
             await group.EventuallyAsync(async () => Assert.NotNull(await host.Client.StatusAsync()));
-            var added = await left.Client.AdministerAsync(
+            var added = await survivor.Client.AdministerAsync(
                 HttpMethod.Put, $"/members/{host.Id}?address={Server(group, host).Split('@')[1]}");
             Assert.True(added.Status == 200, added.ToString());
         }
 
-        var answer = await fresh[0].Client.PutAsync("after", "all");
-        Assert.Equal(Known.Done, answer.Outcome);
-        var state = await group.ConvergedAsync(answer.Index, "", [left, .. fresh]);
+        var response = await fresh[0].Client.PutAsync("after", "all");
+        Assert.Equal(KnownOutcome.Done, response.Outcome);
+        var state = await group.ConvergedAsync(response.Index, "", [survivor, .. fresh]);
         Assert.All(written.Keys, key => Assert.Equal(key.Value, state.Keys[key.Key]));
-        await left.TerminateAsync();
-        var after = JsonDocument.Parse(Run(group, left, 0, "inspect", "--json")).RootElement;
+        await survivor.TerminateAsync();
+        var after = JsonDocument.Parse(Run(group, survivor, 0, "inspect", "--json")).RootElement;
         Assert.Equal(6, after.GetProperty("configurations").GetArrayLength());
     }
 

@@ -4,7 +4,7 @@ using Raft.Tests.Processes.Shop;
 namespace Raft.Tests.Processes;
 
 /// <summary>Tests rolling upgrades under load of an application whose record types change between releases.</summary>
-[Collection(ProcessGroup.WaitingLane)]
+[Collection(ProcessGroup.WaitingCollection)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class ReleaseTests : IDisposable
 {
@@ -24,7 +24,7 @@ public sealed class ReleaseTests : IDisposable
         {
             Id = $"n{index + 1}",
             Assembly = "Raft.Tests.dll",
-            Program = AppContext.BaseDirectory,
+            ProgramDirectory = AppContext.BaseDirectory,
             Directory = _directory[$"n{index + 1}"],
             Http = new Uri("http://127.0.0.1:1"),
             Configuration = Configuration(index + 1, address),
@@ -47,30 +47,30 @@ public sealed class ReleaseTests : IDisposable
     /// the snapshot format. Clients are upgraded before or after the servers.
     /// </summary>
     [Fact]
-    public async Task Four_releases_and_one_back_are_nothing_to_a_group_under_load()
+    public async Task Group_under_load_survives_rolling_upgrades_through_four_releases_and_a_rollback()
     {
-        await RunAsync(release: 1);
+        await DeployAsync(release: 1);
         var counted = 0L;
         await using (var first = new ShopLoad(1, Servers))
         {
             await first.ProgressAsync(FirstCommands);
-            await RunAsync(release: 2);
+            await DeployAsync(release: 2);
             await using var second = new ShopLoad(2, Servers);
             await Task.WhenAll(first.ProgressAsync(), second.ProgressAsync());
-            await RunAsync(release: 1);
+            await DeployAsync(release: 1);
             await Task.WhenAll(first.ProgressAsync(), second.ProgressAsync());
-            await RunAsync(release: 2);
-            await RunAsync(release: 3);
+            await DeployAsync(release: 2);
+            await DeployAsync(release: 3);
             await Task.WhenAll(first.ProgressAsync(), second.ProgressAsync());
-            counted += await first.EndAsync() + await second.EndAsync();
+            counted += await first.StopAsync() + await second.StopAsync();
         }
 
         await using var last = new ShopLoad(4, Servers);
         await last.CancelAsync(7);
         await last.ProgressAsync();
-        await RunAsync(release: 4);
+        await DeployAsync(release: 4);
         await last.DozensAsync();
-        counted += await last.EndAsync();
+        counted += await last.StopAsync();
 
         Assert.Equal(counted, await last.TotalAsync());
         Assert.All(_servers, static server => Assert.DoesNotContain(" at entry ", server.Output, StringComparison.Ordinal));
@@ -107,7 +107,7 @@ public sealed class ReleaseTests : IDisposable
     }
 
     /// <summary>Starts each server with the given release, restarting running servers one at a time.</summary>
-    private async Task RunAsync(int release)
+    private async Task DeployAsync(int release)
     {
         foreach (var server in _servers)
         {

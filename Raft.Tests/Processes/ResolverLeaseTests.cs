@@ -18,10 +18,10 @@ public sealed class ResolverLeaseTests(ITestOutputHelper output)
 {
     private const int Size = 5;
     private const string Lease = "app-akka-sbr";
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
     [Fact]
-    public async Task A_cluster_survives_a_crash_then_a_stop_of_the_member_that_has_the_lease_then_another_crash()
+    public async Task Cluster_survives_a_crash_a_graceful_stop_of_the_lease_holder_and_another_crash()
     {
         using var directory = new TemporaryDirectory();
         // The member with the lowest address is the cluster leader, and acquires the lease.
@@ -36,15 +36,15 @@ public sealed class ResolverLeaseTests(ITestOutputHelper output)
         try
         {
             members.ForEach(static member => member.Start());
-            await UntilAsync(members, () => members.TrueForAll(member => Counts(member, Size)));
+            await UntilAsync(members, () => members.TrueForAll(member => SeesMemberCount(member, Size)));
 
             Crash(members);
-            await UntilAsync(members, () => members.TrueForAll(member => Counts(member, Size - 1)));
+            await UntilAsync(members, () => members.TrueForAll(member => SeesMemberCount(member, Size - 1)));
             Assert.Single((await coordination.InspectAsync(Lease)).Holders);
             Assert.Equal(0, await members[0].TerminateAsync());
             members.RemoveAt(0);
             Crash(members);
-            await UntilAsync(members, () => members.TrueForAll(static member => Counts(member, Size - 3)));
+            await UntilAsync(members, () => members.TrueForAll(static member => SeesMemberCount(member, Size - 3)));
 
             Assert.All(members, static member => Assert.True(member.IsRunning));
         }
@@ -61,7 +61,7 @@ public sealed class ResolverLeaseTests(ITestOutputHelper output)
         }
     }
 
-    private static bool Counts(HostProcess member, int count) =>
+    private static bool SeesMemberCount(HostProcess member, int count) =>
         member.Output.Split('\n').LastOrDefault(static line => line.StartsWith("members", StringComparison.Ordinal))
             == $"members {count}";
 
@@ -81,12 +81,12 @@ public sealed class ResolverLeaseTests(ITestOutputHelper output)
         return builder.Build();
     }
 
-    private async Task UntilAsync(List<HostProcess> members, Func<bool> holds)
+    private async Task UntilAsync(List<HostProcess> members, Func<bool> condition)
     {
         var clock = Stopwatch.StartNew();
-        while (!holds())
+        while (!condition())
         {
-            if (clock.Elapsed > Patience || members.Exists(static member => !member.IsRunning))
+            if (clock.Elapsed > Timeout || members.Exists(static member => !member.IsRunning))
             {
                 members.ForEach(member => output.WriteLine($"{member.Id}:\n{member.Output}\n{member.Error}"));
                 Assert.Fail($"The condition was not met after {clock.Elapsed}, or a member exited");

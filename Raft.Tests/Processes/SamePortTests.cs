@@ -9,12 +9,12 @@ namespace Raft.Tests.Processes;
 [Trait("Category", ProcessGroup.Category)]
 public sealed class SamePortTests(ITestOutputHelper output)
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
 
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Of_two_that_start_at_the_same_moment_one_serves_and_the_other_says_which_port_is_taken(bool hasOwnSystem)
+    public async Task One_of_two_processes_started_on_the_same_port_serves_and_the_other_reports_the_port(bool hasOwnSystem)
     {
         using var directory = new TemporaryDirectory();
         var ports = HostGroup.FreePorts(3);
@@ -30,7 +30,7 @@ public sealed class SamePortTests(ITestOutputHelper output)
             while (!processes.Any(static process => process.HasExited)
                 || !processes.Any(static process => process.Output.Contains("writes", StringComparison.Ordinal)))
             {
-                Assert.True(clock.Elapsed < Patience, "both processes are running, or neither is");
+                Assert.True(clock.Elapsed < Timeout, "both processes are running, or neither is");
                 await Task.Delay(TimeSpan.FromMilliseconds(50));
             }
 

@@ -4,7 +4,7 @@ using Raft.Tests.Infrastructure;
 namespace Raft.Tests.Processes;
 
 /// <summary>Tests that sessions over HTTP apply each command exactly once, despite host and network failures.</summary>
-[Collection(ProcessGroup.WaitingLane)]
+[Collection(ProcessGroup.WaitingCollection)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class SessionTests(ITestOutputHelper output)
 {
@@ -19,7 +19,7 @@ public sealed class SessionTests(ITestOutputHelper output)
     private static readonly TimeSpan Duration = TimeSpan.FromSeconds(45);
 
     [RootFact]
-    public async Task Counters_add_up_to_the_acknowledged_increments_while_leaders_are_killed_and_links_cut()
+    public async Task Counters_equal_the_acknowledged_increments_despite_leader_kills_and_network_partitions()
     {
         var random = new Random(TestSeed.Value);
         using var network = new NamespaceNetwork();
@@ -47,8 +47,8 @@ public sealed class SessionTests(ITestOutputHelper output)
 
         await group.LeaderAsync();
         await load.FinishAsync();
-        group.Log($"{load.Increments} increments, {load.Copies} retries");
-        Assert.True(load.Copies > 0, "no request was retried");
+        group.Log($"{load.Increments} increments, {load.Retries} retries");
+        Assert.True(load.Retries > 0, "no request was retried");
         Assert.True(load.Increments > Clients);
         foreach (var host in group.Hosts)
         {

@@ -8,18 +8,18 @@ namespace Raft.Tests.Processes;
 /// <summary>Tests that thousands of idle or slow connections to the leader do not affect the group.</summary>
 [Collection(ProcessGroup.Name)]
 [Trait("Category", ProcessGroup.Category)]
-public sealed class SlowStrangersTests(ITestOutputHelper output)
+public sealed class SlowConnectionTests(ITestOutputHelper output)
 {
-    private const int Strangers = 10_000;
+    private const int ClientCount = 10_000;
     private const long MiB = 1024 * 1024;
 
     /// <summary>The memory limit stated in docs/threat-model.md.</summary>
     private const long MaxMemory = 768 * MiB;
 
-    private static readonly TimeSpan Siege = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan AttackDuration = TimeSpan.FromSeconds(15);
 
     [Fact]
-    public async Task Ten_thousand_slow_connections_cost_neither_an_election_nor_memory()
+    public async Task Ten_thousand_slow_connections_cause_no_election_and_use_bounded_memory()
     {
         using var group = new HostGroup(output);
         await group.StartAsync();
@@ -27,19 +27,19 @@ public sealed class SlowStrangersTests(ITestOutputHelper output)
         await load.ProgressAsync(group);
         var leader = await group.LeaderAsync();
         var term = (await leader.Client.StatusAsync())!.Term;
-        load.ForgetGaps();
-        var strangers = new List<Stranger>();
+        load.ResetGaps();
+        var clients = new List<SlowClient>();
         try
         {
-            for (var number = 0; number < Strangers; number++)
+            for (var number = 0; number < ClientCount; number++)
             {
-                strangers.Add(await Stranger.ConnectAsync(group.AddressOf(leader).Port!.Value, (Manner)(number % 4)));
+                clients.Add(await SlowClient.ConnectAsync(group.AddressOf(leader).Port!.Value, (SlowClientBehavior)(number % 4)));
             }
 
-            group.Log($"opened {Strangers} connections");
-            for (var clock = Stopwatch.StartNew(); clock.Elapsed < Siege; await Task.Delay(TimeSpan.FromSeconds(1)))
+            group.Log($"opened {ClientCount} connections");
+            for (var clock = Stopwatch.StartNew(); clock.Elapsed < AttackDuration; await Task.Delay(TimeSpan.FromSeconds(1)))
             {
-                strangers.ForEach(static stranger => stranger.Trickle());
+                clients.ForEach(static client => client.Trickle());
             }
 
             await load.ProgressAsync(group);
@@ -56,56 +56,56 @@ public sealed class SlowStrangersTests(ITestOutputHelper output)
         }
         finally
         {
-            strangers.ForEach(static stranger => stranger.Dispose());
+            clients.ForEach(static client => client.Dispose());
         }
     }
 
-    private enum Manner
+    private enum SlowClientBehavior
     {
         Silent,
         Trickles,
-        Announces,
-        AnnouncesAfterTheHandshake,
+        SendsFrameHeader,
+        SendsFrameHeaderAfterHandshake,
     }
 
-    private sealed class Stranger(Socket socket, Manner manner) : IDisposable
+    private sealed class SlowClient(Socket socket, SlowClientBehavior behavior) : IDisposable
     {
         // The header of a 128,000-byte frame, which is within the host's maximum-frame-size, and its first byte.
-        private static readonly byte[] Announcement = [.. BitConverter.GetBytes(128_000), 1];
+        private static readonly byte[] FrameStart = [.. BitConverter.GetBytes(128_000), 1];
 
-        public static async Task<Stranger> ConnectAsync(int port, Manner manner)
+        public static async Task<SlowClient> ConnectAsync(int port, SlowClientBehavior behavior)
         {
             var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { Blocking = true };
             await socket.ConnectAsync(IPAddress.Loopback, port);
-            var stranger = new Stranger(socket, manner);
-            if (manner == Manner.AnnouncesAfterTheHandshake)
+            var client = new SlowClient(socket, behavior);
+            if (behavior == SlowClientBehavior.SendsFrameHeaderAfterHandshake)
             {
-                stranger.Say(AkkaFrame.WithLength(AkkaFrame.Associate("stranger", "127.0.0.1", 1, 7)));
+                client.Send(AkkaFrame.WithLength(AkkaFrame.Associate("stranger", "127.0.0.1", 1, 7)));
             }
 
-            if (manner == Manner.Announces)
+            if (behavior == SlowClientBehavior.SendsFrameHeader)
             {
-                stranger.Say(Announcement);
+                client.Send(FrameStart);
             }
 
-            return stranger;
+            return client;
         }
 
         public void Trickle()
         {
-            if (manner == Manner.Trickles)
+            if (behavior == SlowClientBehavior.Trickles)
             {
-                Say([0]);
+                Send([0]);
             }
-            else if (manner == Manner.AnnouncesAfterTheHandshake)
+            else if (behavior == SlowClientBehavior.SendsFrameHeaderAfterHandshake)
             {
-                Say(Announcement);
+                Send(FrameStart);
             }
         }
 
         public void Dispose() => socket.Dispose();
 
-        private void Say(byte[] bytes)
+        private void Send(byte[] bytes)
         {
             try
             {

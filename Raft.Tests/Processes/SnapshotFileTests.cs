@@ -1,20 +1,20 @@
 namespace Raft.Tests.Processes;
 
 /// <summary>Tests exporting a snapshot from a running group, and importing it into another.</summary>
-[Collection(ProcessGroup.StartingLane)]
+[Collection(ProcessGroup.RestartCollection)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class SnapshotFileTests(ITestOutputHelper output)
 {
     [Fact]
     [Trait("Category", ProcessGroup.Smoke)]
-    public async Task A_group_that_is_lost_comes_back_from_its_file_through_a_follower_of_a_new_one_whose_leader_is_killed_then()
+    public async Task Snapshot_imported_through_a_follower_of_a_new_group_survives_a_leader_kill()
     {
         using var old = new HostGroup(output);
         await old.StartAsync();
         var value = new string('x', 50_000);
         for (var i = 0; i < 20; i++)
         {
-            Assert.Equal(Known.Done, (await old.Hosts[0].Client.PutAsync($"k{i:D2}", $"{i} {value}")).Outcome);
+            Assert.Equal(KnownOutcome.Done, (await old.Hosts[0].Client.PutAsync($"k{i:D2}", $"{i} {value}")).Outcome);
         }
 
         var file = Path.Combine(Path.GetTempPath(), $"raft-test-{Environment.ProcessId}.raftsnap");
@@ -30,7 +30,7 @@ public sealed class SnapshotFileTests(ITestOutputHelper output)
             using var group = new HostGroup(output);
             await group.StartAsync();
             Assert.Equal(
-                Known.Done, (await group.Hosts[0].Client.PutAsync("new", "goes with the state of the new group")).Outcome);
+                KnownOutcome.Done, (await group.Hosts[0].Client.PutAsync("new", "goes with the state of the new group")).Outcome);
             var leader = await group.LeaderAsync();
             var follower = group.Hosts.First(host => host != leader);
 
@@ -56,14 +56,14 @@ public sealed class SnapshotFileTests(ITestOutputHelper output)
         }
     }
 
-    private static async Task<HostAnswer> WriteAsync(HostGroup group)
+    private static async Task<HostResponse> WriteAsync(HostGroup group)
     {
-        HostAnswer? answer = null;
+        HostResponse? response = null;
         await group.EventuallyAsync(async () =>
         {
-            answer = await (await group.LeaderAsync()).Client.PutAsync("last", "1");
-            Assert.Equal(Known.Done, answer.Outcome);
+            response = await (await group.LeaderAsync()).Client.PutAsync("last", "1");
+            Assert.Equal(KnownOutcome.Done, response.Outcome);
         });
-        return answer!;
+        return response!;
     }
 }

@@ -12,41 +12,41 @@ public sealed class SnapshotKillTests(ITestOutputHelper output)
 {
     // The kill times, in tenths of the operation's duration. The last ones fall after its end, while the snapshot is recorded
     // in the journal and the log is compacted.
-    private static readonly int[] Moments = [1, 4, 7, 9, 10, 12];
+    private static readonly int[] KillTimes = [1, 4, 7, 9, 10, 12];
 
     private static readonly string LargeValue = new('x', 64 * 1024);
 
     [Fact]
-    public async Task Killed_while_it_takes_a_snapshot_a_server_comes_back_with_all_of_the_state()
+    public async Task Server_killed_while_taking_a_snapshot_restarts_with_its_complete_state()
     {
-        using var group = new HostGroup(output, Changed);
+        using var group = new HostGroup(output, WithManualSnapshots);
         await group.StartAsync();
         await using var load = new WriteLoad(group.Hosts);
         await FillAsync(group, load);
-        var duration = await TakeAsync(await group.LeaderAsync());
+        var duration = await TakeSnapshotAsync(await group.LeaderAsync());
         group.Log($"taking a snapshot took {duration}");
-        foreach (var moment in Moments)
+        foreach (var tenths in KillTimes)
         {
             await load.ProgressAsync(group);
             var leader = await group.LeaderAsync();
-            var victim = moment % 2 == 0 ? leader : group.Hosts.First(host => host != leader);
+            var victim = tenths % 2 == 0 ? leader : group.Hosts.First(host => host != leader);
             var taking = victim.Client.AdministerAsync(HttpMethod.Post, "/snapshots");
-            await Task.Delay(duration * moment / 10);
+            await Task.Delay(duration * tenths / 10);
             victim.Kill();
             await taking;
             victim.Start();
             await group.LeaderAsync();
-            await AllThereAsync(group, load);
-            group.Log($"killed {victim.Id} after {moment}/10; {load}");
+            await AssertNoWriteLostAsync(group, load);
+            group.Log($"killed {victim.Id} after {tenths}/10; {load}");
         }
 
-        Assert.All(await Task.WhenAll(group.Hosts.Select(TakeAsync)), static taken => Assert.True(taken > TimeSpan.Zero));
+        Assert.All(await Task.WhenAll(group.Hosts.Select(TakeSnapshotAsync)), static taken => Assert.True(taken > TimeSpan.Zero));
     }
 
     [Fact]
-    public async Task Killed_while_a_snapshot_is_installed_the_follower_and_the_leader_come_back_and_it_is_installed()
+    public async Task Snapshot_installation_completes_after_the_follower_or_leader_is_killed_during_it()
     {
-        using var group = new HostGroup(output, Changed);
+        using var group = new HostGroup(output, WithManualSnapshots);
         await group.StartAsync();
         await using var load = new WriteLoad(group.Hosts);
         await FillAsync(group, load);
@@ -54,18 +54,18 @@ public sealed class SnapshotKillTests(ITestOutputHelper output)
         var follower = group.Hosts.First(host => host != first);
         var duration = await InstallAsync(group, load, follower, static () => Task.CompletedTask);
         group.Log($"installing a snapshot and converging took {duration}");
-        foreach (var moment in Moments)
+        foreach (var tenths in KillTimes)
         {
             var leader = await group.LeaderAsync();
             follower = group.Hosts.First(host => host != leader);
-            var victim = moment % 2 == 0 ? leader : follower;
+            var victim = tenths % 2 == 0 ? leader : follower;
             await InstallAsync(group, load, follower, async () =>
             {
-                await Task.Delay(duration * moment / 10);
+                await Task.Delay(duration * tenths / 10);
                 victim.Kill();
                 victim.Start();
             });
-            group.Log($"killed {victim.Id}, the {(victim == leader ? "leader" : "follower")}, after {moment}/10; {load}");
+            group.Log($"killed {victim.Id}, the {(victim == leader ? "leader" : "follower")}, after {tenths}/10; {load}");
         }
     }
 
@@ -82,23 +82,23 @@ public sealed class SnapshotKillTests(ITestOutputHelper output)
         await load.ProgressAsync(group, 200);
         foreach (var other in others)
         {
-            await TakeAsync(other);
+            await TakeSnapshotAsync(other);
         }
 
         await load.ProgressAsync(group, 50);
-        var sent = Sent(group);
+        var sent = CountSnapshotLogLines(group);
         var clock = Stopwatch.StartNew();
         follower.Start();
         await meanwhile();
-        await AllThereAsync(group, load);
-        Assert.True(Sent(group) > sent, "no snapshot was sent");
+        await AssertNoWriteLostAsync(group, load);
+        Assert.True(CountSnapshotLogLines(group) > sent, "no snapshot was sent");
         return clock.Elapsed;
     }
 
-    private static int Sent(HostGroup group) =>
+    private static int CountSnapshotLogLines(HostGroup group) =>
         group.Hosts.Sum(static host => host.Output.Split("the snapshot at index").Length - 1);
 
-    private static HostOptions Changed(HostOptions options) => options with
+    private static HostOptions WithManualSnapshots(HostOptions options) => options with
     {
         Configuration = options.Configuration
             + "raft.snapshots { interval = 1h, threshold-entries = 1000000, threshold-bytes = 10GiB, trailing-entries = 10, "
@@ -111,23 +111,23 @@ public sealed class SnapshotKillTests(ITestOutputHelper output)
         var leader = await group.LeaderAsync();
         await Parallel.ForAsync(0, 300, new ParallelOptions { MaxDegreeOfParallelism = 8 }, async (number, _) =>
         {
-            var answer = await leader.Client.PutAsync($"x{number:D4}", LargeValue);
-            Assert.Equal(Known.Done, answer.Outcome);
+            var response = await leader.Client.PutAsync($"x{number:D4}", LargeValue);
+            Assert.Equal(KnownOutcome.Done, response.Outcome);
         });
     }
 
-    private static async Task<TimeSpan> TakeAsync(HostProcess host)
+    private static async Task<TimeSpan> TakeSnapshotAsync(HostProcess host)
     {
         var clock = Stopwatch.StartNew();
-        var answer = await host.Client.AdministerAsync(HttpMethod.Post, "/snapshots");
-        Assert.True(answer.Status == 200, $"{host.Id}: {answer}");
+        var response = await host.Client.AdministerAsync(HttpMethod.Post, "/snapshots");
+        Assert.True(response.Status == 200, $"{host.Id}: {response}");
         return clock.Elapsed;
     }
 
-    private static async Task AllThereAsync(HostGroup group, WriteLoad load)
+    private static async Task AssertNoWriteLostAsync(HostGroup group, WriteLoad load)
     {
         await load.ProgressAsync(group);
-        await load.HoldAsync();
+        await load.PauseAsync();
         load.Check(await group.ConvergedAsync(load.LastIndex, prefix: "w"));
         Assert.Equal(300, (await group.ConvergedAsync(load.LastIndex, prefix: "x")).Keys.Count);
         load.Resume();

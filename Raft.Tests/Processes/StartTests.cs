@@ -6,7 +6,7 @@ using Raft.Tests.Infrastructure;
 namespace Raft.Tests.Processes;
 
 /// <summary>Tests that a host that cannot start reports the reason in one line, and exits.</summary>
-[Collection(ProcessGroup.StartingLane)]
+[Collection(ProcessGroup.RestartCollection)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class StartTests(ITestOutputHelper output)
 {
@@ -32,11 +32,11 @@ public sealed class StartTests(ITestOutputHelper output)
 
     [Theory]
     [MemberData(nameof(Mistakes))]
-    public async Task A_mistake_in_the_configuration_is_one_line(string mistake, string named)
+    public async Task Invalid_configuration_is_reported_in_one_line(string mistake, string expected)
     {
         using var group = new HostGroup(
             output, options => options with { Configuration = options.Configuration + mistake }, size: 1);
-        await AssertRefusesAsync(group.Hosts[0], named);
+        await AssertRefusesAsync(group.Hosts[0], expected);
         Assert.DoesNotContain("secret", group.Hosts[0].Error, StringComparison.Ordinal);
     }
 
@@ -51,7 +51,7 @@ public sealed class StartTests(ITestOutputHelper output)
         "n1.pfx",
         "another",
         ".pfx file (PKCS #12) within .NET's limits, and akka.remote.dot-netty.tcp.ssl.certificate.password must be its password")]
-    public async Task A_certificate_that_cannot_be_used_is_one_line(string path, string password, string named)
+    public async Task Unusable_certificate_is_reported_in_one_line(string path, string password, string expected)
     {
         using var authority = new Certificates("the group's authority");
         using var group = new HostGroup(
@@ -66,7 +66,7 @@ public sealed class StartTests(ITestOutputHelper output)
             scheme: "akka.ssl.tcp");
         Directory.CreateDirectory(group.Hosts[0].Options.Directory);
         authority.WriteServer(Path.Combine(group.Hosts[0].Options.Directory, "n1.pfx"));
-        await AssertRefusesAsync(group.Hosts[0], named);
+        await AssertRefusesAsync(group.Hosts[0], expected);
     }
 
     [Theory]
@@ -81,34 +81,34 @@ public sealed class StartTests(ITestOutputHelper output)
         "http",
         "Akka.Remote listens on 0.0.0.0",
         "host.insecure = on")]
-    public async Task A_host_that_would_listen_beyond_its_machine_without_protection_does_not_start_unless_that_is_said(
-        string setting, string word, string place, string wanted)
+    public async Task Host_exposed_to_the_network_without_TLS_starts_only_if_insecure_is_set(
+        string setting, string insecureMode, string listenerText, string remedy)
     {
         using var group = new HostGroup(
             output,
             options => options with
             {
                 Configuration = options.Configuration + string.Format(CultureInfo.InvariantCulture, setting, options.Http.Port),
-                Environment = options.Environment.Add("RAFT_INSECURE", word),
+                Environment = options.Environment.Add("RAFT_INSECURE", insecureMode),
             },
             size: 1);
         var host = group.Hosts[0];
-        await AssertRefusesAsync(host, place);
-        Assert.Contains(wanted, host.Error, StringComparison.Ordinal);
+        await AssertRefusesAsync(host, listenerText);
+        Assert.Contains(remedy, host.Error, StringComparison.Ordinal);
         Assert.Contains("anyone who can reach it can read and change all data", host.Error, StringComparison.Ordinal);
 
-        host.Reconfigure(host.Options.Configuration + "\n" + wanted);
-        host.Configure(host.Options.Environment.Remove("RAFT_INSECURE"));
+        host.Reconfigure(host.Options.Configuration + "\n" + remedy);
+        host.SetEnvironment(host.Options.Environment.Remove("RAFT_INSECURE"));
         host.Start();
         await group.LeaderAsync();
-        var told = (host.Error + host.Output).Split('\n').Where(
+        var warnings = (host.Error + host.Output).Split('\n').Where(
             static line => line.Contains("INSECURE", StringComparison.Ordinal) && !line.Contains(
                 "RAFT_INSECURE=", StringComparison.Ordinal));
-        Assert.Contains(place, Assert.Single(told), StringComparison.Ordinal);
+        Assert.Contains(listenerText, Assert.Single(warnings), StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task A_port_in_use_is_one_line()
+    public async Task Port_in_use_is_reported_in_one_line()
     {
         using var group = new HostGroup(output, size: 1);
         using var listener = new TcpListener(IPAddress.Loopback, group.Hosts[0].Options.Http.Port);
@@ -117,7 +117,7 @@ public sealed class StartTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public async Task A_second_process_on_the_same_directory_is_refused_and_the_first_goes_on()
+    public async Task Second_process_on_the_same_directory_fails_to_start_and_the_first_keeps_serving()
     {
         using var first = new HostGroup(output, size: 1);
         await first.StartAsync();
@@ -129,11 +129,11 @@ public sealed class StartTests(ITestOutputHelper output)
             },
             size: 1);
         await AssertRefusesAsync(second.Hosts[0], $"pid {first.Hosts[0].ProcessId}");
-        Assert.Equal(Known.Done, (await first.Hosts[0].Client.PutAsync("a", "b")).Outcome);
+        Assert.Equal(KnownOutcome.Done, (await first.Hosts[0].Client.PutAsync("a", "b")).Outcome);
     }
 
     [Fact]
-    public async Task Data_that_another_process_holds_is_free_again_when_that_one_is_killed()
+    public async Task Data_directory_lock_is_released_when_its_process_is_killed()
     {
         using var directory = new TemporaryDirectory();
         HostOptions Shared(HostOptions options) => options with
@@ -143,7 +143,7 @@ public sealed class StartTests(ITestOutputHelper output)
         using (var first = new HostGroup(output, Shared, size: 1))
         {
             await first.StartAsync();
-            Assert.Equal(Known.Done, (await first.Hosts[0].Client.PutAsync("a", "b")).Outcome);
+            Assert.Equal(KnownOutcome.Done, (await first.Hosts[0].Client.PutAsync("a", "b")).Outcome);
             first.Hosts[0].Kill();
             first.Hosts[0].Start();
             await first.LeaderAsync();
@@ -153,7 +153,7 @@ public sealed class StartTests(ITestOutputHelper output)
 
     /// <summary>Electing a leader takes a few seconds, and a console without output looks hung.</summary>
     [Fact]
-    public async Task The_development_cluster_says_what_it_does_before_it_can_be_used_and_then_what_to_try()
+    public async Task Development_cluster_prints_a_startup_notice_and_then_its_URLs()
     {
         var ports = HostGroup.FreePorts(6);
         using var group = new HostGroup(
@@ -178,16 +178,16 @@ public sealed class StartTests(ITestOutputHelper output)
             .Where(static line => !line.StartsWith("-- pid", StringComparison.Ordinal)).ToArray();
         Assert.StartsWith("Starting n1, n2, n3 of group kv in this process, with data in ", lines[0], StringComparison.Ordinal);
         Assert.Contains(lines, line => line.StartsWith($"n1: http://127.0.0.1:{ports[3]}", StringComparison.Ordinal));
-        Assert.Equal(Known.Done, (await host.Client.PutAsync("a", "b")).Outcome);
+        Assert.Equal(KnownOutcome.Done, (await host.Client.PutAsync("a", "b")).Outcome);
         Assert.Equal(0, await host.TerminateAsync());
     }
 
-    private static async Task AssertRefusesAsync(HostProcess host, string named)
+    private static async Task AssertRefusesAsync(HostProcess host, string expected)
     {
         host.Start();
         Assert.NotEqual(0, await host.ExitAsync());
         var line = Assert.Single(host.Error.Split('\n', StringSplitOptions.RemoveEmptyEntries));
-        Assert.Contains(named, line, StringComparison.Ordinal);
+        Assert.Contains(expected, line, StringComparison.Ordinal);
         Assert.DoesNotContain("   at ", host.Error + host.Output, StringComparison.Ordinal);
     }
 }

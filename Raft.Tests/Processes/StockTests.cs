@@ -13,24 +13,24 @@ namespace Raft.Tests.Processes;
 /// <summary>
 /// Runs <c>raftctl</c> and a browser against three processes of samples/stock, as a read-only clerk and as an operator.
 /// </summary>
-[Collection(ProcessGroup.OperatingLane)]
+[Collection(ProcessGroup.OperationsCollection)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class StockTests(ITestOutputHelper output) : IDisposable
 {
     private const string Clerk = "clerk";
     private const string Operator = "operator";
 
-    private static readonly WaitForFunctionOptions Patience = new() { Timeout = 120_000, PollingInterval = 100 };
+    private static readonly WaitForFunctionOptions WaitOptions = new() { Timeout = 120_000, PollingInterval = 100 };
 
     private readonly byte[] _key = SHA256.HashData("the key of this test"u8);
     private readonly HttpClient _http = new();
     private readonly HostGroup _group = new(output, static options =>
-        options with { Program = RepositoryFiles.OutputOf("Raft.Tests.Stock"), Assembly = "Raft.Tests.Stock.dll" });
+        options with { ProgramDirectory = RepositoryFiles.OutputOf("Raft.Tests.Stock"), Assembly = "Raft.Tests.Stock.dll" });
 
     [BrowserFact]
-    public async Task One_user_reads_and_another_operates()
+    public async Task Clerk_can_only_read_and_operator_can_administer_through_raftctl_and_the_dashboard()
     {
-        await using var collector = await Collector.StartAsync();
+        await using var collector = await OtlpCollector.StartAsync();
         await StartAsync(collector);
         await _group.EventuallyAsync(() =>
         {
@@ -57,12 +57,12 @@ public sealed class StockTests(ITestOutputHelper output) : IDisposable
         _group.Dispose();
     }
 
-    private async Task StartAsync(Collector collector)
+    private async Task StartAsync(OtlpCollector collector)
     {
         const string Bearer = "Authentication__Schemes__Bearer__";
         foreach (var host in _group.Hosts)
         {
-            host.Configure(collector.Watch(host.Options).Environment.SetItems(new Dictionary<string, string>
+            host.SetEnvironment(collector.ConfigureExport(host.Options).Environment.SetItems(new Dictionary<string, string>
             {
                 ["ASPNETCORE_CONTENTROOT"] = Path.Combine(RepositoryFiles.Root, "samples", "stock", "service"),
                 ["ASPNETCORE_URLS"] = host.Options.Http.ToString(),
@@ -106,12 +106,12 @@ public sealed class StockTests(ITestOutputHelper output) : IDisposable
         {
             ExecutablePath = BrowserFactAttribute.Browser,
             Args = ["--no-sandbox", "--disable-gpu"],
-            Timeout = Patience.Timeout!.Value,
+            Timeout = WaitOptions.Timeout!.Value,
         });
         await using var page = await browser.NewPageAsync();
-        page.DefaultTimeout = Patience.Timeout.Value;
-        var (root, asked) = ($"{_group["n1"].Options.Http}raft", new ConcurrentQueue<string>());
-        page.Request += (_, sent) => asked.Enqueue(sent.Request.Url);
+        page.DefaultTimeout = WaitOptions.Timeout.Value;
+        var (root, requestedUrls) = ($"{_group["n1"].Options.Http}raft", new ConcurrentQueue<string>());
+        page.Request += (_, sent) => requestedUrls.Enqueue(sent.Request.Url);
 
         await LogInAsync(root, Clerk, "stock");
         Assert.False(await ShowsButtonsAsync());
@@ -130,9 +130,9 @@ public sealed class StockTests(ITestOutputHelper output) : IDisposable
               return row.textContent.includes('has no vote');
             }
             """,
-            new WaitForFunctionOptions { Timeout = Patience.Timeout, PollingInterval = 1000 });
+            new WaitForFunctionOptions { Timeout = WaitOptions.Timeout, PollingInterval = 1000 });
         await RunAsync(Clerk, "raft/groups/locks", 0, "nonvoter", "member", "list");
-        Assert.All(asked.Except(["data:,"]), url => Assert.StartsWith(root, url, StringComparison.Ordinal));
+        Assert.All(requestedUrls.Except(["data:,"]), url => Assert.StartsWith(root, url, StringComparison.Ordinal));
 
         Task<bool> ShowsButtonsAsync() =>
             page.EvaluateExpressionAsync<bool>("document.querySelector('#members button').checkVisibility()");
@@ -140,13 +140,13 @@ public sealed class StockTests(ITestOutputHelper output) : IDisposable
         async Task LogInAsync(string url, string role, string group)
         {
             await page.GoToAsync(url);
-            await page.WaitForFunctionAsync("() => document.querySelector('#login').checkVisibility()", Patience);
+            await page.WaitForFunctionAsync("() => document.querySelector('#login').checkVisibility()", WaitOptions);
             await page.EvaluateFunctionAsync(
                 "token => { document.querySelector('#token').value = token; document.querySelector('#login button').click(); }",
                 TokenOf(role));
             await page.WaitForFunctionAsync(
                 "group => document.title.startsWith(group) && document.querySelectorAll('#members tr').length == 3",
-                Patience, group);
+                WaitOptions, group);
         }
     }
 
@@ -170,12 +170,12 @@ public sealed class StockTests(ITestOutputHelper output) : IDisposable
                         ["RAFT_HTTP_TOKEN"] = role is null ? string.Empty : TokenOf(role),
                     },
                 });
-                var said = string.Concat(
+                var printed = string.Concat(
                     await Task.WhenAll(process.StandardOutput.ReadToEndAsync(), process.StandardError.ReadToEndAsync()));
                 await process.WaitForExitAsync();
                 Assert.True(
-                    process.ExitCode == exitCode && said.Contains(text, StringComparison.Ordinal),
-                    $"raftctl {string.Join(' ', arguments)}: {process.ExitCode}\n{said}");
+                    process.ExitCode == exitCode && printed.Contains(text, StringComparison.Ordinal),
+                    $"raftctl {string.Join(' ', arguments)}: {process.ExitCode}\n{printed}");
             },
             TimeSpan.FromMinutes(2));
 

@@ -3,12 +3,12 @@ using System.Diagnostics;
 namespace Raft.Tests.Processes;
 
 /// <summary>Tests paused processes and graceful shutdown.</summary>
-[Collection(ProcessGroup.WaitingLane)]
+[Collection(ProcessGroup.WaitingCollection)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class StopTests(ITestOutputHelper output)
 {
     [Fact]
-    public async Task A_leader_that_stands_still_for_five_seconds_makes_way_and_contradicts_nobody()
+    public async Task Leader_paused_for_five_seconds_is_replaced_without_violating_consistency()
     {
         using var group = new HostGroup(output);
         await group.StartAsync();
@@ -25,8 +25,8 @@ public sealed class StopTests(ITestOutputHelper output)
             var successor = await group.LeaderAsync(others);
             group.Log($"{successor.Id} became leader {clock.Elapsed} after {paused.Id} was paused");
             await load.ProgressAsync(group);
-            var rest = TimeSpan.FromSeconds(5) - clock.Elapsed;
-            await Task.Delay(rest > TimeSpan.Zero ? rest : TimeSpan.Zero);
+            var remaining = TimeSpan.FromSeconds(5) - clock.Elapsed;
+            await Task.Delay(remaining > TimeSpan.Zero ? remaining : TimeSpan.Zero);
         }
         finally
         {
@@ -36,7 +36,7 @@ public sealed class StopTests(ITestOutputHelper output)
         var leader = await group.LeaderAsync();
         Assert.True((await leader.Client.StatusAsync())!.Term > term);
         await load.ProgressAsync(group);
-        await load.HoldAsync();
+        await load.PauseAsync();
         load.Check(await group.ConvergedAsync(load.LastIndex));
         await load.CheckListsAsync(group);
         group.Log(load.ToString());
@@ -45,7 +45,7 @@ public sealed class StopTests(ITestOutputHelper output)
 
     [Fact]
     [Trait("Category", ProcessGroup.Smoke)]
-    public async Task A_host_stops_cleanly_on_SIGTERM_and_has_its_data_when_it_starts_again()
+    public async Task Host_shuts_down_gracefully_on_SIGTERM_and_restarts_with_its_data()
     {
         using var group = new HostGroup(output);
         await group.StartAsync();
@@ -58,7 +58,7 @@ public sealed class StopTests(ITestOutputHelper output)
         await load.ProgressAsync(group);
         leader.Start();
         await group.LeaderAsync();
-        await load.HoldAsync();
+        await load.PauseAsync();
         load.Check(await group.ConvergedAsync(load.LastIndex));
 
         var exits = await Task.WhenAll(group.Hosts.Select(static host => host.TerminateAsync()));

@@ -13,24 +13,24 @@ public sealed class StoppingApplicationTests(ITestOutputHelper output)
 {
     private const int Size = 3;
     private const int Customers = 16;
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
     // Below the 15 s for which a dead process keeps its lock, and after which a request times out. It leaves room for the
     // other processes' clients, which may mistake the stopped server for a slow one and wait two seconds each time they
     // contact it.
-    private static readonly TimeSpan InTime = TimeSpan.FromSeconds(9);
+    private static readonly TimeSpan MaxDelay = TimeSpan.FromSeconds(9);
 
     /// <summary>Of three processes, the one that holds the lock is stopped while it is serving payments.</summary>
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Its_lock_is_given_back_and_what_it_took_is_answered(bool hasOwnSystem)
+    public async Task Application_releases_its_lock_and_completes_accepted_requests_on_SIGTERM(bool hasOwnSystem)
     {
         using var directory = new TemporaryDirectory();
         var processes = Start(directory, hasOwnSystem);
         try
         {
-            var writer = await UntilOneWritesAsync(processes);
+            var writer = await WaitForLockHolderAsync(processes);
             using var end = new CancellationTokenSource();
             var customers = Enumerable.Range(0, Customers).Select(_ => PayAsync(writer, end.Token)).ToArray();
             await Task.Delay(TimeSpan.FromMilliseconds(500));
@@ -38,21 +38,21 @@ public sealed class StoppingApplicationTests(ITestOutputHelper output)
             var clock = Stopwatch.StartNew();
             Assert.Equal(0, await writer.TerminateAsync());
             output.WriteLine($"{writer.Id} exited after {clock.Elapsed}");
-            var next = await UntilOneWritesAsync(processes.Remove(writer));
+            var next = await WaitForLockHolderAsync(processes.Remove(writer));
             output.WriteLine($"{next.Id} acquired the lock after {clock.Elapsed}");
-            Assert.True(clock.Elapsed < InTime, $"the lock was free after {clock.Elapsed}");
+            Assert.True(clock.Elapsed < MaxDelay, $"the lock was free after {clock.Elapsed}");
 
             await end.CancelAsync();
             var payments = await Task.WhenAll(customers);
             output.WriteLine($"{payments.Sum(static paid => paid.Count)} payments, the longest took "
                 + $"{payments.Max(static paid => paid.Longest)}");
-            Assert.All(payments, static paid => Assert.True(paid.Longest < InTime, $"a payment took {paid.Longest}"));
+            Assert.All(payments, static paid => Assert.True(paid.Longest < MaxDelay, $"a payment took {paid.Longest}"));
             Assert.Contains("last words 1, held True", writer.Output, StringComparison.Ordinal);
             Assert.Equal(string.Empty, writer.Error);
         }
         finally
         {
-            End(processes);
+            DisposeAll(processes);
         }
     }
 
@@ -62,16 +62,16 @@ public sealed class StoppingApplicationTests(ITestOutputHelper output)
     [Theory]
     [InlineData(Signal.Kill)]
     [InlineData(Signal.Stop)]
-    internal async Task Another_one_gets_its_lock_when_its_time_is_over(Signal signal)
+    internal async Task Lock_of_a_killed_or_paused_process_is_acquired_by_another_after_its_TTL(Signal signal)
     {
         using var directory = new TemporaryDirectory();
         var processes = Start(directory, hasOwnSystem: false);
         try
         {
-            var writer = await UntilOneWritesAsync(processes);
+            var writer = await WaitForLockHolderAsync(processes);
             var clock = Stopwatch.StartNew();
             writer.Send(signal);
-            var next = await UntilOneWritesAsync(processes.Remove(writer));
+            var next = await WaitForLockHolderAsync(processes.Remove(writer));
             output.WriteLine($"{next.Id} acquired the lock {clock.Elapsed} after {signal} was sent to {writer.Id}");
 
             if (signal == Signal.Stop)
@@ -83,7 +83,7 @@ public sealed class StoppingApplicationTests(ITestOutputHelper output)
         }
         finally
         {
-            End(processes);
+            DisposeAll(processes);
         }
     }
 
@@ -92,20 +92,20 @@ public sealed class StoppingApplicationTests(ITestOutputHelper output)
     /// after that.
     /// </summary>
     [Fact]
-    public async Task A_process_without_a_host_ends_when_its_Main_waits_for_the_actor_system()
+    public async Task Process_without_a_generic_host_exits_on_SIGTERM_when_Main_awaits_the_actor_system()
     {
         using var directory = new TemporaryDirectory();
         var port = HostGroup.FreePorts(1)[0];
-        var runs = new TaskCompletionSource();
+        var started = new TaskCompletionSource();
         using var process = new HostProcess(new HostOptions
         {
             Id = "n1",
             Assembly = "Raft.Tests.dll",
-            Program = AppContext.BaseDirectory,
+            ProgramDirectory = AppContext.BaseDirectory,
             Command = "plain-application",
             Directory = directory.Path,
             Http = new Uri("http://127.0.0.1:1"),
-            OnLine = line => _ = line == "runs" && runs.TrySetResult(),
+            OnLine = line => _ = line == "runs" && started.TrySetResult(),
             Configuration = $$"""
                 raft {
                   group = counter
@@ -118,7 +118,7 @@ public sealed class StoppingApplicationTests(ITestOutputHelper output)
                 """,
         });
         process.Start();
-        await runs.Task.WaitAsync(Patience);
+        await started.Task.WaitAsync(Timeout);
 
         Assert.Equal(0, await process.TerminateAsync());
 
@@ -142,13 +142,13 @@ public sealed class StoppingApplicationTests(ITestOutputHelper output)
         return processes;
     }
 
-    private void End(ImmutableArray<HostProcess> processes) => Array.ForEach([.. processes], process =>
+    private void DisposeAll(ImmutableArray<HostProcess> processes) => Array.ForEach([.. processes], process =>
     {
         output.WriteLine($"{process.Id}:\n{process.Output}\n{process.Error}");
         process.Dispose();
     });
 
-    private static async Task<HostProcess> UntilOneWritesAsync(ImmutableArray<HostProcess> processes)
+    private static async Task<HostProcess> WaitForLockHolderAsync(ImmutableArray<HostProcess> processes)
     {
         var clock = Stopwatch.StartNew();
         while (true)
@@ -159,7 +159,7 @@ public sealed class StoppingApplicationTests(ITestOutputHelper output)
                 return one;
             }
 
-            Assert.True(clock.Elapsed < Patience, $"no process acquired the lock within {Patience}");
+            Assert.True(clock.Elapsed < Timeout, $"no process acquired the lock within {Timeout}");
             await Task.Delay(TimeSpan.FromMilliseconds(20));
         }
     }
@@ -167,14 +167,14 @@ public sealed class StoppingApplicationTests(ITestOutputHelper output)
     /// <summary>Pays invoices one at a time, until the process stops listening or the token is canceled.</summary>
     private static async Task<(int Count, TimeSpan Longest)> PayAsync(HostProcess process, CancellationToken end)
     {
-        using var client = new HttpClient { BaseAddress = process.Options.Http, Timeout = Patience };
+        using var client = new HttpClient { BaseAddress = process.Options.Http, Timeout = Timeout };
         var (count, longest) = (0, TimeSpan.Zero);
         while (!end.IsCancellationRequested)
         {
             var clock = Stopwatch.StartNew();
             try
             {
-                using var answer = await client.PostAsync("/invoices", content: null, CancellationToken.None);
+                using var response = await client.PostAsync("/invoices", content: null, CancellationToken.None);
                 count++;
             }
             catch (HttpRequestException)

@@ -12,7 +12,7 @@ namespace Raft.Tests.Processes;
 /// </summary>
 [Collection(ProcessGroup.Name)]
 [Trait("Category", ProcessGroup.Category)]
-public sealed class StrangerAtThePortTests(ITestOutputHelper output)
+public sealed class RemotePortAttackTests(ITestOutputHelper output)
 {
     private const int MiB = 1024 * 1024;
 
@@ -24,7 +24,7 @@ public sealed class StrangerAtThePortTests(ITestOutputHelper output)
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Hosts_of_a_healthy_group_have_nothing_to_warn_of(bool tls)
+    public async Task Healthy_group_logs_no_warnings_or_errors(bool tls)
     {
         using var directory = new TemporaryDirectory();
         using var authority = new Certificates("the group's authority");
@@ -33,7 +33,7 @@ public sealed class StrangerAtThePortTests(ITestOutputHelper output)
         var leader = await group.LeaderAsync();
         for (var watch = Stopwatch.StartNew(); watch.Elapsed < TimeSpan.FromSeconds(4);)
         {
-            Assert.Equal(Known.Done, (await leader.Client.PutAsync("key", "value")).Outcome);
+            Assert.Equal(KnownOutcome.Done, (await leader.Client.PutAsync("key", "value")).Outcome);
         }
 
         // Hosts start at different times, so their first connection attempts may fail.
@@ -50,7 +50,7 @@ public sealed class StrangerAtThePortTests(ITestOutputHelper output)
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Terms_that_no_election_reaches_end_no_group(bool tls)
+    public async Task Messages_with_impossibly_high_terms_do_not_disable_the_group(bool tls)
     {
         using var directory = new TemporaryDirectory();
         using var authority = new Certificates("the group's authority");
@@ -79,7 +79,7 @@ public sealed class StrangerAtThePortTests(ITestOutputHelper output)
         await group.LeaderAsync([.. group.Hosts.Where(host => host != leader)]);
         leader.Start();
         await group.EventuallyAsync(
-            async () => Assert.Equal(Known.Done, (await leader.Client.PutAsync("after", "it")).Outcome));
+            async () => Assert.Equal(KnownOutcome.Done, (await leader.Client.PutAsync("after", "it")).Outcome));
         foreach (var host in group.Hosts)
         {
             Assert.InRange((await host.Client.StatusAsync())!.Term, 1, 1000);
@@ -89,7 +89,7 @@ public sealed class StrangerAtThePortTests(ITestOutputHelper output)
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Numbers_and_sizes_and_floods_fill_neither_memory_nor_log(bool tls)
+    public async Task Huge_sequence_numbers_large_frames_and_floods_fill_neither_memory_nor_the_log(bool tls)
     {
         using var directory = new TemporaryDirectory();
         using var authority = new Certificates("the group's authority");
@@ -122,7 +122,7 @@ public sealed class StrangerAtThePortTests(ITestOutputHelper output)
             }
         }
 
-        await group.EventuallyAsync(async () => Assert.Equal(Known.Done, (await host.Client.PutAsync("after", "it")).Outcome));
+        await group.EventuallyAsync(async () => Assert.Equal(KnownOutcome.Done, (await host.Client.PutAsync("after", "it")).Outcome));
         using var process = Process.GetProcessById(host.ProcessId);
         output.WriteLine($"peak memory {process.PeakWorkingSet64 / MiB} MiB, {host.Output.Length} characters of log");
         Assert.InRange(process.PeakWorkingSet64, MiB, 768L * MiB);

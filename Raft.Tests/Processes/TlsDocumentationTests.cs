@@ -5,13 +5,13 @@ using Raft.Tests.Infrastructure;
 namespace Raft.Tests.Processes;
 
 /// <summary>Tests that certificates created with the commands in docs/protect.md work.</summary>
-[Collection(ProcessGroup.OperatingLane)]
+[Collection(ProcessGroup.OperationsCollection)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class TlsDocumentationTests(ITestOutputHelper output)
 {
     [Fact]
     [Trait("Category", ProcessGroup.Smoke)]
-    public async Task Certificates_made_by_one_command_carry_a_group_and_are_renewed_while_it_runs()
+    public async Task Certificates_from_the_documented_command_secure_a_group_and_are_renewed_while_it_runs()
     {
         using var directory = new TemporaryDirectory();
         await RunAsync(directory.Path, (await BlocksAsync())[0]);
@@ -26,7 +26,7 @@ public sealed class TlsDocumentationTests(ITestOutputHelper output)
             },
             scheme: "akka.ssl.tcp");
         await group.StartAsync();
-        Assert.Equal(Known.Done, (await group.Hosts[0].Client.PutAsync("a", "b")).Outcome);
+        Assert.Equal(KnownOutcome.Done, (await group.Hosts[0].Client.PutAsync("a", "b")).Outcome);
         await group.ConvergedAsync();
 
         await RunAsync(directory.Path, (await BlocksAsync())[1]);
@@ -40,12 +40,12 @@ public sealed class TlsDocumentationTests(ITestOutputHelper output)
         group.Hosts[2].Kill();
         group.Hosts[2].Start();
         await group.LeaderAsync();
-        Assert.Equal(Known.Done, (await group.Hosts[0].Client.PutAsync("a", "c")).Outcome);
+        Assert.Equal(KnownOutcome.Done, (await group.Hosts[0].Client.PutAsync("a", "c")).Outcome);
         await group.ConvergedAsync();
     }
 
     [Fact]
-    public async Task Certificates_made_by_openssl_as_the_documents_say_carry_a_group()
+    public async Task Certificates_from_the_documented_openssl_commands_secure_a_group()
     {
         using var directory = new TemporaryDirectory();
         var commands = (await BlocksAsync())
@@ -73,7 +73,7 @@ public sealed class TlsDocumentationTests(ITestOutputHelper output)
             },
             scheme: "akka.ssl.tcp");
         await group.StartAsync();
-        Assert.Equal(Known.Done, (await group.Hosts[0].Client.PutAsync("a", "b")).Outcome);
+        Assert.Equal(KnownOutcome.Done, (await group.Hosts[0].Client.PutAsync("a", "b")).Outcome);
         await group.ConvergedAsync();
     }
 
@@ -89,7 +89,7 @@ public sealed class TlsDocumentationTests(ITestOutputHelper output)
     private static async Task RunAsync(string directory, string commands)
     {
         var script = commands
-            .Replace("Raft.Host ", $"dotnet {Path.Combine(HostOptions.Today, "Raft.Host.dll")} ", StringComparison.Ordinal)
+            .Replace("Raft.Host ", $"dotnet {Path.Combine(HostOptions.CurrentBuild, "Raft.Host.dll")} ", StringComparison.Ordinal)
             .Replace("n1.example+10.0.0.1", "127.0.0.1", StringComparison.Ordinal)
             .Replace("n2.example", "127.0.0.1", StringComparison.Ordinal)
             .Replace("n3.example", "127.0.0.1", StringComparison.Ordinal);

@@ -10,7 +10,7 @@ namespace Raft.Tests.Processes;
 /// Tests that a bad certificate, or another program on a server's port, affects only that server. The others keep working,
 /// log why they cannot connect to it, and reconnect once it is fixed.
 /// </summary>
-[Collection(ProcessGroup.OperatingLane)]
+[Collection(ProcessGroup.OperationsCollection)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class TlsFaultTests(ITestOutputHelper output)
 {
@@ -18,7 +18,7 @@ public sealed class TlsFaultTests(ITestOutputHelper output)
     [InlineData(CertificateFault.Expired, "expired at")]
     [InlineData(CertificateFault.SelfSigned, "is self-signed")]
     [InlineData(CertificateFault.WrongName, "has the wrong host name: it is valid for 'elsewhere.example'")]
-    public async Task A_follower_with_a_bad_certificate_is_kept_out_and_taken_back_when_its_file_is_mended(
+    public async Task Follower_with_a_bad_certificate_is_rejected_and_rejoins_when_its_file_is_replaced(
         CertificateFault fault, string reason)
     {
         using var directory = new TemporaryDirectory();
@@ -32,12 +32,12 @@ public sealed class TlsFaultTests(ITestOutputHelper output)
         follower.Kill();
         authority.WriteServer(directory[follower.Id + ".pfx"], fault, NameOf(follower.Id));
         follower.Start();
-        await SaidByAsync(group, leader, reason);
+        await WaitForLogAsync(group, leader, reason);
         if (fault != CertificateFault.WrongName)
         {
             // The follower also opens connections once it stops receiving heartbeats, and its log points to the peer's log.
             // (The accepting side does not check the host name.)
-            await SaidByAsync(group, follower, "it may have rejected this server's certificate; see its log for the reason");
+            await WaitForLogAsync(group, follower, "it may have rejected this server's certificate; see its log for the reason");
             await group.EventuallyAsync(() =>
             {
                 Assert.Matches(
@@ -47,20 +47,20 @@ public sealed class TlsFaultTests(ITestOutputHelper output)
             });
         }
 
-        await GoesOnAsync(group, others);
+        await AssertAcceptsWritesAsync(group, others);
         Assert.False(follower.HasExited);
-        HostProcess? caller = null;
+        HostProcess? connector = null;
         await group.EventuallyAsync(() =>
         {
-            caller = others.FirstOrDefault(static host => host.Output.Contains("failed to establish TLS with", StringComparison.Ordinal));
-            Assert.NotNull(caller);
+            connector = others.FirstOrDefault(static host => host.Output.Contains("failed to establish TLS with", StringComparison.Ordinal));
+            Assert.NotNull(connector);
             return Task.CompletedTask;
         });
 
         // Fix the certificate without restarting any process.
         authority.WriteServer(directory[follower.Id + ".pfx"], CertificateFault.None, NameOf(follower.Id));
         await group.LeaderAsync();
-        Assert.Equal(Known.Done, (await leader.Client.PutAsync("after", "mending")).Outcome);
+        Assert.Equal(KnownOutcome.Done, (await leader.Client.PutAsync("after", "mending")).Outcome);
         await group.ConvergedAsync();
         Assert.Contains("reloaded the certificate", follower.Output, StringComparison.Ordinal);
 
@@ -68,12 +68,12 @@ public sealed class TlsFaultTests(ITestOutputHelper output)
         // the leader.
         await group.EventuallyAsync(async () =>
         {
-            if (await group.LeaderAsync() != caller)
+            if (await group.LeaderAsync() != connector)
             {
-                await caller!.Client.AdministerAsync(HttpMethod.Post, $"/leader?to={caller!.Id}");
+                await connector!.Client.AdministerAsync(HttpMethod.Post, $"/leader?to={connector!.Id}");
             }
 
-            Assert.Contains("was restored", caller!.Output, StringComparison.Ordinal);
+            Assert.Contains("was restored", connector!.Output, StringComparison.Ordinal);
         });
     }
 
@@ -82,7 +82,7 @@ public sealed class TlsFaultTests(ITestOutputHelper output)
     [InlineData("resets", "reset the connection during the TLS handshake")]
     [InlineData("http", "does not use TLS")]
     [InlineData("silent", "did not respond to the TLS handshake within 1 s")]
-    public async Task Something_else_at_a_followers_port_harms_nobody_else(string behaviour, string reason)
+    public async Task Foreign_program_on_a_followers_port_does_not_affect_the_other_servers(string behaviour, string reason)
     {
         using var directory = new TemporaryDirectory();
         using var authority = new Certificates("the group's authority");
@@ -94,8 +94,8 @@ public sealed class TlsFaultTests(ITestOutputHelper output)
         follower.Kill();
         await using (new Impostor(group.AddressOf(follower).Port!.Value, behaviour))
         {
-            await SaidByAsync(group, leader, reason);
-            await GoesOnAsync(group, others);
+            await WaitForLogAsync(group, leader, reason);
+            await AssertAcceptsWritesAsync(group, others);
         }
 
         follower.Start();
@@ -104,7 +104,7 @@ public sealed class TlsFaultTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public async Task A_host_that_waits_for_a_leader_goes_on_waiting_whatever_stands_at_the_others_ports()
+    public async Task Host_keeps_waiting_for_a_leader_while_a_foreign_program_holds_a_peers_port()
     {
         using var directory = new TemporaryDirectory();
         using var authority = new Certificates("the group's authority");
@@ -112,9 +112,9 @@ public sealed class TlsFaultTests(ITestOutputHelper output)
         await using (new Impostor(group.AddressOf(group.Hosts[1]).Port!.Value, "http"))
         {
             group.Hosts[0].Start();
-            await SaidByAsync(group, group.Hosts[0], "does not use TLS");
+            await WaitForLogAsync(group, group.Hosts[0], "does not use TLS");
             await Task.Delay(TimeSpan.FromSeconds(2));
-            Assert.Equal(200, (await group.Hosts[0].Client.AskAsync("/health/live")).Status);
+            Assert.Equal(200, (await group.Hosts[0].Client.GetPathAsync("/health/live")).Status);
         }
 
         group.Hosts[1].Start();
@@ -123,7 +123,7 @@ public sealed class TlsFaultTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public async Task A_host_whose_actor_system_ends_while_it_waits_for_a_leader_ends_and_says_why()
+    public async Task Host_exits_with_the_reason_if_its_actor_system_terminates_before_a_leader_is_elected()
     {
         using var group = new HostGroup(output, options => options with
         {
@@ -171,7 +171,7 @@ public sealed class TlsFaultTests(ITestOutputHelper output)
     private static string NameOf(string id) => $"raft://kv/server/{id}";
 
     // Followers do not send messages to each other, so it is the leader that connects and logs the failure.
-    private static Task<TimeSpan> SaidByAsync(HostGroup group, HostProcess host, string text) => group.EventuallyAsync(() =>
+    private static Task<TimeSpan> WaitForLogAsync(HostGroup group, HostProcess host, string text) => group.EventuallyAsync(() =>
     {
         Assert.False(host.HasExited, $"{host.Id} has exited");
         Assert.Contains(text, host.Output, StringComparison.Ordinal);
@@ -182,14 +182,14 @@ public sealed class TlsFaultTests(ITestOutputHelper output)
     /// Asserts that the other servers keep accepting writes, for long enough that each retries the faulty server several
     /// times.
     /// </summary>
-    private static async Task GoesOnAsync(HostGroup group, HostProcess[] others)
+    private static async Task AssertAcceptsWritesAsync(HostGroup group, HostProcess[] others)
     {
         for (var write = 0; write < 10; write++)
         {
             await Task.Delay(200);
             Assert.All(others, static host => Assert.False(host.HasExited));
             var leader = await group.LeaderAsync(others);
-            Assert.Equal(Known.Done, (await leader.Client.PutAsync("meanwhile", $"{write}")).Outcome);
+            Assert.Equal(KnownOutcome.Done, (await leader.Client.PutAsync("meanwhile", $"{write}")).Outcome);
         }
     }
 

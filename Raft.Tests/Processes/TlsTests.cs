@@ -15,14 +15,14 @@ public sealed class TlsTests(ITestOutputHelper output)
     /// <summary>
     /// Uses the machine's trust store, as before <c>raft.tls</c> existed. <see cref="IdentityTests"/> covers a pinned CA.
     /// </summary>
-    private const string MachinesTrust = "raft.tls.authority = \"\"\n";
+    private const string UseMachineTrustStore = "raft.tls.authority = \"\"\n";
 
     [Fact]
-    public async Task A_group_with_TLS_works_and_hears_nobody_without_a_certificate_of_its_authority()
+    public async Task Group_with_TLS_serves_writes_and_ignores_senders_without_a_certificate_from_its_CA()
     {
         using var directory = new TemporaryDirectory();
         using var authority = new Certificates("the group's authority");
-        using var stranger = new Certificates("another authority");
+        using var otherAuthority = new Certificates("another authority");
         var trusted = authority.WriteAuthority(directory["authority.pem"]);
         using var group = new HostGroup(
             output,
@@ -30,26 +30,26 @@ public sealed class TlsTests(ITestOutputHelper output)
             {
                 Files = [RepositoryFile("hocon/tls.conf")],
                 Configuration = options.Configuration + Certificate(authority.WriteServer(directory[options.Id + ".pfx"]))
-                    + MachinesTrust,
+                    + UseMachineTrustStore,
                 Environment = options.Environment.Add("SSL_CERT_FILE", trusted),
             },
             scheme: "akka.ssl.tcp");
         await group.StartAsync();
-        Assert.Matches("\"certificateDaysLeft\": [0-9]", (await group["n1"].Client.AskAsync("/health")).Text);
+        Assert.Matches("\"certificateDaysLeft\": [0-9]", (await group["n1"].Client.GetPathAsync("/health")).Text);
         await using var load = new WriteLoad(group.Hosts);
         await load.ProgressAsync(group);
         (await group.LeaderAsync()).Kill();
         await load.ProgressAsync(group);
         group.Hosts.Single(static host => host.HasExited).Start();
         await group.LeaderAsync();
-        await load.HoldAsync();
+        await load.PauseAsync();
         load.Check(await group.ConvergedAsync(load.LastIndex));
 
         // Each of these requests would depose the leader if it were delivered.
         var term = (await group.Hosts[0].Client.StatusAsync())!.Term;
         await CampaignAsync(group, TimeSpan.FromSeconds(3), "akka.tcp", string.Empty);
         await CampaignAsync(
-            group, TimeSpan.FromSeconds(3), "akka.ssl.tcp", Tls + Certificate(stranger.WriteServer(directory["stranger.pfx"])));
+            group, TimeSpan.FromSeconds(3), "akka.ssl.tcp", Tls + Certificate(otherAuthority.WriteServer(directory["stranger.pfx"])));
         foreach (var host in group.Hosts)
         {
             Assert.Equal(term, (await host.Client.StatusAsync())!.Term);
@@ -77,7 +77,7 @@ public sealed class TlsTests(ITestOutputHelper output)
     /// <summary>
     /// Sends n1 RequestVote messages with a high term in the name of n2, until n1 adopts that term or the timeout elapses.
     /// </summary>
-    private static async Task CampaignAsync(HostGroup group, TimeSpan patience, string scheme, string configuration)
+    private static async Task CampaignAsync(HostGroup group, TimeSpan timeout, string scheme, string configuration)
     {
         using var system = ActorSystem.Create("raft", configuration + """
             akka {
@@ -91,14 +91,14 @@ public sealed class TlsTests(ITestOutputHelper output)
         _ = RaftExtension.Get(system);
         var address = Address.Parse(group.Addresses[0]);
         var target = system.ActorSelection($"{address.WithProtocol(scheme)}/user/raft-kv");
-        using var status = System.Text.Json.JsonDocument.Parse((await group.Hosts[0].Client.AskAsync("/status")).Text);
+        using var status = System.Text.Json.JsonDocument.Parse((await group.Hosts[0].Client.GetPathAsync("/status")).Text);
         Assert.True(GroupIdentity.TryParse(status.RootElement.GetProperty("identity").GetString(), out var identity));
         var header = new PeerHeader(ProtocolVersion.Current, "kv", new ServerId("n2"), new ServerId("n1"), HighTerm)
         {
             Identity = new PeerIdentity(identity, new JournalIdentity(1), default),
         };
         var clock = Stopwatch.StartNew();
-        while (clock.Elapsed < patience && await group.Hosts[0].Client.StatusAsync() is not { Term: >= HighTerm })
+        while (clock.Elapsed < timeout && await group.Hosts[0].Client.StatusAsync() is not { Term: >= HighTerm })
         {
             target.Tell(new RequestVote(header, long.MaxValue / 2, HighTerm, LeadershipTransfer: true));
             await Task.Delay(100);

@@ -6,24 +6,24 @@ namespace Raft.Tests.Processes;
 public sealed class TransportChangeTests(ITestOutputHelper output)
 {
     [Fact]
-    public async Task A_mixed_group_changes_over_under_load_without_a_term_that_no_restart_explains()
+    public async Task Mixed_group_switches_transports_under_load_with_an_election_only_when_the_leader_restarts()
     {
         using var group = new HostGroup(
             output, static options => With(options, options.Id == "n3" ? "dot-netty" : "sockets"));
         await group.StartAsync();
         await using var load = new WriteLoad(group.Hosts, writers: 2, listers: 1);
-        await ServesAsync("2 sockets, 1 dot-netty");
+        await AssertServesAsync("2 sockets, 1 dot-netty");
         foreach (var host in group.Hosts)
         {
             var (wasLeader, before) = (await group.LeaderAsync() == host, await TermAsync());
             Assert.Equal(0, await host.TerminateAsync());
             host.Reconfigure(With(host.Options, host.Id == "n3" ? "sockets" : "dot-netty").Configuration);
             host.Start();
-            await ServesAsync($"{host.Id} switched its transport");
+            await AssertServesAsync($"{host.Id} switched its transport");
             Assert.Equal(before + (wasLeader ? 1 : 0), await TermAsync());
         }
 
-        await load.HoldAsync();
+        await load.PauseAsync();
         load.Check(await group.ConvergedAsync(load.LastIndex));
         await load.CheckListsAsync(group);
 
@@ -33,14 +33,14 @@ public sealed class TransportChangeTests(ITestOutputHelper output)
             return Assert.Single(views.Select(static view => view!.Term).Distinct());
         }
 
-        async Task ServesAsync(string what)
+        async Task AssertServesAsync(string stage)
         {
             await group.LeaderAsync();
             await load.ProgressAsync(group, writes: 200);
-            await load.HoldAsync();
+            await load.PauseAsync();
             await group.ConvergedAsync(load.LastIndex);
             load.Resume();
-            group.Log($"{what}, term {await TermAsync()}: {load}");
+            group.Log($"{stage}, term {await TermAsync()}: {load}");
         }
     }
 

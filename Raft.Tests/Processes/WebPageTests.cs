@@ -10,12 +10,12 @@ namespace Raft.Tests.Processes;
 public sealed class WebPageTests(ITestOutputHelper output)
 {
     [Fact]
-    public async Task A_web_page_changes_nothing_and_reads_nothing_by_a_name_of_its_own()
+    public async Task Web_page_cannot_make_changes_or_read_through_DNS_rebinding()
     {
         using var group = new HostGroup(output);
         await group.StartAsync();
         var leader = await group.LeaderAsync();
-        Assert.Equal(Known.Done, (await leader.Client.PutAsync("kept", "as it was")).Outcome);
+        Assert.Equal(KnownOutcome.Done, (await leader.Client.PutAsync("kept", "as it was")).Outcome);
         var others = group.Hosts.Where(host => host != leader).Select(static host => host.Id).ToArray();
         var members = await MembersAsync(leader);
         var status = (await leader.Client.StatusAsync())!;
@@ -36,17 +36,17 @@ public sealed class WebPageTests(ITestOutputHelper output)
         {
             // Send the headers that a browser sends for a cross-site form, and for a page whose host name was rebound to this
             // machine.
-            await RefusedAsync(leader, method, target, ("Origin", "https://evil.example"), ("Sec-Fetch-Site", "cross-site"));
-            await RefusedAsync(leader, method, target, ("Origin", "null"));
-            await RefusedAsync(leader, method, target, ("Sec-Fetch-Site", "same-site"));
-            await RefusedAsync(
+            await AssertForbiddenAsync(leader, method, target, ("Origin", "https://evil.example"), ("Sec-Fetch-Site", "cross-site"));
+            await AssertForbiddenAsync(leader, method, target, ("Origin", "null"));
+            await AssertForbiddenAsync(leader, method, target, ("Sec-Fetch-Site", "same-site"));
+            await AssertForbiddenAsync(
                 leader, method, target,
                 ("Host", "evil.example"), ("Origin", "http://evil.example"), ("Sec-Fetch-Site", "same-origin"));
         }
 
         foreach (var target in new[] { "/kv/kept", "/kv", "/snapshots/latest", "/status", "/members", "/watch?from=1" })
         {
-            await RefusedAsync(leader, HttpMethod.Get, target, ("Host", "evil.example"));
+            await AssertForbiddenAsync(leader, HttpMethod.Get, target, ("Host", "evil.example"));
         }
 
         var after = (await leader.Client.StatusAsync())!;
@@ -66,12 +66,12 @@ public sealed class WebPageTests(ITestOutputHelper output)
 
     private static async Task<string> MembersAsync(HostProcess host)
     {
-        using var members = JsonDocument.Parse((await host.Client.AskAsync("/members")).Text);
+        using var members = JsonDocument.Parse((await host.Client.GetPathAsync("/members")).Text);
         return string.Join(' ', members.RootElement.GetProperty("servers").EnumerateArray()
             .Select(static server => $"{server.GetProperty("id")}:{server.GetProperty("suffrage")}"));
     }
 
-    private static async Task RefusedAsync(
+    private static async Task AssertForbiddenAsync(
         HostProcess host, HttpMethod method, string target, params (string Name, string Value)[] headers)
     {
         using var client = new HttpClient { BaseAddress = host.Options.Http };

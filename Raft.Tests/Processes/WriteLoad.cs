@@ -12,23 +12,23 @@ namespace Raft.Tests.Processes;
 internal sealed class WriteLoad : IAsyncDisposable
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(5);
-    private static readonly TimeSpan AfterRefusal = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan RejectionBackoff = TimeSpan.FromMilliseconds(50);
 
     // A paused server blocks each client for this long, after which the request's outcome is unknown.
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
 
     private readonly HostClient[] _hosts;
-    private readonly ConcurrentQueue<string> _contradictions = new();
+    private readonly ConcurrentQueue<string> _violations = new();
     private readonly ConcurrentQueue<long> _acknowledged = new();
     private readonly CancellationTokenSource _stop = new();
     private readonly List<Client> _clients = [];
     private readonly List<Task> _running;
-    private volatile TaskCompletionSource? _hold;
+    private volatile TaskCompletionSource? _paused;
     private int _busy;
 
     public WriteLoad(IReadOnlyList<HostProcess> hosts, int writers = 4, int listers = 2)
     {
-        _hosts = [.. hosts.Select(static host => host.NewClient(Patience))];
+        _hosts = [.. hosts.Select(static host => host.NewClient(Timeout))];
         for (var i = 0; i < writers + listers; i++)
         {
             _clients.Add(new Client(i < writers ? $"w{i}" : $"l{i}", i >= writers, new Random(TestSeed.Value + i)));
@@ -39,21 +39,21 @@ internal sealed class WriteLoad : IAsyncDisposable
 
     /// <summary>The number of acknowledged writes.</summary>
     public int Acknowledged =>
-        _clients.Sum(static client => client.Writes.Count(static write => write.Answer.Outcome == Known.Done));
+        _clients.Sum(static client => client.Writes.Count(static write => write.Response.Outcome == KnownOutcome.Done));
 
     public int Unknown =>
-        _clients.Sum(static client => client.Writes.Count(static write => write.Answer.Outcome == Known.Unknown));
+        _clients.Sum(static client => client.Writes.Count(static write => write.Response.Outcome == KnownOutcome.Unknown));
 
     public int NotDone =>
-        _clients.Sum(static client => client.Writes.Count(static write => write.Answer.Outcome == Known.NotDone));
+        _clients.Sum(static client => client.Writes.Count(static write => write.Response.Outcome == KnownOutcome.NotDone));
 
     /// <summary>
     /// The responses in which a host reported an unknown outcome. A connection that breaks during a request does not count as
     /// a response.
     /// </summary>
-    public IReadOnlyList<HostAnswer> AnsweredUnknown =>
-        [.. _clients.SelectMany(static client => client.Writes).Select(static write => write.Answer).Where(
-            static answer => answer is { Outcome: Known.Unknown, Status: > 0 })];
+    public IReadOnlyList<HostResponse> UnknownOutcomeResponses =>
+        [.. _clients.SelectMany(static client => client.Writes).Select(static write => write.Response).Where(
+            static response => response is { Outcome: KnownOutcome.Unknown, Status: > 0 })];
 
     /// <summary>The highest index of an acknowledged write.</summary>
     public long LastIndex => _clients.Max(static client => client.LastIndex);
@@ -68,10 +68,10 @@ internal sealed class WriteLoad : IAsyncDisposable
     }
 
     /// <summary>Restarts the measurement of <see cref="LongestGap"/>.</summary>
-    public void ForgetGaps() => _acknowledged.Clear();
+    public void ResetGaps() => _acknowledged.Clear();
 
     /// <summary>Waits until the given number of additional writes are acknowledged.</summary>
-    public async Task ProgressAsync(HostGroup group, int writes = 20, TimeSpan? patience = null)
+    public async Task ProgressAsync(HostGroup group, int writes = 20, TimeSpan? timeout = null)
     {
         var from = Acknowledged;
         await group.EventuallyAsync(
@@ -80,15 +80,15 @@ internal sealed class WriteLoad : IAsyncDisposable
                 Assert.True(Acknowledged >= from + writes, $"only {Acknowledged - from} of {writes} writes were acknowledged");
                 return Task.CompletedTask;
             },
-            patience);
+            timeout);
     }
 
     /// <summary>
     /// Waits for the requests in flight to finish, and starts no new ones until <see cref="Resume"/> is called.
     /// </summary>
-    public async Task HoldAsync()
+    public async Task PauseAsync()
     {
-        _hold = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        _paused = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         while (Volatile.Read(ref _busy) > 0)
         {
             await Task.Delay(10);
@@ -97,9 +97,9 @@ internal sealed class WriteLoad : IAsyncDisposable
 
     public void Resume()
     {
-        var hold = _hold;
-        _hold = null;
-        hold?.SetResult();
+        var paused = _paused;
+        _paused = null;
+        paused?.SetResult();
     }
 
     /// <summary>
@@ -108,7 +108,7 @@ internal sealed class WriteLoad : IAsyncDisposable
     /// </summary>
     public void Check(HostListing state)
     {
-        Assert.Empty(_contradictions);
+        Assert.Empty(_violations);
         var keys = new Dictionary<string, long>(state.Keys, StringComparer.Ordinal);
         Assert.Equal(keys.Count, keys.Values.Distinct().Count());
         foreach (var client in _clients.Where(static client => !client.IsLister))
@@ -116,23 +116,23 @@ internal sealed class WriteLoad : IAsyncDisposable
             var last = 0L;
             foreach (var write in client.Writes)
             {
-                var isThere = keys.Remove(write.Key, out var version);
-                switch (write.Answer.Outcome)
+                var isPresent = keys.Remove(write.Key, out var version);
+                switch (write.Response.Outcome)
                 {
-                    case Known.Done:
-                        Assert.True(isThere, $"{write.Key} was acknowledged at index {write.Answer.Index}, but is lost");
+                    case KnownOutcome.Done:
+                        Assert.True(isPresent, $"{write.Key} was acknowledged at index {write.Response.Index}, but is lost");
                         Assert.True(
-                            version == write.Answer.Index,
-                            $"{write.Key} was acknowledged at index {write.Answer.Index}, but has version {version}");
+                            version == write.Response.Index,
+                            $"{write.Key} was acknowledged at index {write.Response.Index}, but has version {version}");
                         Assert.True(
                             version > last, $"{write.Key} at index {version} precedes a write that was acknowledged earlier, "
                                 + $"at index {last}");
                         last = version;
                         break;
-                    case Known.NotDone:
+                    case KnownOutcome.NotDone:
                         Assert.False(
-                            isThere,
-                            $"{write.Key} was rejected ({write.Answer.Status} {write.Answer.Text}), but was applied at index "
+                            isPresent,
+                            $"{write.Key} was rejected ({write.Response.Status} {write.Response.Text}), but was applied at index "
                                 + $"{version}");
                         break;
                 }
@@ -156,17 +156,17 @@ internal sealed class WriteLoad : IAsyncDisposable
         {
             foreach (var host in group.Hosts)
             {
-                HostAnswer? answer = null;
+                HostResponse? response = null;
                 await group.EventuallyAsync(
-                    async () => Assert.Equal(Known.Done, (answer = await host.Client.GetAsync(client.ListKey)).Outcome));
-                var numbers = Numbers(answer!.Text);
+                    async () => Assert.Equal(KnownOutcome.Done, (response = await host.Client.GetAsync(client.ListKey)).Outcome));
+                var numbers = Numbers(response!.Text);
                 Assert.Equal(numbers.Distinct(), numbers);
                 Assert.Equal(numbers.Order(), numbers);
                 Assert.Empty(
-                    client.Writes.Where(static write => write.Answer.Outcome == Known.Done)
+                    client.Writes.Where(static write => write.Response.Outcome == KnownOutcome.Done)
                         .Select(static write => write.Number).Except(numbers));
                 Assert.Empty(
-                    client.Writes.Where(static write => write.Answer.Outcome == Known.NotDone)
+                    client.Writes.Where(static write => write.Response.Outcome == KnownOutcome.NotDone)
                         .Select(static write => write.Number).Intersect(numbers));
             }
         }
@@ -175,20 +175,20 @@ internal sealed class WriteLoad : IAsyncDisposable
     /// <summary>Checks that no writer's command appears twice in a log.</summary>
     public void Check(IEnumerable<JournalWrite> log)
     {
-        var places = new Dictionary<string, long>(StringComparer.Ordinal);
+        var indexes = new Dictionary<string, long>(StringComparer.Ordinal);
         foreach (var write in log.Where(write => _clients.Any(
             client => !client.IsLister && write.Key.StartsWith(client.Name + "-", StringComparison.Ordinal))))
         {
             Assert.True(
-                places.TryAdd(write.Key, write.Index),
-                $"{write.Key} is in the log at {places[write.Key]} and again at {write.Index}");
+                indexes.TryAdd(write.Key, write.Index),
+                $"{write.Key} is in the log at {indexes[write.Key]} and again at {write.Index}");
         }
     }
 
     public override string ToString() =>
         $"{Acknowledged} done, {NotDone} not done, {Unknown} unknown; " + string.Join("; ", _clients
-            .SelectMany(static client => client.Writes.Where(static write => write.Answer.Outcome != Known.Done))
-            .GroupBy(static write => $"{write.Answer.Outcome} {write.Answer.Status}")
+            .SelectMany(static client => client.Writes.Where(static write => write.Response.Outcome != KnownOutcome.Done))
+            .GroupBy(static write => $"{write.Response.Outcome} {write.Response.Status}")
             .Select(static group => $"{group.Key}: {group.Count()}"));
 
     public async ValueTask DisposeAsync()
@@ -211,7 +211,7 @@ internal sealed class WriteLoad : IAsyncDisposable
             Interlocked.Increment(ref _busy);
             try
             {
-                if (_hold is null)
+                if (_paused is null)
                 {
                     await (client.IsLister ? AppendAsync(client) : WriteAsync(client));
                 }
@@ -221,66 +221,66 @@ internal sealed class WriteLoad : IAsyncDisposable
                 Interlocked.Decrement(ref _busy);
             }
 
-            await (_hold?.Task ?? Task.Delay(Pause));
+            await (_paused?.Task ?? Task.Delay(Pause));
         }
     }
 
-    private HostClient Any(Client client) => _hosts[client.Random.Next(_hosts.Length)];
+    private HostClient RandomHost(Client client) => _hosts[client.Random.Next(_hosts.Length)];
 
     private async Task WriteAsync(Client client)
     {
         var number = client.NextNumber++;
         var key = $"{client.Name}-{number:D6}";
         var value = $"value of {key}";
-        var answer = await Any(client).PutAsync(key, value);
-        client.Add(new Write(key, number, answer));
-        if (answer.Outcome == Known.Done)
+        var response = await RandomHost(client).PutAsync(key, value);
+        client.Add(new Write(key, number, response));
+        if (response.Outcome == KnownOutcome.Done)
         {
             _acknowledged.Enqueue(Stopwatch.GetTimestamp());
         }
 
-        if (answer.Outcome == Known.NotDone)
+        if (response.Outcome == KnownOutcome.NotDone)
         {
-            await Task.Delay(AfterRefusal);
+            await Task.Delay(RejectionBackoff);
         }
 
-        if (answer.Outcome != Known.Done || number % 8 != 0)
+        if (response.Outcome != KnownOutcome.Done || number % 8 != 0)
         {
             return;
         }
 
         // A linearizable read that starts after an acknowledged write must see it, on any server.
-        var reader = Any(client);
+        var reader = RandomHost(client);
         var read = await reader.GetAsync(key);
-        if (read.Outcome == Known.Done && (read.Status != 200 || read.Index != answer.Index || read.Text != value))
+        if (read.Outcome == KnownOutcome.Done && (read.Status != 200 || read.Index != response.Index || read.Text != value))
         {
-            _contradictions.Enqueue($"{key} was acknowledged at {answer.Index}, and then {reader.Id} read: {read}");
+            _violations.Enqueue($"{key} was acknowledged at {response.Index}, and then {reader.Id} read: {read}");
         }
     }
 
     private async Task AppendAsync(Client client)
     {
-        var read = await Any(client).GetAsync(client.ListKey);
-        if (read.Outcome != Known.Done)
+        var read = await RandomHost(client).GetAsync(client.ListKey);
+        if (read.Outcome != KnownOutcome.Done)
         {
             return;
         }
 
         var list = read.Status == 200 ? read.Text : string.Empty;
         var known = Numbers(list);
-        var done = client.Writes.Where(static write => write.Answer.Outcome == Known.Done).Select(static write => write.Number);
+        var done = client.Writes.Where(static write => write.Response.Outcome == KnownOutcome.Done).Select(static write => write.Number);
         if (done.Except(known).Any())
         {
-            _contradictions.Enqueue($"{client.ListKey} lacks numbers that were acknowledged: {read}");
+            _violations.Enqueue($"{client.ListKey} lacks numbers that were acknowledged: {read}");
         }
 
         var number = client.NextNumber++;
-        var answer = await Any(client).PutAsync(client.ListKey, list.Length == 0 ? $"{number}" : $"{list},{number}", read.Index);
-        client.Add(new Write(client.ListKey, number, answer));
+        var response = await RandomHost(client).PutAsync(client.ListKey, list.Length == 0 ? $"{number}" : $"{list},{number}", read.Index);
+        client.Add(new Write(client.ListKey, number, response));
         await Task.Delay(20);
     }
 
-    private sealed record Write(string Key, int Number, HostAnswer Answer);
+    private sealed record Write(string Key, int Number, HostResponse Response);
 
     private sealed class Client(string name, bool isLister, Random random)
     {
@@ -303,9 +303,9 @@ internal sealed class WriteLoad : IAsyncDisposable
         public void Add(Write write)
         {
             _writes.Enqueue(write);
-            if (write.Answer.Outcome == Known.Done)
+            if (write.Response.Outcome == KnownOutcome.Done)
             {
-                LastIndex = write.Answer.Index;
+                LastIndex = write.Response.Index;
             }
         }
     }

@@ -7,14 +7,14 @@ using Raft.Tests.Processes;
 namespace Raft.Tests.Remoting;
 
 /// <summary>Tests that trusted CA certificates are reloaded when their files change.</summary>
-public sealed class AuthoritiesTests : Akka.TestKit.Xunit2.TestKit
+public sealed class TrustedAuthoritiesTests : Akka.TestKit.Xunit2.TestKit
 {
     private readonly TemporaryDirectory _directory = new();
     private readonly Certificates _first = new("the first");
     private readonly Certificates _second = new("the second");
 
     [Fact]
-    public void New_authorities_are_taken_up_and_those_of_several_files_count_together()
+    public void CA_files_are_combined_and_reloaded_when_they_change()
     {
         _first.WriteAuthority(_directory["a.pem"]);
         _second.WriteAuthority(_directory["b.pem"]);
@@ -29,7 +29,7 @@ public sealed class AuthoritiesTests : Akka.TestKit.Xunit2.TestKit
 
     [Fact]
     [Trait("Category", LongTest.Category)]
-    public void A_file_that_becomes_unusable_keeps_the_authorities_before_and_is_warned_of_once()
+    public void File_that_becomes_unusable_keeps_the_previous_CAs_and_logs_one_warning()
     {
         _first.WriteAuthority(_directory["a.pem"]);
         using var authorities = New("a.pem");
@@ -45,7 +45,7 @@ public sealed class AuthoritiesTests : Akka.TestKit.Xunit2.TestKit
     }
 
     [Fact]
-    public void Unusable_authorities_are_refused_at_the_start_with_the_reason()
+    public void Unusable_CA_file_is_rejected_at_startup_with_the_reason()
     {
         Assert.Contains(
             "the file cannot be read", Assert.Throws<ConfigurationException>(() => New("a.pem")).Message, StringComparison.Ordinal);
@@ -67,9 +67,9 @@ public sealed class AuthoritiesTests : Akka.TestKit.Xunit2.TestKit
         _directory.Dispose();
     }
 
-    private static string[] Names(Authorities authorities) =>
+    private static string[] Names(TrustedAuthorities authorities) =>
         [.. authorities.Policy.CustomTrustStore.Select(static certificate => certificate.Subject).Order(StringComparer.Ordinal)];
 
-    private Authorities New(params string[] files) =>
+    private TrustedAuthorities New(params string[] files) =>
         new("some.setting", [.. files.Select(file => _directory[file])], Logging.GetLogger(Sys, "tls"), TimeProvider.System);
 }

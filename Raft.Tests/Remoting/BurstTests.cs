@@ -3,12 +3,12 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Remoting;
 
-[Collection(Alone.Name)]
+[Collection(NonParallelTests.Name)]
 [Trait("Category", LongTest.Category)]
 public sealed class BurstTests : TransportTests
 {
     [Fact]
-    public async Task With_a_sender_thread_a_burst_leaves_while_the_pool_is_blocked()
+    public async Task Sender_thread_sends_a_burst_while_the_thread_pool_is_blocked()
     {
         var (_, server, arrivals) = await ListenAsync();
         var (client, _, _) = await ListenAsync("sender-thread = on");

@@ -38,32 +38,32 @@ public sealed class CertificateProblemTests : IDisposable
         X509ChainStatusFlags.NoError,
         SslPolicyErrors.RemoteCertificateNotAvailable,
         "presented no certificate")]
-    public void The_reason_is_named(CertificateFault fault, X509ChainStatusFlags chain, SslPolicyErrors errors, string? expected)
+    public void Description_states_why_the_certificate_is_rejected(CertificateFault fault, X509ChainStatusFlags chain, SslPolicyErrors errors, string? expected)
     {
-        using var certificate = _authority.Server("n3", fault);
-        var said = CertificateProblem.Describe(certificate, chain, errors, "10.0.0.3", DateTimeOffset.UtcNow);
+        using var certificate = _authority.CreateServerCertificate("n3", fault);
+        var description = CertificateProblem.Describe(certificate, chain, errors, "10.0.0.3", DateTimeOffset.UtcNow);
         if (expected is null)
         {
-            Assert.Null(said);
+            Assert.Null(description);
         }
         else
         {
-            Assert.Contains(expected, said, StringComparison.Ordinal);
+            Assert.Contains(expected, description, StringComparison.Ordinal);
         }
     }
 
     [Fact]
-    public void Two_reasons_are_both_named()
+    public void Description_states_both_of_two_problems()
     {
-        using var certificate = _authority.Server("n3", CertificateFault.Expired);
-        var said = CertificateProblem.Describe(
+        using var certificate = _authority.CreateServerCertificate("n3", CertificateFault.Expired);
+        var description = CertificateProblem.Describe(
             certificate,
             X509ChainStatusFlags.NotTimeValid | X509ChainStatusFlags.PartialChain,
             SslPolicyErrors.RemoteCertificateChainErrors,
             host: null,
             DateTimeOffset.UtcNow);
-        Assert.Contains("expired", said, StringComparison.Ordinal);
-        Assert.Contains("unknown issuer", said, StringComparison.Ordinal);
+        Assert.Contains("expired", description, StringComparison.Ordinal);
+        Assert.Contains("unknown issuer", description, StringComparison.Ordinal);
     }
 
     public void Dispose() => _authority.Dispose();

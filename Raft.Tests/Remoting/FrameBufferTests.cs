@@ -14,14 +14,14 @@ public sealed class FrameBufferTests
 
     [Fact]
     [Trait("Category", TestSeed.Category)]
-    public void Frames_come_out_as_they_went_in_however_they_are_cut() =>
+    public void Frames_are_reassembled_however_the_stream_is_fragmented() =>
         Gen.Select(Lengths.Array[1, 6], Gen.Int[1, 100_000].Array[1, 20], Gen.Bool).TryEach(
-            (lengths, cuts, littleEndian) =>
+            (lengths, readSizes, littleEndian) =>
             {
                 var payloads = lengths.Select(
                     static (length, index) => Enumerable.Range(index, length).Select(static i => (byte)i).ToArray()).ToArray();
                 var wire = new MemoryStream();
-                var header = new byte[FrameBuffer.Header];
+                var header = new byte[FrameBuffer.HeaderSize];
                 foreach (var payload in payloads)
                 {
                     FrameBuffer.WriteHeader(header, payload.Length, littleEndian);
@@ -31,37 +31,37 @@ public sealed class FrameBufferTests
 
                 wire.Position = 0;
                 var frames = new FrameBuffer(MaxFrame, littleEndian);
-                var taken = new List<ByteString>();
+                var received = new List<ByteString>();
                 for (var step = 0; ; step++)
                 {
-                    var room = frames.Room;
+                    var room = frames.FreeSpace;
                     Assert.NotEqual(0, room.Length);
-                    var read = wire.Read(room.Span[..Math.Min(room.Length, cuts[step % cuts.Length])]);
+                    var read = wire.Read(room.Span[..Math.Min(room.Length, readSizes[step % readSizes.Length])]);
                     if (read == 0)
                     {
                         break;
                     }
 
-                    frames.Read(read);
+                    frames.Advance(read);
                     while (frames.TryTake(out var payload))
                     {
-                        taken.Add(payload);
+                        received.Add(payload);
                     }
                 }
 
                 // Assert.Equal would compare each byte as an object.
-                Assert.True(payloads.Select(static payload => ByteString.CopyFrom(payload)).SequenceEqual(taken));
+                Assert.True(payloads.Select(static payload => ByteString.CopyFrom(payload)).SequenceEqual(received));
             },
             inputs: 200);
 
     [Theory]
     [InlineData(-1)]
     [InlineData(MaxFrame + 1)]
-    public void A_length_that_cannot_be_is_refused_before_memory_is_taken_for_it(int length)
+    public void Invalid_frame_length_is_rejected_before_memory_is_allocated(int length)
     {
         var frames = new FrameBuffer(MaxFrame, littleEndian: true);
-        FrameBuffer.WriteHeader(frames.Room.Span, length, littleEndian: true);
-        frames.Read(FrameBuffer.Header);
+        FrameBuffer.WriteHeader(frames.FreeSpace.Span, length, littleEndian: true);
+        frames.Advance(FrameBuffer.HeaderSize);
         Assert.Throws<InvalidDataException>(() => frames.TryTake(out ByteString _));
     }
 
@@ -69,28 +69,28 @@ public sealed class FrameBufferTests
     /// Otherwise a peer could make the server allocate a large buffer by declaring a long frame and sending nothing.
     /// </summary>
     [Fact]
-    public void The_longest_frame_is_taken_and_gets_its_memory_as_its_bytes_arrive()
+    public void Largest_frame_is_accepted_and_its_buffer_grows_as_bytes_arrive()
     {
         var frames = new FrameBuffer(MaxFrame, littleEndian: true);
-        FrameBuffer.WriteHeader(frames.Room.Span, MaxFrame, littleEndian: true);
-        frames.Read(FrameBuffer.Header);
+        FrameBuffer.WriteHeader(frames.FreeSpace.Span, MaxFrame, littleEndian: true);
+        frames.Advance(FrameBuffer.HeaderSize);
 
         var arrived = 0;
         ByteString payload;
         while (!frames.TryTake(out payload))
         {
-            var room = frames.Room.Length;
+            var room = frames.FreeSpace.Length;
             Assert.InRange(room, 1, Math.Max(MaxFrame / 2, arrived));
-            frames.Read(room);
+            frames.Advance(room);
             arrived += room;
         }
 
         Assert.Equal(MaxFrame, payload.Length);
 
         // The peer has proven that it sends frames this large, so the next one gets its full buffer at once.
-        FrameBuffer.WriteHeader(frames.Room.Span, MaxFrame, littleEndian: true);
-        frames.Read(FrameBuffer.Header);
+        FrameBuffer.WriteHeader(frames.FreeSpace.Span, MaxFrame, littleEndian: true);
+        frames.Advance(FrameBuffer.HeaderSize);
         Assert.False(frames.TryTake(out _));
-        Assert.Equal(MaxFrame, frames.Room.Length);
+        Assert.Equal(MaxFrame, frames.FreeSpace.Length);
     }
 }

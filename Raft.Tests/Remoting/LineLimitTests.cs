@@ -3,31 +3,31 @@ using Raft.Actors.LogLines;
 
 namespace Raft.Tests.Remoting;
 
-public sealed class LineLimitTests
+public sealed class KeyedLogRateLimiterTests
 {
     private readonly FakeTimeProvider _clock = new();
-    private readonly LineLimit<string> _limit;
+    private readonly KeyedLogRateLimiter<string> _limit;
 
-    public LineLimitTests() => _limit = new(_clock);
+    public KeyedLogRateLimiterTests() => _limit = new(_clock);
 
     [Fact]
     public void Each_kind_is_logged_once_a_minute_with_the_suppressed_count()
     {
         Assert.Equal([true, false, true], new[] { "a", "a", "b" }.Select(IsLogged));
 
-        _clock.Advance(LineLimit<string>.Interval);
+        _clock.Advance(KeyedLogRateLimiter<string>.Interval);
 
-        Assert.True(_limit.IsTold("a", out var suppressed));
+        Assert.True(_limit.ShouldLog("a", out var suppressed));
         Assert.Equal(1, suppressed);
     }
 
     [Fact]
-    public void Forgotten_kind_is_reported_once_and_logged_again_at_once()
+    public void Reset_kind_is_reported_once_and_logged_again_immediately()
     {
         Assert.True(IsLogged("a") && IsLogged("b"));
 
-        Assert.True(_limit.Forget(static kind => kind == "a"));
-        Assert.False(_limit.Forget(static kind => kind == "a"));
+        Assert.True(_limit.Reset(static kind => kind == "a"));
+        Assert.False(_limit.Reset(static kind => kind == "a"));
 
         Assert.Equal([true, false], new[] { "a", "b" }.Select(IsLogged));
     }
@@ -41,5 +41,5 @@ public sealed class LineLimitTests
         Assert.Equal([false, true, true], new[] { "2", "another", "2" }.Select(IsLogged));
     }
 
-    private bool IsLogged(string kind) => _limit.IsTold(kind, out _);
+    private bool IsLogged(string kind) => _limit.ShouldLog(kind, out _);
 }

@@ -12,19 +12,19 @@ public sealed class OutboxTests
 
     [Fact]
     [Trait("Category", TestSeed.Category)]
-    public void What_was_posted_arrives_in_order_whatever_its_sizes() =>
+    public void Posted_payloads_of_any_size_arrive_in_order() =>
         Gen.Select(Gen.OneOf(Gen.Int[1, 300], Gen.Int[1, MaxFrame]).Array[1, 30], Gen.Bool).TryEach(
             (lengths, littleEndian) =>
             {
                 var outbox = new Outbox(long.MaxValue, littleEndian);
                 var payloads = lengths.Select(static (length, index) =>
                     ByteString.CopyFrom([.. Enumerable.Range(index, length).Select(static i => (byte)i)])).ToArray();
-                var postings = payloads.Select(payload => outbox.Post(payload.Span[..1], payload.Span[1..])).ToArray();
+                var results = payloads.Select(payload => outbox.Post(payload.Span[..1], payload.Span[1..])).ToArray();
 
                 // Assert.Equal would compare each byte as an object.
-                Assert.True(payloads.SequenceEqual(Arrived(outbox, littleEndian)));
-                Assert.Equal(Posting.SendNow, postings[0]);
-                Assert.All(postings.Skip(1), static posting => Assert.Equal(Posting.Taken, posting));
+                Assert.True(payloads.SequenceEqual(Drain(outbox, littleEndian)));
+                Assert.Equal(PostResult.SendNow, results[0]);
+                Assert.All(results.Skip(1), static result => Assert.Equal(PostResult.Queued, result));
             },
             inputs: 100);
 
@@ -33,61 +33,61 @@ public sealed class OutboxTests
     /// end.
     /// </summary>
     [Fact]
-    public void What_no_longer_fits_into_a_batch_leaves_with_the_next()
+    public void Payload_that_does_not_fit_in_a_batch_is_sent_with_the_next()
     {
         for (var length = 1; length <= 16; length++)
         {
             var outbox = new Outbox(long.MaxValue, littleEndian: true);
             var payloads = Enumerable.Repeat(Bytes(length), 100_000 / length).ToArray();
             Array.ForEach(payloads, payload => outbox.Post([], payload.Span));
-            Assert.True(payloads.SequenceEqual(Arrived(outbox, littleEndian: true)), $"payloads of {length} bytes");
+            Assert.True(payloads.SequenceEqual(Drain(outbox, littleEndian: true)), $"payloads of {length} bytes");
         }
     }
 
     [Fact]
-    public void Who_posts_after_all_was_sent_sends_again()
+    public void Post_to_a_drained_outbox_makes_the_caller_the_sender()
     {
         var outbox = new Outbox(100, littleEndian: true);
-        Assert.Equal(Posting.SendNow, outbox.Post([], new byte[1]));
+        Assert.Equal(PostResult.SendNow, outbox.Post([], new byte[1]));
         Assert.True(outbox.TryTake(out _));
-        Assert.Equal(Posting.Taken, outbox.Post([], new byte[1]));
+        Assert.Equal(PostResult.Queued, outbox.Post([], new byte[1]));
         Assert.True(outbox.TryTake(out _));
         Assert.False(outbox.TryTake(out _));
-        Assert.Equal(Posting.SendNow, outbox.Post([], new byte[1]));
+        Assert.Equal(PostResult.SendNow, outbox.Post([], new byte[1]));
     }
 
     [Fact]
-    public void Beyond_its_bound_it_refuses_until_some_has_been_sent()
+    public void Full_outbox_refuses_payloads_until_a_batch_has_been_sent()
     {
         var outbox = new Outbox(100, littleEndian: true);
         outbox.Post([], new byte[101]);
-        Assert.Equal(Posting.Refused, outbox.Post([], new byte[1]));
+        Assert.Equal(PostResult.Refused, outbox.Post([], new byte[1]));
 
         // The batch being sent counts toward the limit until the next one is requested.
         Assert.True(outbox.TryTake(out _));
-        Assert.Equal(Posting.Refused, outbox.Post([], new byte[1]));
+        Assert.Equal(PostResult.Refused, outbox.Post([], new byte[1]));
         Assert.False(outbox.TryTake(out _));
-        Assert.Equal(Posting.SendNow, outbox.Post([], new byte[1]));
+        Assert.Equal(PostResult.SendNow, outbox.Post([], new byte[1]));
     }
 
     [Fact]
-    public void A_closed_one_is_over_when_its_last_payload_has_been_sent()
+    public void Closed_outbox_completes_after_its_last_payload_is_sent()
     {
         var outbox = new Outbox(100, littleEndian: true);
         outbox.Post([], new byte[1]);
         Assert.False(outbox.Close());
-        Assert.Equal(Posting.Refused, outbox.Post([], new byte[1]));
+        Assert.Equal(PostResult.Refused, outbox.Post([], new byte[1]));
         Assert.True(outbox.TryTake(out _));
-        Assert.False(outbox.IsOver);
+        Assert.False(outbox.IsDrained);
         Assert.False(outbox.TryTake(out _));
-        Assert.True(outbox.IsOver);
+        Assert.True(outbox.IsDrained);
         Assert.False(outbox.Close());
 
         Assert.True(new Outbox(100, littleEndian: true).Close());
     }
 
     /// <summary>Drains an outbox, and returns the payloads that the peer would read.</summary>
-    private static List<ByteString> Arrived(Outbox outbox, bool littleEndian)
+    private static List<ByteString> Drain(Outbox outbox, bool littleEndian)
     {
         var frames = new FrameBuffer(MaxFrame, littleEndian);
         var arrived = new List<ByteString>();
@@ -95,9 +95,9 @@ public sealed class OutboxTests
         {
             while (!bytes.IsEmpty)
             {
-                var part = Math.Min(bytes.Length, frames.Room.Length);
-                bytes[..part].CopyTo(frames.Room);
-                frames.Read(part);
+                var part = Math.Min(bytes.Length, frames.FreeSpace.Length);
+                bytes[..part].CopyTo(frames.FreeSpace);
+                frames.Advance(part);
                 bytes = bytes[part..];
                 while (frames.TryTake(out var payload))
                 {

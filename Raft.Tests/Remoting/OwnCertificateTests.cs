@@ -8,7 +8,7 @@ using Raft.Tests.Processes;
 namespace Raft.Tests.Remoting;
 
 /// <summary>Tests that a process reloads its own certificate when the file changes.</summary>
-public sealed class OwnCertificateTests : Akka.TestKit.Xunit2.TestKit
+public sealed class LocalCertificateTests : Akka.TestKit.Xunit2.TestKit
 {
     private readonly TemporaryDirectory _directory = new();
     private readonly Certificates _authority = new("an authority");
@@ -16,7 +16,7 @@ public sealed class OwnCertificateTests : Akka.TestKit.Xunit2.TestKit
     private CertificateFile PfxFile => new(_directory["n1.pfx"], Certificates.Password, X509KeyStorageFlags.DefaultKeySet);
 
     [Fact]
-    public void A_new_file_is_taken_up()
+    public void Changed_certificate_file_is_reloaded()
     {
         _authority.WriteServer(PfxFile.Path);
         using var own = New();
@@ -30,7 +30,7 @@ public sealed class OwnCertificateTests : Akka.TestKit.Xunit2.TestKit
 
     [Fact]
     [Trait("Category", LongTest.Category)]
-    public void A_file_that_becomes_unusable_keeps_the_certificate_before_and_is_warned_of_once()
+    public void File_that_becomes_unusable_keeps_the_previous_certificate_and_logs_one_warning()
     {
         _authority.WriteServer(PfxFile.Path);
         using var own = New();
@@ -48,19 +48,19 @@ public sealed class OwnCertificateTests : Akka.TestKit.Xunit2.TestKit
     }
 
     [Fact]
-    public void A_certificate_that_is_not_valid_now_replaces_none_that_is()
+    public void Expired_or_not_yet_valid_certificate_does_not_replace_a_valid_one()
     {
         _authority.WriteServer(PfxFile.Path);
-        var clock = new HandClock();
-        using var own = new OwnCertificate(PfxFile, Logging.GetLogger(Sys, "tls"), clock);
+        var clock = new OffsetClock();
+        using var own = new LocalCertificate(PfxFile, Logging.GetLogger(Sys, "tls"), clock);
         var before = own.Current.TargetCertificate.Thumbprint;
-        var left = own.Left.TotalDays;
+        var left = own.RemainingValidity.TotalDays;
         Assert.InRange(CertificateMeter.DaysLeft!.Value, double.MinValue, left);
 
         _authority.WriteServer(PfxFile.Path, CertificateFault.Expired);
         EventFilter.Warning(contains: "expired at").ExpectOne(own.Refresh);
         EventFilter.Warning().Expect(0, own.Refresh);
-        _authority.WriteServer(PfxFile.Path, CertificateFault.FromTomorrow);
+        _authority.WriteServer(PfxFile.Path, CertificateFault.NotYetValid);
         EventFilter.Warning(contains: "is not valid before").ExpectOne(own.Refresh);
         Assert.Equal(before, own.Current.TargetCertificate.Thumbprint);
 
@@ -71,21 +71,21 @@ public sealed class OwnCertificateTests : Akka.TestKit.Xunit2.TestKit
     }
 
     [Fact]
-    public void A_certificate_that_has_ended_is_replaced_by_any()
+    public void Expired_certificate_is_replaced_even_by_one_that_is_not_yet_valid()
     {
         _authority.WriteServer(PfxFile.Path, CertificateFault.Expired);
         using var own = New();
         var before = own.Current.TargetCertificate.Thumbprint;
-        Assert.True(own.Left < TimeSpan.Zero);
-        _authority.WriteServer(PfxFile.Path, CertificateFault.FromTomorrow);
+        Assert.True(own.RemainingValidity < TimeSpan.Zero);
+        _authority.WriteServer(PfxFile.Path, CertificateFault.NotYetValid);
         own.Refresh();
         Assert.NotEqual(before, own.Current.TargetCertificate.Thumbprint);
     }
 
     [Fact]
-    public void A_certificate_that_expires_soon_is_warned_of()
+    public void Certificate_that_expires_soon_logs_a_warning()
     {
-        _authority.WriteServer(PfxFile.Path, CertificateFault.EndsSoon);
+        _authority.WriteServer(PfxFile.Path, CertificateFault.ExpiresSoon);
         EventFilter.Warning(contains: "expires at").ExpectOne(() => New().Dispose());
     }
 
@@ -93,11 +93,11 @@ public sealed class OwnCertificateTests : Akka.TestKit.Xunit2.TestKit
     [InlineData("", "the file does not exist")]
     [InlineData("text", "it must be a .pfx file")]
     [InlineData("no key", "the file contains no certificate with a private key")]
-    public void An_unusable_certificate_is_refused_at_the_start_with_the_reason(string content, string reason)
+    public void Unusable_certificate_is_rejected_at_startup_with_the_reason(string content, string reason)
     {
         if (content == "no key")
         {
-            using var certificate = _authority.Server("n1");
+            using var certificate = _authority.CreateServerCertificate("n1");
             using var bare = X509CertificateLoader.LoadCertificate(certificate.RawData);
             File.WriteAllBytes(PfxFile.Path, bare.Export(X509ContentType.Pkcs12, Certificates.Password));
         }
@@ -116,9 +116,9 @@ public sealed class OwnCertificateTests : Akka.TestKit.Xunit2.TestKit
         _directory.Dispose();
     }
 
-    private OwnCertificate New() => new(PfxFile, Logging.GetLogger(Sys, "tls"), new HandClock());
+    private LocalCertificate New() => new(PfxFile, Logging.GetLogger(Sys, "tls"), new OffsetClock());
 
-    private sealed class HandClock : TimeProvider
+    private sealed class OffsetClock : TimeProvider
     {
         public TimeSpan Ahead { get; set; }
 

@@ -16,7 +16,7 @@ namespace Raft.Tests.Remoting;
 public sealed class RaftRemotingTests
 {
     [Fact]
-    public async Task Remoting_has_defaults_with_which_a_group_heals()
+    public async Task Remoting_defaults_allow_fast_reconnection_after_a_network_failure()
     {
         var remote = await RemoteAsync(static (akka, provider) => WithClient(akka, provider));
         Assert.False(remote.GetBoolean("use-passive-connections", true));
@@ -27,7 +27,7 @@ public sealed class RaftRemotingTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task The_applications_settings_of_remoting_stay(bool before)
+    public async Task Application_remoting_settings_override_the_defaults(bool before)
     {
         const string own = "akka.remote.use-passive-connections = on";
         var remote = await RemoteAsync((akka, provider) => _ = before
@@ -41,7 +41,7 @@ public sealed class RaftRemotingTests
     /// A peer sends as soon as the port is open. Without the serializer, Akka.NET would log an exception for each message.
     /// </summary>
     [Fact]
-    public async Task Messages_are_read_before_any_extension_starts()
+    public async Task Serializer_is_registered_before_any_extension_starts()
     {
         using var system = ActorSystem.Create("raft", RaftRemoting.Defaults);
         var serializer = system.Serialization.FindSerializerFor(new GetStatus());
@@ -55,7 +55,7 @@ public sealed class RaftRemotingTests
     [Theory]
     [InlineData("sockets")]
     [InlineData("dot-netty")]
-    public async Task Two_systems_never_listen_at_one_port(string transport)
+    public async Task Two_actor_systems_cannot_listen_on_the_same_port(string transport)
     {
         var config = ConfigurationFactory.ParseString($$"""
             raft.remoting.transport = {{transport}}
@@ -73,7 +73,7 @@ public sealed class RaftRemotingTests
 
     /// <summary>The host adds its security settings as a fallback to the defaults.</summary>
     [Fact]
-    public void A_fallback_behind_the_defaults_counts() =>
+    public void Fallback_added_to_the_defaults_takes_effect() =>
         Assert.True(RaftRemoting.Defaults.WithFallback("raft.tls.insecure = on").GetBoolean("raft.tls.insecure"));
 
     private static async Task<Config> RemoteAsync(Action<AkkaConfigurationBuilder, IServiceProvider> configure)

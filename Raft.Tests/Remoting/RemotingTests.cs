@@ -11,29 +11,29 @@ namespace Raft.Tests.Remoting;
 public sealed class RemotingTests : IAsyncLifetime
 {
     private const string Sockets = "transport-class = \"Raft.Actors.Remoting.Sockets.SocketTransport, Raft.Actors\"\n";
-    private const string Akkas = "";
+    private const string DotNetty = "";
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(20);
 
     private readonly List<ActorSystem> _systems = [];
 
     [Theory]
     [InlineData(Sockets, Sockets)]
-    [InlineData(Sockets, Akkas)]
-    [InlineData(Akkas, Sockets)]
+    [InlineData(Sockets, DotNetty)]
+    [InlineData(DotNetty, Sockets)]
     [InlineData(Sockets + "public-hostname = localhost", Sockets + "public-hostname = localhost")]
     [InlineData(Sockets + "hostname = localhost", Sockets + "hostname = \"0.0.0.0\", public-hostname = \"127.0.0.1\"")]
     [InlineData(Sockets + "hostname = \"::1\"", Sockets + "hostname = \"::1\"")]
-    public async Task Systems_find_each_other_and_drop_what_is_too_long(string ofOne, string ofOther)
+    public async Task Systems_exchange_messages_and_drop_oversized_ones(string firstTransport, string secondTransport)
     {
-        await RequireTalkAsync(Start(ofOne), Start(ofOther));
+        await AssertExchangeAsync(Start(firstTransport), Start(secondTransport));
     }
 
     [Theory]
     [InlineData("file")]
     [InlineData("store")]
     [InlineData("setup")]
-    public async Task With_TLS_systems_find_each_other_and_no_one_without(string source)
+    public async Task TLS_systems_reach_each_other_and_a_plaintext_system_cannot(string source)
     {
         using var directory = new TemporaryDirectory();
         using var authority = new Certificates("an authority");
@@ -53,7 +53,7 @@ public sealed class RemotingTests : IAsyncLifetime
             var setup = source == "setup" ? new DotNettySslSetup(certificate, suppressValidation: true) : null;
             var settings = $"{Sockets}\nenable-ssl = on\nssl {{ suppress-validation = on\n{own} }}";
             var (one, other) = (Start(settings, setup), Start(settings, setup));
-            await RequireTalkAsync(one, other);
+            await AssertExchangeAsync(one, other);
 
             var (plain, port) = (Start(Sockets), AddressOf(one).Port);
             await Assert.ThrowsAsync<ActorNotFoundException>(() => plain
@@ -69,13 +69,13 @@ public sealed class RemotingTests : IAsyncLifetime
 
     public Task DisposeAsync() => Task.WhenAll(_systems.Select(static system => system.Terminate()));
 
-    private static async Task RequireTalkAsync(ActorSystem one, ActorSystem other)
+    private static async Task AssertExchangeAsync(ActorSystem one, ActorSystem other)
     {
         foreach (var (from, to) in new[] { (one, other), (other, one) })
         {
-            var echo = await from.ActorSelection($"{AddressOf(to)}/user/echo").ResolveOne(Patience);
+            var echo = await from.ActorSelection($"{AddressOf(to)}/user/echo").ResolveOne(Timeout);
             echo.Tell(new string('x', 200_000));
-            Assert.Equal("hello, and nothing longer", await echo.Ask<string>("hello", Patience));
+            Assert.Equal("hello, and nothing longer", await echo.Ask<string>("hello", Timeout));
         }
     }
 
@@ -103,12 +103,12 @@ public sealed class RemotingTests : IAsyncLifetime
 
     private sealed class Echo : UntypedActor
     {
-        private bool _hasSeenMore;
+        private bool _receivedOversized;
 
         protected override void OnReceive(object message)
         {
-            _hasSeenMore |= message is string { Length: > 100 };
-            Sender.Tell(_hasSeenMore ? "the oversized message was delivered" : $"{message}, and nothing longer");
+            _receivedOversized |= message is string { Length: > 100 };
+            Sender.Tell(_receivedOversized ? "the oversized message was delivered" : $"{message}, and nothing longer");
         }
     }
 }

@@ -11,13 +11,13 @@ namespace Raft.Tests.Remoting;
 /// Tests the fast path: when a connection is open, messages between servers bypass Akka.Remote's actors, and arrive as they
 /// would have through Akka.Remote.
 /// </summary>
-public sealed class ShortcutTests : IAsyncLifetime
+public sealed class FastPathTests : IAsyncLifetime
 {
     private const string Types = """
         raft.types = ["Raft.Tests.Serialization.Deposit, Raft.Tests", "Raft.Tests.Serialization.Account, Raft.Tests"]
         """;
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(20);
 
     private readonly List<ActorSystem> _systems = [];
     private readonly BlockingCollection<(object Message, IActorRef Sender)> _received = [];
@@ -33,7 +33,7 @@ public sealed class ShortcutTests : IAsyncLifetime
 
     [Theory]
     [MemberData(nameof(Receivers))]
-    public async Task Each_message_arrives_as_it_was_sent_and_is_answered(string receiver, bool hasShortcut)
+    public async Task Every_peer_message_arrives_unchanged_and_its_sender_can_be_replied_to(string receiver, bool hasFastPath)
     {
         var (here, there) = (Start(""), Start(receiver));
         var sender = here.ActorOf(Props.Create(() => new Collector(_received)));
@@ -48,7 +48,7 @@ public sealed class ShortcutTests : IAsyncLifetime
             var (received, from) = Next();
             Assert.Equal(Bytes(here, message), Bytes(there, received));
             Assert.Equal(sender.Path.ToSerializationFormatWithAddress(AddressOf(here)), from.Path.ToSerializationFormat());
-            Assert.Equal(hasShortcut, from is ShortcutRef);
+            Assert.Equal(hasFastPath, from is FastPathActorRef);
 
             from.Tell(message, ActorRefs.NoSender);
             Assert.Equal(Bytes(here, message), Bytes(here, Next().Message));
@@ -56,23 +56,23 @@ public sealed class ShortcutTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_connection_that_takes_nothing_leaves_the_message_to_Akka_Remote()
+    public async Task Message_refused_by_a_full_connection_falls_back_to_Akka_Remote()
     {
         var (here, there) = (Start(""), Start(""));
         var server = Reference(here, there, there.ActorOf(Props.Create(() => new Collector(_received)), "server"));
         var full = new FullConnection(AddressOf(there));
         await OpenAsync(here, server, ActorRefs.Nobody);
-        Shortcuts.Of(here).Opened(full);
+        FastPathConnections.Of(here).Register(full);
 
         var other = Reference(here, there, "server");
         other.Tell(Beat(7), ActorRefs.NoSender);
 
         Assert.Equal(7, Assert.IsType<Heartbeat>(Next().Message).Sequence);
-        Assert.Equal(1, full.Asked);
+        Assert.Equal(1, full.SendAttempts);
     }
 
     [Fact]
-    public async Task After_the_other_system_has_gone_and_come_back_it_is_reached_again()
+    public async Task Fast_path_reopens_after_the_remote_system_restarts()
     {
         var (here, there) = (Start(""), Start(""));
         var address = AddressOf(there);
@@ -81,7 +81,7 @@ public sealed class ShortcutTests : IAsyncLifetime
         await OpenAsync(here, server, ActorRefs.Nobody);
 
         await there.Terminate();
-        await UntilAsync(() => Shortcuts.Of(here).To(address) is null, () => server.Tell(Beat(0), ActorRefs.NoSender));
+        await UntilAsync(() => FastPathConnections.Of(here).Find(address) is null, () => server.Tell(Beat(0), ActorRefs.NoSender));
         var again = Start($"akka.remote.dot-netty.tcp.port = {address.Port}");
         again.ActorOf(Props.Create(() => new Collector(_received)), "server");
 
@@ -104,17 +104,17 @@ public sealed class ShortcutTests : IAsyncLifetime
 
     private static Address AddressOf(ActorSystem system) => ((ExtendedActorSystem)system).Provider.DefaultAddress;
 
-    private static ShortcutRef Reference(ActorSystem here, ActorSystem there, IActorRef actor) =>
+    private static FastPathActorRef Reference(ActorSystem here, ActorSystem there, IActorRef actor) =>
         Reference(here, there, actor.Path.Name);
 
-    private static ShortcutRef Reference(ActorSystem here, ActorSystem there, string name) => new(
+    private static FastPathActorRef Reference(ActorSystem here, ActorSystem there, string name) => new(
         ((ExtendedActorSystem)here).Provider.ResolveActorRef($"{AddressOf(there)}/user/{name}"),
-        Shortcuts.Of(here),
+        FastPathConnections.Of(here),
         RaftSerialization.CodecOf(here));
 
     private static async Task UntilAsync(Func<bool> condition, Action attempt)
     {
-        var end = DateTime.UtcNow + Patience;
+        var end = DateTime.UtcNow + Timeout;
         while (!condition())
         {
             Assert.True(DateTime.UtcNow < end, "the condition was not met in time");
@@ -125,16 +125,16 @@ public sealed class ShortcutTests : IAsyncLifetime
 
     private ActorSystem Start(string hocon)
     {
-        var system = Stranger.Start($"{hocon}\n{Types}", RaftRemoting.Defaults, "raft");
+        var system = ExternalActorSystem.Start($"{hocon}\n{Types}", RaftRemoting.Defaults, "raft");
         _systems.Add(system);
         return system;
     }
 
     /// <summary>Opens the fast path. The first messages go through Akka.Remote, which establishes the connection.</summary>
-    private async Task OpenAsync(ActorSystem here, ShortcutRef server, IActorRef sender)
+    private async Task OpenAsync(ActorSystem here, FastPathActorRef server, IActorRef sender)
     {
         await UntilAsync(
-            () => Shortcuts.Of(here).To(server.Path.Address) is { IsOpen: true } && _received.Count > 0,
+            () => FastPathConnections.Of(here).Find(server.Path.Address) is { IsOpen: true } && _received.Count > 0,
             () => server.Tell(Beat(0), sender));
         server.Tell(Beat(long.MaxValue), sender);
         while (Next().Message is not Heartbeat { Sequence: long.MaxValue })
@@ -145,7 +145,7 @@ public sealed class ShortcutTests : IAsyncLifetime
 
     private (object Message, IActorRef Sender) Next()
     {
-        Assert.True(_received.TryTake(out var next, Patience), "no message was received");
+        Assert.True(_received.TryTake(out var next, Timeout), "no message was received");
         return next;
     }
 
@@ -154,9 +154,9 @@ public sealed class ShortcutTests : IAsyncLifetime
         protected override void OnReceive(object message) => received.Add((message, Sender));
     }
 
-    private sealed class FullConnection(Address system) : IShortcut
+    private sealed class FullConnection(Address system) : IFastPathConnection
     {
-        public int Asked { get; private set; }
+        public int SendAttempts { get; private set; }
 
         public Address System => system;
 
@@ -166,7 +166,7 @@ public sealed class ShortcutTests : IAsyncLifetime
 
         public bool Send(ReadOnlySpan<byte> head, ReadOnlySpan<byte> message)
         {
-            Asked++;
+            SendAttempts++;
             return false;
         }
     }

@@ -32,8 +32,8 @@ public sealed class SocketFactoryTests
     [InlineData("10.0.0.3", "n3.example", "n3.example")]
     [InlineData("fd00::3", null, "[fd00::3]")]
     [InlineData("10.0.0.3", "fd00::3", "[fd00::3]")]
-    public void A_host_stands_in_an_address_as_Akka_writes_it(string ip, string? host, string expected) =>
-        Assert.Equal(expected, SocketFactory.HostOf(IPAddress.Parse(ip), host));
+    public void Host_is_formatted_as_in_an_Akka_address(string ip, string? host, string expected) =>
+        Assert.Equal(expected, SocketFactory.FormatHost(IPAddress.Parse(ip), host));
 
     [Theory]
     [InlineData("10.0.0.3", "10.0.0.3", "10.0.0.4")]
@@ -41,14 +41,14 @@ public sealed class SocketFactoryTests
     [InlineData("fd00::4", "fe80::1", "fd00::4")]
     [InlineData("169.254.1.1", "169.254.1.1", "169.254.1.2")]
     [InlineData(null)]
-    public void The_first_address_is_chosen_that_is_not_only_of_this_link(string? expected, params string[] found) =>
-        Assert.Equal(expected, SocketFactory.Best([.. found.Select(IPAddress.Parse)])?.ToString());
+    public void First_address_that_is_not_link_local_is_preferred(string? expected, params string[] found) =>
+        Assert.Equal(expected, SocketFactory.SelectAddress([.. found.Select(IPAddress.Parse)])?.ToString());
 
     [Fact]
-    public async Task A_peer_at_every_address_is_looked_for_on_this_machine()
+    public async Task Connecting_to_the_wildcard_address_reaches_loopback()
     {
         var sockets = new SocketFactory(Settings with { SendBuffer = 30_000, NoDelay = true, KeepAlive = true });
-        using var server = sockets.MakeServer(new IPEndPoint(IPAddress.Loopback, 0));
+        using var server = sockets.CreateServer(new IPEndPoint(IPAddress.Loopback, 0));
         server.Bind(new IPEndPoint(IPAddress.Loopback, 0));
         server.Listen(1);
 
@@ -60,10 +60,10 @@ public sealed class SocketFactoryTests
     }
 
     [Fact]
-    public async Task Where_nobody_listens_nobody_is_reached()
+    public async Task Connecting_to_a_port_without_a_listener_throws()
     {
         var sockets = new SocketFactory(Settings);
-        using var bound = sockets.MakeServer(new IPEndPoint(IPAddress.Loopback, 0));
+        using var bound = sockets.CreateServer(new IPEndPoint(IPAddress.Loopback, 0));
         bound.Bind(new IPEndPoint(IPAddress.Loopback, 0));
 
         await Assert.ThrowsAsync<SocketException>(

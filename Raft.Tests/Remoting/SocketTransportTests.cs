@@ -14,7 +14,7 @@ namespace Raft.Tests.Remoting;
 public sealed class SocketTransportTests : TransportTests
 {
     [Fact]
-    public async Task It_listens_at_an_address_and_names_the_public_one()
+    public async Task Listen_returns_the_public_address()
     {
         var (transport, address, _) = await ListenAsync("public-hostname = raft.example, public-port = 4711");
 
@@ -27,13 +27,13 @@ public sealed class SocketTransportTests : TransportTests
     [InlineData("127.0.0.1")]
     [InlineData("localhost")]
     [InlineData("::1")]
-    public async Task Two_systems_send_each_other_what_they_write(string hostname)
+    public async Task Payloads_are_delivered_in_both_directions(string hostname)
     {
         var (_, server, arrivals) = await ListenAsync($"hostname = \"{hostname}\"");
         var (client, _, _) = await ListenAsync($"hostname = \"{hostname}\"");
 
-        var (outgoing, there) = Handler(await client.Associate(server));
-        var (incoming, here) = Handler(await Next(arrivals));
+        var (outgoing, there) = AttachListener(await client.Associate(server));
+        var (incoming, here) = AttachListener(await Next(arrivals));
         foreach (var length in new[] { 1, 100, 16 * 1024, 127_000, 3 })
         {
             Assert.True(outgoing.Write(Payload(length)));
@@ -47,7 +47,7 @@ public sealed class SocketTransportTests : TransportTests
     /// Otherwise Nagle's algorithm may delay a short message for 40 ms, until the previous one is acknowledged.
     /// </summary>
     [Fact]
-    public async Task Neither_side_lets_short_messages_wait()
+    public async Task Both_sides_disable_Nagles_algorithm()
     {
         var (_, server, arrivals) = await ListenAsync();
         var (client, _, _) = await ListenAsync();
@@ -58,12 +58,12 @@ public sealed class SocketTransportTests : TransportTests
     [Theory]
     [InlineData("byte-order = big-endian", "byte-order = big-endian")]
     [InlineData("reader-threads = 0", "")]
-    public async Task Messages_arrive_in_order_however_fast_they_are_written(string ofServer, string ofClient)
+    public async Task Messages_arrive_in_order_however_fast_they_are_written(string serverSettings, string clientSettings)
     {
-        var (_, server, arrivals) = await ListenAsync(ofServer);
-        var (client, _, _) = await ListenAsync(ofClient);
-        var (outgoing, _) = Handler(await client.Associate(server));
-        var (_, here) = Handler(await Next(arrivals));
+        var (_, server, arrivals) = await ListenAsync(serverSettings);
+        var (client, _, _) = await ListenAsync(clientSettings);
+        var (outgoing, _) = AttachListener(await client.Associate(server));
+        var (_, here) = AttachListener(await Next(arrivals));
 
         for (var number = 0; number < 20_000; number++)
         {
@@ -77,7 +77,7 @@ public sealed class SocketTransportTests : TransportTests
     }
 
     [Fact]
-    public async Task Where_nobody_listens_there_is_no_association()
+    public async Task Associate_fails_when_the_port_has_no_listener()
     {
         var (client, _, _) = await ListenAsync();
         using var bound = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
@@ -94,13 +94,13 @@ public sealed class SocketTransportTests : TransportTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task Both_sides_hear_of_the_end_after_what_was_written_before_it(bool isEndedByClient)
+    public async Task Disassociate_notifies_both_sides_after_earlier_writes_are_delivered(bool closedByClient)
     {
         var (_, server, arrivals) = await ListenAsync();
         var (client, _, _) = await ListenAsync();
-        var (outgoing, there) = Handler(await client.Associate(server));
-        var (incoming, here) = Handler(await Next(arrivals));
-        var (ending, other, ended) = isEndedByClient ? (outgoing, here, there) : (incoming, there, here);
+        var (outgoing, there) = AttachListener(await client.Associate(server));
+        var (incoming, here) = AttachListener(await Next(arrivals));
+        var (ending, other, ended) = closedByClient ? (outgoing, here, there) : (incoming, there, here);
         Assert.True(incoming.Write(Payload(1)));
         await Next(there);
 
@@ -118,14 +118,14 @@ public sealed class SocketTransportTests : TransportTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task A_shutdown_ends_all_connections(bool isOfClient)
+    public async Task Shutdown_closes_all_connections(bool shutDownClient)
     {
         var (serving, server, arrivals) = await ListenAsync();
         var (client, _, _) = await ListenAsync();
-        var (outgoing, there) = Handler(await client.Associate(server));
-        var (incoming, here) = Handler(await Next(arrivals));
+        var (outgoing, there) = AttachListener(await client.Associate(server));
+        var (incoming, here) = AttachListener(await Next(arrivals));
 
-        Assert.True(await (isOfClient ? client : serving).Shutdown());
+        Assert.True(await (shutDownClient ? client : serving).Shutdown());
 
         Assert.IsType<Disassociated>(await Next(there));
         Assert.IsType<Disassociated>(await Next(here));
@@ -134,7 +134,7 @@ public sealed class SocketTransportTests : TransportTests
     }
 
     [Fact]
-    public async Task A_reader_that_comes_after_the_end_hears_of_it()
+    public async Task Read_handler_registered_after_the_close_receives_Disassociated()
     {
         var (_, server, arrivals) = await ListenAsync();
         var (client, _, _) = await ListenAsync();
@@ -142,15 +142,15 @@ public sealed class SocketTransportTests : TransportTests
         await Next(arrivals);
         await client.Shutdown();
 
-        Assert.IsType<Disassociated>(await Next(Handler(late).Events));
+        Assert.IsType<Disassociated>(await Next(AttachListener(late).Events));
     }
 
     [Fact]
-    public async Task A_connection_whose_peer_does_not_read_takes_so_much_and_no_more()
+    public async Task Write_buffer_is_bounded_when_the_peer_does_not_read()
     {
         var (_, server, arrivals) = await ListenAsync("receive-buffer-size = 64KiB");
         var (client, _, _) = await ListenAsync("write-buffer-high-water-mark = 1MiB, send-buffer-size = 64KiB");
-        var (outgoing, _) = Handler(await client.Associate(server));
+        var (outgoing, _) = AttachListener(await client.Associate(server));
         var silent = await Next(arrivals);
         Assert.True(silent.Write(Payload(1)));
 
@@ -161,7 +161,7 @@ public sealed class SocketTransportTests : TransportTests
         }
 
         // The accepted writes arrive once the peer starts reading.
-        var (_, here) = Handler(silent);
+        var (_, here) = AttachListener(silent);
         for (var number = 0; number < written; number++)
         {
             Assert.IsType<InboundPayload>(await Next(here));
@@ -169,11 +169,11 @@ public sealed class SocketTransportTests : TransportTests
     }
 
     [Fact]
-    public async Task A_peer_that_does_not_read_keeps_no_connection_that_is_ended()
+    public async Task Disassociate_completes_even_if_the_peer_does_not_read()
     {
         var (_, server, arrivals) = await ListenAsync("receive-buffer-size = 64KiB");
         var (client, _, _) = await ListenAsync("write-buffer-high-water-mark = 1MiB, send-buffer-size = 64KiB");
-        var (outgoing, there) = Handler(await client.Associate(server));
+        var (outgoing, there) = AttachListener(await client.Associate(server));
         await Next(arrivals);
         while (outgoing.Write(Payload(100_000)))
         {
@@ -188,7 +188,7 @@ public sealed class SocketTransportTests : TransportTests
     }
 
     [Fact]
-    public async Task A_reader_that_comes_at_the_moment_of_the_end_hears_of_it()
+    public async Task Read_handler_registered_concurrently_with_the_close_receives_Disassociated()
     {
         var (_, server, _) = await ListenAsync();
         var (client, _, _) = await ListenAsync();
@@ -202,13 +202,13 @@ public sealed class SocketTransportTests : TransportTests
                 connection.Abort(DisassociateInfo.Unknown);
             });
             both.SignalAndWait();
-            Assert.IsType<Disassociated>(await Next(Handler(connection).Events));
+            Assert.IsType<Disassociated>(await Next(AttachListener(connection).Events));
             await end;
         }
     }
 
     [Fact]
-    public async Task After_its_shutdown_nobody_is_connected_and_nobody_listens()
+    public async Task Transport_neither_accepts_nor_opens_connections_after_shutdown()
     {
         var (transport, address, _) = await ListenAsync();
         var (client, _, _) = await ListenAsync();
@@ -222,7 +222,7 @@ public sealed class SocketTransportTests : TransportTests
     [Theory]
     [InlineData("maximum-frame-size = 31KiB", "must be at least 32000")]
     [InlineData("enable-ssl = on", "ssl.certificate.path is not set")]
-    public void A_setting_that_cannot_be_is_refused_by_its_name(string setting, string reason) =>
+    public void Invalid_setting_is_rejected_with_the_reason(string setting, string reason) =>
         Assert.Contains(
             reason,
             Assert.Throws<ConfigurationException>(
@@ -230,7 +230,7 @@ public sealed class SocketTransportTests : TransportTests
             StringComparison.Ordinal);
 
     [Fact]
-    public async Task A_port_that_is_taken_is_named()
+    public async Task Listen_on_a_port_in_use_fails_and_names_the_port()
     {
         var (_, taken, _) = await ListenAsync();
         var second = new SocketTransport(
@@ -243,7 +243,7 @@ public sealed class SocketTransportTests : TransportTests
 
     /// <summary>As after a kill, the connections that this side closed first remain in TIME_WAIT.</summary>
     [Fact]
-    public async Task A_port_is_free_at_once_when_nobody_listens_there_any_more()
+    public async Task Port_can_be_reused_immediately_after_shutdown()
     {
         var (transport, address, arrivals) = await ListenAsync();
         var (client, _, _) = await ListenAsync();
@@ -258,18 +258,18 @@ public sealed class SocketTransportTests : TransportTests
     }
 
     [Fact]
-    public async Task What_comes_together_is_handled_together_by_who_wants_that()
+    public async Task Frames_that_arrive_together_reach_a_batch_listener_as_one_batch()
     {
         var (_, server, arrivals) = await ListenAsync();
         using var peer = new TcpClient(server.Host!, server.Port!.Value);
         var reader = new BatchReader();
         (await Next(arrivals)).ReadHandlerSource.SetResult(reader);
         await peer.GetStream().WriteAsync(new byte[] { 1, 0, 0, 0, 7, 1, 0, 0, 0, 8 });
-        Assert.Equal(2, await reader.FirstBatch.WaitAsync(Patience));
+        Assert.Equal(2, await reader.FirstBatch.WaitAsync(Timeout));
     }
 
     [Fact]
-    public async Task Another_thread_reads_on_while_a_replaced_one_blocks()
+    public async Task Replacement_thread_continues_reading_while_the_original_thread_blocks()
     {
         var (_, server, arrivals) = await ListenAsync();
         using var peer = new TcpClient(server.Host!, server.Port!.Value);
@@ -278,10 +278,10 @@ public sealed class SocketTransportTests : TransportTests
         await peer.GetStream().WriteAsync(new byte[] { 1, 0, 0, 0, 7, 1, 0 });
         var (connection, reader) = (await Next(arrivals), new BlockingReader());
         connection.ReadHandlerSource.SetResult(reader);
-        (await reader.Blocked.Task.WaitAsync(Patience))!();
+        (await reader.Blocked.Task.WaitAsync(Timeout))!();
         await peer.GetStream().WriteAsync(new byte[] { 0, 0, 8 });
-        Assert.Equal(8, await reader.Second.Task.WaitAsync(Patience));
-        Assert.True(reader.FirstThread!.Join(Patience), "two threads are reading the connection");
+        Assert.Equal(8, await reader.Second.Task.WaitAsync(Timeout));
+        Assert.True(reader.FirstThread!.Join(Timeout), "two threads are reading the connection");
     }
 
     private sealed class BlockingReader : IBatchListener
@@ -300,11 +300,11 @@ public sealed class SocketTransportTests : TransportTests
             }
         }
 
-        public bool NotifyOfAll(Action notifyOfEach, Action? replaceThread)
+        public bool NotifyBatch(Action notifyEach, Action? replaceThread)
         {
-            notifyOfEach();
+            notifyEach();
             FirstThread ??= Thread.CurrentThread;
-            return !Blocked.TrySetResult(replaceThread) || !Second.Task.Wait(2 * Patience);
+            return !Blocked.TrySetResult(replaceThread) || !Second.Task.Wait(2 * Timeout);
         }
     }
 
@@ -317,9 +317,9 @@ public sealed class SocketTransportTests : TransportTests
 
         public void Notify(IHandleEvent ev) => _frames++;
 
-        public bool NotifyOfAll(Action notifyOfEach, Action? replaceThread)
+        public bool NotifyBatch(Action notifyEach, Action? replaceThread)
         {
-            notifyOfEach();
+            notifyEach();
             _firstBatch.TrySetResult(_frames);
             return true;
         }

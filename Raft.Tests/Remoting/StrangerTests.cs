@@ -7,7 +7,7 @@ using Raft.Actors.Remoting.Sockets;
 namespace Raft.Tests.Remoting;
 
 /// <summary>Tests that a misbehaving client on the transport's port affects only its own connection.</summary>
-public sealed class StrangerTests : TransportTests
+public sealed class MisbehavingClientTests : TransportTests
 {
     [Theory]
     [InlineData("GET / HTTP/1.1\r\n\r\n")]
@@ -15,15 +15,15 @@ public sealed class StrangerTests : TransportTests
 
     // A frame length of 16 KiB plus one byte, which exceeds the limit for a handshake.
     [InlineData("\u0001\u0040\0\0")]
-    public async Task Who_speaks_another_language_ends_its_own_connection_only(string text)
+    public async Task Client_that_uses_another_protocol_loses_only_its_own_connection(string text)
     {
         var (_, server, arrivals) = await ListenAsync();
-        using var stranger = new TcpClient(server.Host!, server.Port!.Value);
-        var (_, strange) = Handler(await Next(arrivals));
-        await stranger.GetStream().WriteAsync(global::System.Text.Encoding.ASCII.GetBytes(text));
-        Assert.IsType<Disassociated>(await Next(strange));
+        using var attacker = new TcpClient(server.Host!, server.Port!.Value);
+        var (_, attackerEvents) = AttachListener(await Next(arrivals));
+        await attacker.GetStream().WriteAsync(global::System.Text.Encoding.ASCII.GetBytes(text));
+        Assert.IsType<Disassociated>(await Next(attackerEvents));
 
-        await RequireServiceAsync(server, arrivals);
+        await AssertStillServesAsync(server, arrivals);
     }
 
     [Theory]
@@ -31,49 +31,49 @@ public sealed class StrangerTests : TransportTests
     [InlineData(new byte[] { 1 })]
     [InlineData(new byte[] { 0, 64, 0, 0, 1 })]
     [InlineData(new byte[] { 1, 0, 0, 0, 1 })]
-    public async Task Strangers_whom_Akka_Remote_does_not_answer_keep_nobody_out(byte[] says)
+    public async Task Connections_that_never_complete_the_handshake_do_not_lock_out_other_peers(byte[] bytes)
     {
         var (_, server, arrivals) = await ListenAsync();
         var (client, _, _) = await ListenAsync();
-        var (known, _) = Handler(await client.Associate(server));
-        var (answering, here) = Handler(await Next(arrivals));
-        Assert.True(answering.Write(Payload(1)));
-        var strangers = new List<TcpClient>();
+        var (established, _) = AttachListener(await client.Associate(server));
+        var (accepted, here) = AttachListener(await Next(arrivals));
+        Assert.True(accepted.Write(Payload(1)));
+        var attackers = new List<TcpClient>();
         try
         {
-            for (var number = 0; number <= Newcomers.Most; number++)
+            for (var number = 0; number <= PendingConnections.MaxCount; number++)
             {
-                var stranger = new TcpClient(server.Host!, server.Port!.Value);
-                strangers.Add(stranger);
-                Handler(await Next(arrivals));
-                await stranger.GetStream().WriteAsync(says);
+                var attacker = new TcpClient(server.Host!, server.Port!.Value);
+                attackers.Add(attacker);
+                AttachListener(await Next(arrivals));
+                await attacker.GetStream().WriteAsync(bytes);
             }
 
             // The oldest pending connection was evicted for the newest one. The established connection, which is older still,
             // stays open.
-            await RequireEndAsync(strangers[0]);
-            Assert.True(known.Write(Payload(5)));
+            await AssertClosedAsync(attackers[0]);
+            Assert.True(established.Write(Payload(5)));
             Assert.IsType<InboundPayload>(await Next(here));
-            await RequireServiceAsync(server, arrivals);
+            await AssertStillServesAsync(server, arrivals);
         }
         finally
         {
-            strangers.ForEach(static stranger => stranger.Dispose());
+            attackers.ForEach(static attacker => attacker.Dispose());
         }
     }
 
     [Fact]
-    public async Task Who_comes_again_and_again_with_something_else_gets_one_line()
+    public async Task Repeated_protocol_errors_are_logged_once()
     {
         var lines = Channel.CreateUnbounded<Warning>();
         System.EventStream.Subscribe(System.ActorOf(Akka.Actor.Props.Create(() => new Reader(lines.Writer))), typeof(Warning));
         var (_, server, arrivals) = await ListenAsync();
         for (var length = 0; length < 20; length++)
         {
-            using var stranger = new TcpClient(server.Host!, server.Port!.Value);
-            var (_, strange) = Handler(await Next(arrivals));
-            await stranger.GetStream().WriteAsync(new byte[] { (byte)length, 0, 0, 100 });
-            Assert.IsType<Disassociated>(await Next(strange));
+            using var attacker = new TcpClient(server.Host!, server.Port!.Value);
+            var (_, attackerEvents) = AttachListener(await Next(arrivals));
+            await attacker.GetStream().WriteAsync(new byte[] { (byte)length, 0, 0, 100 });
+            Assert.IsType<Disassociated>(await Next(attackerEvents));
         }
 
         Logging.GetLogger(System, "the last").Warning("the last");
@@ -82,11 +82,11 @@ public sealed class StrangerTests : TransportTests
         Assert.Contains("the last", (await Next(lines.Reader)).ToString(), StringComparison.Ordinal);
     }
 
-    private static async Task RequireEndAsync(TcpClient stranger)
+    private static async Task AssertClosedAsync(TcpClient attacker)
     {
         try
         {
-            Assert.Equal(0, await stranger.GetStream().ReadAsync(new byte[1]).AsTask().WaitAsync(Patience));
+            Assert.Equal(0, await attacker.GetStream().ReadAsync(new byte[1]).AsTask().WaitAsync(Timeout));
         }
         catch (IOException)
         {
@@ -94,11 +94,11 @@ public sealed class StrangerTests : TransportTests
         }
     }
 
-    private async Task RequireServiceAsync(Akka.Actor.Address server, ChannelReader<IAssociationEvent> arrivals)
+    private async Task AssertStillServesAsync(Akka.Actor.Address server, ChannelReader<IAssociationEvent> arrivals)
     {
         var (client, _, _) = await ListenAsync();
-        var (outgoing, _) = Handler(await client.Associate(server));
-        var (_, here) = Handler(await Next(arrivals));
+        var (outgoing, _) = AttachListener(await client.Associate(server));
+        var (_, here) = AttachListener(await Next(arrivals));
         Assert.True(outgoing.Write(Payload(5)));
         Assert.IsType<InboundPayload>(await Next(here));
     }

@@ -9,7 +9,7 @@ namespace Raft.Tests.Remoting;
 /// <summary>Base class for tests that create transports in one process and call them as Akka.Remote would.</summary>
 public abstract class TransportTests : IAsyncLifetime
 {
-    protected static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    protected static readonly TimeSpan Timeout = TimeSpan.FromSeconds(20);
 
     private readonly List<Transport> _transports = [];
 
@@ -27,14 +27,14 @@ public abstract class TransportTests : IAsyncLifetime
     protected static ByteString Payload(int length) =>
         ByteString.CopyFrom([.. Enumerable.Range(length, length).Select(static number => (byte)number)]);
 
-    protected static (AssociationHandle Connection, ChannelReader<IHandleEvent> Events) Handler(AssociationHandle connection)
+    protected static (AssociationHandle Connection, ChannelReader<IHandleEvent> Events) AttachListener(AssociationHandle connection)
     {
         var events = Channel.CreateUnbounded<IHandleEvent>();
         connection.ReadHandlerSource.SetResult(new Listener<IHandleEvent>(events.Writer));
         return (connection, events.Reader);
     }
 
-    protected static async Task<T> Next<T>(ChannelReader<T> events) => await events.ReadAsync().AsTask().WaitAsync(Patience);
+    protected static async Task<T> Next<T>(ChannelReader<T> events) => await events.ReadAsync().AsTask().WaitAsync(Timeout);
 
     protected static async Task<AssociationHandle> Next(ChannelReader<IAssociationEvent> arrivals) =>
         Assert.IsType<InboundAssociation>(await Next<IAssociationEvent>(arrivals)).Association;

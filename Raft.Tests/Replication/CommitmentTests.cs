@@ -16,7 +16,7 @@ public sealed class CommitmentTests
     [InlineData(5, new long[] { 9, 8, 7, 6, 5 }, 7)]
     [InlineData(6, new long[] { 9, 8, 7, 6, 5, 4 }, 6)]
     [InlineData(7, new long[] { 9, 8, 7, 6, 5, 4, 3 }, 6)]
-    public void A_majority_commits(int size, long[] matched, long committed)
+    public void Commit_index_is_the_highest_index_matched_by_a_majority(int size, long[] matched, long committed)
     {
         var commitment = new Commitment(Voters(size), startIndex: 1, commitIndex: 0);
         for (var i = 0; i < size; i++)
@@ -29,7 +29,7 @@ public sealed class CommitmentTests
 
     /// <summary>"Raft never commits log entries from previous terms by counting replicas" (3.6.2).</summary>
     [Fact]
-    public void An_older_term_is_not_committed_by_counting_but_along_with_the_own_term()
+    public void Entries_of_earlier_terms_commit_only_with_an_entry_of_the_current_term()
     {
         var commitment = new Commitment(Voters(3), startIndex: 5, commitIndex: 2);
         Assert.False(commitment.Match(Server1, 4));
@@ -42,7 +42,7 @@ public sealed class CommitmentTests
     }
 
     [Fact]
-    public void The_commit_index_never_falls_and_strangers_do_not_count()
+    public void Commit_index_never_decreases_and_ignores_non_members()
     {
         var commitment = new Commitment(Voters(3), 1, 0);
         commitment.Match(Server1, 8);
@@ -57,7 +57,7 @@ public sealed class CommitmentTests
     }
 
     [Fact]
-    public void Without_voters_nothing_commits()
+    public void Nothing_commits_without_voters()
     {
         var commitment = new Commitment([], 1, 0);
         Assert.False(commitment.Match(Server1, 5));
@@ -65,7 +65,7 @@ public sealed class CommitmentTests
     }
 
     [Fact]
-    public void Fewer_voters_may_commit_at_once_and_more_never_take_back()
+    public void Removing_voters_can_advance_the_commit_index_and_adding_voters_never_lowers_it()
     {
         var commitment = new Commitment(Voters(3), 1, 0);
         commitment.Match(Server1, 9);
@@ -76,7 +76,7 @@ public sealed class CommitmentTests
     }
 
     [Fact]
-    public void A_voter_that_stays_keeps_its_match()
+    public void Remaining_voters_keep_their_match_index_after_a_configuration_change()
     {
         var commitment = new Commitment(Voters(4), 1, 0);
         commitment.Match(Server1, 9);
@@ -90,7 +90,7 @@ public sealed class CommitmentTests
     /// A removed server may rejoin under its old ID with an empty disk, so its earlier match index must not count.
     /// </summary>
     [Fact]
-    public void A_voter_that_left_begins_anew_when_it_comes_back()
+    public void Match_index_is_reset_when_a_removed_voter_rejoins()
     {
         var commitment = new Commitment(Voters(3), 1, 0);
         commitment.Match(Server3, 9);
@@ -106,7 +106,7 @@ public sealed class CommitmentTests
     /// </summary>
     [Fact]
     [Trait("Category", TestSeed.Category)]
-    public void The_commit_index_agrees_with_its_definition() =>
+    public void Commit_index_matches_the_reference_model() =>
         Gen.Select(Gen.Int[1, 7], Gen.Long[1, 15], Gen.Select(Gen.Int[1, 7], Gen.Long[0, 20], Gen.Int[0, 9]).List[0, 40]).TryEach(
             static (size, startIndex, steps) =>
             {
@@ -116,23 +116,23 @@ public sealed class CommitmentTests
                 var expected = 0L;
                 foreach (var (number, index, kind) in steps)
                 {
-                    bool rose;
+                    bool advanced;
                     if (kind == 0)
                     {
                         voters = Voters(number);
                         matched = voters.ToDictionary(static voter => voter, voter => matched.GetValueOrDefault(voter));
-                        rose = commitment.SetVoters(voters);
+                        advanced = commitment.SetVoters(voters);
                     }
                     else
                     {
                         var server = new ServerId($"n{number}");
                         matched[server] = index;
-                        rose = commitment.Match(server, index);
+                        advanced = commitment.Match(server, index);
                     }
 
                     var previously = expected;
                     expected = Math.Max(expected, Definition(voters, matched, startIndex));
-                    Assert.Equal((expected, expected > previously), (commitment.CommitIndex, rose));
+                    Assert.Equal((expected, expected > previously), (commitment.CommitIndex, advanced));
                 }
             },
             inputs: 3000);

@@ -7,45 +7,45 @@ public sealed class FollowerLinkTests
 {
     private static readonly ServerId Leader = new("n1");
     private static readonly ServerId Follower = new("n2");
-    private static readonly GroupIdentity Own = new(7);
+    private static readonly GroupIdentity LocalGroup = new(7);
 
     private readonly FollowerLink _link = new("g", Leader, Follower, Term: 3, ActorRefs.Nobody)
     {
-        Identity = new PeerIdentity(Own, default, default),
+        Identity = new PeerIdentity(LocalGroup, default, default),
     };
 
     [Fact]
-    public void An_answer_comes_from_the_follower_to_the_leader()
+    public void Response_is_accepted_only_from_the_follower_to_the_leader()
     {
-        Assert.True(_link.IsAnswer(Header(Follower, Leader, Own)));
-        Assert.False(_link.IsAnswer(Header(new ServerId("n3"), Leader, Own)));
-        Assert.False(_link.IsAnswer(Header(Follower, new ServerId("n3"), Own)));
+        Assert.True(_link.IsResponseFromFollower(Header(Follower, Leader, LocalGroup)));
+        Assert.False(_link.IsResponseFromFollower(Header(new ServerId("n3"), Leader, LocalGroup)));
+        Assert.False(_link.IsResponseFromFollower(Header(Follower, new ServerId("n3"), LocalGroup)));
     }
 
     /// <summary>A server whose data belongs to another group with the same name must not acknowledge entries.</summary>
     [Fact]
-    public void An_answer_of_another_group_counts_for_nothing() =>
-        Assert.False(_link.IsAnswer(Header(Follower, Leader, new GroupIdentity(8))));
+    public void Response_with_another_group_identity_is_ignored() =>
+        Assert.False(_link.IsResponseFromFollower(Header(Follower, Leader, new GroupIdentity(8))));
 
     /// <summary>
     /// Version 0.1.0 let a partition map server join an ordinary group. Its snapshots contain none of the commands that it
     /// acknowledges.
     /// </summary>
     [Fact]
-    public void An_answer_of_a_map_counts_for_nothing_in_an_ordinary_group()
+    public void Response_from_a_partition_map_server_is_ignored_in_an_ordinary_group()
     {
-        var ordinary = Header(Follower, Leader, Own);
-        var ofMap = ordinary with { Identity = ordinary.Identity! with { Kind = GroupKind.Map } };
-        var mapsLink = _link with { Identity = _link.Identity! with { Kind = GroupKind.Map } };
+        var ordinary = Header(Follower, Leader, LocalGroup);
+        var fromMap = ordinary with { Identity = ordinary.Identity! with { Kind = GroupKind.Map } };
+        var mapLink = _link with { Identity = _link.Identity! with { Kind = GroupKind.Map } };
 
-        Assert.False(_link.IsAnswer(ofMap));
-        Assert.True(mapsLink.IsAnswer(ofMap));
-        Assert.True(mapsLink.IsAnswer(ordinary));
+        Assert.False(_link.IsResponseFromFollower(fromMap));
+        Assert.True(mapLink.IsResponseFromFollower(fromMap));
+        Assert.True(mapLink.IsResponseFromFollower(ordinary));
     }
 
     [Fact]
-    public void A_follower_that_is_being_filled_up_need_not_know_its_group() =>
-        Assert.True(_link.IsAnswer(Header(Follower, Leader, default)));
+    public void Response_without_a_group_identity_is_accepted_from_a_follower_catching_up() =>
+        Assert.True(_link.IsResponseFromFollower(Header(Follower, Leader, default)));
 
     private static PeerHeader Header(ServerId from, ServerId to, GroupIdentity group) =>
         new(ProtocolVersion.Current, "g", from, to, 3) { Identity = new PeerIdentity(group, default, default) };

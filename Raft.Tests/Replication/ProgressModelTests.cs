@@ -18,10 +18,10 @@ public sealed class ProgressModelTests
         Send,
         Deliver,
         DeliverAgain,
-        Answer,
-        AnswerAgain,
+        Response,
+        RespondAgain,
         LoseMessage,
-        LoseAnswer,
+        LoseResponse,
         TimeOut,
         AppendToLeader,
         FollowerWrites,
@@ -29,15 +29,15 @@ public sealed class ProgressModelTests
 
     [Fact]
     [Trait("Category", TestSeed.Category)]
-    public void The_match_index_claims_only_what_the_follower_holds_and_converges() =>
+    public void Match_index_never_exceeds_the_followers_log_and_the_logs_converge() =>
         Gen.Select(LogPairs.Histories, Gen.Select(Gen.Enum<Step>(), Gen.Int[0, 99], Gen.Int[1, 4]).List[0, 150]).TryEach(
             static (history, steps) =>
             {
                 var (leader, follower) = LogPairs.Build(history);
-                var world = new World(leader, follower, term: history.Count + 1);
+                var world = new ReplicationModel(leader, follower, term: history.Count + 1);
                 foreach (var (step, pick, count) in steps)
                 {
-                    world.Take(step, pick, count);
+                    world.Execute(step, pick, count);
                 }
 
                 world.Converge();
@@ -46,26 +46,26 @@ public sealed class ProgressModelTests
 
     private sealed record Message(long Sequence, long Previous, long PreviousTerm, ImmutableArray<LogEntry> Entries);
 
-    private sealed record Answer(long Sequence, LogMatch Match);
+    private sealed record Response(long Sequence, LogMatch Match);
 
-    private sealed class World
+    private sealed class ReplicationModel
     {
         private readonly RaftLog _leader;
         private readonly RaftLog _follower;
         private readonly long _term;
         private readonly Progress _progress;
         private readonly List<Message> _messages = [];
-        private readonly List<Answer> _answers = [];
-        private readonly List<Answer> _untilWritten = [];
+        private readonly List<Response> _responses = [];
+        private readonly List<Response> _awaitingFlush = [];
 
-        public World(RaftLog leader, RaftLog follower, long term)
+        public ReplicationModel(RaftLog leader, RaftLog follower, long term)
         {
             (_leader, _follower, _term) = (leader, follower, term);
             leader.Append(Entry(leader.LastIndex + 1, term));
             _progress = new Progress(leader.LastIndex, maxInFlight: 3);
         }
 
-        public void Take(Step step, int pick, int count)
+        public void Execute(Step step, int pick, int count)
         {
             switch (step)
             {
@@ -76,29 +76,29 @@ public sealed class ProgressModelTests
                     OnMessage(_messages[pick % _messages.Count]);
                     Remove(_messages, pick, step == Step.Deliver);
                     break;
-                case Step.Answer or Step.AnswerAgain when _answers.Count > 0:
-                    OnAnswer(_answers[pick % _answers.Count]);
-                    Remove(_answers, pick, step == Step.Answer);
+                case Step.Response or Step.RespondAgain when _responses.Count > 0:
+                    OnResponse(_responses[pick % _responses.Count]);
+                    Remove(_responses, pick, step == Step.Response);
                     break;
                 case Step.LoseMessage:
                     Remove(_messages, pick, remove: true);
                     break;
-                case Step.LoseAnswer:
-                    Remove(_answers, pick, remove: true);
+                case Step.LoseResponse:
+                    Remove(_responses, pick, remove: true);
                     break;
                 case Step.TimeOut:
-                    _progress.Lost();
+                    _progress.OnTimeout();
                     break;
                 case Step.AppendToLeader:
                     _leader.Append(Entries(_leader.LastIndex + 1, Times(count, _term)));
                     break;
                 case Step.FollowerWrites:
-                    _answers.AddRange(_untilWritten);
-                    _untilWritten.Clear();
+                    _responses.AddRange(_awaitingFlush);
+                    _awaitingFlush.Clear();
                     break;
             }
 
-            Check();
+            AssertInvariants();
         }
 
         /// <summary>Heals the network, and asserts that the logs converge within a bounded number of round trips.</summary>
@@ -110,14 +110,14 @@ public sealed class ProgressModelTests
                 Assert.InRange(++rounds, 1, 100);
                 if (!_progress.CanSend)
                 {
-                    _progress.Lost();
+                    _progress.OnTimeout();
                 }
 
                 Send(1000);
                 OnMessage(_messages[^1]);
-                Take(Step.FollowerWrites, 0, 0);
-                OnAnswer(_answers[^1]);
-                Check();
+                Execute(Step.FollowerWrites, 0, 0);
+                OnResponse(_responses[^1]);
+                AssertInvariants();
             }
 
             Assert.Equal(
@@ -128,7 +128,7 @@ public sealed class ProgressModelTests
         {
             var previous = _progress.NextIndex - 1;
             var entries = _leader.View.Slice(_progress.NextIndex, count, long.MaxValue);
-            var sequence = _progress.Sent(previous + entries.Length, default);
+            var sequence = _progress.RecordSent(previous + entries.Length, default);
             _messages.Add(new Message(sequence, previous, _leader.TermAt(previous)!.Value, entries));
         }
 
@@ -146,24 +146,24 @@ public sealed class ProgressModelTests
                 _follower.Append(message.Entries[match.KnownEntries..]);
             }
 
-            (match.IsMatch ? _untilWritten : _answers).Add(new Answer(message.Sequence, match));
+            (match.IsMatch ? _awaitingFlush : _responses).Add(new Response(message.Sequence, match));
         }
 
-        private void OnAnswer(Answer answer)
+        private void OnResponse(Response response)
         {
-            if (answer.Match.IsMatch)
+            if (response.Match.IsMatch)
             {
-                _progress.Succeeded(answer.Sequence, answer.Match.MatchIndex);
+                _progress.OnSuccess(response.Sequence, response.Match.MatchIndex);
             }
             else
             {
-                var rejection = _progress.Rejected(
-                    answer.Sequence, _leader.View, answer.Match.ConflictTerm, answer.Match.ConflictIndex);
+                var rejection = _progress.OnRejected(
+                    response.Sequence, _leader.View, response.Match.ConflictTerm, response.Match.ConflictIndex);
                 Assert.NotEqual(Rejection.EntriesLost, rejection);
             }
         }
 
-        private void Check()
+        private void AssertInvariants()
         {
             Assert.InRange(_progress.NextIndex, _progress.MatchIndex + 1, _leader.LastIndex + 1);
             Assert.InRange(_progress.MatchIndex, 0, _follower.LastIndex);

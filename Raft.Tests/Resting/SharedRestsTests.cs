@@ -2,79 +2,79 @@ using Raft.Actors.Resting;
 
 namespace Raft.Tests.Resting;
 
-public sealed class SharedRestsTests
+public sealed class QuiescenceTokenSetTests
 {
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
     private static readonly PeerHeader Header = new(ProtocolVersion.Current, "g", new ServerId("n1"), new ServerId("n2"), 2);
 
     [Fact]
-    public void Two_processes_that_agree_name_no_token_again()
+    public void Coalesced_heartbeat_omits_the_tokens_once_both_processes_agree()
     {
         var (one, other) = (With(3, 5), With(5, 3));
 
-        Assert.Equal<ulong>([3, 5], one.NextPulse().Tokens);
-        other.Hear(one.NextPulse(), Second);
-        one.Hear(other.NextPulse(), Second);
+        Assert.Equal<ulong>([3, 5], one.CreateHeartbeat().Tokens);
+        other.Renew(one.CreateHeartbeat(), Second);
+        one.Renew(other.CreateHeartbeat(), Second);
 
-        Assert.Empty(one.NextPulse().Tokens);
-        Assert.Empty(other.NextPulse().Tokens);
-        other.Hear(one.NextPulse(), 5 * Second);
-        Assert.Empty(other.Overdue(5.5 * Second, TimeSpan.Zero));
+        Assert.Empty(one.CreateHeartbeat().Tokens);
+        Assert.Empty(other.CreateHeartbeat().Tokens);
+        other.Renew(one.CreateHeartbeat(), 5 * Second);
+        Assert.Empty(other.GetExpired(5.5 * Second, TimeSpan.Zero));
     }
 
     [Fact]
-    public void A_rest_that_one_side_has_ended_ends_on_the_other_and_no_other_does()
+    public void Removing_a_token_on_one_side_expires_only_that_token_on_the_other()
     {
         var (one, other) = (With(3, 5), With(3, 5));
-        other.Hear(one.NextPulse(), Second);
-        one.Hear(other.NextPulse(), Second);
+        other.Renew(one.CreateHeartbeat(), Second);
+        one.Renew(other.CreateHeartbeat(), Second);
 
         one.Remove(3);
-        other.Hear(one.NextPulse(), 2 * Second);
-        one.Hear(other.NextPulse(), 2 * Second);
+        other.Renew(one.CreateHeartbeat(), 2 * Second);
+        one.Renew(other.CreateHeartbeat(), 2 * Second);
 
-        Assert.Equal(new RestEnded(3, Second), Assert.Single(other.Overdue(2.5 * Second, TimeSpan.Zero)).Ended);
-        Assert.Empty(one.Overdue(2.5 * Second, TimeSpan.Zero));
+        Assert.Equal(new QuiescenceExpired(3, Second), Assert.Single(other.GetExpired(2.5 * Second, TimeSpan.Zero)).Ended);
+        Assert.Empty(one.GetExpired(2.5 * Second, TimeSpan.Zero));
     }
 
     [Fact]
-    public void A_rest_that_came_and_went_voids_the_agreement()
+    public void Tokens_are_sent_again_after_one_is_added_and_removed()
     {
-        var rests = With(3);
-        rests.Hear(With(3).NextPulse(), Second);
+        var tokenSet = With(3);
+        tokenSet.Renew(With(3).CreateHeartbeat(), Second);
 
         // The other process may have seen token 5 in the meantime, and agreed on a set that includes it.
-        rests.TryAdd(RestOf(5), ActorRefs.Nobody, Second);
-        rests.Remove(5);
+        tokenSet.TryAdd(RegistrationOf(5), ActorRefs.Nobody, Second);
+        tokenSet.Remove(5);
 
-        Assert.Equal<ulong>([3], rests.NextPulse().Tokens);
+        Assert.Equal<ulong>([3], tokenSet.CreateHeartbeat().Tokens);
     }
 
     [Fact]
-    public void A_third_process_vouches_for_nothing()
+    public void Coalesced_heartbeat_with_unrelated_tokens_renews_no_token()
     {
-        var rests = With(3, 5);
+        var tokenSet = With(3, 5);
 
-        rests.Hear(With(4, 6).NextPulse(), Second);
+        tokenSet.Renew(With(4, 6).CreateHeartbeat(), Second);
 
-        Assert.Equal(2, rests.Overdue(Second, TimeSpan.Zero).Count);
+        Assert.Equal(2, tokenSet.GetExpired(Second, TimeSpan.Zero).Count);
     }
 
     [Fact]
-    public void A_pulse_never_outgrows_a_frame_and_a_token_counts_once()
+    public void Duplicate_token_or_token_beyond_the_frame_limit_is_rejected()
     {
-        var full = With([.. Enumerable.Range(1, Pulse.MaxTokens).Select(static token => (ulong)token)]);
+        var full = With([.. Enumerable.Range(1, CoalescedHeartbeat.MaxTokens).Select(static token => (ulong)token)]);
 
-        Assert.False(full.TryAdd(RestOf(ulong.MaxValue), ActorRefs.Nobody, TimeSpan.Zero));
-        Assert.False(With(3).TryAdd(RestOf(3), ActorRefs.Nobody, TimeSpan.Zero));
+        Assert.False(full.TryAdd(RegistrationOf(ulong.MaxValue), ActorRefs.Nobody, TimeSpan.Zero));
+        Assert.False(With(3).TryAdd(RegistrationOf(3), ActorRefs.Nobody, TimeSpan.Zero));
     }
 
-    private static BeginRest RestOf(ulong token) => new(token, Address.AllSystems, Header, Second / 10, Second);
+    private static RegisterQuiescence RegistrationOf(ulong token) => new(token, Address.AllSystems, Header, Second / 10, Second);
 
-    private static SharedRests With(params ulong[] tokens)
+    private static QuiescenceTokenSet With(params ulong[] tokens)
     {
-        var rests = new SharedRests();
-        Assert.All(tokens, token => Assert.True(rests.TryAdd(RestOf(token), ActorRefs.Nobody, TimeSpan.Zero)));
-        return rests;
+        var tokenSet = new QuiescenceTokenSet();
+        Assert.All(tokens, token => Assert.True(tokenSet.TryAdd(RegistrationOf(token), ActorRefs.Nobody, TimeSpan.Zero)));
+        return tokenSet;
     }
 }

@@ -5,39 +5,39 @@ using Raft.Tests.Infrastructure;
 namespace Raft.Tests.Scenarios;
 
 /// <summary>Tests that every request gets exactly one response, within its timeout.</summary>
-public sealed class AnswerTests(ITestOutputHelper output) : ScenarioTest(output)
+public sealed class RequestCompletionTests(ITestOutputHelper output) : ScenarioTest(output)
 {
     private static readonly TimeSpan Long = TimeSpan.FromMinutes(10);
     private static readonly TimeSpan Short = TimeSpan.FromMilliseconds(50);
 
     [Fact]
-    public async Task A_command_with_less_patience_than_the_one_before_it_is_told_in_its_own_time()
+    public async Task Queued_command_times_out_on_schedule_behind_one_with_a_longer_timeout()
     {
-        var follower = await LeadWith(new IntakeSettings { MaxCommandsInFlight = 1 });
+        var follower = await StartLeaderWith(new AdmissionSettings { MaxCommandsInFlight = 1 });
         var first = Send(this[1], string.Empty, new Apply(Bytes("a")));
-        var patient = Send(this[1], string.Empty, new Apply(Bytes("b")) { EnqueueTimeout = Long });
-        var impatient = Send(this[1], string.Empty, new Apply(Bytes("c")) { EnqueueTimeout = Short });
-        Assert.IsType<EnqueueTimedOut>(await AnswerTo(impatient));
+        var longTimeout = Send(this[1], string.Empty, new Apply(Bytes("b")) { EnqueueTimeout = Long });
+        var shortTimeout = Send(this[1], string.Empty, new Apply(Bytes("c")) { EnqueueTimeout = Short });
+        Assert.IsType<EnqueueTimedOut>(await ResponseTo(shortTimeout));
 
         Accept(follower, await Next<AppendEntries>(follower, static append => append.Entries is [{ Index: 3 }]));
-        Assert.IsType<Applied>(await AnswerTo(first));
+        Assert.IsType<Applied>(await ResponseTo(first));
         Accept(follower, await Next<AppendEntries>(follower, static append => append.Entries is [{ Index: 4 }]));
-        Assert.IsType<Applied>(await AnswerTo(patient));
+        Assert.IsType<Applied>(await ResponseTo(longTimeout));
     }
 
     [Fact]
-    public async Task A_command_comes_in_when_the_one_that_had_no_room_before_it_gives_up()
+    public async Task Queued_command_is_admitted_when_a_larger_one_ahead_of_it_times_out()
     {
-        await LeadWith(new IntakeSettings { MaxBytesInFlight = 1000, MaxCommandBytes = 1000 });
+        await StartLeaderWith(new AdmissionSettings { MaxBytesInFlight = 1000, MaxCommandBytes = 1000 });
         Send(this[1], string.Empty, new Apply(new byte[600]));
         var large = Send(this[1], string.Empty, new Apply(new byte[900]) { EnqueueTimeout = Short });
         Send(this[1], string.Empty, new Apply(new byte[10]) { EnqueueTimeout = Long });
-        Assert.IsType<EnqueueTimedOut>(await AnswerTo(large));
+        Assert.IsType<EnqueueTimedOut>(await ResponseTo(large));
         await Eventually(async () => Assert.Equal(4, (await StatusOf(this[1])).LastLogIndex));
     }
 
     [Fact]
-    public async Task A_command_that_makes_the_state_machine_throw_is_answered_once()
+    public async Task Command_that_makes_the_state_machine_throw_gets_exactly_one_response()
     {
         StartGroup(1);
         var leader = await Leader();
@@ -55,10 +55,10 @@ public sealed class AnswerTests(ITestOutputHelper output) : ScenarioTest(output)
     /// <summary>
     /// Elects n1 with the vote of a probe that plays n2, and lets the probe acknowledge the leader's first entry.
     /// </summary>
-    private async Task<Probe> LeadWith(IntakeSettings intake)
+    private async Task<Probe> StartLeaderWith(AdmissionSettings admission)
     {
         var follower = ProbeAs(2);
-        await StartWithLog(Steadfast(SettingsOf(1, 2)) with { Intake = intake }, term: 1, ConfigurationOf(2), 1);
+        await StartWithLog(WithoutStepDown(SettingsOf(1, 2)) with { Admission = admission }, term: 1, ConfigurationOf(2), 1);
         Accept(follower, await Elect(follower));
         await Eventually(async () => Assert.Equal(2, (await StatusOf(this[1])).CommitIndex));
         return follower;

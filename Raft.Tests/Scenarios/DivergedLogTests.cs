@@ -10,45 +10,45 @@ namespace Raft.Tests.Scenarios;
 public sealed class DivergedLogTests(ITestOutputHelper output) : ScenarioTest(output)
 {
     [Fact]
-    public async Task Ten_thousand_diverging_entries_of_one_term_are_found_in_one_round_trip()
+    public async Task Ten_thousand_conflicting_entries_of_one_term_cost_at_most_three_rejections()
     {
-        var rejects = await Repair([1, .. Times(10_000, 3)], [1, .. Times(10_000, 2)]);
-        Assert.InRange(rejects, 1, 3);
+        var rejections = await Repair([1, .. Times(10_000, 3)], [1, .. Times(10_000, 2)]);
+        Assert.InRange(rejections, 1, 3);
     }
 
     [Fact]
-    public async Task Ten_thousand_missing_entries_are_found_in_one_round_trip()
+    public async Task Ten_thousand_missing_entries_cost_at_most_three_rejections()
     {
-        var rejects = await Repair([1, .. Times(10_000, 3)], [1]);
-        Assert.InRange(rejects, 1, 3);
+        var rejections = await Repair([1, .. Times(10_000, 3)], [1]);
+        Assert.InRange(rejections, 1, 3);
     }
 
     [Fact]
-    public async Task Ten_thousand_uncommitted_entries_too_many_are_dropped()
+    public async Task Ten_thousand_extra_uncommitted_entries_are_truncated()
     {
-        var rejects = await Repair([1, 1, 1, 4], [1, .. Times(10_000, 2)]);
-        Assert.InRange(rejects, 1, 3);
+        var rejections = await Repair([1, 1, 1, 4], [1, .. Times(10_000, 2)]);
+        Assert.InRange(rejections, 1, 3);
     }
 
     [Fact]
-    public async Task Fifty_diverging_terms_cost_a_round_trip_each()
+    public async Task Fifty_conflicting_terms_cost_one_round_trip_each()
     {
         // The leader's log has the odd terms 3 to 101 and the follower's the even ones 2 to 100, four entries each.
-        var rejects = await Repair(
+        var rejections = await Repair(
             [1, .. Enumerable.Range(1, 50).SelectMany(static term => Times(4, (2 * term) + 1))],
             [1, .. Enumerable.Range(1, 50).SelectMany(static term => Times(4, 2 * term))]);
-        Assert.InRange(rejects, 1, 52);
+        Assert.InRange(rejections, 1, 52);
     }
 
     [Fact]
-    public async Task Fifty_terms_that_both_have_are_skipped_by_the_leader_too()
+    public async Task Terms_shared_by_both_logs_cost_no_extra_round_trips()
     {
         // The follower missed the last two entries of each of the last ten terms; the leader has every term of the follower's.
         long[] common = [1, .. Enumerable.Range(2, 40).SelectMany(static term => Times(4, term))];
-        var rejects = await Repair(
+        var rejections = await Repair(
             [.. common, .. Enumerable.Range(51, 10).SelectMany(static term => Times(4, term))],
             [.. common, 42, 42, 43, 43, 43]);
-        Assert.InRange(rejects, 1, 4);
+        Assert.InRange(rejections, 1, 4);
     }
 
     /// <summary>
@@ -63,9 +63,9 @@ public sealed class DivergedLogTests(ITestOutputHelper output) : ScenarioTest(ou
         var follower = await StartWithLog(SettingsOf(2, 2), term, ConfigurationOf(2), followerLog);
         var leader = await StartWithLog(SettingsOf(1, 2), term, ConfigurationOf(2), leaderLog);
         await LeaderAmong(leader);
-        var rejects = Network.Delivered.Count;
-        var terms = await EqualLogs(leader, follower);
+        var rejections = Network.Delivered.Count;
+        var terms = await AwaitEqualLogs(leader, follower);
         Assert.Equal(leaderLog, terms.Take(leaderLog.Length));
-        return rejects;
+        return rejections;
     }
 }

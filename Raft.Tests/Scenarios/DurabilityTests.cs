@@ -11,9 +11,9 @@ namespace Raft.Tests.Scenarios;
 public sealed class DurabilityTests(ITestOutputHelper output) : ScenarioTest(output)
 {
     [Fact]
-    public async Task An_append_does_not_succeed_before_it_is_on_the_disk()
+    public async Task Follower_acknowledges_entries_only_after_they_are_durable()
     {
-        var follower = await StartWithLog(Patient(SettingsOf(1, 3)), term: 1, ConfigurationOf(3), 1);
+        var follower = await StartWithLog(WithoutElections(SettingsOf(1, 3)), term: 1, ConfigurationOf(3), 1);
         var leader = ProbeAs(2);
         Send(leader, new Heartbeat(Header(2, 1, term: 5), 1));
         await leader.ExpectMsgAsync<HeartbeatResponse>();
@@ -37,9 +37,9 @@ public sealed class DurabilityTests(ITestOutputHelper output) : ScenarioTest(out
     /// hangs.
     /// </summary>
     [Fact]
-    public async Task Messages_that_wait_for_one_write_get_one_confirmation()
+    public async Task AppendEntries_requests_waiting_for_the_same_write_get_one_acknowledgement()
     {
-        var follower = await StartWithLog(Patient(SettingsOf(1, 3)), term: 1, ConfigurationOf(3), 1);
+        var follower = await StartWithLog(WithoutElections(SettingsOf(1, 3)), term: 1, ConfigurationOf(3), 1);
         var leader = ProbeAs(2);
         Send(leader, new Heartbeat(Header(2, 1, term: 5), 1));
         await leader.ExpectMsgAsync<HeartbeatResponse>();
@@ -60,28 +60,28 @@ public sealed class DurabilityTests(ITestOutputHelper output) : ScenarioTest(out
     }
 
     [Fact]
-    public async Task A_leaders_new_term_is_not_confirmed_before_it_is_on_the_disk()
+    public async Task Follower_acknowledges_a_new_term_only_after_it_is_durable()
     {
-        var follower = await StartWithLog(Patient(SettingsOf(1, 3)), term: 1, ConfigurationOf(3), 1);
+        var follower = await StartWithLog(WithoutElections(SettingsOf(1, 3)), term: 1, ConfigurationOf(3), 1);
         var leader = ProbeAs(2);
         follower.Journal.Break(JournalFault.Hang);
         Send(leader, new Heartbeat(Header(2, 1, term: 5), 1));
-        await NothingButAPreVoteComes(leader);
+        await AssertNoPendingResponse(leader);
 
         follower.Journal.Heal();
         Assert.Equal(5, (await leader.ExpectMsgAsync<HeartbeatResponse>()).Header.Term);
     }
 
     [Fact]
-    public async Task A_candidate_asks_nobody_before_its_own_vote_is_on_the_disk()
+    public async Task Candidate_requests_votes_only_after_its_own_vote_is_durable()
     {
         var voter = ProbeAs(2);
-        var candidate = await StartWithLog(Steadfast(SettingsOf(1, 2)), term: 1, ConfigurationOf(2), 1);
+        var candidate = await StartWithLog(WithoutStepDown(SettingsOf(1, 2)), term: 1, ConfigurationOf(2), 1);
         var request = await Next<RequestPreVote>(voter);
         candidate.Journal.Break(JournalFault.Hang);
         Grant(voter, request);
         await Eventually(async () => Assert.Equal(RaftRole.Candidate, (await StatusOf(candidate)).Role));
-        await NothingButAPreVoteComes(voter);
+        await AssertNoPendingResponse(voter);
 
         candidate.Journal.Heal();
         Assert.Equal(2, (await voter.ExpectMsgAsync<RequestVote>()).Header.Term);
@@ -93,7 +93,7 @@ public sealed class DurabilityTests(ITestOutputHelper output) : ScenarioTest(out
     /// Asserts that no response is pending: requests a pre-vote, which needs no durable state, and expects its response to
     /// arrive first.
     /// </summary>
-    private async Task NothingButAPreVoteComes(Probe probe)
+    private async Task AssertNoPendingResponse(Probe probe)
     {
         Send(probe, new RequestPreVote(Header(2, 1, term: 99), 0, 0));
         await probe.ExpectMsgAsync<PreVoteResponse>();

@@ -12,20 +12,20 @@ public sealed class ElectionTests(ITestOutputHelper output) : ScenarioTest(outpu
     [InlineData(3, 3, true)]
     [InlineData(3, 4, true)]
     [InlineData(4, 1, true)]
-    public async Task A_candidate_without_the_voters_entries_gets_no_vote(long lastTerm, long lastIndex, bool granted)
+    public async Task Vote_is_granted_only_if_the_candidates_log_is_at_least_as_up_to_date(long lastTerm, long lastIndex, bool granted)
     {
-        await StartWithLog(Patient(SettingsOf(1, 3)), term: 3, ConfigurationOf(3), 1, 3, 3);
+        await StartWithLog(WithoutElections(SettingsOf(1, 3)), term: 3, ConfigurationOf(3), 1, 3, 3);
         var candidate = ProbeAs(2);
         Assert.Equal(granted, (await AskPreVote(candidate, 2, term: 5, lastIndex, lastTerm)).Granted);
-        var answer = await AskVote(candidate, 2, term: 5, lastIndex, lastTerm);
-        Assert.Equal((granted, 5), (answer.Granted, answer.Header.Term));
+        var response = await AskVote(candidate, 2, term: 5, lastIndex, lastTerm);
+        Assert.Equal((granted, 5), (response.Granted, response.Header.Term));
     }
 
     /// <summary>Servers vote "at most once" in a term, and the vote is kept "on stable storage" (3.4 and 3.8).</summary>
     [Fact]
-    public async Task A_vote_outlives_a_restart()
+    public async Task Vote_survives_a_restart()
     {
-        var settings = Patient(SettingsOf(1, 3));
+        var settings = WithoutElections(SettingsOf(1, 3));
         var voter = await StartWithLog(settings, term: 1, ConfigurationOf(3), 1);
         Assert.True((await AskVote(ProbeAs(2), 2, term: 5)).Granted);
 
@@ -40,9 +40,9 @@ public sealed class ElectionTests(ITestOutputHelper output) : ScenarioTest(outpu
     }
 
     [Fact]
-    public async Task A_term_never_falls_also_over_a_restart()
+    public async Task Term_does_not_decrease_across_a_restart()
     {
-        var settings = Patient(SettingsOf(1, 3));
+        var settings = WithoutElections(SettingsOf(1, 3));
         var voter = await StartWithLog(settings, term: 1, ConfigurationOf(3), 1);
         Assert.False((await AskVote(ProbeAs(2), 2, term: 7, lastIndex: 0, lastTerm: 0)).Granted);
         await Eventually(async () => Assert.Equal(7, (await StatusOf(voter)).Term));
@@ -60,9 +60,9 @@ public sealed class ElectionTests(ITestOutputHelper output) : ScenarioTest(outpu
 
     /// <summary>A server that is in contact with a leader does not help a candidate to depose it (4.2.3).</summary>
     [Fact]
-    public async Task A_follower_of_a_live_leader_neither_votes_nor_takes_up_the_term()
+    public async Task Follower_with_a_live_leader_rejects_votes_and_keeps_its_term()
     {
-        await StartWithLog(Patient(SettingsOf(1, 3)), term: 1, ConfigurationOf(3), 1);
+        await StartWithLog(WithoutElections(SettingsOf(1, 3)), term: 1, ConfigurationOf(3), 1);
         var leader = ProbeAs(2);
         Send(leader, new Heartbeat(Header(2, 1, term: 2), 1));
         await Next<HeartbeatResponse>(leader);

@@ -10,10 +10,10 @@ public sealed class RestartTests(ITestOutputHelper output) : ScenarioTest(output
     /// retries with backoff.
     /// </summary>
     [Fact]
-    public async Task A_follower_that_lost_its_journal_is_asked_at_growing_intervals()
+    public async Task Leader_retries_with_backoff_when_a_follower_lost_its_journal()
     {
         var follower = ProbeAs(2);
-        await StartWithLog(Steadfast(SettingsOf(1, 2)), term: 1, ConfigurationOf(2), 1);
+        await StartWithLog(WithoutStepDown(SettingsOf(1, 2)), term: 1, ConfigurationOf(2), 1);
         Accept(follower, await Elect(follower));
         var started = Now;
         Send(this[1], "a");

@@ -24,7 +24,7 @@ public sealed class GoldenBytesTests
 
     [Theory]
     [MemberData(nameof(Names))]
-    public void Todays_code_writes_and_reads_the_golden_bytes(string name)
+    public void Message_serializes_to_and_from_its_golden_bytes(string name)
     {
         var serializer = new RaftMessageSerializer(null!, Samples.Codec);
         var message = Samples.All.Single(sample => sample.Name == name).Message;
@@ -35,7 +35,7 @@ public sealed class GoldenBytesTests
     }
 
     [Fact]
-    public void Todays_code_writes_and_reads_the_golden_configuration()
+    public void Configuration_serializes_to_and_from_its_golden_bytes()
     {
         var encoded = ConfigurationCodec.Encode(Samples.Configuration);
         var golden = Golden[ConfigurationName].Bytes;
@@ -66,7 +66,7 @@ public sealed class GoldenBytesTests
     }
 
     [Fact]
-    public void Each_golden_line_has_its_sample() =>
+    public void Golden_lines_and_samples_correspond_one_to_one() =>
         Assert.Equal(Golden.Keys.Order(), Samples.All.Select(static sample => sample.Name).Append(ConfigurationName).Order());
 
     private static string PathOf([CallerFilePath] string here = "") =>

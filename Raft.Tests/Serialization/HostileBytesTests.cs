@@ -23,10 +23,10 @@ public sealed class HostileBytesTests
 
     [Fact]
     [Trait("Category", TestSeed.Category)]
-    public void Any_entries_survive_the_wire_and_the_journal() =>
+    public void Arbitrary_entries_round_trip_in_the_wire_and_journal_formats() =>
         Gen.Select(GenEntry.Array[1, 40], Gen.Long[0, long.MaxValue - 100]).TryEach((entries, first) =>
         {
-            var run = entries.Select((entry, place) => entry with { Index = first + place }).ToImmutableArray();
+            var run = entries.Select((entry, position) => entry with { Index = first + position }).ToImmutableArray();
             var header = new PeerHeader(ProtocolVersion.Current, "g", new ServerId("a"), new ServerId("b"), 1);
             foreach (object message in new object[] { new AppendEntries(header, 1, 2, 3, run, 4), new EntriesAppended(run) })
             {
@@ -37,9 +37,9 @@ public sealed class HostileBytesTests
 
     [Fact]
     [Trait("Category", TestSeed.Category)]
-    public void Garbage_is_refused_by_the_one_exception() =>
+    public void Random_bytes_throw_only_MalformedMessageException() =>
         Gen.Select(Gen.Byte.Array[0, 200], Gen.Int[0, Manifests.Length - 1]).TryEach(
-            static (bytes, manifest) => { ReadsOrRefuses(bytes, Manifests[manifest]); }, inputs: 20_000);
+            static (bytes, manifest) => { TryDeserialize(bytes, Manifests[manifest]); }, inputs: 20_000);
 
     /// <summary>Akka.Remote would log every exception.</summary>
     [Fact]
@@ -49,7 +49,7 @@ public sealed class HostileBytesTests
             static (bytes, manifest) =>
             {
                 var name = Manifests[manifest];
-                if (MessageTable.IsSent(name.AsSpan()))
+                if (MessageTable.IsWireManifest(name.AsSpan()))
                 {
                     Assert.NotNull(Serializer.FromBinary(bytes, name));
                 }
@@ -57,58 +57,58 @@ public sealed class HostileBytesTests
 
     [Fact]
     [Trait("Category", TestSeed.Category)]
-    public void Damaged_messages_are_refused_by_the_one_exception() =>
+    public void Corrupt_messages_throw_only_MalformedMessageException() =>
         Gen.Select(Gen.Int[0, Samples.All.Length - 1], Gen.Int[0, 10_000], Gen.Byte, Gen.Bool).TryEach(
-            static (sample, place, value, truncate) =>
+            static (sample, position, value, truncate) =>
             {
                 var message = Samples.All[sample].Message;
                 var bytes = Serializer.ToBinary(message);
                 if (truncate)
                 {
-                    bytes = bytes[..(place % bytes.Length)];
+                    bytes = bytes[..(position % bytes.Length)];
                 }
                 else
                 {
-                    bytes[place % bytes.Length] = value;
+                    bytes[position % bytes.Length] = value;
                 }
 
-                ReadsOrRefuses(bytes, Serializer.Manifest(message));
+                TryDeserialize(bytes, Serializer.Manifest(message));
             },
             inputs: 50_000);
 
     [Fact]
-    public void Each_truncation_of_each_message_is_refused()
+    public void Truncated_message_is_rejected_unless_only_optional_fields_are_missing()
     {
         foreach (var (name, message) in Samples.All)
         {
             var bytes = Serializer.ToBinary(message);
             var manifest = Serializer.Manifest(message);
-            var read = Enumerable.Range(0, bytes.Length).Where(length => ReadsOrRefuses(bytes[..length], manifest)).ToArray();
+            var read = Enumerable.Range(0, bytes.Length).Where(length => TryDeserialize(bytes[..length], manifest)).ToArray();
 
             // A message may validly end before its optional trailing fields.
-            var earlierEnds = message switch
+            var validTruncations = message switch
             {
                 HeartbeatResponse { ReportRevision: not null } => 6,
                 Heartbeat { KnownReport: not null } or RaftStatus { Build: not null } => 3,
-                HeartbeatResponse { MayRest: true } => 5,
-                RaftStatus { IsResting: true } => 2,
+                HeartbeatResponse { CanQuiesce: true } => 5,
+                RaftStatus { IsQuiescent: true } => 2,
                 HeartbeatResponse { State: not null } => 4,
-                HeartbeatResponse { Abilities.StateMachineVersion: > 0 } or HeartbeatResponse { NotServing: not null } => 3,
+                HeartbeatResponse { Capabilities.StateMachineVersion: > 0 } or HeartbeatResponse { NotServing: not null } => 3,
                 ConfigurationInfo { Members.IsEmpty: false } => 1,
                 RaftStatus { CommandTimes: not null } or Apply { TraceParent: not null } => 1,
                 AppendEntries { TraceParent: not null } => 2,
-                Heartbeat { KnownAbilities: not null } or HeartbeatResponse { AbilitiesDigest: not null } => 2,
+                Heartbeat { KnownCapabilities: not null } or HeartbeatResponse { CapabilitiesDigest: not null } => 2,
                 IPeerMessage { Header.Identity: not null } or MembershipRequest { Force: true } => 1,
                 _ => 0,
             };
             Assert.True(
-                read.Length == earlierEnds, $"{name} ({bytes.Length} bytes) was deserialized when truncated to {string.Join(", ", read)}");
+                read.Length == validTruncations, $"{name} ({bytes.Length} bytes) was deserialized when truncated to {string.Join(", ", read)}");
         }
     }
 
     [Fact]
     [Trait("Category", TestSeed.Category)]
-    public void A_configuration_is_read_or_refused_by_the_one_exception() =>
+    public void Corrupt_configuration_throws_only_MalformedMessageException() =>
         Gen.Select(Gen.Byte.Array[0, 60], Gen.Bool).TryEach(static (bytes, valid) =>
         {
             var whole = ConfigurationCodec.Encode(Samples.Configuration).Bytes.ToArray();
@@ -128,7 +128,7 @@ public sealed class HostileBytesTests
     [InlineData("r.s", "0101670161FFFFFFFF07")]
     [InlineData("f.ir", "01FFFFFFFF07")]
     [InlineData("p.ae", "010167016101620100000000FFFFFFFF0701")]
-    public void A_huge_length_or_count_allocates_nothing(string manifest, string hex)
+    public void Huge_length_or_count_is_rejected_without_a_large_allocation(string manifest, string hex)
     {
         var bytes = Convert.FromHexString(hex);
         Assert.Throws<MalformedMessageException>(() => Serializer.Read(bytes, manifest));
@@ -141,7 +141,7 @@ public sealed class HostileBytesTests
     /// The maximum frame size may be many megabytes, but the state that a leader keeps per follower must stay bounded.
     /// </summary>
     [Fact]
-    public void More_types_than_a_server_may_announce_are_refused()
+    public void Capabilities_with_too_many_types_are_rejected()
     {
         var header = new PeerHeader(ProtocolVersion.Current, "g", new ServerId("a"), new ServerId("b"), 7)
         {
@@ -149,15 +149,15 @@ public sealed class HostileBytesTests
         };
         HeartbeatResponse Announcing(int types) => new(header, 1)
         {
-            AbilitiesDigest = 1,
-            Abilities = new Abilities("1.2.3", 9, [.. Enumerable.Range(1, types).Select(static number => (ulong)number)]),
+            CapabilitiesDigest = 1,
+            Capabilities = new Capabilities("1.2.3", 9, [.. Enumerable.Range(1, types).Select(static number => (ulong)number)]),
         };
-        var most = Serializer.ToBinary(Announcing(Abilities.MaxTypes));
-        Assert.Equal(Abilities.MaxTypes, ((HeartbeatResponse)Serializer.Read(most, "p.hbr")).Abilities!.Types.Length);
+        var most = Serializer.ToBinary(Announcing(Capabilities.MaxTypes));
+        Assert.Equal(Capabilities.MaxTypes, ((HeartbeatResponse)Serializer.Read(most, "p.hbr")).Capabilities!.Types.Length);
         var refused = Assert.Throws<MalformedMessageException>(
-            () => Serializer.Read(Serializer.ToBinary(Announcing(Abilities.MaxTypes + 1)), "p.hbr"));
+            () => Serializer.Read(Serializer.ToBinary(Announcing(Capabilities.MaxTypes + 1)), "p.hbr"));
         Assert.Contains(
-            $"the message declares {Abilities.MaxTypes + 1} types; the limit is {Abilities.MaxTypes}",
+            $"the message declares {Capabilities.MaxTypes + 1} types; the limit is {Capabilities.MaxTypes}",
             refused.Message,
             StringComparison.Ordinal);
     }
@@ -177,7 +177,7 @@ public sealed class HostileBytesTests
     /// Returns whether the bytes deserialize to a real message, rather than failing or yielding a placeholder for an
     /// unreadable one.
     /// </summary>
-    private static bool ReadsOrRefuses(byte[] bytes, string manifest)
+    private static bool TryDeserialize(byte[] bytes, string manifest)
     {
         try
         {

@@ -16,7 +16,7 @@ public sealed class HyperionPayloadTests
 
     [Theory]
     [MemberData(nameof(Values))]
-    public void Carries(string name)
+    public void Sample_value_round_trips(string name)
     {
         var value = PayloadSamples.Objects[name];
         var encoded = Codec.Encode(value);
@@ -27,7 +27,7 @@ public sealed class HyperionPayloadTests
     }
 
     [Fact]
-    public void Null_and_bytes_are_carried_as_they_are()
+    public void Null_and_raw_bytes_bypass_the_serializer()
     {
         var bytes = new byte[] { 1, 2 };
         Assert.Equal(PayloadFormat.Null, Codec.Encode(null).Format);
@@ -40,7 +40,7 @@ public sealed class HyperionPayloadTests
     }
 
     [Fact]
-    public void An_unlisted_type_is_not_written_and_the_message_says_what_to_do()
+    public void Encoding_an_unlisted_type_fails_and_names_the_setting()
     {
         var failure = Assert.Throws<PayloadException>(() => Codec.Encode(new Unlisted("x")));
         Assert.Contains("Raft.Tests.Serialization.Unlisted, Raft.Tests", failure.Message, StringComparison.Ordinal);
@@ -51,7 +51,7 @@ public sealed class HyperionPayloadTests
     }
 
     [Fact]
-    public void An_unlisted_type_within_a_listed_one_is_not_written()
+    public void Encoding_an_unlisted_type_nested_in_a_listed_one_fails()
     {
         var failure = Assert.Throws<PayloadException>(() => Codec.Encode(new Holder(new Unlisted("x"))));
         Assert.Contains("Raft.Tests.Serialization.Unlisted", failure.Message, StringComparison.Ordinal);
@@ -61,7 +61,7 @@ public sealed class HyperionPayloadTests
     }
 
     [Fact]
-    public void An_unlisted_type_is_refused_on_arrival_nested_too()
+    public void Decoding_an_unlisted_type_fails_even_when_it_is_nested()
     {
         var other = CodecOf(typeof(Unlisted), typeof(Holder), typeof(Deposit));
         Assert.Throws<PayloadException>(() => Codec.Decode(other.Encode(new Unlisted("x"))));
@@ -75,7 +75,7 @@ public sealed class HyperionPayloadTests
     }
 
     [Fact]
-    public void Hyperions_own_filter_refuses_an_unlisted_type_as_well()
+    public void Hyperion_type_filter_rejects_an_unlisted_type()
     {
         var types = new PayloadTypes([typeof(Deposit)]);
         Assert.True(types.IsAllowed(PayloadShape.NameOf(typeof(Deposit))));
@@ -85,7 +85,7 @@ public sealed class HyperionPayloadTests
     }
 
     [Fact]
-    public void A_list_in_another_order_or_grown_reads_what_was_written()
+    public void Reordered_or_extended_type_list_decodes_existing_payloads()
     {
         var first = CodecOf(typeof(Deposit), typeof(Account));
         var reordered = CodecOf(typeof(Account), typeof(Deposit));
@@ -108,7 +108,7 @@ public sealed class HyperionPayloadTests
     [InlineData("FFFFFFFF7F")]
     [InlineData("FBFFFFFF7F")]
     [InlineData("10FFFFFFFF7F")]
-    public void A_hostile_length_costs_nothing(string hex)
+    public void Hostile_length_is_rejected_without_a_large_allocation(string hex)
     {
         var payload = new EncodedPayload(PayloadFormat.Hyperion, Convert.FromHexString(hex));
         Assert.Throws<PayloadException>(() => Codec.Decode(payload));
@@ -122,15 +122,15 @@ public sealed class HyperionPayloadTests
     [InlineData("list of records")]
     [InlineData("immutable list")]
     [InlineData("everything")]
-    public void A_hostile_count_anywhere_costs_little(string name)
+    public void Hostile_count_at_any_offset_causes_bounded_allocation(string name)
     {
         var bytes = Codec.Encode(PayloadSamples.Objects[name]).Bytes.ToArray();
         var before = GC.GetAllocatedBytesForCurrentThread();
-        for (var place = 0; place <= bytes.Length - 4; place++)
+        for (var position = 0; position <= bytes.Length - 4; position++)
         {
             byte[] damaged = [.. bytes];
-            damaged.AsSpan(place, 4).Fill(0x7F);
-            ReadsOrRefuses(damaged);
+            damaged.AsSpan(position, 4).Fill(0x7F);
+            TryDeserialize(damaged);
         }
 
         Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 100_000L * bytes.Length);
@@ -138,34 +138,34 @@ public sealed class HyperionPayloadTests
 
     [Fact]
     [Trait("Category", TestSeed.Category)]
-    public void Garbage_is_refused_by_the_one_exception() =>
-        Gen.Byte.Array[0, 100].TryEach(static bytes => { ReadsOrRefuses(bytes); }, inputs: 20_000);
+    public void Random_bytes_throw_only_PayloadException() =>
+        Gen.Byte.Array[0, 100].TryEach(static bytes => { TryDeserialize(bytes); }, inputs: 20_000);
 
     [Fact]
     [Trait("Category", TestSeed.Category)]
-    public void Damaged_objects_are_refused_by_the_one_exception()
+    public void Corrupt_payloads_throw_only_PayloadException()
     {
         var encoded = PayloadSamples.Objects.Values.Select(static value => Codec.Encode(value).Bytes.ToArray())
             .Where(static bytes => bytes.Length < 5000).ToArray();
         Gen.Select(Gen.Int[0, encoded.Length - 1], Gen.Int[0, 10_000], Gen.Byte, Gen.Bool).TryEach(
-            (which, place, value, truncate) =>
+            (which, position, value, truncate) =>
             {
                 byte[] bytes = [.. encoded[which]];
                 if (truncate)
                 {
-                    bytes = bytes[..(place % bytes.Length)];
-                    Assert.False(ReadsOrRefuses(bytes));
+                    bytes = bytes[..(position % bytes.Length)];
+                    Assert.False(TryDeserialize(bytes));
                     return;
                 }
 
-                bytes[place % bytes.Length] = value;
-                ReadsOrRefuses(bytes);
+                bytes[position % bytes.Length] = value;
+                TryDeserialize(bytes);
             },
             inputs: 20_000);
     }
 
     [Fact]
-    public void Nesting_is_bounded_alike_when_writing_and_when_reading()
+    public void Nesting_depth_is_limited_for_both_encoding_and_decoding()
     {
         var deep = Nested(PayloadInspector.MaxDepth);
         Assert.Equal(deep, Codec.Decode(Codec.Encode(deep)));
@@ -179,7 +179,7 @@ public sealed class HyperionPayloadTests
     }
 
     [Fact]
-    public void An_object_that_holds_itself_does_not_end_the_process()
+    public void Cyclic_object_is_rejected_without_a_stack_overflow()
     {
         var list = new List<object>();
         list.Add(list);
@@ -188,7 +188,7 @@ public sealed class HyperionPayloadTests
     }
 
     [Fact]
-    public void An_object_that_is_too_large_is_refused_with_its_size()
+    public void Oversized_object_is_rejected_with_its_size()
     {
         var codec = new PayloadCodec([], 1000, PayloadFormat.Hyperion);
         Assert.Equal(1000, codec.Encode(new string('x', 994)).Length);
@@ -199,17 +199,17 @@ public sealed class HyperionPayloadTests
     }
 
     [Fact]
-    public void Many_threads_may_use_a_codec_that_is_new()
+    public void New_codec_is_safe_for_concurrent_first_use()
     {
         for (var round = 0; round < 5; round++)
         {
             var codec = CodecOf(typeof(Deposit), typeof(Account), typeof(Everything));
-            Parallel.For(0, 200, new ParallelOptions { MaxDegreeOfParallelism = 8 }, place =>
+            Parallel.For(0, 200, new ParallelOptions { MaxDegreeOfParallelism = 8 }, position =>
             {
-                object value = (place % 3) switch
+                object value = (position % 3) switch
                 {
-                    0 => new Deposit("a", place),
-                    1 => new Account("a", [new Deposit("b", place)]),
+                    0 => new Deposit("a", position),
+                    1 => new Account("a", [new Deposit("b", position)]),
                     _ => Everything.Sample,
                 };
                 Assert.Equal(Dump.Of(value), Dump.Of(codec.Decode(codec.Encode(value))));
@@ -218,7 +218,7 @@ public sealed class HyperionPayloadTests
     }
 
     [Fact]
-    public void Types_are_found_by_their_names()
+    public void Type_names_are_resolved_and_unknown_names_are_configuration_errors()
     {
         var types = PayloadCodec.ResolveTypes(["Raft.Tests.Serialization.Deposit, Raft.Tests", "System.String"]);
         Assert.Equal<Type[]>([typeof(Deposit), typeof(string)], [.. types]);
@@ -237,18 +237,18 @@ public sealed class HyperionPayloadTests
     [InlineData(typeof(List<>))]
     [InlineData(typeof(int[,]))]
     [InlineData(typeof(Span<int>))]
-    public void A_type_that_cannot_be_carried_is_an_error_in_the_settings(Type type)
+    public void Unsupported_type_is_a_configuration_error(Type type)
     {
         var failure = Assert.Throws<RaftConfigurationException>(() => CodecOf(type));
         Assert.Contains("raft.types", failure.Message, StringComparison.Ordinal);
     }
 
     [Fact]
-    public void A_type_with_other_properties_is_refused_by_a_reason_in_words()
+    public void Type_with_changed_properties_is_rejected_with_a_descriptive_error()
     {
         // Simulate two builds of one type: the same name, but one more property.
         var old = new PayloadShape(typeof(Deposit), PayloadShape.NameOf(typeof(Deposit)), []);
-        var head = PayloadHead.Of([old with { Hash = old.Hash + 1 }]);
+        var head = HyperionHeader.Of([old with { Hash = old.Hash + 1 }]);
         byte[] bytes = [.. head, .. Codec.Encode(new Deposit("a", 1)).Bytes.Span[head.Length..]];
         var payload = new EncodedPayload(PayloadFormat.Hyperion, bytes);
         var failure = Assert.Throws<PayloadException>(() => Codec.Decode(payload));
@@ -257,7 +257,7 @@ public sealed class HyperionPayloadTests
 
         // The leader makes this check before it accepts such a command: can every server read its types?
         var type = Assert.Single(Codec.TypesIn(payload));
-        Assert.False(Codec.AbilitiesOf("x").Reads(type.Hash));
+        Assert.False(Codec.GetCapabilities("x").SupportsType(type.Hash));
         Assert.Contains("Deposit", type.Name, StringComparison.Ordinal);
     }
 
@@ -274,7 +274,7 @@ public sealed class HyperionPayloadTests
         return node;
     }
 
-    private static bool ReadsOrRefuses(byte[] bytes)
+    private static bool TryDeserialize(byte[] bytes)
     {
         try
         {

@@ -9,11 +9,11 @@ public sealed class JournalChecksumTests
         [.. Samples.All.Where(static sample => sample.Message is IJournalEvent).Select(static sample => sample.Name)];
 
     [Fact]
-    public void The_checksum_is_CRC_32C() => Assert.Equal(0xE3069283u, Crc32C.Of("123456789"u8));
+    public void Checksum_matches_the_CRC_32C_test_vector() => Assert.Equal(0xE3069283u, Crc32C.Of("123456789"u8));
 
     [Theory]
     [MemberData(nameof(Events))]
-    public void Any_changed_bit_of_a_journal_event_is_noticed(string name)
+    public void Every_flipped_bit_in_a_journal_event_is_detected(string name)
     {
         var serializer = new RaftMessageSerializer(null!, Samples.Codec);
         var message = Samples.All.Single(sample => sample.Name == name).Message;

@@ -9,7 +9,7 @@ namespace Raft.Tests.Serialization;
 public sealed class JsonContractTests
 {
     [Fact]
-    public void An_object_of_a_derived_type_without_a_name_is_refused_and_not_cut_down()
+    public void Undeclared_derived_type_is_rejected_instead_of_serialized_as_its_base_type()
     {
         var codec = new PayloadCodec([typeof(Order)]);
         Assert.Equal(new Order(new Payment(5)), codec.Decode(codec.Encode(new Order(new Payment(5)))));
@@ -21,9 +21,9 @@ public sealed class JsonContractTests
     /// With a culture-sensitive comparer, a server that restored a snapshot would order the keys differently from its peers.
     /// </summary>
     [Fact]
-    public void Sorted_texts_arrive_in_ordinal_order()
+    public void Sorted_string_collections_deserialize_with_the_ordinal_comparer()
     {
-        var read = (Sorted)JsonSerializer.Deserialize("""{"Map":{"a":1},"Set":["a"]}""", JsonContract.InfoOf<Sorted>())!;
+        var read = (Sorted)JsonSerializer.Deserialize("""{"Map":{"a":1},"Set":["a"]}""", JsonContract.GetTypeInfo<Sorted>())!;
         Assert.All(
             [read.Map.Comparer, read.Set.Comparer, read.Missing.Comparer],
             static comparer => Assert.Same(StringComparer.Ordinal, comparer));
@@ -31,7 +31,7 @@ public sealed class JsonContractTests
 
     /// <summary>A leader rejects a command that contains a type discriminator that the servers have not announced.</summary>
     [Fact]
-    public void A_type_that_holds_its_own_base_type_may_hold_all_that_derive_from_it()
+    public void Recursive_polymorphic_type_reports_the_discriminators_of_all_derived_types()
     {
         var contract = new JsonContract();
         contract.Require(typeof(Tree));

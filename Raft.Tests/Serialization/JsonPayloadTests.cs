@@ -31,7 +31,7 @@ public sealed class JsonPayloadTests
 
     [Theory]
     [MemberData(nameof(Values))]
-    public void Carries(string name)
+    public void Sample_value_round_trips(string name)
     {
         var value = PayloadSamples.Objects[name];
         var decoded = Codec.Decode(Codec.Encode(value));
@@ -40,11 +40,11 @@ public sealed class JsonPayloadTests
     }
 
     [Fact]
-    public void A_payload_can_be_read_by_people() => Assert.Equal(
+    public void Payload_is_the_type_name_followed_by_plain_JSON() => Assert.Equal(
         """Raft.Tests.Serialization.Deposit {"Account":"ä","Amount":7}""", TextOf(Codec.Encode(new Deposit("ä", 7))));
 
     [Fact]
-    public void What_a_release_adds_has_its_default_value_in_older_objects()
+    public void Property_added_by_a_later_release_gets_its_default_in_old_payloads()
     {
         var read = Read<Order2>("""{"Item":"nail","Count":2}""");
         Assert.Equal("nail", read.Item);
@@ -63,14 +63,14 @@ public sealed class JsonPayloadTests
     }
 
     [Fact]
-    public void What_a_release_does_not_know_is_passed_over()
+    public void Unknown_properties_and_enum_values_are_tolerated()
     {
         Assert.Equal(new Deposit("a", 7), Read<Deposit>("""{"Later":{"X":[1]},"Amount":7,"Account":"a","Last":null}"""));
         Assert.Equal((Size)7, Read<Order2>("""{"Size":7}""").Size);
     }
 
     [Fact]
-    public void What_does_not_fit_is_named_with_its_place()
+    public void Decoding_error_names_the_property_path_or_the_unknown_type()
     {
         var failure = Assert.Throws<PayloadException>(() => Read<Account>("""{"Name":"a","Deposits":[{"Amount":"much"}]}"""));
         Assert.Contains("Raft.Tests.Serialization.Account.Deposits[0].Amount", failure.Message, StringComparison.Ordinal);
@@ -82,7 +82,7 @@ public sealed class JsonPayloadTests
     }
 
     [Fact]
-    public void A_renamed_type_reads_and_writes_its_old_name()
+    public void Renamed_type_keeps_its_old_name_through_PayloadName()
     {
         var before = new PayloadCodec([typeof(Deposit)]);
         var after = new PayloadCodec([typeof(Payment)]);
@@ -93,7 +93,7 @@ public sealed class JsonPayloadTests
     }
 
     [Fact]
-    public void An_unlisted_type_is_refused_on_both_sides()
+    public void Unlisted_type_is_rejected_on_encoding_and_decoding()
     {
         var failure = Assert.Throws<PayloadException>(() => Codec.Encode(new Unlisted("x")));
         Assert.Contains(
@@ -104,7 +104,7 @@ public sealed class JsonPayloadTests
     }
 
     [Fact]
-    public void A_listed_type_lists_what_derives_from_it_and_a_reader_must_know_what_is_used()
+    public void Listed_base_type_allows_its_derived_types_and_payloads_report_those_used()
     {
         var codec = new PayloadCodec([typeof(IStep), typeof(Plan)]);
         Assert.Equal(new Put(3), codec.Decode(codec.Encode(new Put(3))));
@@ -112,14 +112,14 @@ public sealed class JsonPayloadTests
         Assert.Equal([new Put(3), new Take("all")], Assert.IsType<Plan>(codec.Decode(plan)).Steps);
         Assert.Equal(
             ["Plan", "Plan:put", "Plan:take"], codec.TypesIn(plan).Select(static type => type.Name.Split('+')[^1]).Order());
-        var abilities = codec.AbilitiesOf("x");
-        Assert.All(codec.TypesIn(plan), type => Assert.True(abilities.Reads(type.Hash)));
+        var capabilities = codec.GetCapabilities("x");
+        Assert.All(codec.TypesIn(plan), type => Assert.True(capabilities.SupportsType(type.Hash)));
         Assert.All(
-            codec.TypesIn(codec.Encode(new List<Plan> { new([new Put(1)]) })), type => Assert.True(abilities.Reads(type.Hash)));
+            codec.TypesIn(codec.Encode(new List<Plan> { new([new Put(1)]) })), type => Assert.True(capabilities.SupportsType(type.Hash)));
     }
 
     [Fact]
-    public void A_local_time_is_the_same_moment_everywhere()
+    public void Local_DateTime_is_converted_to_UTC()
     {
         var local = new DateTime(2024, 1, 2, 3, 4, 5, DateTimeKind.Local);
         Assert.EndsWith("Z\"", TextOf(Codec.Encode(local)), StringComparison.Ordinal);
@@ -132,7 +132,7 @@ public sealed class JsonPayloadTests
     }
 
     [Fact]
-    public void A_time_without_an_offset_is_universal_and_no_local_time_of_the_server()
+    public void Timestamp_without_an_offset_is_read_as_UTC()
     {
         // Simulates a release that changes a command's DateTime property to DateTimeOffset.
         var read = Read<Moments>(
@@ -144,7 +144,7 @@ public sealed class JsonPayloadTests
     }
 
     [Fact]
-    public void Members_of_enumerations_are_numbers_also_as_keys_and_where_names_are_asked_for()
+    public void Enums_are_written_as_numbers_even_as_keys_or_with_a_string_converter()
     {
         var codec = new PayloadCodec([typeof(Sizes)]);
         var sent = new Sizes(new() { [Size.Large] = 2 }, Colour.Red);
@@ -156,7 +156,7 @@ public sealed class JsonPayloadTests
     }
 
     [Fact]
-    public void Pairs_and_tuples_arrive()
+    public void Key_value_pairs_and_tuples_round_trip()
     {
         var codec = new PayloadCodec([typeof(Pairs)]);
         var read = Assert.IsType<Pairs>(codec.Decode(codec.Encode(new Pairs([new("a", 1)], Tuple.Create(2, "b"), (3, "c")))));
@@ -186,7 +186,7 @@ public sealed class JsonPayloadTests
     [InlineData(typeof(List<>), "open generic, pointer or by-ref type")]
     [InlineData(typeof(int[,]), "dimension")]
     [InlineData(typeof(Span<int>), "open generic, pointer or by-ref type")]
-    public void A_type_that_would_not_arrive_whole_is_an_error_in_the_settings(Type type, string reason)
+    public void Type_that_cannot_round_trip_is_a_configuration_error(Type type, string reason)
     {
         var failure = Assert.Throws<RaftConfigurationException>(() => new PayloadCodec([type]));
         Assert.Contains("raft.types", failure.Message, StringComparison.Ordinal);
@@ -194,14 +194,14 @@ public sealed class JsonPayloadTests
     }
 
     [Fact]
-    public void What_is_missing_in_a_struct_is_empty_too()
+    public void Missing_struct_members_default_to_empty_values()
     {
         var read = Read<Measure>("{}");
         Assert.Equal((string.Empty, 0), (read.Unit, read.Parts.Count));
     }
 
     [Fact]
-    public void What_need_not_arrive_and_what_is_computed_is_no_error()
+    public void Ignored_fields_and_computed_properties_are_allowed_and_not_serialized()
     {
         var codec = new PayloadCodec([typeof(Cached)]);
         var payload = codec.Encode(new Cached(3));
@@ -210,7 +210,7 @@ public sealed class JsonPayloadTests
     }
 
     [Fact]
-    public void An_object_in_a_format_that_is_not_read_here_says_which_setting_helps()
+    public void Payload_in_a_disabled_format_fails_and_names_the_setting()
     {
         var hyperion = new PayloadCodec([typeof(Deposit)], formats: PayloadFormat.Hyperion);
         var both = new PayloadCodec([typeof(Deposit)], formats: [PayloadFormat.Json, PayloadFormat.Hyperion]);
@@ -219,12 +219,12 @@ public sealed class JsonPayloadTests
         Assert.Equal(PayloadFormat.Json, both.Encode(new Deposit("a", 1)).Format);
         var failure = Assert.Throws<PayloadException>(() => Codec.Decode(old));
         Assert.Contains("raft.object-formats", failure.Message, StringComparison.Ordinal);
-        Assert.All(Codec.TypesIn(old), type => Assert.False(Codec.AbilitiesOf("x").Reads(type.Hash)));
-        Assert.All(Codec.TypesIn(old), type => Assert.True(both.AbilitiesOf("x").Reads(type.Hash)));
+        Assert.All(Codec.TypesIn(old), type => Assert.False(Codec.GetCapabilities("x").SupportsType(type.Hash)));
+        Assert.All(Codec.TypesIn(old), type => Assert.True(both.GetCapabilities("x").SupportsType(type.Hash)));
     }
 
     [Fact]
-    public void Nesting_and_size_are_bounded_at_the_sender()
+    public void Nesting_depth_and_size_are_limited_on_encoding()
     {
         Node? deep = null;
         for (var i = 0; i < 100; i++)
@@ -240,19 +240,19 @@ public sealed class JsonPayloadTests
 
     [Fact]
     [Trait("Category", TestSeed.Category)]
-    public void Damaged_objects_are_refused_by_the_one_exception()
+    public void Corrupt_payloads_throw_only_PayloadException()
     {
         var encoded = new object[] { Everything.Sample, new Account("a", [new Deposit("b", 1)]), new Node(1, new Node(2, null)) }
             .Select(static value => Codec.Encode(value).Bytes.ToArray()).ToArray();
         Gen.Select(Gen.Int[0, encoded.Length - 1], Gen.Int[0, 10_000], Gen.Byte, Gen.Bool).TryEach(
-            (which, place, value, truncate) =>
+            (which, offset, value, truncate) =>
             {
                 byte[] bytes = [.. encoded[which]];
-                place %= bytes.Length;
-                bytes[place] = value;
+                offset %= bytes.Length;
+                bytes[offset] = value;
                 try
                 {
-                    Codec.Decode(new EncodedPayload(PayloadFormat.Json, truncate ? bytes[..place] : bytes));
+                    Codec.Decode(new EncodedPayload(PayloadFormat.Json, truncate ? bytes[..offset] : bytes));
                 }
                 catch (PayloadException)
                 {
@@ -337,7 +337,7 @@ public sealed class JsonPayloadTests
 
         public int Count { get; init; }
 
-        public static Unmade Make() => new();
+        public static Unmade Create() => new();
     }
 
     public sealed class Mismatch(int other)

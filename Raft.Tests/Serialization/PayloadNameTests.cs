@@ -22,11 +22,11 @@ public sealed class PayloadNameTests
 
     [Theory]
     [MemberData(nameof(Messages))]
-    public void A_message_is_printed_without_what_it_carries(object message) =>
+    public void Message_ToString_omits_the_payload_contents(object message) =>
         Assert.DoesNotContain("1234", $"{message}", StringComparison.Ordinal);
 
     [Fact]
-    public void The_type_or_size_of_the_payload_is_printed()
+    public void Message_ToString_shows_the_payload_type_or_size()
     {
         Assert.Contains(nameof(Secret), $"{new Apply(new Secret("1234"))}", StringComparison.Ordinal);
         Assert.Contains("3 bytes", $"{new Apply(new byte[3])}", StringComparison.Ordinal);

@@ -14,25 +14,25 @@ public sealed class PlainValuesTests
 
     [Theory]
     [MemberData(nameof(Values))]
-    public void They_arrive(object value) => Assert.Equal(value, PlainValues.Read(PlainValues.Write(value, MaxBytes)));
+    public void Primitive_value_round_trips(object value) => Assert.Equal(value, PlainValues.Read(PlainValues.Write(value, MaxBytes)));
 
     [Theory]
     [MemberData(nameof(Values))]
-    public void What_is_cut_off_or_goes_on_is_refused(object value)
+    public void Truncated_value_or_trailing_bytes_are_rejected(object value)
     {
         var bytes = PlainValues.Write(value, MaxBytes)!;
 
         for (var length = 0; length < bytes.Length; length++)
         {
-            var cut = bytes[..length];
-            Assert.Throws<PayloadException>(() => PlainValues.Read(cut));
+            var truncated = bytes[..length];
+            Assert.Throws<PayloadException>(() => PlainValues.Read(truncated));
         }
 
         Assert.Throws<PayloadException>(() => PlainValues.Read([.. bytes, 0]));
     }
 
     [Fact]
-    public void Others_are_objects()
+    public void Decimals_and_arrays_are_not_encoded_as_plain_values()
     {
         Assert.Null(PlainValues.Write(1.5m, MaxBytes));
         Assert.Null(PlainValues.Write(new[] { 1 }, MaxBytes));
@@ -40,7 +40,7 @@ public sealed class PlainValuesTests
     }
 
     [Fact]
-    public void One_that_is_too_large_is_refused_with_its_size()
+    public void Oversized_value_is_rejected_with_its_size()
     {
         Assert.Equal(MaxBytes, PlainValues.Write(new string('x', MaxBytes - 6), MaxBytes)!.Length);
         Assert.Equal(MaxBytes + 1, Assert.Throws<PayloadException>(
@@ -49,6 +49,6 @@ public sealed class PlainValuesTests
 
     // The bytes encode a long string whose four-byte length is negative.
     [Fact]
-    public void A_length_that_makes_no_sense_is_refused() =>
+    public void Negative_string_length_is_rejected() =>
         Assert.Throws<PayloadException>(() => PlainValues.Read([7, 255, 255, 255, 255, 255]));
 }

@@ -8,7 +8,7 @@ namespace Raft.Tests.Serialization;
 /// <summary>Tests serialization between two actor systems connected by real Akka.Remote.</summary>
 public sealed class RemoteSerializationTests : IAsyncLifetime
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(15);
 
     private ActorSystem _client = null!;
     private ActorSystem _server = null!;
@@ -28,33 +28,33 @@ public sealed class RemoteSerializationTests : IAsyncLifetime
     public Task DisposeAsync() => Task.WhenAll(_client.Terminate(), _server.Terminate());
 
     [Fact]
-    public async Task A_listed_command_arrives_checked_and_encoded()
+    public async Task Command_of_a_listed_type_arrives_still_encoded()
     {
-        var (received, answer) = await AskAsync(new Apply(new Deposit("a", 7)), new Applied(1, 2, new Deposit("b", 8)));
+        var (received, response) = await AskAsync(new Apply(new Deposit("a", 7)), new Applied(1, 2, new Deposit("b", 8)));
         var command = Assert.IsType<EncodedPayload>(Assert.IsType<Apply>(received).Command);
         Assert.Equal(new Deposit("a", 7), Samples.Codec.Decode(command));
-        Assert.Equal(new Applied(1, 2, new Deposit("b", 8)), answer);
+        Assert.Equal(new Applied(1, 2, new Deposit("b", 8)), response);
     }
 
     [Fact]
-    public async Task A_listed_query_arrives_as_an_object()
+    public async Task Query_of_a_listed_type_arrives_deserialized()
     {
-        var (received, answer) = await AskAsync(new Read(new Deposit("a", 7)), new ReadResult(1, "text"));
+        var (received, response) = await AskAsync(new Read(new Deposit("a", 7)), new ReadResult(1, "text"));
         Assert.Equal(new Read(new Deposit("a", 7)), received);
-        Assert.Equal(new ReadResult(1, "text"), answer);
+        Assert.Equal(new ReadResult(1, "text"), response);
     }
 
     [Fact]
-    public async Task A_command_that_the_server_does_not_list_arrives_as_unreadable()
+    public async Task Command_type_unlisted_on_the_server_arrives_as_UnreadableRequest()
     {
-        var (received, answer) = await AskAsync(new Apply(new Unlisted("x")), new InvalidRequest("no"));
+        var (received, response) = await AskAsync(new Apply(new Unlisted("x")), new InvalidRequest("no"));
         Assert.Contains(
             "Raft.Tests.Serialization.Unlisted", Assert.IsType<UnreadableRequest>(received).Reason, StringComparison.Ordinal);
-        Assert.Equal(new InvalidRequest("no"), answer);
+        Assert.Equal(new InvalidRequest("no"), response);
     }
 
     [Fact]
-    public async Task A_command_that_the_client_does_not_list_arrives_as_unreadable()
+    public async Task Command_type_unlisted_on_the_client_arrives_as_UnreadableRequest()
     {
         var (received, _) = await AskAsync(new Apply(new Node(1, null)), new InvalidRequest("no"));
         var reason = Assert.IsType<UnreadableRequest>(received).Reason;
@@ -63,24 +63,24 @@ public sealed class RemoteSerializationTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_result_that_the_client_does_not_list_says_that_the_command_may_be_applied()
+    public async Task Result_type_unlisted_on_the_client_fails_with_an_unknown_outcome()
     {
-        var (_, answer) = await AskAsync(new Apply(new byte[] { 1 }), new Applied(9, 2, new Node(1, null)));
-        var failure = Assert.IsType<StateMachineFailed>(answer);
+        var (_, response) = await AskAsync(new Apply(new byte[] { 1 }), new Applied(9, 2, new Node(1, null)));
+        var failure = Assert.IsType<StateMachineFailed>(response);
         Assert.Equal((9, Outcome.Unknown), (failure.Index, failure.Outcome));
     }
 
     [Fact]
-    public async Task A_result_that_the_server_does_not_list_says_that_the_command_may_be_applied()
+    public async Task Result_type_unlisted_on_the_server_yields_Unknown_for_commands_and_NotDone_for_reads()
     {
-        var (_, answer) = await AskAsync(new Apply(new byte[] { 1 }), new Applied(9, 2, new Unlisted("x")));
-        Assert.Equal(Outcome.Unknown, Assert.IsType<StateMachineFailed>(answer).Outcome);
-        (_, answer) = await AskAsync(new Read(new byte[] { 1 }), new ReadResult(9, new Unlisted("x")));
-        Assert.Equal(Outcome.NotDone, Assert.IsType<StateMachineFailed>(answer).Outcome);
+        var (_, response) = await AskAsync(new Apply(new byte[] { 1 }), new Applied(9, 2, new Unlisted("x")));
+        Assert.Equal(Outcome.Unknown, Assert.IsType<StateMachineFailed>(response).Outcome);
+        (_, response) = await AskAsync(new Read(new byte[] { 1 }), new ReadResult(9, new Unlisted("x")));
+        Assert.Equal(Outcome.NotDone, Assert.IsType<StateMachineFailed>(response).Outcome);
     }
 
     [Fact]
-    public async Task A_peer_message_arrives()
+    public async Task Peer_message_arrives_unchanged()
     {
         var header = new PeerHeader(ProtocolVersion.Current, "g", new ServerId("a"), new ServerId("b"), 7);
         ImmutableArray<LogEntry> entries = [new(
@@ -91,7 +91,7 @@ public sealed class RemoteSerializationTests : IAsyncLifetime
     }
 
     [Fact]
-    public void Everything_of_ours_is_bound_and_stays_so_when_an_extension_adds_to_the_configuration()
+    public void Raft_serializer_bindings_survive_an_injected_configuration_fallback()
     {
         _client.Settings.InjectTopLevelFallback("added.later = true");
         var serialization = _client.Serialization;
@@ -107,7 +107,7 @@ public sealed class RemoteSerializationTests : IAsyncLifetime
     }
 
     [Fact]
-    public void A_journal_finds_the_serializer_by_its_number_and_the_manifest()
+    public void Journal_event_is_deserialized_by_serializer_id_and_manifest()
     {
         var journalEvent = new HardStateChanged(3, new ServerId("a"));
         var serializer = (SerializerWithStringManifest)_client.Serialization.FindSerializerFor(journalEvent);
@@ -130,11 +130,11 @@ public sealed class RemoteSerializationTests : IAsyncLifetime
         return system;
     }
 
-    private async Task<(object Received, object Answer)> AskAsync(object message, object answer)
+    private async Task<(object Received, object Response)> AskAsync(object message, object response)
     {
-        _received = new TaskCompletionSource<object>(answer, TaskCreationOptions.RunContinuationsAsynchronously);
-        var reply = await _inbox.Ask<object>(message, Patience);
-        return (await _received.Task.WaitAsync(Patience), reply);
+        _received = new TaskCompletionSource<object>(response, TaskCreationOptions.RunContinuationsAsynchronously);
+        var reply = await _inbox.Ask<object>(message, Timeout);
+        return (await _received.Task.WaitAsync(Timeout), reply);
     }
 
     private sealed class Inbox : ReceiveActor

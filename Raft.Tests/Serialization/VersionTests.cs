@@ -9,7 +9,7 @@ public sealed class VersionTests
     private static readonly PeerHeader Header = new(ProtocolVersion.Current, "g", new ServerId("a"), new ServerId("b"), 7);
 
     [Fact]
-    public void A_peer_message_of_another_version_keeps_its_header_only()
+    public void Peer_message_of_an_unknown_version_keeps_only_its_header()
     {
         var bytes = Serializer.ToBinary(new Heartbeat(Header, 1));
         bytes[0] = 9;
@@ -19,14 +19,14 @@ public sealed class VersionTests
     }
 
     [Fact]
-    public void A_peer_message_of_a_kind_that_came_later_keeps_its_header_only()
+    public void Peer_message_with_an_unknown_manifest_keeps_only_its_header()
     {
         var bytes = Serializer.ToBinary(new Heartbeat(Header, 1));
         Assert.Equal(new UnknownVersionMessage(Header, "p.later"), Serializer.Read(bytes, "p.later"));
     }
 
     [Fact]
-    public void A_peer_message_may_carry_fields_that_came_later()
+    public void Peer_message_tolerates_unknown_trailing_fields()
     {
         var identified = new VoteResponse(
             Header with { Identity = new PeerIdentity(new GroupIdentity(7), new JournalIdentity(8), default) }, Granted: true);
@@ -36,7 +36,7 @@ public sealed class VersionTests
 
     /// <summary>A later version appends its fields after all current fields, including the optional ones.</summary>
     [Fact]
-    public void Each_request_and_answer_may_carry_fields_of_a_later_version()
+    public void Every_request_and_response_tolerates_unknown_trailing_fields()
     {
         var kinds = Samples.All.Select(static sample => sample.Message).GroupBy(Serializer.Manifest)
             .Where(static kind => kind.Key[0] is 'q' or 'r' or 'f');
@@ -55,13 +55,13 @@ public sealed class VersionTests
     }
 
     [Fact]
-    public void A_peer_message_is_written_in_the_current_version_only() =>
+    public void Peer_message_is_serialized_only_in_the_current_version() =>
         Assert.Throws<ArgumentException>(() => Serializer.ToBinary(new Heartbeat(Header with { Version = 2 }, 1)));
 
     [Theory]
     [InlineData("j.h", 2)]
     [InlineData("j.e", 200)]
-    public void A_journal_event_of_a_later_version_says_who_can_read_it(string manifest, byte version)
+    public void Journal_event_of_a_later_version_is_rejected_with_both_format_numbers(string manifest, byte version)
     {
         var failure = Assert.Throws<MalformedMessageException>(() => Serializer.Read(new byte[] { version, 1, 1 }, manifest));
         Assert.Contains("written by a later version of RaftAkka", failure.Message, StringComparison.Ordinal);
@@ -70,21 +70,21 @@ public sealed class VersionTests
     }
 
     [Fact]
-    public void A_completed_snapshot_from_before_the_first_release_is_refused_with_the_way_out()
+    public void Prerelease_SnapshotCompleted_event_is_rejected_with_migration_advice()
     {
         var failure = Assert.Throws<MalformedMessageException>(() => Serializer.Read(new byte[] { 1, 1, 1 }, "j.sc"));
         Assert.Contains("If a build before 0.1.0 wrote it, export a snapshot", failure.Message, StringComparison.Ordinal);
     }
 
     [Fact]
-    public void A_journal_event_with_more_than_is_known_is_refused()
+    public void Journal_event_with_trailing_bytes_is_rejected()
     {
         byte[] bytes = [.. Serializer.ToBinary(new HardStateChanged(1, new ServerId("a"))), 0];
         Assert.Throws<MalformedMessageException>(() => Serializer.Read(bytes, "j.h"));
     }
 
     [Fact]
-    public void A_configuration_of_a_later_version_is_refused()
+    public void Configuration_of_a_later_version_is_rejected()
     {
         var bytes = ConfigurationCodec.Encode(Configuration.Empty).Bytes.ToArray();
         bytes[0] = 4;
@@ -98,7 +98,7 @@ public sealed class VersionTests
     /// such a version expects the payload format, so it rejects the command.
     /// </summary>
     [Fact]
-    public void A_minimum_version_stands_where_older_versions_refuse_the_command()
+    public void MinimumVersion_is_encoded_so_that_older_versions_reject_the_command()
     {
         var bytes = Serializer.ToBinary(new Apply(new byte[] { 1 }) { MinimumVersion = 3 });
         Assert.Equal([1, 2, 3], bytes[..3]);
@@ -108,7 +108,7 @@ public sealed class VersionTests
     }
 
     [Fact]
-    public void A_configuration_is_written_in_the_shortest_form_that_can_hold_it()
+    public void Configuration_is_encoded_in_the_oldest_format_that_can_represent_it()
     {
         Server[] servers = [new(new ServerId("a"), "akka.tcp://raft@a:1")];
         var identified = new Configuration([.. servers], new GroupIdentity(7));
@@ -124,11 +124,11 @@ public sealed class VersionTests
     [InlineData("q.a", "02")]
     [InlineData("q.b", "")]
     [InlineData("q.later", "01")]
-    public void A_request_of_another_version_can_be_answered(string manifest, string hex) =>
+    public void Request_of_an_unknown_version_deserializes_to_UnreadableRequest(string manifest, string hex) =>
         Assert.IsType<UnreadableRequest>(Serializer.Read(Convert.FromHexString(hex), manifest));
 
     [Fact]
-    public void Events_that_break_a_rule_are_not_written()
+    public void Serializing_an_invalid_event_throws()
     {
         var entry = new LogEntry(1, 1, EntryKind.Noop, EncodedPayload.None, default, 0);
         Assert.Throws<ArgumentException>(() => Serializer.ToBinary(new EntriesAppended([])));

@@ -18,48 +18,48 @@ public sealed class SessionTableModelTests
             (1, Gen.Const(EntryKind.Noop))),
         Gen.Int[0, 5], Gen.Int[1, 12], Gen.Int[0, 6], Gen.Int[1, 120], Gen.Int[-100, 300], Gen.Bool,
         Gen.Frequency((9, Gen.Const(0)), (1, Gen.Const(1))),
-        static (kind, session, sequence, behind, bytes, time, cuts, term) => new Step(
-            kind, session, sequence, behind, bytes, time, cuts, term));
+        static (kind, session, sequence, behind, bytes, time, endsBatch, term) => new Step(
+            kind, session, sequence, behind, bytes, time, endsBatch, term));
 
     [Fact]
     [Trait("Category", TestSeed.Category)]
-    public void Batches_and_snapshots_make_no_difference_and_nothing_is_applied_twice() =>
+    public void Commands_apply_at_most_once_with_equal_results_despite_batching_and_snapshots() =>
         GenStep.List[1, 120].TryEach(
             steps =>
             {
                 var oneByOne = Play(steps, static (world, _) => world.Flush());
-                var batches = Play(steps, static (world, step) => { if (step.Cuts) { world.Flush(); } });
-                var restored = Play(steps, static (world, step) => { if (step.Cuts) { world.Restore(); } });
+                var batches = Play(steps, static (world, step) => { if (step.EndsBatch) { world.Flush(); } });
+                var restored = Play(steps, static (world, step) => { if (step.EndsBatch) { world.Restore(); } });
                 Assert.Equal(oneByOne.Applied.Count, oneByOne.Applied.Distinct().Count());
                 foreach (var other in new[] { batches, restored })
                 {
-                    Assert.Equal(oneByOne.Answers.AsEnumerable(), other.Answers);
+                    Assert.Equal(oneByOne.Responses.AsEnumerable(), other.Responses);
                     Assert.Equal(oneByOne.Applied, other.Applied);
-                    Assert.Equal(Convert.ToHexString(oneByOne.Written()), Convert.ToHexString(other.Written()));
+                    Assert.Equal(Convert.ToHexString(oneByOne.Serialize()), Convert.ToHexString(other.Serialize()));
                 }
 
                 return oneByOne.Table.Count <= oneByOne.Limits.MaxSessions
-                    && oneByOne.Table.KeptBytes < oneByOne.Limits.MaxKeptBytes + oneByOne.Limits.MaxAnswerBytes;
+                    && oneByOne.Table.RetainedBytes < oneByOne.Limits.MaxRetainedBytes + oneByOne.Limits.MaxResultBytes;
             },
             inputs: 3000);
 
-    private static SessionWorld Play(List<Step> steps, Action<SessionWorld, Step> after)
+    private static SessionTableHarness Play(List<Step> steps, Action<SessionTableHarness, Step> after)
     {
-        var world = new SessionWorld();
+        var world = new SessionTableHarness();
         List<long> sessions = [1];
         foreach (var step in steps)
         {
             world.Now += step.Time;
             world.Term += step.Term;
             var session = sessions[step.Session % sessions.Count];
-            var asked = step.Kind switch
+            var commandSession = step.Kind switch
             {
                 EntryKind.Command => new CommandSession(session, step.Sequence, Math.Max(1, step.Sequence - step.Behind)),
                 EntryKind.KeepSessionAlive => new CommandSession(session, step.Sequence, step.Sequence),
                 EntryKind.CloseSession => new CommandSession(session, 1, 1),
                 _ => null,
             };
-            var index = world.Commit(step.Kind, asked, step.Bytes);
+            var index = world.Commit(step.Kind, commandSession, step.Bytes);
             if (step.Kind == EntryKind.RegisterSession)
             {
                 sessions.Add(index);
@@ -72,5 +72,5 @@ public sealed class SessionTableModelTests
         return world;
     }
 
-    private sealed record Step(EntryKind Kind, int Session, int Sequence, int Behind, int Bytes, int Time, bool Cuts, int Term);
+    private sealed record Step(EntryKind Kind, int Session, int Sequence, int Behind, int Bytes, int Time, bool EndsBatch, int Term);
 }

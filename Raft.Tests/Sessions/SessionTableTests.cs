@@ -9,24 +9,24 @@ namespace Raft.Tests.Sessions;
 /// </summary>
 public sealed class SessionTableTests
 {
-    private readonly SessionWorld _world = new();
+    private readonly SessionTableHarness _world = new();
 
     [Fact]
-    public void A_retry_gets_the_first_answer_and_is_not_applied()
+    public void Retried_command_returns_the_original_result_and_is_not_applied_again()
     {
         var session = _world.Register();
         var first = _world.Send(session, 1);
         _world.Term++;
         var retry = _world.Send(session, 1);
-        Assert.Equal(SessionWorld.Text(first), SessionWorld.Text(retry));
+        Assert.Equal(SessionTableHarness.Text(first), SessionTableHarness.Text(retry));
         Assert.Equal([(session, 1L)], _world.Applied);
     }
 
     /// <summary>A lost group is recreated under the same name, while its clients keep using their old sessions.</summary>
     [Fact]
-    public void A_session_of_a_group_that_was_lost_is_nobody_elses()
+    public void Session_id_of_a_lost_group_is_not_reused_by_the_recreated_group()
     {
-        var old = new SessionWorld();
+        var old = new SessionTableHarness();
         old.Noop();
         var lost = old.Register();
         _world.Now += 1;
@@ -40,7 +40,7 @@ public sealed class SessionTableTests
     /// If the session got a different ID, a server that replays its log would skip all of the session's commands.
     /// </summary>
     [Fact]
-    public void A_session_that_a_build_before_the_first_release_registered_is_refused()
+    public void Session_registered_by_a_prerelease_build_is_rejected()
     {
         var entry = new LogEntry(127, 5, EntryKind.RegisterSession, Samples.FirstSessionLimits, default, _world.Now);
         var refused = Assert.Throws<MalformedMessageException>(() => _world.Table.Decide(entry));
@@ -48,7 +48,7 @@ public sealed class SessionTableTests
     }
 
     [Fact]
-    public void Sessions_have_sequences_of_their_own()
+    public void Sequence_numbers_are_independent_per_session()
     {
         var (one, other) = (_world.Register(), _world.Register());
         _world.Send(one, 1);
@@ -57,7 +57,7 @@ public sealed class SessionTableTests
     }
 
     [Fact]
-    public void Several_commands_may_be_in_flight_and_come_in_any_order()
+    public void Out_of_order_commands_are_each_applied_once()
     {
         var session = _world.Register();
         foreach (var sequence in new[] { 3, 1, 3, 2, 1, 2 })
@@ -69,30 +69,30 @@ public sealed class SessionTableTests
     }
 
     [Fact]
-    public void A_copy_in_the_same_batch_waits_for_the_first_ones_answer()
+    public void Duplicate_in_the_same_batch_gets_the_original_result()
     {
         var session = _world.Register();
         var first = _world.Commit(EntryKind.Command, new CommandSession(session, 1, 1));
         var copy = _world.Commit(EntryKind.Command, new CommandSession(session, 1, 1));
         _world.Flush();
-        Assert.Equal(_world.Answers[(int)first - 1].Split(": ")[1], _world.Answers[(int)copy - 1].Split(": ")[1]);
+        Assert.Equal(_world.Responses[(int)first - 1].Split(": ")[1], _world.Responses[(int)copy - 1].Split(": ")[1]);
         Assert.Single(_world.Applied);
     }
 
     [Fact]
-    public void A_command_that_its_client_no_longer_waits_for_is_forgotten_and_never_applied()
+    public void Command_below_the_lowest_pending_sequence_returns_ResultNotRetained()
     {
         var session = _world.Register();
         _world.Send(session, 1);
         _world.Send(session, 3, lowest: 3);
-        Assert.Equal(new AnswerNotKept(session, 1, Outcome.Unknown), _world.Send(session, 1));
-        Assert.Equal(new AnswerNotKept(session, 2, Outcome.Unknown), _world.Send(session, 2));
+        Assert.Equal(new ResultNotRetained(session, 1, Outcome.Unknown), _world.Send(session, 1));
+        Assert.Equal(new ResultNotRetained(session, 2, Outcome.Unknown), _world.Send(session, 2));
         Assert.Equal([(session, 1L), (session, 3L)], _world.Applied);
-        Assert.Equal(8, _world.Table.KeptBytes);
+        Assert.Equal(8, _world.Table.RetainedBytes);
     }
 
     [Fact]
-    public void A_session_that_is_not_used_expires_and_says_so()
+    public void Idle_session_expires_and_returns_SessionExpired()
     {
         var session = _world.Register();
         _world.Send(session, 1);
@@ -103,7 +103,7 @@ public sealed class SessionTableTests
         Assert.Equal(new SessionExpired(session), _world.Send(session, 1));
         Assert.Equal(new SessionExpired(session), _world.KeepAlive(session));
         Assert.Single(_world.Applied);
-        Assert.Equal((0, 0L), (_world.Table.Count, _world.Table.KeptBytes));
+        Assert.Equal((0, 0L), (_world.Table.Count, _world.Table.RetainedBytes));
     }
 
     [Fact]
@@ -117,12 +117,12 @@ public sealed class SessionTableTests
             _world.Now += 900;
             Assert.IsType<SessionKeptAlive>(_world.KeepAlive(session, sequence + 1));
             _world.Now += 900;
-            Assert.IsType<AnswerNotKept>(_world.Send(session, sequence));
+            Assert.IsType<ResultNotRetained>(_world.Send(session, sequence));
         }
     }
 
     [Fact]
-    public void Leaders_whose_clocks_differ_expire_nothing()
+    public void Clock_skew_between_leaders_expires_no_session()
     {
         var session = _world.Register();
         foreach (var jump in new[] { 100_000, -500_000, 900_000 })
@@ -134,7 +134,7 @@ public sealed class SessionTableTests
     }
 
     [Fact]
-    public void A_clock_that_goes_back_counts_no_time_twice()
+    public void Elapsed_time_is_not_counted_twice_when_the_clock_goes_back()
     {
         var session = _world.Register();
         for (var round = 0; round < 10; round++)
@@ -149,18 +149,18 @@ public sealed class SessionTableTests
     }
 
     [Fact]
-    public void A_closed_session_is_gone()
+    public void Closed_session_rejects_commands_and_releases_its_results()
     {
         var session = _world.Register();
         _world.Send(session, 1);
         Assert.Equal(new SessionClosed(session), _world.Close(session));
         Assert.Equal(new SessionClosed(session), _world.Close(session));
         Assert.Equal(new SessionExpired(session), _world.Send(session, 1));
-        Assert.Equal(0, _world.Table.KeptBytes);
+        Assert.Equal(0, _world.Table.RetainedBytes);
     }
 
     [Fact]
-    public void The_number_of_sessions_is_limited()
+    public void Registration_fails_at_the_session_limit()
     {
         var first = _world.Register();
         _world.Register();
@@ -171,7 +171,7 @@ public sealed class SessionTableTests
     }
 
     [Fact]
-    public void The_answers_of_a_session_are_limited_in_number()
+    public void Number_of_retained_results_is_limited_per_session()
     {
         var session = _world.Register();
         for (var sequence = 1; sequence <= 4; sequence++)
@@ -186,7 +186,7 @@ public sealed class SessionTableTests
     }
 
     [Fact]
-    public void The_answers_of_all_sessions_are_limited_in_bytes()
+    public void Total_size_of_retained_results_is_limited_across_sessions()
     {
         var (one, other) = (_world.Register(), _world.Register());
         _world.Send(one, 1, resultBytes: 100);
@@ -196,20 +196,20 @@ public sealed class SessionTableTests
         Assert.IsType<SessionLimitReached>(_world.Send(one, 3));
         Assert.IsType<Applied>(_world.Send(one, 3, lowest: 2));
         Assert.IsType<Applied>(_world.Send(other, 2));
-        Assert.InRange(_world.Table.KeptBytes, 1, 250);
+        Assert.InRange(_world.Table.RetainedBytes, 1, 250);
     }
 
     [Fact]
-    public void An_answer_that_is_too_large_is_given_once()
+    public void Oversized_result_is_returned_once_and_not_retained()
     {
         var session = _world.Register();
         Assert.IsType<Applied>(_world.Send(session, 1, resultBytes: 101));
-        Assert.Equal(new AnswerNotKept(session, 1, Outcome.Done), _world.Send(session, 1));
-        Assert.Equal((1, 0L), (_world.Applied.Count, _world.Table.KeptBytes));
+        Assert.Equal(new ResultNotRetained(session, 1, Outcome.Done), _world.Send(session, 1));
+        Assert.Equal((1, 0L), (_world.Applied.Count, _world.Table.RetainedBytes));
     }
 
     [Fact]
-    public void A_kept_answer_is_not_changed_by_who_made_it()
+    public void Retained_result_is_unaffected_by_mutation_of_the_original()
     {
         var session = _world.Register();
         var fresh = (byte[])((Applied)_world.Send(session, 1)).Result!;
@@ -218,7 +218,7 @@ public sealed class SessionTableTests
     }
 
     [Fact]
-    public void A_restored_table_goes_on_where_the_first_was()
+    public void Restored_table_keeps_its_results_and_session_expiry()
     {
         var (one, other) = (_world.Register(), _world.Register());
         var first = _world.Send(one, 1);
@@ -226,26 +226,26 @@ public sealed class SessionTableTests
         _world.Now += 600;
         _world.Send(other, 3, lowest: 2);
         _world.Restore();
-        Assert.Equal(SessionWorld.Text(first), SessionWorld.Text(_world.Send(one, 1)));
-        Assert.Equal(new AnswerNotKept(other, 2, Outcome.Done), _world.Send(other, 2));
-        Assert.Equal(new AnswerNotKept(other, 1, Outcome.Unknown), _world.Send(other, 1));
+        Assert.Equal(SessionTableHarness.Text(first), SessionTableHarness.Text(_world.Send(one, 1)));
+        Assert.Equal(new ResultNotRetained(other, 2, Outcome.Done), _world.Send(other, 2));
+        Assert.Equal(new ResultNotRetained(other, 1, Outcome.Unknown), _world.Send(other, 1));
         Assert.Equal(3, _world.Applied.Count);
         _world.Now += 1000;
         Assert.Equal(new SessionExpired(other), _world.Send(other, 3));
     }
 
     [Fact]
-    public void Bytes_that_are_no_table_are_refused()
+    public void Truncated_session_table_is_rejected()
     {
         var session = _world.Register();
         _world.Send(session, 1);
-        var bytes = _world.Written();
+        var bytes = _world.Serialize();
         for (var length = 0; length < bytes.Length; length++)
         {
             Assert.Throws<MalformedMessageException>(() =>
             {
                 var reader = new WireReader(bytes.AsMemory(0, length));
-                SessionTable.Read(ref reader, SessionWorld.Codec);
+                SessionTable.Read(ref reader, SessionTableHarness.Codec);
             });
         }
     }
@@ -256,6 +256,6 @@ public sealed class SessionTableTests
     [InlineData(1, 5, 6)]
     [InlineData(1, 5, 0)]
     [InlineData(-1, 1, 1)]
-    public void Impossible_sequence_numbers_are_named(long session, long sequence, long lowest) =>
-        Assert.NotNull(new CommandSession(session, sequence, lowest).Flaw);
+    public void Invalid_session_id_or_sequence_numbers_fail_validation(long session, long sequence, long lowest) =>
+        Assert.NotNull(new CommandSession(session, sequence, lowest).ValidationError);
 }

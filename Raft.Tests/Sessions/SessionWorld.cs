@@ -7,19 +7,19 @@ namespace Raft.Tests.Sessions;
 /// Drives a session table with log entries, as the state machine actor does. The fake state machine's result is the number of
 /// commands applied so far.
 /// </summary>
-internal sealed class SessionWorld
+internal sealed class SessionTableHarness
 {
     public static readonly PayloadCodec Codec = new([]);
 
     private readonly List<LogEntry> _pending = [];
-    private readonly Dictionary<long, IRaftReply> _answers = [];
+    private readonly Dictionary<long, IRaftReply> _responses = [];
     private int _applied;
     private long _index;
 
     public SessionTable Table { get; private set; } = new(Codec);
 
     public SessionLimits Limits { get; set; } = new(
-        Timeout: 1000, MaxSessions: 3, MaxAnswers: 4, MaxAnswerBytes: 100, MaxKeptBytes: 250);
+        Timeout: 1000, MaxSessions: 3, MaxResults: 4, MaxResultBytes: 100, MaxRetainedBytes: 250);
 
     public long Term { get; set; } = 1;
 
@@ -29,22 +29,22 @@ internal sealed class SessionWorld
     public List<(long Session, long Sequence)> Applied { get; } = [];
 
     /// <summary>The responses as strings, ordered by log index.</summary>
-    public ImmutableArray<string> Answers =>
-        [.. _answers.OrderBy(static pair => pair.Key).Select(static pair => $"{pair.Key}: {Text(pair.Value)}")];
+    public ImmutableArray<string> Responses =>
+        [.. _responses.OrderBy(static pair => pair.Key).Select(static pair => $"{pair.Key}: {Text(pair.Value)}")];
 
-    public long Register() => ((SessionRegistered)Do(EntryKind.RegisterSession, null)).SessionId;
+    public long Register() => ((SessionRegistered)CommitAndFlush(EntryKind.RegisterSession, null)).SessionId;
 
-    public IRaftReply TryRegister() => Do(EntryKind.RegisterSession, null);
+    public IRaftReply TryRegister() => CommitAndFlush(EntryKind.RegisterSession, null);
 
     public IRaftReply Send(long session, long sequence, long lowest = 1, int resultBytes = 8) =>
-        Do(EntryKind.Command, new CommandSession(session, sequence, lowest), resultBytes);
+        CommitAndFlush(EntryKind.Command, new CommandSession(session, sequence, lowest), resultBytes);
 
     public IRaftReply KeepAlive(long session, long lowest = 1) =>
-        Do(EntryKind.KeepSessionAlive, new CommandSession(session, lowest, lowest));
+        CommitAndFlush(EntryKind.KeepSessionAlive, new CommandSession(session, lowest, lowest));
 
-    public IRaftReply Close(long session) => Do(EntryKind.CloseSession, new CommandSession(session, 1, 1));
+    public IRaftReply Close(long session) => CommitAndFlush(EntryKind.CloseSession, new CommandSession(session, 1, 1));
 
-    public void Noop() => Do(EntryKind.Noop, null);
+    public void Noop() => CommitAndFlush(EntryKind.Noop, null);
 
     /// <summary>
     /// Commits an entry and returns its index. Its response is available after the next <see cref="Flush"/> at the latest.
@@ -55,7 +55,7 @@ internal sealed class SessionWorld
             ? Limits.Encode()
             : new EncodedPayload(PayloadFormat.Bytes, new byte[resultBytes]);
         var entry = new LogEntry(++_index, Term, kind, data, default, Now) { Session = session };
-        while (!TryTake(entry))
+        while (!TryProcess(entry))
         {
             if (_pending.Count == 0)
             {
@@ -77,13 +77,13 @@ internal sealed class SessionWorld
             result[0] = (byte)++_applied;
             Applied.Add((entry.Session!.SessionId, entry.Session.Sequence));
             Table.Complete(entry, result);
-            _answers[entry.Index] = new Applied(entry.Index, entry.Term, result);
+            _responses[entry.Index] = new Applied(entry.Index, entry.Term, result);
         }
 
         _pending.Clear();
     }
 
-    public byte[] Written()
+    public byte[] Serialize()
     {
         var writer = new WireWriter(100);
         Table.Write(ref writer);
@@ -94,30 +94,30 @@ internal sealed class SessionWorld
     public void Restore()
     {
         Flush();
-        var bytes = Written();
+        var bytes = Serialize();
         var reader = new WireReader(bytes);
         Table = SessionTable.Read(ref reader, Codec);
         reader.End();
     }
 
-    public static string Text(IRaftReply answer) => answer switch
+    public static string Text(IRaftReply response) => response switch
     {
         Applied
         {
-            Result: EncodedPayload kept,
-        } applied => $"Applied {applied.Index}/{applied.Term} #{kept.Bytes.Span[0]} of {kept.Length} B",
+            Result: EncodedPayload retained,
+        } applied => $"Applied {applied.Index}/{applied.Term} #{retained.Bytes.Span[0]} of {retained.Length} B",
         Applied { Result: byte[] fresh } applied => $"Applied {applied.Index}/{applied.Term} #{fresh[0]} of {fresh.Length} B",
-        _ => answer.ToString()!,
+        _ => response.ToString()!,
     };
 
-    private IRaftReply Do(EntryKind kind, CommandSession? session, int resultBytes = 8)
+    private IRaftReply CommitAndFlush(EntryKind kind, CommandSession? session, int resultBytes = 8)
     {
         var index = Commit(kind, session, resultBytes);
         Flush();
-        return _answers[index];
+        return _responses[index];
     }
 
-    private bool TryTake(LogEntry entry)
+    private bool TryProcess(LogEntry entry)
     {
         Table.Advance(entry);
         var verdict = entry.Session is null && entry.Kind != EntryKind.RegisterSession
@@ -128,8 +128,8 @@ internal sealed class SessionWorld
             case SessionVerdictKind.Apply:
                 _pending.Add(entry);
                 return true;
-            case SessionVerdictKind.Answer:
-                _answers[entry.Index] = verdict.Answer!;
+            case SessionVerdictKind.Response:
+                _responses[entry.Index] = verdict.Response!;
                 return true;
             default:
                 return false;

@@ -16,18 +16,18 @@ public sealed class DeterminismTests
 
     [Fact]
     [Trait("Category", LongTest.Category)]
-    public void The_same_seed_gives_the_same_history_also_beside_others()
+    public void Seed_produces_the_same_history_sequentially_and_in_parallel()
     {
-        var alone = Enumerable.Range(1, Seeds).Select(static seed => Run.Run((ulong)seed, Short).Hash).ToArray();
-        var together = new ulong[Seeds];
-        SeedThreads.Run(4, SeedThreads.From(1).Take(Seeds), seed => together[seed - 1] = Run.Run(seed, Short).Hash);
+        var sequential = Enumerable.Range(1, Seeds).Select(static seed => Run.Run((ulong)seed, Short).Hash).ToArray();
+        var concurrent = new ulong[Seeds];
+        SeedThreads.Run(4, SeedThreads.From(1).Take(Seeds), seed => concurrent[seed - 1] = Run.Run(seed, Short).Hash);
 
-        Assert.Equal(alone, together);
-        Assert.Equal(Seeds, alone.Distinct().Count());
+        Assert.Equal(sequential, concurrent);
+        Assert.Equal(Seeds, sequential.Distinct().Count());
     }
 
     [Fact]
-    public void A_seed_with_another_hash_than_the_recorded_one_is_named()
+    public void Seed_whose_hash_differs_from_the_recorded_one_is_reported()
     {
         var recorded = HashesCommand.ReadRecord(HashesCommand.RecordFile);
         var wrong = recorded.Take(2)
@@ -39,7 +39,7 @@ public sealed class DeterminismTests
     }
 
     [Fact]
-    public void The_trace_is_the_same_to_the_letter_and_keeping_it_changes_nothing()
+    public void Trace_text_is_reproducible_and_recording_it_does_not_change_the_hash()
     {
         var first = Run.Run(7, Short with { KeepsText = true });
         var second = Run.Run(7, Short with { KeepsText = true });

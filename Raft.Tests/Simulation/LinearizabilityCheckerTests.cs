@@ -11,130 +11,130 @@ public sealed class LinearizabilityCheckerTests
     private readonly List<Operation> _history = [];
 
     [Fact]
-    public void An_empty_history_is_linearizable() => AssertGood();
+    public void Empty_history_is_linearizable() => AssertLinearizable();
 
     [Fact]
-    public void A_read_after_a_write_shows_it()
+    public void Read_that_sees_a_completed_write_is_linearizable()
     {
         Write(1, start: 1, end: 2, before: 0);
-        Read(start: 3, end: 4, shows: 1);
-        AssertGood();
+        Read(start: 3, end: 4, returns: 1);
+        AssertLinearizable();
     }
 
     [Fact]
-    public void A_read_after_a_write_that_misses_it_is_found()
+    public void Read_that_misses_a_completed_write_is_a_violation()
     {
         Write(1, start: 1, end: 2, before: 0);
-        Read(start: 3, end: 4, shows: 0);
-        AssertBad("Read");
+        Read(start: 3, end: 4, returns: 0);
+        AssertNotLinearizable("Read");
     }
 
     [Fact]
-    public void A_read_beside_a_write_may_show_it_or_not()
+    public void Read_concurrent_with_a_write_may_return_the_old_or_new_value()
     {
         Write(1, start: 1, end: 6, before: 0);
-        Read(start: 2, end: 3, shows: 0);
-        Read(start: 4, end: 5, shows: 1);
-        AssertGood();
+        Read(start: 2, end: 3, returns: 0);
+        Read(start: 4, end: 5, returns: 1);
+        AssertLinearizable();
     }
 
     [Fact]
-    public void Of_two_reads_the_later_may_not_show_the_older_state()
+    public void Later_read_that_returns_an_older_value_is_a_violation()
     {
         Write(1, start: 1, end: 6, before: 0);
-        Read(start: 2, end: 3, shows: 1);
-        Read(start: 4, end: 5, shows: 0);
-        AssertBad("Read");
+        Read(start: 2, end: 3, returns: 1);
+        Read(start: 4, end: 5, returns: 0);
+        AssertNotLinearizable("Read");
     }
 
     [Fact]
-    public void A_write_that_was_acknowledged_and_lost_is_found_by_the_next_write()
+    public void Lost_acknowledged_write_is_detected_by_the_next_write()
     {
         Write(1, start: 1, end: 2, before: 0);
         Write(2, start: 3, end: 4, before: 0);
-        AssertBad("Write 2");
+        AssertNotLinearizable("Write 2");
     }
 
     [Fact]
-    public void A_write_of_unknown_outcome_may_have_happened()
+    public void Write_with_unknown_outcome_may_take_effect()
     {
         Call(OperationKind.Write, 1, start: 1);
-        Read(start: 2, end: 3, shows: 1);
-        AssertGood();
+        Read(start: 2, end: 3, returns: 1);
+        AssertLinearizable();
     }
 
     [Fact]
-    public void A_write_of_unknown_outcome_may_never_happen()
+    public void Write_with_unknown_outcome_may_have_no_effect()
     {
         Call(OperationKind.Write, 1, start: 1);
-        Read(start: 2, end: 3, shows: 0);
-        AssertGood();
+        Read(start: 2, end: 3, returns: 0);
+        AssertLinearizable();
     }
 
     [Fact]
-    public void A_write_of_unknown_outcome_may_happen_long_after_its_call()
+    public void Write_with_unknown_outcome_may_take_effect_long_after_its_call()
     {
         Call(OperationKind.Write, 1, start: 1);
-        Read(start: 2, end: 3, shows: 0);
+        Read(start: 2, end: 3, returns: 0);
         Write(2, start: 4, end: 5, before: 0);
-        Read(start: 6, end: 7, shows: 1);
-        AssertGood();
+        Read(start: 6, end: 7, returns: 1);
+        AssertLinearizable();
     }
 
     [Fact]
-    public void A_write_of_unknown_outcome_may_not_happen_twice()
+    public void Write_with_unknown_outcome_that_takes_effect_twice_is_a_violation()
     {
         Call(OperationKind.Write, 1, start: 1);
-        Read(start: 2, end: 3, shows: 1);
+        Read(start: 2, end: 3, returns: 1);
         Write(2, start: 4, end: 5, before: 1);
-        Read(start: 6, end: 7, shows: 1);
-        AssertBad("Read");
+        Read(start: 6, end: 7, returns: 1);
+        AssertNotLinearizable("Read");
     }
 
     [Fact]
-    public void A_write_may_not_show_before_it_was_called()
+    public void Write_visible_before_its_call_is_a_violation()
     {
-        Read(start: 1, end: 2, shows: 1);
+        Read(start: 1, end: 2, returns: 1);
         Call(OperationKind.Write, 1, start: 3);
-        AssertBad("Read");
+        AssertNotLinearizable("Read");
     }
 
     [Fact]
-    public void A_write_that_was_certainly_not_done_may_not_show()
+    public void Visible_write_that_was_reported_as_not_applied_is_a_violation()
     {
         Call(OperationKind.Write, 1, start: 1).NotDone(2);
-        Read(start: 3, end: 4, shows: 1);
-        AssertBad("Read");
+        Read(start: 3, end: 4, returns: 1);
+        AssertNotLinearizable("Read");
     }
 
     [Fact]
-    public void Only_one_of_two_swaps_of_the_same_value_succeeds()
+    public void Two_successful_CompareAndSets_of_the_same_value_are_a_violation()
     {
         Write(1, start: 1, end: 2, before: 0);
         Call(OperationKind.CompareAndSet, 2, start: 3, expected: 1).Done(6, result: 1);
         Call(OperationKind.CompareAndSet, 3, start: 4, expected: 1).Done(7, result: 1);
-        AssertBad("CompareAndSet");
+        AssertNotLinearizable("CompareAndSet");
     }
 
     [Fact]
-    public void A_swap_that_failed_saw_what_another_had_written()
+    public void Failed_CompareAndSet_may_observe_a_concurrent_one()
     {
         Write(1, start: 1, end: 2, before: 0);
         Call(OperationKind.CompareAndSet, 2, start: 3, expected: 1).Done(6, result: 1);
         Call(OperationKind.CompareAndSet, 3, start: 4, expected: 1).Done(7, result: 2);
-        AssertGood();
+        AssertLinearizable();
     }
 
     [Fact]
-    public void Keys_do_not_mix()
+    public void Keys_are_checked_independently()
     {
         Write(1, start: 1, end: 2, before: 0);
-        Read(start: 3, end: 4, shows: 0, key: 1);
-        AssertGood();
+        Read(start: 3, end: 4, returns: 0, key: 1);
+        AssertLinearizable();
     }
 
     [Fact]
-    public void Many_writes_of_unknown_outcome_do_not_make_the_search_explode()
+    public void Search_stays_tractable_with_many_writes_of_unknown_outcome()
     {
         for (var i = 1; i <= 200; i++)
         {
@@ -143,38 +143,38 @@ public sealed class LinearizabilityCheckerTests
 
         for (var i = 1; i <= 200; i++)
         {
-            Read(start: 1000 + (2 * i), end: 1001 + (2 * i), shows: 201 - i);
+            Read(start: 1000 + (2 * i), end: 1001 + (2 * i), returns: 201 - i);
         }
 
-        AssertGood();
+        AssertLinearizable();
     }
 
     [Fact]
-    public void Many_reads_at_once_do_not_make_the_search_explode()
+    public void Search_stays_tractable_with_many_concurrent_reads()
     {
         for (var i = 1; i <= 60; i++)
         {
-            Read(start: i, end: 1000 + i, shows: 0);
+            Read(start: i, end: 1000 + i, returns: 0);
         }
 
         Write(1, start: 100, end: 2000, before: 0);
         Write(2, start: 2001, end: 2002, before: 3);
-        AssertBad("Write 2");
+        AssertNotLinearizable("Write 2");
     }
 
     /// <summary>
     /// A wrong ordering of a write is detected only when the write returns (seeds 600021838 and 600022326).
     /// </summary>
     [Fact]
-    public void Reads_beside_many_writes_do_not_make_the_search_explode()
+    public void Search_stays_tractable_with_reads_concurrent_with_many_writes()
     {
         for (var i = 1; i <= 60; i++)
         {
             Write(i, start: i, end: 1000 + i, before: i - 1);
-            Read(start: 100 + i, end: 2000 - i, shows: i - 1);
+            Read(start: 100 + i, end: 2000 - i, returns: i - 1);
         }
 
-        AssertGood();
+        AssertLinearizable();
     }
 
     /// <summary>
@@ -183,12 +183,12 @@ public sealed class LinearizabilityCheckerTests
     /// </summary>
     [Fact]
     [Trait("Category", TestSeed.Category)]
-    public void Histories_made_from_an_order_pass_and_with_one_wrong_answer_do_not() =>
-        Gen.Select(Gen.Int[0, 3].Array[1, 40], Gen.Int[1, 80].Array[80], Gen.Int[0, 1000]).TryEach((kinds, spread, place) =>
+    public void Generated_linearizable_history_passes_and_fails_with_one_wrong_result() =>
+        Gen.Select(Gen.Int[0, 3].Array[1, 40], Gen.Int[1, 80].Array[80], Gen.Int[0, 1000]).TryEach((kinds, spread, position) =>
         {
             var good = FromOrder(kinds, spread, wrongAt: -1);
             Assert.Null(LinearizabilityChecker.Check(good));
-            Assert.NotNull(LinearizabilityChecker.Check(FromOrder(kinds, spread, wrongAt: place % kinds.Length)));
+            Assert.NotNull(LinearizabilityChecker.Check(FromOrder(kinds, spread, wrongAt: position % kinds.Length)));
         });
 
     private static List<Operation> FromOrder(int[] kinds, int[] spread, int wrongAt)
@@ -218,10 +218,10 @@ public sealed class LinearizabilityCheckerTests
     private void Write(long value, long start, long end, long before) =>
         Call(OperationKind.Write, value, start).Done(end, before);
 
-    private void Read(long start, long end, long shows, int key = 0) => Call(OperationKind.Read, 0, start, key).Done(end, shows);
+    private void Read(long start, long end, long returns, int key = 0) => Call(OperationKind.Read, 0, start, key).Done(end, returns);
 
-    private void AssertGood() => Assert.Null(LinearizabilityChecker.Check(_history));
+    private void AssertLinearizable() => Assert.Null(LinearizabilityChecker.Check(_history));
 
-    private void AssertBad(string culprit) =>
+    private void AssertNotLinearizable(string culprit) =>
         Assert.Contains(culprit, LinearizabilityChecker.Check(_history), StringComparison.Ordinal);
 }

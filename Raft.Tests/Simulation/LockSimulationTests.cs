@@ -14,17 +14,17 @@ public sealed class LockSimulationTests
     private const double Drift = 0.3;
 
     [Fact]
-    public void While_clocks_keep_to_the_allowed_drift_nobody_holds_what_another_one_has()
+    public void Locks_are_mutually_exclusive_while_clock_drift_is_within_the_bound()
     {
         foreach (var seed in Seeds(10))
         {
-            var result = Simulate(seed, Swarm.DifferenceOf(Drift));
+            var result = Simulate(seed, Swarm.GetMaxRateDifference(Drift));
             Assert.True(result.Violations.Count == 0, $"seed {seed}: {string.Join(Environment.NewLine, result.Violations)}");
         }
     }
 
     [Fact]
-    public void When_clocks_drift_further_than_allowed_too_many_hold_a_lock()
+    public void Mutual_exclusion_is_violated_when_clock_drift_exceeds_the_bound()
     {
         // The same simulations, but the lock holders assume that their clocks do not drift.
         var broken = Seeds(200).Select(static seed => Simulate(seed, 0)).First(static result => result.Violations.Count > 0);
@@ -35,7 +35,7 @@ public sealed class LockSimulationTests
     /// Covers wall clocks that jump during a leader's term, and leaders that start their term with a wrong clock.
     /// </summary>
     [Fact]
-    public void Wall_clocks_that_step_by_an_hour_or_by_years_end_no_lock_and_no_session_early()
+    public void Wall_clock_jumps_expire_no_lock_or_session_early()
     {
         TimeSpan[] steps =
         [
@@ -44,11 +44,11 @@ public sealed class LockSimulationTests
         var faults = Enumerable.Range(0, 24).SelectMany(round => new Fault[]
         {
             new ClockJump(CheckedGroup.IdOf(1 + (round % 3)), steps[round % 4]) { At = TimeSpan.FromSeconds(1 + round) },
-            new Transfer(CheckedGroup.IdOf(1 + (round / 2 % 3))) { At = TimeSpan.FromSeconds(1.5 + round) },
+            new LeadershipTransferFault(CheckedGroup.IdOf(1 + (round / 2 % 3))) { At = TimeSpan.FromSeconds(1.5 + round) },
         });
         foreach (var seed in Seeds(3))
         {
-            var result = Simulate(seed, Swarm.DifferenceOf(Drift), new Schedule([.. faults]), sessionClients: 2);
+            var result = Simulate(seed, Swarm.GetMaxRateDifference(Drift), new Schedule([.. faults]), sessionClients: 2);
             Assert.True(result.Violations.Count == 0, $"seed {seed}: {string.Join(Environment.NewLine, result.Violations)}");
             Assert.True(result.Elections > 5);
         }
@@ -71,7 +71,7 @@ public sealed class LockSimulationTests
         {
             Duration = TimeSpan.FromSeconds(30),
             Schedule = schedule,
-            Swarm = Swarm.Calm(3) with { ClockDrift = Drift, Load = load },
+            Swarm = Swarm.FaultFree(3) with { ClockDrift = Drift, Load = load },
         });
     }
 }

@@ -10,17 +10,17 @@ namespace Raft.Tests.Simulation;
 public sealed class MutationTests
 {
     [Fact]
-    public void Each_mutation_fits_the_source()
+    public void Each_mutation_matches_the_source_exactly_once_and_has_a_unique_name()
     {
-        var misfits = Mutation.All.Where(static mutation => Occurrences(mutation) != 1)
+        var inapplicable = Mutation.All.Where(static mutation => Occurrences(mutation) != 1)
             .Select(static mutation => $"{mutation.Name} in {mutation.File}");
 
-        Assert.Empty(misfits);
+        Assert.Empty(inapplicable);
         Assert.Equal(Mutation.All.Count, Mutation.All.Select(static mutation => mutation.Name).Distinct().Count());
     }
 
     private static int Occurrences(Mutation mutation) =>
-        File.ReadAllText(Path.Combine(Root(), mutation.Project, mutation.File)).Split(mutation.Right).Length - 1;
+        File.ReadAllText(Path.Combine(Root(), mutation.Project, mutation.File)).Split(mutation.Original).Length - 1;
 
     private static string Root([CallerFilePath] string here = "") =>
         Path.Combine(Path.GetDirectoryName(here)!, "..", "..");

@@ -19,17 +19,17 @@ public sealed class ReadSimulationTests
 
     [Fact]
     [Trait("Category", SlowTest.Category)]
-    public void While_clocks_keep_to_the_allowed_drift_lease_reads_are_linearizable()
+    public void Lease_reads_are_linearizable_while_clock_drift_is_within_the_bound()
     {
         foreach (var seed in Seeds(20))
         {
-            var result = Simulate(seed, Swarm.AllowanceFor(Drift, Heartbeat));
+            var result = Simulate(seed, Swarm.GetDriftAllowance(Drift, Heartbeat));
             Assert.True(result.Violations.Count == 0, $"seed {seed}: {string.Join(Environment.NewLine, result.Violations)}");
         }
     }
 
     [Fact]
-    public void When_clocks_drift_further_than_allowed_lease_reads_miss_acknowledged_writes()
+    public void Lease_reads_miss_acknowledged_writes_when_clock_drift_exceeds_the_bound()
     {
         // The same simulations, but the servers assume that their clocks do not drift.
         var broken = Seeds(200).Select(static seed => Simulate(seed, TimeSpan.Zero))
@@ -44,7 +44,7 @@ public sealed class ReadSimulationTests
     /// </summary>
     private static SimulationResult Simulate(ulong seed, TimeSpan allowedDrift)
     {
-        var swarm = Swarm.Calm(3) with
+        var swarm = Swarm.FaultFree(3) with
         {
             ClockDrift = Drift,
             Settings = new RaftSettings
@@ -61,13 +61,13 @@ public sealed class ReadSimulationTests
                 Clients = 8,
                 Keys = 1,
                 ThinkTime = TimeSpan.FromMilliseconds(5),
-                Patience = TimeSpan.FromMilliseconds(200),
+                RequestTimeout = TimeSpan.FromMilliseconds(200),
                 ReadRate = 0.5,
                 OtherReadRate = 1,
                 FollowsHintRate = 0.5,
             },
         };
-        var cuts = Enumerable.Range(1, 15)
+        var partitions = Enumerable.Range(1, 15)
             .Select(
                 static number => (Fault)new LeaderCutOff([], TimeSpan.FromSeconds(1))
                 {
@@ -76,6 +76,6 @@ public sealed class ReadSimulationTests
                 });
         return Run.Run(
             seed,
-            new SimulationOptions { Swarm = swarm, Duration = TimeSpan.FromSeconds(32), Schedule = new Schedule([.. cuts]) });
+            new SimulationOptions { Swarm = swarm, Duration = TimeSpan.FromSeconds(32), Schedule = new Schedule([.. partitions]) });
     }
 }

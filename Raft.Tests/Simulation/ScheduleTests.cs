@@ -16,7 +16,7 @@ public sealed class ScheduleTests
     private static readonly SimulationOptions Short = new() { Duration = TimeSpan.FromSeconds(5) };
 
     [Fact]
-    public void A_seed_draws_the_same_schedule_each_time()
+    public void Seed_generates_the_same_schedule_every_time()
     {
         for (var seed = 1UL; seed <= 20; seed++)
         {
@@ -27,7 +27,7 @@ public sealed class ScheduleTests
     }
 
     [Fact]
-    public void Each_kind_of_fault_is_drawn_and_says_what_it_does()
+    public void Every_fault_kind_is_generated_and_has_a_description()
     {
         var faults = Enumerable.Range(1, 200)
             .SelectMany(static seed => Schedule.Draw((ulong)seed, Swarm.Draw((ulong)seed), Minute).Faults).ToArray();
@@ -39,7 +39,7 @@ public sealed class ScheduleTests
     }
 
     [Fact]
-    public void Faults_are_numbered_by_time_and_keep_their_numbers()
+    public void Faults_are_numbered_in_time_order_and_keep_their_numbers_in_a_subset()
     {
         var whole = Schedule.Draw(3, Swarm.Draw(3), Minute);
         var some = whole.Only(new HashSet<int> { 2, 5 });
@@ -50,7 +50,7 @@ public sealed class ScheduleTests
     }
 
     [Fact]
-    public void A_schedule_that_is_given_is_run_as_the_drawn_one()
+    public void Explicit_schedule_runs_identically_to_the_generated_one()
     {
         for (var seed = 1UL; seed <= 5; seed++)
         {
@@ -61,7 +61,7 @@ public sealed class ScheduleTests
     }
 
     [Fact]
-    public void Without_its_faults_a_seed_gives_another_history_and_the_same_one_each_time()
+    public void Seed_without_faults_produces_a_different_but_reproducible_history()
     {
         var calm = Short with { Schedule = Schedule.None, Clients = 1 };
 

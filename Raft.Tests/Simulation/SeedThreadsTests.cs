@@ -20,7 +20,7 @@ public sealed class SeedThreadsTests
     }
 
     [Fact]
-    public void Several_seeds_run_at_a_time()
+    public void Seeds_run_concurrently()
     {
         using var both = new Barrier(2);
 
@@ -28,7 +28,7 @@ public sealed class SeedThreadsTests
     }
 
     [Fact]
-    public void No_seed_begins_after_the_sequence_has_ended()
+    public void No_seed_starts_after_the_sequence_has_ended()
     {
         var ran = new ConcurrentQueue<ulong>();
 
@@ -38,7 +38,7 @@ public sealed class SeedThreadsTests
     }
 
     [Fact]
-    public void A_seed_that_cannot_be_run_is_named_and_no_other_begins()
+    public void Seed_that_throws_is_reported_and_stops_the_run()
     {
         var ran = new ConcurrentQueue<ulong>();
 
@@ -53,7 +53,7 @@ public sealed class SeedThreadsTests
     }
 
     [Fact]
-    public void A_sequence_that_throws_ends_the_run_with_its_error()
+    public void Exception_from_the_seed_sequence_ends_the_run()
     {
         var error = Assert.Throws<AggregateException>(() => SeedThreads.Run(
             2, SeedThreads.From(1).Select(

@@ -17,7 +17,7 @@ public sealed class ShrinkerTests(ITestOutputHelper output)
 
     [Fact]
     [Trait("Category", SlowTest.Category)]
-    public void A_bug_among_dozens_of_faults_is_shown_with_a_handful()
+    public void Failure_with_dozens_of_faults_shrinks_to_fewer_than_ten()
     {
         var (seed, whole) = Failing.Value;
         var shrinker = new Shrinker(seed, Buggy, maxRuns: 400);
@@ -32,12 +32,12 @@ public sealed class ShrinkerTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void The_printed_command_replays_the_same_case_to_the_last_step()
+    public void Printed_replay_command_reproduces_the_shrunk_case_exactly()
     {
         var (seed, _) = Failing.Value;
         var smallest = new Shrinker(seed, Buggy, maxRuns: 20).Shrink()!;
 
-        var line = CaseArguments.Line("replay", seed, smallest.Options);
+        var line = CaseArguments.FormatCommandLine("replay", seed, smallest.Options);
         var arguments = new Arguments(
             line[(line.IndexOf("replay", StringComparison.Ordinal) + "replay ".Length)..].Split(' '), CaseArguments.Names);
         var replayed = Run.Run(
@@ -48,14 +48,14 @@ public sealed class ShrinkerTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void A_seed_that_breaks_no_rule_is_not_shrunk() =>
+    public void Passing_seed_is_not_shrunk() =>
         Assert.Null(new Shrinker(1, new SimulationOptions { Duration = TimeSpan.FromSeconds(5) }).Shrink());
 
     [Theory]
     [InlineData(new[] { 7 })]
     [InlineData(new[] { 0, 39 })]
     [InlineData(new[] { 3, 4, 20, 31 })]
-    public void Only_what_is_needed_is_left(int[] needed)
+    public void Delta_debugging_keeps_only_the_required_items(int[] needed)
     {
         var attempts = 0;
 
@@ -70,7 +70,7 @@ public sealed class ShrinkerTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void Everything_that_is_not_needed_is_left_out() =>
+    public void Delta_debugging_removes_all_items_if_none_is_required() =>
         Assert.Empty(DeltaDebugging.Reduce(Enumerable.Range(0, 40).ToArray(), static items => items));
 
     [Theory]
@@ -81,11 +81,11 @@ public sealed class ShrinkerTests(ITestOutputHelper output)
         "at 1.5 s: Write 17 of client 2 on key 1 called at 5, Unknown was acknowledged as entry 9, but was applied at 8",
         "at 2.0 s: CompareAndSet 7 of client 1 on key 0 expecting 3 called at 5, returned at 9 with 4 was acknowledged as "
             + "entry 3, but was applied at 4")]
-    public void Violations_of_one_kind_are_known_by_their_words(string one, string other) =>
+    public void Violations_that_differ_only_in_details_have_the_same_kind(string one, string other) =>
         Assert.Equal(ViolationKind.Of(one), ViolationKind.Of(other));
 
     [Fact]
-    public void Violations_of_two_kinds_differ() => Assert.NotEqual(
+    public void Violations_of_different_invariants_have_different_kinds() => Assert.NotEqual(
         ViolationKind.Of("at 1.5 s: n1 wrote a vote for n2 in term 5, in which it had voted for n3"),
         ViolationKind.Of("at 1.5 s: n1 wrote term 4 after term 5"));
 

@@ -19,14 +19,14 @@ public sealed class SimulationTests(ITestOutputHelper output)
 
     [Fact]
     [Trait("Category", LongTest.Category)]
-    public void Fixed_seeds_break_no_rule_and_have_the_recorded_hashes() => CheckSeeds(1, 40);
+    public void Fixed_seeds_violate_no_invariant_and_match_the_recorded_hashes() => CheckSeeds(1, 40);
 
     [Fact]
-    public void Fixed_seeds_with_a_state_on_disk_break_no_rule() => SeedThreads.Run(
+    public void Fixed_seeds_with_a_durable_state_machine_violate_no_invariant() => SeedThreads.Run(
         Threads, SeedThreads.From(Swarm.FirstDurableSeed + 10).Take(12), seed => AssertNoViolation(Run.Run(seed)));
 
     [Fact]
-    public void Fixed_seeds_with_partitions_break_no_rule_and_repeat()
+    public void Fixed_partitioned_group_seeds_violate_no_invariant_and_are_reproducible()
     {
         var results = SeedThreads.From(PartitionSimulation.FirstSeed + 1).Take(4).Select(static seed => Run.Run(seed)).ToList();
 
@@ -36,7 +36,7 @@ public sealed class SimulationTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void Fixed_liveness_seeds_break_no_rule_and_repeat()
+    public void Fixed_liveness_seeds_violate_no_invariant_and_are_reproducible()
     {
         var results = SeedThreads.From(LivenessSimulation.FirstSeed + 1).Take(6).Select(static seed => Run.Run(seed)).ToList();
 
@@ -55,7 +55,7 @@ public sealed class SimulationTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void Fixed_corruption_seeds_break_no_rule_and_repeat()
+    public void Fixed_corruption_seeds_violate_no_invariant_and_are_reproducible()
     {
         var results = SeedThreads.From(CorruptionSimulation.FirstSeed + 1).Take(20).Select(static seed => Run.Run(seed)).ToList();
 
@@ -71,9 +71,9 @@ public sealed class SimulationTests(ITestOutputHelper output)
     [InlineData(3)]
     [InlineData(5)]
     [InlineData(7)]
-    public void Without_faults_everything_is_done_under_one_leader(int servers)
+    public void Run_without_faults_makes_progress_under_a_single_leader(int servers)
     {
-        var result = Run.Run(1, new SimulationOptions { Swarm = Swarm.Calm(servers), Duration = TimeSpan.FromSeconds(10) });
+        var result = Run.Run(1, new SimulationOptions { Swarm = Swarm.FaultFree(servers), Duration = TimeSpan.FromSeconds(10) });
 
         AssertNoViolation(result);
         Assert.Equal(1, result.Elections);
@@ -124,7 +124,7 @@ public sealed class SimulationTests(ITestOutputHelper output)
     public sealed class Slow(ITestOutputHelper output)
     {
         [Fact]
-        public void More_fixed_seeds_break_no_rule_and_have_the_recorded_hashes() =>
+        public void More_fixed_seeds_violate_no_invariant_and_match_the_recorded_hashes() =>
             new SimulationTests(output).CheckSeeds(41, 120);
     }
 }

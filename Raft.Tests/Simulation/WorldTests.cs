@@ -6,7 +6,7 @@ namespace Raft.Tests.Simulation;
 public sealed class WorldTests
 {
     [Fact]
-    public void A_storm_of_messages_ends_the_run_and_says_so()
+    public void Message_storm_aborts_the_run_with_an_error()
     {
         var world = new SimulatedWorld(1, new Trace(keepsText: false));
         try

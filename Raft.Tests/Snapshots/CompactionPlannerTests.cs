@@ -10,11 +10,11 @@ public sealed class CompactionPlannerTests
         var planner = new CompactionPlanner(2);
         planner.Add(1, 0);
         planner.Add(2, 10);
-        Assert.Null(planner.Next(100));
+        Assert.Null(planner.NextDeleteTo(100));
     }
 
     [Fact]
-    public void Events_go_in_slices_as_far_as_their_entries_lie_below_the_index_and_never_the_snapshots_own()
+    public void Events_below_the_index_are_deleted_in_batches_except_the_latest_snapshot_event()
     {
         var planner = new CompactionPlanner(2);
         for (var sequenceNr = 1; sequenceNr <= 6; sequenceNr++)
@@ -23,49 +23,49 @@ public sealed class CompactionPlannerTests
         }
 
         planner.AddCompleted(7, 60);
-        Assert.Null(planner.Next(20));
-        Assert.Equal(2, planner.Next(21));
-        Assert.Equal(2, planner.Next(1000));
-        planner.Deleted(2);
-        Assert.Equal(4, planner.Next(1000));
-        planner.Deleted(4);
-        Assert.Equal(6, planner.Next(1000));
-        planner.Deleted(6);
-        Assert.Null(planner.Next(1000));
+        Assert.Null(planner.NextDeleteTo(20));
+        Assert.Equal(2, planner.NextDeleteTo(21));
+        Assert.Equal(2, planner.NextDeleteTo(1000));
+        planner.OnDeleted(2);
+        Assert.Equal(4, planner.NextDeleteTo(1000));
+        planner.OnDeleted(4);
+        Assert.Equal(6, planner.NextDeleteTo(1000));
+        planner.OnDeleted(6);
+        Assert.Null(planner.NextDeleteTo(1000));
 
         planner.Add(8, 80);
         planner.AddCompleted(9, 80);
-        Assert.Equal(7, planner.Next(1000));
+        Assert.Equal(7, planner.NextDeleteTo(1000));
         Assert.Equal(6, planner.DeletedSequenceNr);
     }
 
     [Fact]
-    public void A_suffix_that_was_replaced_keeps_its_events_as_long_as_its_highest_index()
+    public void Events_of_an_overwritten_suffix_are_kept_until_its_highest_index_is_compacted()
     {
         var planner = new CompactionPlanner(1);
         planner.Add(1, 60);
         planner.Add(2, 52);
         planner.AddCompleted(3, 52);
-        Assert.Null(planner.Next(58));
-        Assert.Equal(1, planner.Next(61));
+        Assert.Null(planner.NextDeleteTo(58));
+        Assert.Equal(1, planner.NextDeleteTo(61));
     }
 
     [Fact]
-    public void A_discarded_log_is_deleted_and_its_number_stays_while_the_log_begins_with_it()
+    public void Discarded_log_is_deleted_but_the_discard_event_stays_while_it_is_the_log_base()
     {
         var planner = new CompactionPlanner(1);
         planner.Add(1, 500);
         planner.AddCompleted(2, 100, discardsLog: true);
-        Assert.Equal(1, planner.Next(100));
-        planner.Deleted(1);
+        Assert.Equal(1, planner.NextDeleteTo(100));
+        planner.OnDeleted(1);
         planner.Add(3, 101);
         planner.AddCompleted(4, 101);
-        Assert.Null(planner.Next(100));
-        Assert.Equal(2, planner.Next(101));
+        Assert.Null(planner.NextDeleteTo(100));
+        Assert.Equal(2, planner.NextDeleteTo(101));
     }
 
     [Fact]
-    public void Deleting_that_is_slower_than_writing_takes_more_at_a_time_so_that_the_journal_does_not_grow_for_ever()
+    public void Delete_batches_grow_when_deletion_lags_so_the_journal_stays_bounded()
     {
         var planner = new CompactionPlanner(1);
         var written = 0L;
@@ -79,13 +79,13 @@ public sealed class CompactionPlannerTests
             }
 
             planner.AddCompleted(++written, written - 1);
-            planner.Deleted(planner.Next(written)!.Value);
+            planner.OnDeleted(planner.NextDeleteTo(written)!.Value);
             Assert.InRange(written - planner.DeletedSequenceNr, 0, 150);
         }
     }
 
     [Fact]
-    public void The_memory_of_the_planner_is_bounded_and_its_answers_stay_right()
+    public void Planner_state_stays_bounded_and_correct_for_a_large_journal()
     {
         var planner = new CompactionPlanner(1);
         for (var sequenceNr = 1L; sequenceNr <= 100_000; sequenceNr++)
@@ -95,10 +95,10 @@ public sealed class CompactionPlannerTests
 
         planner.AddCompleted(100_001, 100_000);
         var deletions = 0;
-        while (planner.Next(50_000) is { } sequenceNr)
+        while (planner.NextDeleteTo(50_000) is { } sequenceNr)
         {
             Assert.InRange(sequenceNr, planner.DeletedSequenceNr + 1, 49_999);
-            planner.Deleted(sequenceNr);
+            planner.OnDeleted(sequenceNr);
             deletions++;
         }
 

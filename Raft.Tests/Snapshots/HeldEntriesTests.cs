@@ -9,31 +9,31 @@ public sealed class HeldEntriesTests
         HeldEntries.Boundary(index, baseIndex, needed, limit, static _ => 10);
 
     [Fact]
-    public void Without_a_follower_that_needs_them_all_entries_may_go() => Assert.Equal(100, Boundary(100, 0, 1000));
+    public void All_entries_can_be_compacted_if_no_follower_needs_them() => Assert.Equal(100, Boundary(100, 0, 1000));
 
     [Fact]
-    public void Entries_that_the_slowest_follower_needs_are_kept() => Assert.Equal(20, Boundary(100, 10, 1000, 50, 20, 90));
+    public void Entries_needed_by_the_slowest_follower_are_retained() => Assert.Equal(20, Boundary(100, 10, 1000, 50, 20, 90));
 
     [Fact]
-    public void A_follower_that_needs_only_later_entries_keeps_none() => Assert.Equal(100, Boundary(100, 10, 1000, 100, 150));
+    public void Follower_that_needs_only_later_entries_does_not_delay_compaction() => Assert.Equal(100, Boundary(100, 10, 1000, 100, 150));
 
     [Fact]
-    public void A_follower_that_needs_deleted_entries_keeps_none() => Assert.Equal(100, Boundary(100, 10, 1000, 9));
+    public void Follower_that_needs_compacted_entries_does_not_delay_compaction() => Assert.Equal(100, Boundary(100, 10, 1000, 9));
 
     [Fact]
-    public void A_follower_that_needs_deleted_entries_does_not_affect_others() =>
+    public void Follower_that_needs_compacted_entries_does_not_affect_retention_for_others() =>
         Assert.Equal(60, Boundary(100, 10, 1000, 9, 60));
 
     [Fact]
-    public void A_follower_that_needs_the_whole_log_keeps_it() => Assert.Equal(10, Boundary(100, 10, 1000, 10));
+    public void Whole_log_is_retained_for_a_follower_that_needs_it() => Assert.Equal(10, Boundary(100, 10, 1000, 10));
 
     [Fact]
-    public void No_more_than_the_limit_is_kept()
+    public void Retained_entries_never_exceed_the_byte_limit()
     {
         Assert.Equal(90, Boundary(100, 10, 100, 90));
         Assert.Equal(100, Boundary(100, 10, 99, 90));
     }
 
     [Fact]
-    public void A_follower_that_needs_too_much_does_not_affect_others() => Assert.Equal(95, Boundary(100, 10, 100, 20, 95));
+    public void Follower_beyond_the_byte_limit_does_not_affect_retention_for_others() => Assert.Equal(95, Boundary(100, 10, 100, 20, 95));
 }

@@ -13,25 +13,25 @@ public sealed class SnapshotFramesTests
 
     [Fact]
     [Trait("Category", TestSeed.Category)]
-    public void Blocks_come_back_whatever_the_sizes_of_chunks_and_pieces() => Gen.Select(
-        AnyBlocks, AnyBlocks, Gen.Int[1, 50], Gen.Int[1, 50]).TryEach((library, user, chunkBytes, pieceBytes) =>
+    public void Blocks_round_trip_for_any_chunk_and_message_size() => Gen.Select(
+        AnyBlocks, AnyBlocks, Gen.Int[1, 50], Gen.Int[1, 50]).TryEach((library, user, chunkBytes, messageBytes) =>
     {
         var packer = new ChunkPacker(7, chunkBytes);
         var chunks = new List<SnapshotChunk>();
-        foreach (var piece in SnapshotFrames.Write(Memory(library), [], Memory(user)))
+        foreach (var fragment in SnapshotFrames.Write(Memory(library), [], Memory(user)))
         {
-            for (var rest = piece; !rest.IsEmpty; rest = rest[packer.Add(rest.Span)..])
+            for (var remaining = fragment; !remaining.IsEmpty; remaining = remaining[packer.Add(remaining.Span)..])
             {
                 if (packer.IsFull)
                 {
-                    chunks.Add(packer.Take());
+                    chunks.Add(packer.TakeChunk());
                 }
             }
         }
 
-        if (packer.HasRest)
+        if (packer.HasBufferedBytes)
         {
-            chunks.Add(packer.Take());
+            chunks.Add(packer.TakeChunk());
         }
 
         var stored = packer.Describe(9, 2, Configuration.Empty, 0);
@@ -43,9 +43,9 @@ public sealed class SnapshotFramesTests
         Assert.Equal(Crc32C.Of(content), stored.Content.Checksum);
         var reader = new FrameReader();
         var found = new List<(SnapshotSection, string)>();
-        foreach (var piece in content.Chunk(pieceBytes))
+        foreach (var fragment in content.Chunk(messageBytes))
         {
-            ReadOnlyMemory<byte> bytes = piece;
+            ReadOnlyMemory<byte> bytes = fragment;
             while (reader.TryRead(ref bytes, out var block))
             {
                 found.Add((reader.Section, Convert.ToHexString(block.Span)));
@@ -62,15 +62,15 @@ public sealed class SnapshotFramesTests
     });
 
     [Fact]
-    public void A_truncated_snapshot_is_not_complete()
+    public void Truncated_snapshot_is_incomplete()
     {
-        var content = SnapshotFrames.Write([], [], Memory([[1, 2, 3]])).SelectMany(static piece => piece.ToArray()).ToArray();
+        var content = SnapshotFrames.Write([], [], Memory([[1, 2, 3]])).SelectMany(static fragment => fragment.ToArray()).ToArray();
         for (var length = 0; length < content.Length; length++)
         {
             var reader = new FrameReader();
             ReadOnlyMemory<byte> bytes = content.AsMemory(0, length);
             Assert.False(reader.TryRead(ref bytes, out _));
-            Assert.Equal(length == SnapshotFrames.HeadBytes + 1, reader.IsComplete);
+            Assert.Equal(length == SnapshotFrames.PrefixBytes + 1, reader.IsComplete);
         }
     }
 
@@ -82,7 +82,7 @@ public sealed class SnapshotFramesTests
     [InlineData("00 01000000 01 04 00000000")] // an unknown section
     [InlineData("00 01000000 01 02 FFFFFFFF")] // a negative length
     [InlineData("00 01000000 01 02 FFFFFF7F")] // a length beyond the limit
-    public void Nonsense_is_refused(string hex)
+    public void Malformed_frames_are_rejected(string hex)
     {
         ReadOnlyMemory<byte> bytes = Convert.FromHexString(hex.Replace(" ", string.Empty, StringComparison.Ordinal));
         var reader = new FrameReader();
@@ -90,7 +90,7 @@ public sealed class SnapshotFramesTests
     }
 
     [Fact]
-    public void A_block_that_is_too_large_is_refused_when_it_is_written()
+    public void Writing_an_oversized_block_throws()
     {
         var tooLarge = new byte[IStateMachineSnapshot.MaxBlockBytes + 1];
         Assert.Throws<InvalidOperationException>(() => SnapshotFrames.Write([], [], Memory([tooLarge])).Count());

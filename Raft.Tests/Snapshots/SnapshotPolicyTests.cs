@@ -13,7 +13,7 @@ public sealed class SnapshotPolicyTests
     });
 
     [Fact]
-    public void A_snapshot_is_due_by_entries_only_at_the_next_check()
+    public void Entry_threshold_triggers_a_snapshot_only_at_the_next_interval()
     {
         Assert.False(_policy.IsDue(500, TimeSpan.FromSeconds(9)));
         Assert.True(_policy.IsDue(500, TimeSpan.FromSeconds(10)));
@@ -23,39 +23,39 @@ public sealed class SnapshotPolicyTests
     }
 
     [Fact]
-    public void A_snapshot_is_due_by_bytes_at_once()
+    public void Byte_threshold_triggers_a_snapshot_immediately()
     {
-        _policy.Committed(999);
+        _policy.OnCommitted(999);
         Assert.False(_policy.IsDue(5, TimeSpan.FromSeconds(1)));
-        _policy.Committed(1);
+        _policy.OnCommitted(1);
         Assert.True(_policy.IsDue(5, TimeSpan.FromSeconds(1)));
-        _policy.Taken(5, 0, TimeSpan.FromSeconds(1));
+        _policy.OnSnapshotTaken(5, 0, TimeSpan.FromSeconds(1));
         Assert.False(_policy.IsDue(6, TimeSpan.FromSeconds(1)));
     }
 
     [Fact]
-    public void A_snapshot_is_due_by_age_when_anything_is_new()
+    public void Maximum_age_triggers_a_snapshot_only_if_there_are_new_entries()
     {
         var policy = Policy(new SnapshotSettings { MaxAge = TimeSpan.FromSeconds(5) });
         Assert.False(policy.IsDue(0, TimeSpan.FromSeconds(6)));
         Assert.False(policy.IsDue(1, TimeSpan.FromSeconds(4)));
         Assert.True(policy.IsDue(1, TimeSpan.FromSeconds(5)));
-        policy.Taken(1, 0, TimeSpan.FromSeconds(5));
+        policy.OnSnapshotTaken(1, 0, TimeSpan.FromSeconds(5));
         Assert.False(policy.IsDue(1, TimeSpan.FromSeconds(60)));
     }
 
     [Fact]
-    public void Each_failure_lengthens_the_wait_for_the_next_snapshot()
+    public void Failed_snapshots_are_retried_with_capped_exponential_backoff()
     {
-        _policy.Committed(1000);
-        _policy.Failed(TimeSpan.Zero);
+        _policy.OnCommitted(1000);
+        _policy.OnSnapshotFailed(TimeSpan.Zero);
         Assert.False(_policy.IsDue(5, TimeSpan.FromMilliseconds(199)));
         Assert.True(_policy.IsDue(5, TimeSpan.FromMilliseconds(200)));
-        _policy.Failed(TimeSpan.Zero);
-        Assert.True(_policy.IsPausing(TimeSpan.FromMilliseconds(399)));
+        _policy.OnSnapshotFailed(TimeSpan.Zero);
+        Assert.True(_policy.IsBackingOff(TimeSpan.FromMilliseconds(399)));
         for (var i = 0; i < 100; i++)
         {
-            _policy.Failed(TimeSpan.Zero);
+            _policy.OnSnapshotFailed(TimeSpan.Zero);
         }
 
         Assert.False(_policy.IsDue(5, TimeSpan.FromSeconds(9.9)));
@@ -65,7 +65,7 @@ public sealed class SnapshotPolicyTests
     private static SnapshotPolicy Policy(SnapshotSettings settings)
     {
         var policy = new SnapshotPolicy(settings, TimeSpan.FromMilliseconds(200), TimeSpan.FromSeconds(10));
-        policy.Begin(0, TimeSpan.Zero);
+        policy.Initialize(0, TimeSpan.Zero);
         return policy;
     }
 }

@@ -12,7 +12,7 @@ public sealed class StateReplacementTests
 {
     private static readonly byte[] Content =
         [.. SnapshotFrames.Write([Bytes("library")], [], [Bytes("one"), Bytes("two")]).SelectMany(
-            static piece => piece.ToArray())];
+            static chunk => chunk.ToArray())];
 
     private static readonly BeginRestore Begin = new(Content.Length, Crc32C.Of(Content));
 
@@ -22,48 +22,48 @@ public sealed class StateReplacementTests
 
     [Fact]
     [Trait("Category", TestSeed.Category)]
-    public void Pieces_of_any_size_make_the_state_whatever_is_repeated_and_wherever_a_snapshot_is_taken() =>
+    public void Restore_completes_once_despite_any_block_sizes_retries_and_snapshots() =>
         Gen.Select(Gen.Int[1, 50].Array[1, 60], Gen.Int[0, 3].Array[60]).TryEach((lengths, disturbances) =>
         {
             var test = new StateReplacementTests();
-            var begun = (RestoreBegun)test.Take(Begin);
+            var begun = (RestoreBegun)test.ApplyStep(Begin);
             var offset = 0;
             for (var i = 0; offset < Content.Length; i++)
             {
                 var length = Math.Min(lengths[i % lengths.Length], Content.Length - offset);
                 var block = new RestoreBlock(begun.RestoreId, offset, Content.AsMemory(offset, length));
                 offset += length;
-                Assert.Equal(new RestoreBlockTaken(begun.RestoreId, offset), test.Take(block));
+                Assert.Equal(new RestoreBlockAccepted(begun.RestoreId, offset), test.ApplyStep(block));
                 switch (disturbances[i % disturbances.Length])
                 {
                     case 1:
-                        Assert.Equal(new RestoreBlockTaken(begun.RestoreId, offset), test.Take(block));
+                        Assert.Equal(new RestoreBlockAccepted(begun.RestoreId, offset), test.ApplyStep(block));
                         break;
                     case 2:
-                        Assert.Equal(new RestoreBegun(begun.RestoreId, offset), test.Take(Begin));
+                        Assert.Equal(new RestoreBegun(begun.RestoreId, offset), test.ApplyStep(Begin));
                         break;
                     case 3:
-                        test.WriteAndRead();
+                        test.SnapshotAndReload();
                         break;
                 }
             }
 
             var restored = Assert.IsType<SnapshotRestored>(test.Complete(begun.RestoreId));
-            test.WriteAndRead();
+            test.SnapshotAndReload();
             Assert.Equal(restored, test.Complete(begun.RestoreId));
             Assert.Equal(["one", "two"], test._machine.State);
             Assert.Equal((1, 0), (test._machine.Restores, test._replacement.Bytes));
         });
 
     [Fact]
-    public void An_abandoned_restore_is_given_up_and_lets_another_begin()
+    public void Idle_restore_is_abandoned_so_that_another_can_start()
     {
-        var first = (RestoreBegun)Take(Begin);
-        Take(new RestoreBlock(first.RestoreId, 0, Content), time: 1000);
-        Assert.IsType<RestoreRefused>(Take(new BeginRestore(7, 7), time: 1000 + StateReplacement.IdleTime));
+        var first = (RestoreBegun)ApplyStep(Begin);
+        ApplyStep(new RestoreBlock(first.RestoreId, 0, Content), time: 1000);
+        Assert.IsType<RestoreRefused>(ApplyStep(new BeginRestore(7, 7), time: 1000 + StateReplacement.IdleTimeoutMilliseconds));
         Assert.Equal(Content.Length, _replacement.Bytes);
 
-        var second = Assert.IsType<RestoreBegun>(Take(new BeginRestore(7, 7), time: 1001 + StateReplacement.IdleTime));
+        var second = Assert.IsType<RestoreBegun>(ApplyStep(new BeginRestore(7, 7), time: 1001 + StateReplacement.IdleTimeoutMilliseconds));
 
         Assert.Equal(0, _replacement.Bytes);
         Assert.Equal(Outcome.NotDone, Assert.IsType<RestoreRefused>(Complete(first.RestoreId)).Outcome);
@@ -72,13 +72,13 @@ public sealed class StateReplacementTests
     }
 
     [Fact]
-    public void Only_of_the_last_restore_it_is_known_whether_it_was_completed()
+    public void Outcome_of_a_restore_is_unknown_after_a_later_one_completes()
     {
-        var first = (RestoreBegun)Take(Begin);
-        Take(new RestoreBlock(first.RestoreId, 0, Content));
+        var first = (RestoreBegun)ApplyStep(Begin);
+        ApplyStep(new RestoreBlock(first.RestoreId, 0, Content));
         Complete(first.RestoreId);
-        var second = (RestoreBegun)Take(Begin);
-        Take(new RestoreBlock(second.RestoreId, 0, Content));
+        var second = (RestoreBegun)ApplyStep(Begin);
+        ApplyStep(new RestoreBlock(second.RestoreId, 0, Content));
         Complete(second.RestoreId);
 
         Assert.Equal(Outcome.Unknown, Assert.IsType<RestoreRefused>(Complete(first.RestoreId)).Outcome);
@@ -86,19 +86,19 @@ public sealed class StateReplacementTests
     }
 
     [Fact]
-    public void A_piece_that_goes_beyond_the_end_is_not_taken()
+    public void Block_that_exceeds_the_declared_size_is_ignored()
     {
-        var begun = (RestoreBegun)Take(Begin);
+        var begun = (RestoreBegun)ApplyStep(Begin);
 
         Assert.Equal(
-            new RestoreBlockTaken(begun.RestoreId, 0), Take(new RestoreBlock(begun.RestoreId, 0, new byte[Content.Length + 1])));
+            new RestoreBlockAccepted(begun.RestoreId, 0), ApplyStep(new RestoreBlock(begun.RestoreId, 0, new byte[Content.Length + 1])));
     }
 
     [Fact]
-    public void A_restore_that_no_leader_has_checked_is_not_completed()
+    public void Restore_not_validated_by_a_leader_is_not_completed()
     {
-        var begun = (RestoreBegun)Take(Begin);
-        Take(new RestoreBlock(begun.RestoreId, 0, Content));
+        var begun = (RestoreBegun)ApplyStep(Begin);
+        ApplyStep(new RestoreBlock(begun.RestoreId, 0, Content));
 
         Assert.IsType<RestoreRefused>(
             _replacement.Complete(Entry(new CompleteRestore(begun.RestoreId)), () => _machine.BeginRestore()));
@@ -107,24 +107,24 @@ public sealed class StateReplacementTests
     }
 
     [Fact]
-    public void A_check_changes_nothing_and_says_what_is_wrong()
+    public void Restore_validation_reports_errors_without_changing_the_state()
     {
-        var begun = (RestoreBegun)Take(Begin);
+        var begun = (RestoreBegun)ApplyStep(Begin);
         Assert.IsType<Unavailable>(_replacement.Check(begun.RestoreId, _machine.BeginRestore, out _));
-        Take(new RestoreBlock(begun.RestoreId, 0, Content));
+        ApplyStep(new RestoreBlock(begun.RestoreId, 0, Content));
 
-        Assert.Null(_replacement.Check(begun.RestoreId, _machine.BeginRestore, out var isWhole));
-        Assert.True(isWhole);
+        Assert.Null(_replacement.Check(begun.RestoreId, _machine.BeginRestore, out var isComplete));
+        Assert.True(isComplete);
         var refused = _replacement.Check(
             begun.RestoreId,
             static () => new StreamRestore(static Action (_) => throw new InvalidDataException("bad")),
-            out isWhole);
+            out isComplete);
 
         Assert.Contains("bad", Assert.IsType<RestoreRefused>(refused).Reason, StringComparison.Ordinal);
-        Assert.False(isWhole);
+        Assert.False(isComplete);
         Assert.Equal(0, _machine.Restores);
-        Assert.Null(_replacement.Check(99, _machine.BeginRestore, out isWhole));
-        Assert.False(isWhole);
+        Assert.Null(_replacement.Check(99, _machine.BeginRestore, out isComplete));
+        Assert.False(isComplete);
     }
 
     private static byte[] Bytes(string text) => Encoding.UTF8.GetBytes(text);
@@ -142,16 +142,16 @@ public sealed class StateReplacementTests
         default,
         0);
 
-    private IRaftReply Take(RestoreRequest step, long time = 0)
+    private IRaftReply ApplyStep(RestoreRequest step, long time = 0)
     {
         _replacement.Advance(time);
-        return _replacement.Take(Entry(step), time);
+        return _replacement.ApplyStep(Entry(step), time);
     }
 
     private IRaftReply Complete(long id) =>
         _replacement.Complete(Entry(new CompleteRestore(id) { IsChecked = true }), () => _machine.BeginRestore());
 
-    private void WriteAndRead()
+    private void SnapshotAndReload()
     {
         var read = new StateReplacement();
         foreach (var block in _replacement.Write())

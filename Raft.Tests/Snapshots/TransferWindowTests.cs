@@ -7,88 +7,88 @@ namespace Raft.Tests.Snapshots;
 public sealed class TransferWindowTests
 {
     [Fact]
-    public void An_answer_is_to_a_piece_that_was_sent_and_within_the_snapshot()
+    public void Response_is_valid_only_for_a_sent_chunk_and_an_offset_within_the_snapshot()
     {
-        var window = new TransferWindow(total: 100, maxPiece: 10, maxInFlight: 3);
-        Assert.Contains("but only 0 were sent", window.WhyNot(1, 0), StringComparison.Ordinal);
-        window.Sent(10);
-        Assert.Null(window.WhyNot(1, 0));
-        Assert.Null(window.WhyNot(1, 100));
-        Assert.Contains("but the snapshot has 100", window.WhyNot(1, 101), StringComparison.Ordinal);
+        var window = new TransferWindow(total: 100, maxChunkBytes: 10, maxInFlight: 3);
+        Assert.Contains("but only 0 were sent", window.ValidateResponse(1, 0), StringComparison.Ordinal);
+        window.RecordSent(10);
+        Assert.Null(window.ValidateResponse(1, 0));
+        Assert.Null(window.ValidateResponse(1, 100));
+        Assert.Contains("but the snapshot has 100", window.ValidateResponse(1, 101), StringComparison.Ordinal);
         foreach (var unknown in new[] { 0, -1, 2, long.MaxValue })
         {
-            Assert.Contains("but only 1 were sent", window.WhyNot(unknown, 10), StringComparison.Ordinal);
+            Assert.Contains("but only 1 were sent", window.ValidateResponse(unknown, 10), StringComparison.Ordinal);
         }
     }
 
     [Fact]
-    public void One_piece_is_sent_until_the_first_answer_and_then_a_window_of_them()
+    public void Window_opens_after_the_first_chunk_is_acknowledged()
     {
-        var window = new TransferWindow(total: 100, maxPiece: 10, maxInFlight: 3);
-        Assert.Equal(1, window.Sent(10));
+        var window = new TransferWindow(total: 100, maxChunkBytes: 10, maxInFlight: 3);
+        Assert.Equal(1, window.RecordSent(10));
         Assert.False(window.CanSend);
 
-        Assert.True(window.Answered(1, 10));
+        Assert.True(window.OnResponse(1, 10));
         Assert.Equal([2L, 3L, 4L], SendAll(window));
         Assert.Equal((10L, 40L), (window.Acknowledged, window.Next));
 
-        Assert.True(window.Answered(3, 30));
+        Assert.True(window.OnResponse(3, 30));
         Assert.Equal([5L, 6L], SendAll(window));
     }
 
     [Fact]
-    public void A_loss_goes_on_behind_what_was_acknowledged()
+    public void Transfer_resumes_at_the_acknowledged_offset_after_a_loss()
     {
-        var window = Begun();
+        var window = StartedWindow();
         SendAll(window);
-        window.Lost();
+        window.OnLoss();
         Assert.Equal((10L, 10L), (window.Acknowledged, window.Next));
         Assert.Single(SendAll(window));
     }
 
     [Fact]
-    public void A_late_answer_with_less_says_nothing()
+    public void Late_response_with_a_lower_offset_is_ignored()
     {
-        var window = Begun();
+        var window = StartedWindow();
         var sent = SendAll(window);
-        Assert.True(window.Answered(sent[^1], 40));
-        Assert.False(window.Answered(sent[0], 20));
+        Assert.True(window.OnResponse(sent[^1], 40));
+        Assert.False(window.OnResponse(sent[0], 20));
         Assert.Equal(40, window.Acknowledged);
     }
 
     [Fact]
-    public void A_follower_that_has_less_than_it_had_begins_anew()
+    public void Transfer_restarts_when_the_follower_loses_acknowledged_chunks()
     {
-        var window = Begun();
+        var window = StartedWindow();
         var sent = SendAll(window);
-        Assert.True(window.Answered(sent[^1], 40));
+        Assert.True(window.OnResponse(sent[^1], 40));
         var after = SendAll(window);
 
-        Assert.True(window.Answered(after[0], 0));
+        Assert.True(window.OnResponse(after[0], 0));
 
         Assert.Equal((0L, 0L), (window.Acknowledged, window.Next));
         Assert.Single(SendAll(window));
     }
 
     [Fact]
-    public void A_piece_that_was_not_the_next_one_is_followed_by_the_missing_one()
+    public void Missing_chunk_is_resent_after_an_out_of_order_chunk()
     {
-        var window = Begun();
+        var window = StartedWindow();
         var sent = SendAll(window);
 
         // The first chunk is lost, and the second arrives.
-        Assert.True(window.Answered(sent[1], 10));
+        Assert.True(window.OnResponse(sent[1], 10));
 
         Assert.Equal(10, window.Next);
     }
 
     [Fact]
-    public void Impossible_answers_are_ignored()
+    public void Invalid_responses_are_ignored()
     {
-        var window = Begun();
-        Assert.False(window.Answered(99, 100));
-        Assert.False(window.Answered(1, -1));
-        Assert.False(window.Answered(1, 101));
+        var window = StartedWindow();
+        Assert.False(window.OnResponse(99, 100));
+        Assert.False(window.OnResponse(1, -1));
+        Assert.False(window.OnResponse(1, 101));
         Assert.Equal(10, window.Acknowledged);
     }
 
@@ -98,32 +98,32 @@ public sealed class TransferWindowTests
     /// </summary>
     [Fact]
     [Trait("Category", TestSeed.Category)]
-    public void The_whole_snapshot_arrives_whatever_the_network_does() => Gen.Select(
-        Gen.Int[1, 60], Gen.Int[1, 9], Gen.Int[1, 5], Gen.Int[0, 9].Array[400]).TryEach((total, maxPiece, maxInFlight, luck) =>
+    public void Whole_snapshot_arrives_over_an_unreliable_network() => Gen.Select(
+        Gen.Int[1, 60], Gen.Int[1, 9], Gen.Int[1, 5], Gen.Int[0, 9].Array[400]).TryEach((total, maxChunk, maxInFlight, faults) =>
     {
-        var window = new TransferWindow(total, maxPiece, maxInFlight);
+        var window = new TransferWindow(total, maxChunk, maxInFlight);
         var toFollower = new List<(long Sequence, long Offset, int Length)>();
         var toLeader = new List<(long Sequence, long Offset)>();
         var arrived = 0L;
-        foreach (var chance in luck)
+        foreach (var fault in faults)
         {
             Send();
-            Deliver(chance);
-            if (chance == 9)
+            Deliver(fault);
+            if (fault == 9)
             {
                 arrived = 0;
             }
         }
 
-        for (var calm = 0; calm < 1000 && arrived < total; calm++)
+        for (var round = 0; round < 1000 && arrived < total; round++)
         {
             if (toFollower.Count == 0 && toLeader.Count == 0)
             {
-                window.Lost();
+                window.OnLoss();
                 if (window.IsAllSent)
                 {
                     // An empty chunk checks whether the follower still has the whole snapshot.
-                    toFollower.Add((window.Sent(0), window.Next, 0));
+                    toFollower.Add((window.RecordSent(0), window.Next, 0));
                 }
             }
 
@@ -138,49 +138,49 @@ public sealed class TransferWindowTests
             while (window.CanSend)
             {
                 var offset = window.Next;
-                var length = window.PieceOf(int.MaxValue);
-                toFollower.Add((window.Sent(length), offset, length));
+                var length = window.NextChunkLength(int.MaxValue);
+                toFollower.Add((window.RecordSent(length), offset, length));
                 Assert.InRange(window.Next, window.Acknowledged, total);
             }
         }
 
-        void Deliver(int chance)
+        void Deliver(int fault)
         {
-            if (toFollower.Count > 0 && chance != 1)
+            if (toFollower.Count > 0 && fault != 1)
             {
-                var at = chance == 2 ? toFollower.Count - 1 : 0;
+                var at = fault == 2 ? toFollower.Count - 1 : 0;
                 var (sequence, offset, length) = toFollower[at];
                 arrived += offset == arrived ? length : 0;
                 toLeader.Add((sequence, arrived));
-                if (chance != 3)
+                if (fault != 3)
                 {
                     toFollower.RemoveAt(at);
                 }
             }
-            else if (chance == 1)
+            else if (fault == 1)
             {
                 toFollower.Clear();
             }
 
-            if (toLeader.Count > 0 && chance != 4)
+            if (toLeader.Count > 0 && fault != 4)
             {
-                var at = chance == 5 ? toLeader.Count - 1 : 0;
-                window.Answered(toLeader[at].Sequence, toLeader[at].Offset);
+                var at = fault == 5 ? toLeader.Count - 1 : 0;
+                window.OnResponse(toLeader[at].Sequence, toLeader[at].Offset);
                 toLeader.RemoveAt(at);
             }
 
-            if (chance == 6)
+            if (fault == 6)
             {
-                window.Lost();
+                window.OnLoss();
             }
         }
     });
 
-    private static TransferWindow Begun()
+    private static TransferWindow StartedWindow()
     {
-        var window = new TransferWindow(total: 100, maxPiece: 10, maxInFlight: 3);
-        window.Sent(10);
-        Assert.True(window.Answered(1, 10));
+        var window = new TransferWindow(total: 100, maxChunkBytes: 10, maxInFlight: 3);
+        window.RecordSent(10);
+        Assert.True(window.OnResponse(1, 10));
         return window;
     }
 
@@ -189,7 +189,7 @@ public sealed class TransferWindowTests
         var sent = new List<long>();
         while (window.CanSend)
         {
-            sent.Add(window.Sent(window.PieceOf(int.MaxValue)));
+            sent.Add(window.RecordSent(window.NextChunkLength(int.MaxValue)));
         }
 
         return sent;

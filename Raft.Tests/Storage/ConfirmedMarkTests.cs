@@ -15,29 +15,29 @@ public sealed class ConfirmedMarkTests : IDisposable
     public void Dispose() => _directory.Dispose();
 
     [Fact]
-    public void The_mark_holds_the_latest_note()
+    public void Mark_returns_the_last_recorded_sequence_number()
     {
         Assert.Equal(0, ConfirmedMark.Read(_directory.Path, PersistenceId));
-        using var mark = ConfirmedMark.Begin(_directory.Path, PersistenceId, 3);
+        using var mark = ConfirmedMark.Create(_directory.Path, PersistenceId, 3);
         Assert.Equal(3, ConfirmedMark.Read(_directory.Path, PersistenceId));
         foreach (var last in (long[])[4, 4, 10, 9, 123456])
         {
-            mark.Note(last);
+            mark.Record(last);
         }
 
         Assert.Equal(123456, ConfirmedMark.Read(_directory.Path, PersistenceId));
-        mark.Seal(123457);
+        mark.RecordAndSync(123457);
         Assert.Equal(123457, ConfirmedMark.Read(_directory.Path, PersistenceId));
         Assert.Equal(0, ConfirmedMark.Read(_directory.Path, "raft/kv/n2"));
     }
 
     /// <summary>A mark above the last acknowledged event would prevent a healthy server from starting.</summary>
     [Fact]
-    public void No_damage_makes_the_mark_claim_more()
+    public void Corrupt_mark_never_exceeds_the_recorded_sequence_number()
     {
-        using (var mark = ConfirmedMark.Begin(_directory.Path, PersistenceId, 1234))
+        using (var mark = ConfirmedMark.Create(_directory.Path, PersistenceId, 1234))
         {
-            mark.Note(5678);
+            mark.Record(5678);
         }
 
         var whole = File.ReadAllBytes(Path);

@@ -16,11 +16,11 @@ public sealed class DataOriginTests : IDisposable
     [Theory]
     [InlineData(JournalKind.Sql)]
     [InlineData(JournalKind.Segments)]
-    public void A_copy_is_refused_and_the_original_is_not(JournalKind journal)
+    public void Copied_directory_is_rejected_and_the_original_is_accepted(JournalKind journal)
     {
         Start("data", journal);
         Start("data", journal);
-        DirectoryCopy.Make(_directory["data"], _directory["copy"]);
+        DirectoryCopy.Create(_directory["data"], _directory["copy"]);
         var refusal = Assert.Throws<RaftConfigurationException>(() => Start("copy", journal));
         Assert.Contains($"{_directory["copy", "kv", "n1"]} is a copy: ", refusal.Message, StringComparison.Ordinal);
         Assert.Contains("Start the server with an empty directory", refusal.Message, StringComparison.Ordinal);
@@ -28,10 +28,10 @@ public sealed class DataOriginTests : IDisposable
     }
 
     [Fact]
-    public void A_copy_that_is_declared_to_be_the_newest_is_taken()
+    public void Copied_directory_is_accepted_after_its_origin_file_is_deleted()
     {
         Start("data", JournalKind.Sql);
-        DirectoryCopy.Make(_directory["data"], _directory["copy"]);
+        DirectoryCopy.Create(_directory["data"], _directory["copy"]);
         File.Delete(_directory["copy", "kv", "n1", "origin"]);
         Start("copy", JournalKind.Sql);
         Start("copy", JournalKind.Sql);
@@ -39,7 +39,7 @@ public sealed class DataOriginTests : IDisposable
 
     /// <summary>Replaces the journal with a new file of the same name, as rsync and tar do.</summary>
     [Fact]
-    public void A_journal_that_took_the_place_of_the_original_is_refused()
+    public void Journal_replaced_by_a_backup_is_rejected()
     {
         Start("data", JournalKind.Sql);
         var journal = _directory["data", "kv", "n1", "journal.db"];
@@ -52,7 +52,7 @@ public sealed class DataOriginTests : IDisposable
     }
 
     [Fact]
-    public void A_directory_that_was_renamed_is_no_copy()
+    public void Renamed_directory_is_accepted()
     {
         Start("data", JournalKind.Sql);
         Directory.Move(_directory["data"], _directory["moved"]);
@@ -60,7 +60,7 @@ public sealed class DataOriginTests : IDisposable
     }
 
     [Fact]
-    public void A_directory_without_its_journal_is_an_empty_one()
+    public void Directory_without_its_journal_is_treated_as_empty()
     {
         Start("data", JournalKind.Sql);
         foreach (var file in Directory.EnumerateFiles(_directory["data", "kv", "n1"], "*.db*"))
@@ -73,7 +73,7 @@ public sealed class DataOriginTests : IDisposable
     }
 
     [Fact]
-    public void A_directory_of_a_version_that_wrote_no_origin_is_taken()
+    public void Directory_without_an_origin_file_is_accepted_and_gets_one()
     {
         Start("data", JournalKind.Segments);
         File.Delete(_directory["data", "kv", "n1", "origin"]);
@@ -82,16 +82,16 @@ public sealed class DataOriginTests : IDisposable
     }
 
     [Fact]
-    public void Writing_to_a_file_does_not_change_its_origin()
+    public void Writing_to_a_file_does_not_change_its_creation_time()
     {
         var path = Path.Combine(Directory.CreateDirectory(_directory["plain"]).FullName, "file");
         File.WriteAllText(path, "one");
-        var birth = FileBirth.Of(path);
+        var creationTime = FileCreationTime.Of(path);
         File.AppendAllText(path, "two");
         File.SetLastWriteTimeUtc(path, new DateTime(2001, 2, 3, 4, 5, 6, DateTimeKind.Utc));
-        Assert.NotNull(birth);
-        Assert.Equal(birth, FileBirth.Of(path));
-        Assert.Null(FileBirth.Of(path + ".missing"));
+        Assert.NotNull(creationTime);
+        Assert.Equal(creationTime, FileCreationTime.Of(path));
+        Assert.Null(FileCreationTime.Of(path + ".missing"));
     }
 
     [Theory]
@@ -108,7 +108,7 @@ public sealed class DataOriginTests : IDisposable
 
         origin.Check();
         Assert.Matches(@"\Aorigin \S+\njournal\.db \S+\n\z", File.ReadAllText(_directory["data", "kv", "n1", "origin"]));
-        DirectoryCopy.Make(_directory["data"], _directory["copy"]);
+        DirectoryCopy.Create(_directory["data"], _directory["copy"]);
         Assert.Throws<RaftConfigurationException>(() => Start("copy", journal));
     }
 
@@ -120,16 +120,16 @@ public sealed class DataOriginTests : IDisposable
         Assert.Throws<IOException>(Tunnelled("data", static () => throw new IOException("crash")).Record);
 
         Tunnelled("data", static () => "2001-02-03T04:05:06.0000000Z").Check();
-        DirectoryCopy.Make(_directory["data"], _directory["copy"]);
+        DirectoryCopy.Create(_directory["data"], _directory["copy"]);
         Assert.Throws<RaftConfigurationException>(() => Start("copy", JournalKind.Segments));
         Start("data", JournalKind.Segments);
     }
 
     /// <summary>Simulates a file system on which any file named <c>origin</c> has an inherited creation time.</summary>
-    private DataOrigin Tunnelled(string name, Func<string> inherited) => new(_directory[name, "kv", "n1"], KeptJournal.Database)
+    private DataOrigin Tunnelled(string name, Func<string> inherited) => new(_directory[name, "kv", "n1"], JournalDirectory.DatabaseFileName)
     {
         HasTunnelling = true,
-        CreationTimeOf = path => Path.GetFileName(path) == "origin" ? inherited() : FileBirth.Of(path),
+        CreationTimeOf = path => Path.GetFileName(path) == "origin" ? inherited() : FileCreationTime.Of(path),
     };
 
     private void Start(string name, JournalKind journal) =>

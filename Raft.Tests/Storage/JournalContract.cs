@@ -11,18 +11,18 @@ internal static class JournalContract
     public static async Task WritesRecoversAndDeletes(RaftStorageSettings settings)
     {
         var group = NewGroup();
-        await using (var first = StorageWorld.Start(settings, group))
+        await using (var first = StorageHarness.Start(settings, group))
         {
             var probe = first.Probe(group);
-            Assert.Equal(1, await StorageWorld.Write(probe, "term 1"));
-            Assert.Equal(4, await StorageWorld.Write(probe, "a", "b", new byte[] { 1, 2, 3 }));
-            Assert.Equal(2, await StorageWorld.Delete(probe, 2));
-            Assert.Equal(5, await StorageWorld.Write(probe, "c"));
-            Assert.Equal(5, await StorageWorld.Snapshot(probe, "state"));
+            Assert.Equal(1, await StorageHarness.Write(probe, "term 1"));
+            Assert.Equal(4, await StorageHarness.Write(probe, "a", "b", new byte[] { 1, 2, 3 }));
+            Assert.Equal(2, await StorageHarness.Delete(probe, 2));
+            Assert.Equal(5, await StorageHarness.Write(probe, "c"));
+            Assert.Equal(5, await StorageHarness.Snapshot(probe, "state"));
         }
 
-        await using var second = StorageWorld.Start(settings, group);
-        Assert.Equal<object>(["state"], await StorageWorld.Read(second.Probe(group)));
+        await using var second = StorageHarness.Start(settings, group);
+        Assert.Equal<object>(["state"], await StorageHarness.Read(second.Probe(group)));
         var rows = $"SELECT COUNT(*) FROM {{0}} WHERE persistence_id = 'raft/{group}/n1'";
         // The last deleted row remains, marked as deleted.
         Assert.Equal(4, second.Query<int>(RaftStorage.JournalPlugin(group), string.Format(null, rows, "raft_journal")));
@@ -33,35 +33,35 @@ internal static class JournalContract
     {
         var group = NewGroup();
         object[] events = [.. Enumerable.Range(0, 1500).Select(number => $"event {number}")];
-        await using (var first = StorageWorld.Start(settings, group))
+        await using (var first = StorageHarness.Start(settings, group))
         {
             var probe = first.Probe(group);
             foreach (var batch in events.Chunk(333))
             {
-                await StorageWorld.Write(probe, [.. batch]);
+                await StorageHarness.Write(probe, [.. batch]);
             }
         }
 
-        await using (var second = StorageWorld.Start(settings, group))
+        await using (var second = StorageHarness.Start(settings, group))
         {
             var probe = second.Probe(group);
-            Assert.Equal(events, await StorageWorld.Read(probe));
-            Assert.Equal(1400, await StorageWorld.Delete(probe, 1400));
+            Assert.Equal(events, await StorageHarness.Read(probe));
+            Assert.Equal(1400, await StorageHarness.Delete(probe, 1400));
         }
 
-        await using var third = StorageWorld.Start(settings, group);
+        await using var third = StorageHarness.Start(settings, group);
         var last = third.Probe(group);
-        Assert.Equal(events[1400..], await StorageWorld.Read(last));
-        Assert.Equal(1500, await StorageWorld.Delete(last, long.MaxValue));
-        Assert.Equal(1501, await StorageWorld.Write(last, "the sequence number outlives the events"));
+        Assert.Equal(events[1400..], await StorageHarness.Read(last));
+        Assert.Equal(1500, await StorageHarness.Delete(last, long.MaxValue));
+        Assert.Equal(1501, await StorageHarness.Write(last, "the sequence number outlives the events"));
     }
 
     public static async Task KeepsSerializerAndManifest(RaftStorageSettings settings)
     {
         var group = NewGroup();
-        await using (var first = StorageWorld.Start(settings, group))
+        await using (var first = StorageHarness.Start(settings, group))
         {
-            await StorageWorld.Write(first.Probe(group), new Note("one"), new byte[] { 1 });
+            await StorageHarness.Write(first.Probe(group), new Note("one"), new byte[] { 1 });
             var row = $"FROM raft_journal WHERE persistence_id = 'raft/{group}/n1' AND sequence_number =";
             Assert.Equal(NoteSerializer.Id, first.Query<int>(RaftStorage.JournalPlugin(group), $"SELECT identifier {row} 1"));
             Assert.Equal("note", first.Query<string>(RaftStorage.JournalPlugin(group), $"SELECT manifest {row} 1"));
@@ -69,16 +69,16 @@ internal static class JournalContract
             Assert.Equal(4, first.Query<int>(RaftStorage.JournalPlugin(group), $"SELECT identifier {row} 2"));
         }
 
-        await using var second = StorageWorld.Start(settings, group);
-        Assert.Equal<object>([new Note("one"), new byte[] { 1 }], await StorageWorld.Read(second.Probe(group)));
+        await using var second = StorageHarness.Start(settings, group);
+        Assert.Equal<object>([new Note("one"), new byte[] { 1 }], await StorageHarness.Read(second.Probe(group)));
     }
 
     public static async Task RefusesToRecoverACorruptRow(RaftStorageSettings settings)
     {
         var group = NewGroup();
-        await using (var first = StorageWorld.Start(settings, group))
+        await using (var first = StorageHarness.Start(settings, group))
         {
-            await StorageWorld.Write(first.Probe(group), "a", "b", "c");
+            await StorageHarness.Write(first.Probe(group), "a", "b", "c");
             Assert.Equal(
                 1,
                 first.Tamper(
@@ -87,7 +87,7 @@ internal static class JournalContract
                         + $"'raft/{group}/n1'"));
         }
 
-        await using var second = StorageWorld.Start(settings, group);
+        await using var second = StorageHarness.Start(settings, group);
         second.Probe(group);
         Assert.Contains("9999", (await second.Failure()).ToString(), StringComparison.Ordinal);
     }
@@ -98,30 +98,30 @@ internal static class JournalContract
     public static async Task ReplaysOverAMissingRow(RaftStorageSettings settings)
     {
         var group = NewGroup();
-        await using (var first = StorageWorld.Start(settings, group))
+        await using (var first = StorageHarness.Start(settings, group))
         {
-            await StorageWorld.Write(first.Probe(group), "a", "b", "c");
+            await StorageHarness.Write(first.Probe(group), "a", "b", "c");
             Assert.Equal(
                 1,
                 first.Tamper(
                     group, $"DELETE FROM raft_journal WHERE sequence_number = 2 AND persistence_id = 'raft/{group}/n1'"));
         }
 
-        await using var second = StorageWorld.Start(settings, group);
-        Assert.Equal<object>(["a", "c"], await StorageWorld.Read(second.Probe(group)));
+        await using var second = StorageHarness.Start(settings, group);
+        Assert.Equal<object>(["a", "c"], await StorageHarness.Read(second.Probe(group)));
     }
 
-    public static async Task RefusesToRecoverTwoWritersMixed(RaftStorageSettings settings)
+    public static async Task RefusesToRecoverInterleavedWriters(RaftStorageSettings settings)
     {
         var group = NewGroup();
-        var mine = $"persistence_id = 'raft/{group}/n1'";
-        await using (var first = StorageWorld.Start(settings, group))
+        var filter = $"persistence_id = 'raft/{group}/n1'";
+        await using (var first = StorageHarness.Start(settings, group))
         {
-            await StorageWorld.Write(first.Probe(group), "a", "b", "c");
-            first.Tamper(group, $"UPDATE raft_journal SET writer_uuid = 'another' WHERE sequence_number = 2 AND {mine}");
+            await StorageHarness.Write(first.Probe(group), "a", "b", "c");
+            first.Tamper(group, $"UPDATE raft_journal SET writer_uuid = 'another' WHERE sequence_number = 2 AND {filter}");
         }
 
-        await using var second = StorageWorld.Start(settings, group);
+        await using var second = StorageHarness.Start(settings, group);
         second.Probe(group);
         Assert.Contains("another", (await second.Failure()).Message, StringComparison.Ordinal);
     }
@@ -129,12 +129,12 @@ internal static class JournalContract
     public static async Task FencesASecondWriter(RaftStorageSettings settings)
     {
         var group = NewGroup();
-        await using var world = StorageWorld.Start(settings, group);
+        await using var world = StorageHarness.Start(settings, group);
         var one = world.Probe(group);
         var other = world.Probe(group);
-        await StorageWorld.Read(one);
-        await StorageWorld.Read(other);
-        Assert.Equal(1, await StorageWorld.Write(one, "a"));
+        await StorageHarness.Read(one);
+        await StorageHarness.Read(other);
+        Assert.Equal(1, await StorageHarness.Write(one, "a"));
         other.Tell(new JournalProbe.Write("b"), Akka.Actor.ActorRefs.NoSender);
         Assert.Contains("uniq", (await world.Failure()).ToString(), StringComparison.OrdinalIgnoreCase);
     }
@@ -142,24 +142,24 @@ internal static class JournalContract
     public static async Task RunsSeveralGroupsInOneSystem(RaftStorageSettings settings)
     {
         var (first, second) = (NewGroup(), NewGroup());
-        await using (var world = StorageWorld.Start(settings, first, second))
+        await using (var world = StorageHarness.Start(settings, first, second))
         {
             await Task.WhenAll(
-                StorageWorld.Write(world.Probe(first), "first"), StorageWorld.Write(world.Probe(second), "second"));
+                StorageHarness.Write(world.Probe(first), "first"), StorageHarness.Write(world.Probe(second), "second"));
         }
 
-        await using var again = StorageWorld.Start(settings, first, second);
-        Assert.Equal<object>(["first"], await StorageWorld.Read(again.Probe(first)));
-        Assert.Equal<object>(["second"], await StorageWorld.Read(again.Probe(second)));
+        await using var again = StorageHarness.Start(settings, first, second);
+        Assert.Equal<object>(["first"], await StorageHarness.Read(again.Probe(first)));
+        Assert.Equal<object>(["second"], await StorageHarness.Read(again.Probe(second)));
     }
 
-    public static void JoinsTheApplicationsOwnPlugins(RaftStorageSettings settings)
+    public static void MergesWithApplicationDataOptions(RaftStorageSettings settings)
     {
         var group = NewGroup();
         using var storage = RaftStorage.Open(settings, new ServerId("n1"), group);
-        var theirs = new MultiDataOptionsSetup();
-        theirs.AddDataOptions("theirs", new LinqToDB.DataOptions());
-        var setup = storage.Apply(Akka.Actor.Setup.ActorSystemSetup.Create(theirs));
+        var applicationSetup = new MultiDataOptionsSetup();
+        applicationSetup.AddDataOptions("theirs", new LinqToDB.DataOptions());
+        var setup = storage.Apply(Akka.Actor.Setup.ActorSystemSetup.Create(applicationSetup));
         var joined = setup.Get<MultiDataOptionsSetup>().Value;
         Assert.True(joined.TryGetDataOptionsFor("theirs", out _));
         Assert.True(joined.TryGetDataOptionsFor(RaftStorage.JournalPlugin(group), out _));

@@ -10,7 +10,7 @@ internal sealed class JournalProbe : UntypedPersistentActor
 {
     private readonly Action<Exception> _onFailure;
     private readonly List<object> _events = [];
-    private IActorRef _deleter = ActorRefs.Nobody;
+    private IActorRef _requester = ActorRefs.Nobody;
 
     public JournalProbe(string group, string server, Action<Exception> onFailure)
     {
@@ -59,21 +59,21 @@ internal sealed class JournalProbe : UntypedPersistentActor
                 });
                 break;
             case Delete delete:
-                _deleter = sender;
+                _requester = sender;
                 DeleteMessages(delete.To);
                 break;
             case DeleteMessagesSuccess done:
-                _deleter.Tell(done.ToSequenceNr);
+                _requester.Tell(done.ToSequenceNr);
                 break;
             case DeleteMessagesFailure failed:
                 _onFailure(failed.Cause);
                 break;
             case Snapshot snapshot:
-                _deleter = sender;
+                _requester = sender;
                 SaveSnapshot(snapshot.State);
                 break;
             case SaveSnapshotSuccess saved:
-                _deleter.Tell(saved.Metadata.SequenceNr);
+                _requester.Tell(saved.Metadata.SequenceNr);
                 break;
             case SaveSnapshotFailure failed:
                 _onFailure(failed.Cause);

@@ -5,7 +5,7 @@ using Raft.Tests.Infrastructure;
 namespace Raft.Tests.Storage;
 
 /// <summary>Tests that a symbolic link planted in the data directory cannot make the server write elsewhere.</summary>
-public sealed class LinkTests : IDisposable
+public sealed class SymbolicLinkTests : IDisposable
 {
     private static readonly ServerId N1 = new("n1");
 
@@ -22,7 +22,7 @@ public sealed class LinkTests : IDisposable
     [InlineData("origin.new")]
     [InlineData("confirmed")]
     [InlineData("confirmed.new")]
-    public void A_link_in_the_place_of_a_file_is_not_followed(string name)
+    public void Symbolic_link_at_a_metadata_file_is_replaced_and_not_followed(string name)
     {
         RaftStorage.Open(Settings, N1, "kv").Dispose();
         var target = _directory["target"];
@@ -36,7 +36,7 @@ public sealed class LinkTests : IDisposable
     }
 
     [UnixFact(SkipReason.SymbolicLinks)]
-    public void A_link_in_the_place_of_the_lock_is_refused()
+    public void Symbolic_link_at_the_lock_file_is_rejected()
     {
         RaftStorage.Open(Settings, N1, "kv").Dispose();
         var link = _directory["data", "kv", "n1", "lock"];

@@ -17,56 +17,56 @@ public sealed class PostgresStorageTests(PostgresFixture postgres)
         new() { Provider = StorageProvider.Postgres, ConnectionString = postgres.ConnectionString };
 
     [PostgresFact]
-    public Task Writes_recovers_and_deletes() => JournalContract.WritesRecoversAndDeletes(Settings);
+    public Task Journal_writes_recovers_and_deletes_events() => JournalContract.WritesRecoversAndDeletes(Settings);
 
     [PostgresFact]
-    public Task Recovers_events_in_order() => JournalContract.RecoversEventsInOrder(Settings);
+    public Task Journal_recovers_events_in_order() => JournalContract.RecoversEventsInOrder(Settings);
 
     [PostgresFact]
-    public Task Keeps_serializer_and_manifest() => JournalContract.KeepsSerializerAndManifest(Settings);
+    public Task Journal_stores_the_serializer_id_and_manifest() => JournalContract.KeepsSerializerAndManifest(Settings);
 
     [PostgresFact]
-    public Task Refuses_to_recover_a_corrupt_row() => JournalContract.RefusesToRecoverACorruptRow(Settings);
+    public Task Recovery_fails_on_a_corrupt_row() => JournalContract.RefusesToRecoverACorruptRow(Settings);
 
     [PostgresFact]
-    public Task Replays_over_a_missing_row() => JournalContract.ReplaysOverAMissingRow(Settings);
+    public Task Recovery_skips_a_missing_row_without_an_error() => JournalContract.ReplaysOverAMissingRow(Settings);
 
     [PostgresFact]
-    public Task Refuses_to_recover_two_writers_mixed() => JournalContract.RefusesToRecoverTwoWritersMixed(Settings);
+    public Task Recovery_fails_on_events_of_interleaved_writers() => JournalContract.RefusesToRecoverInterleavedWriters(Settings);
 
     [PostgresFact]
-    public Task Fences_a_second_writer() => JournalContract.FencesASecondWriter(Settings);
+    public Task Second_writer_is_fenced() => JournalContract.FencesASecondWriter(Settings);
 
     [PostgresFact]
-    public Task Runs_several_groups_in_one_system() => JournalContract.RunsSeveralGroupsInOneSystem(Settings);
+    public Task Groups_in_one_actor_system_have_separate_journals() => JournalContract.RunsSeveralGroupsInOneSystem(Settings);
 
     [PostgresFact]
-    public Task Keeps_chunks_of_snapshots_by_their_keys() => SnapshotContract.KeepsChunksByTheirKeys(Settings);
+    public Task Snapshot_store_saves_loads_and_deletes_chunks_by_key() => SnapshotContract.StoresChunksByKey(Settings);
 
     [PostgresFact]
-    public Task Says_that_a_damaged_chunk_is_damaged() => SnapshotContract.SaysThatADamagedChunkIsDamaged(Settings);
+    public Task Corrupt_snapshot_chunk_is_reported_as_corruption() => SnapshotContract.ReportsCorruptChunk(Settings);
 
     [PostgresFact]
-    public Task A_node_starts_from_its_snapshot() => SnapshotContract.ANodeStartsFromItsSnapshot(Settings);
+    public Task Node_restarts_from_its_snapshot() => SnapshotContract.NodeRestartsFromSnapshot(Settings);
 
     [PostgresFact]
-    public void Joins_the_applications_own_plugins() => JournalContract.JoinsTheApplicationsOwnPlugins(Settings);
+    public void Storage_setup_preserves_the_applications_data_options() => JournalContract.MergesWithApplicationDataOptions(Settings);
 
     [PostgresFact]
-    public void The_tables_have_the_columns_that_the_plugin_would_make()
+    public void Table_columns_match_the_Akka_Persistence_Sql_schema()
     {
-        var place = OwnDatabase();
-        using var storage = RaftStorage.Open(Settings with { ConnectionString = place }, N1, "kv");
-        var theirs = StorageSchema.AutoInitialized(LinqToDB.ProviderName.PostgreSQL15, place);
-        var ours = StorageSchema.Options(storage, RaftStorage.JournalPlugin("kv"));
-        Assert.Equal(StorageSchema.PostgresColumns(theirs, "journal"), StorageSchema.PostgresColumns(ours, "raft_journal"));
-        Assert.Equal(StorageSchema.PostgresColumns(theirs, "snapshot"), StorageSchema.PostgresColumns(ours, "raft_snapshots"));
+        var connectionInfo = CreateDatabase();
+        using var storage = RaftStorage.Open(Settings with { ConnectionString = connectionInfo }, N1, "kv");
+        var pluginOptions = StorageSchema.AutoInitialized(LinqToDB.ProviderName.PostgreSQL15, connectionInfo);
+        var raftOptions = StorageSchema.Options(storage, RaftStorage.JournalPlugin("kv"));
+        Assert.Equal(StorageSchema.PostgresColumns(pluginOptions, "journal"), StorageSchema.PostgresColumns(raftOptions, "raft_journal"));
+        Assert.Equal(StorageSchema.PostgresColumns(pluginOptions, "snapshot"), StorageSchema.PostgresColumns(raftOptions, "raft_snapshots"));
     }
 
     [PostgresFact]
-    public void Many_servers_may_open_an_empty_database_at_once()
+    public void Servers_can_open_an_empty_database_concurrently()
     {
-        var settings = Settings with { ConnectionString = OwnDatabase() };
+        var settings = Settings with { ConnectionString = CreateDatabase() };
         var storages = new RaftStorage[8];
         Parallel.For(
             0, storages.Length, number => storages[number] = RaftStorage.Open(settings, new ServerId($"n{number}"), "kv"));
@@ -74,23 +74,23 @@ public sealed class PostgresStorageTests(PostgresFixture postgres)
     }
 
     [PostgresFact]
-    public void A_user_without_the_right_to_make_tables_can_use_those_there_are()
+    public void User_without_CREATE_privilege_can_use_existing_tables()
     {
-        var place = new NpgsqlConnectionStringBuilder(OwnDatabase());
-        RaftStorage.Open(Settings with { ConnectionString = place.ConnectionString }, N1, "kv").Dispose();
+        var connectionInfo = new NpgsqlConnectionStringBuilder(CreateDatabase());
+        RaftStorage.Open(Settings with { ConnectionString = connectionInfo.ConnectionString }, N1, "kv").Dispose();
         var role = "role_" + Guid.NewGuid().ToString("N");
         Execute(
-            place.ConnectionString,
+            connectionInfo.ConnectionString,
             $"CREATE ROLE {role} LOGIN PASSWORD 'secret'; GRANT SELECT, INSERT, UPDATE, DELETE ON raft_journal, raft_snapshots "
                 + $"TO {role}; "
             + "REVOKE CREATE ON SCHEMA public FROM PUBLIC");
-        place.Username = role;
-        place.Password = "secret";
-        RaftStorage.Open(Settings with { ConnectionString = place.ConnectionString }, N1, "kv").Dispose();
+        connectionInfo.Username = role;
+        connectionInfo.Password = "secret";
+        RaftStorage.Open(Settings with { ConnectionString = connectionInfo.ConnectionString }, N1, "kv").Dispose();
     }
 
     [PostgresFact]
-    public void A_second_process_is_refused_until_the_first_was_killed()
+    public void Second_process_is_rejected_until_the_first_is_killed()
     {
         var group = JournalContract.NewGroup();
         using var child = ChildProcess.HoldStorage(StorageProvider.Postgres, postgres.ConnectionString, group, "n1");
@@ -103,7 +103,7 @@ public sealed class PostgresStorageTests(PostgresFixture postgres)
     }
 
     [PostgresFact]
-    public void A_second_actor_system_of_the_process_is_refused()
+    public void Second_actor_system_in_the_same_process_is_rejected()
     {
         var group = JournalContract.NewGroup();
         using (RaftStorage.Open(Settings, N1, group))
@@ -116,26 +116,26 @@ public sealed class PostgresStorageTests(PostgresFixture postgres)
     }
 
     [PostgresFact]
-    public async Task Writes_go_on_after_the_database_has_dropped_every_session_and_the_fence_stands()
+    public async Task Writes_resume_and_fencing_holds_after_the_database_drops_all_sessions()
     {
-        var place = OwnDatabase();
-        var settings = Settings with { ConnectionString = place };
-        await using var first = StorageWorld.Start(settings, "kv");
+        var connectionInfo = CreateDatabase();
+        var settings = Settings with { ConnectionString = connectionInfo };
+        await using var first = StorageHarness.Start(settings, "kv");
         var probe = first.Probe("kv");
-        await StorageWorld.Write(probe, "a");
+        await StorageHarness.Write(probe, "a");
         Execute(
             postgres.ConnectionString,
             $"SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = "
-                + $"'{new NpgsqlConnectionStringBuilder(place).Database}'");
+                + $"'{new NpgsqlConnectionStringBuilder(connectionInfo).Database}'");
         probe.Tell(new JournalProbe.Write("on a session that is gone"), Akka.Actor.ActorRefs.NoSender);
         await first.Failure();
 
         // Restart the actor, as the supervisor would. The lock was released with its database session, so a second process
         // can start ...
         probe = first.Probe("kv");
-        await StorageWorld.Read(probe);
-        await using var second = StorageWorld.Start(settings, "kv");
-        Assert.Equal(2, await StorageWorld.Write(second.Probe("kv"), "b"));
+        await StorageHarness.Read(probe);
+        await using var second = StorageHarness.Start(settings, "kv");
+        Assert.Equal(2, await StorageHarness.Write(second.Probe("kv"), "b"));
 
         // ... and the first process's next write fails.
         probe.Tell(new JournalProbe.Write("c"), Akka.Actor.ActorRefs.NoSender);
@@ -145,17 +145,17 @@ public sealed class PostgresStorageTests(PostgresFixture postgres)
     }
 
     [PostgresFact]
-    public void A_server_that_acknowledges_before_it_syncs_is_refused()
+    public void Database_with_synchronous_commit_off_is_rejected()
     {
-        var place = OwnDatabase();
-        Execute(place, $"ALTER DATABASE {new NpgsqlConnectionStringBuilder(place).Database} SET synchronous_commit = off");
+        var connectionInfo = CreateDatabase();
+        Execute(connectionInfo, $"ALTER DATABASE {new NpgsqlConnectionStringBuilder(connectionInfo).Database} SET synchronous_commit = off");
         var refusal = Assert.Throws<RaftConfigurationException>(
-            () => RaftStorage.Open(Settings with { ConnectionString = place }, N1, "kv"));
+            () => RaftStorage.Open(Settings with { ConnectionString = connectionInfo }, N1, "kv"));
         Assert.Contains("runs with synchronous_commit=off", refusal.Message, StringComparison.Ordinal);
     }
 
     [Fact]
-    public void A_server_that_does_not_answer_is_named_without_its_password()
+    public void Unreachable_database_is_reported_without_the_password()
     {
         using var listener = new TcpListener(IPAddress.Loopback, 0);
         listener.Start();
@@ -173,7 +173,7 @@ public sealed class PostgresStorageTests(PostgresFixture postgres)
     [InlineData("Hots=x;Password=hunter2")]
     [InlineData("Password=hunter2")]
     [InlineData("Host=x;Port=many;Password=hunter2")]
-    public void A_malformed_connection_string_is_refused(string text)
+    public void Malformed_connection_string_is_rejected_without_revealing_the_password(string text)
     {
         var refusal = Assert.Throws<RaftConfigurationException>(() => RaftStorage.Open(Unreachable(text), N1, "kv"));
         Assert.StartsWith("raft.storage.connection-string", refusal.Message, StringComparison.Ordinal);
@@ -181,18 +181,18 @@ public sealed class PostgresStorageTests(PostgresFixture postgres)
     }
 
     [Fact]
-    public void Options_that_make_writes_fast_are_added_where_the_user_has_not_set_them()
+    public void Connection_defaults_apply_only_to_options_that_the_user_has_not_set()
     {
-        var completed = PostgresGroupStorage.Complete("Host=x;MaxAutoPrepare=5");
+        var completed = PostgresGroupStorage.WithDefaults("Host=x;MaxAutoPrepare=5");
         Assert.Equal(
             (5, true, 10, 5), (completed.MaxAutoPrepare, completed.NoResetOnClose, completed.CommandTimeout, completed.Timeout));
-        completed = PostgresGroupStorage.Complete("Host=x;No Reset On Close=false;Command Timeout=3;Timeout=2");
+        completed = PostgresGroupStorage.WithDefaults("Host=x;No Reset On Close=false;Command Timeout=3;Timeout=2");
         Assert.Equal(
             (20, false, 3, 2), (completed.MaxAutoPrepare, completed.NoResetOnClose, completed.CommandTimeout, completed.Timeout));
     }
 
     [Fact]
-    public void The_lock_key_is_the_same_in_every_version()
+    public void Advisory_lock_key_is_a_stable_FNV_1a_hash()
     {
         Assert.Equal(unchecked((long)0xaf63dc4c8601ec8c), PostgresGroupStorage.LockKey("a")); // published FNV-1a test vector
         Assert.NotEqual(PostgresGroupStorage.LockKey("raft/kv/n1"), PostgresGroupStorage.LockKey("raft/kv/n2"));
@@ -209,7 +209,7 @@ public sealed class PostgresStorageTests(PostgresFixture postgres)
         command.ExecuteNonQuery();
     }
 
-    private string OwnDatabase()
+    private string CreateDatabase()
     {
         var name = "raft_" + Guid.NewGuid().ToString("N");
         Execute(postgres.ConnectionString, $"CREATE DATABASE {name}");

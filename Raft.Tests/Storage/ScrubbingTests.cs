@@ -72,7 +72,7 @@ public sealed class ScrubbingTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
-    public async Task Files_that_compaction_deletes_during_a_pass_are_no_damage()
+    public async Task Files_deleted_by_compaction_during_a_scrub_are_not_reported_as_damaged()
     {
         await StartAsync(isOnDisk: false, """
             snapshots { trailing-entries = 0, max-events-per-delete = 1, retain = 1, threshold-bytes = 200KiB }
@@ -94,7 +94,7 @@ public sealed class ScrubbingTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
-    public async Task Quiescent_group_stays_quiescent_during_passes()
+    public async Task Quiescent_group_stays_quiescent_during_scrubbing()
     {
         await StartAsync(isOnDisk: false, "rest-after = 1s");
         await AppendAsync(20);
@@ -107,18 +107,18 @@ public sealed class ScrubbingTests : IAsyncLifetime, IDisposable
 
         Assert.True(await IsQuiescentAsync());
 
-        async Task<bool> IsQuiescentAsync() => (await _raft.Ask<RaftStatus>(new GetStatus(), Timeout)).IsResting;
+        async Task<bool> IsQuiescentAsync() => (await _raft.Ask<RaftStatus>(new GetStatus(), Timeout)).IsQuiescent;
     }
 
     [Fact]
-    public void Budget_is_shared_and_is_not_saved_up_while_idle()
+    public void Scrub_budget_is_shared_and_does_not_accumulate_while_idle()
     {
         const long MiB = 1024 * 1024;
         var budget = new ScrubBudget();
 
-        Assert.Equal(TimeSpan.FromSeconds(1), budget.Book(MiB, MiB, TimeSpan.FromHours(1)));
-        Assert.Equal(TimeSpan.FromSeconds(3), budget.Book(2 * MiB, MiB, TimeSpan.FromHours(1)));
-        Assert.Equal(TimeSpan.FromSeconds(1.0 / 64), budget.Book(11, MiB, TimeSpan.FromHours(2)));
+        Assert.Equal(TimeSpan.FromSeconds(1), budget.Reserve(MiB, MiB, TimeSpan.FromHours(1)));
+        Assert.Equal(TimeSpan.FromSeconds(3), budget.Reserve(2 * MiB, MiB, TimeSpan.FromHours(1)));
+        Assert.Equal(TimeSpan.FromSeconds(1.0 / 64), budget.Reserve(11, MiB, TimeSpan.FromHours(2)));
     }
 
     private async Task AssertDamageIsRepairedAsync(string file, string damage, bool isOnDisk)
@@ -208,7 +208,7 @@ public sealed class ScrubbingTests : IAsyncLifetime, IDisposable
     private async Task LoggedAsync(string text)
     {
         using var deadline = new CancellationTokenSource(Timeout);
-        while (!Take(await _log.Reader.ReadAsync(deadline.Token)).Contains(text, StringComparison.Ordinal))
+        while (!RecordLogEvent(await _log.Reader.ReadAsync(deadline.Token)).Contains(text, StringComparison.Ordinal))
         {
         }
     }
@@ -218,14 +218,14 @@ public sealed class ScrubbingTests : IAsyncLifetime, IDisposable
     {
         while (_log.Reader.TryRead(out var earlier))
         {
-            Take(earlier);
+            RecordLogEvent(earlier);
         }
 
         await LoggedAsync(PassEnded);
         await LoggedAsync(PassEnded);
     }
 
-    private string Take(LogEvent logged)
+    private string RecordLogEvent(LogEvent logged)
     {
         var text = $"{logged.Message}";
         if (logged is Error || text.Contains("failed to scrub", StringComparison.Ordinal))

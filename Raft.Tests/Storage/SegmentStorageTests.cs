@@ -17,44 +17,44 @@ public sealed class SegmentStorageTests : IDisposable
     public void Dispose() => _directory.Dispose();
 
     [Fact]
-    public Task Recovers_events_in_order() => JournalContract.RecoversEventsInOrder(Settings);
+    public Task Journal_recovers_events_in_order() => JournalContract.RecoversEventsInOrder(Settings);
 
     [Fact]
-    public async Task Keeps_serializer_and_manifest()
+    public async Task Journal_stores_the_serializer_id_and_manifest()
     {
-        await using (var first = StorageWorld.Start(Settings, "kv"))
+        await using (var first = StorageHarness.Start(Settings, "kv"))
         {
-            await StorageWorld.Write(first.Probe("kv"), new Note("one"), new byte[] { 1 });
+            await StorageHarness.Write(first.Probe("kv"), new Note("one"), new byte[] { 1 });
         }
 
-        await using var second = StorageWorld.Start(Settings, "kv");
-        Assert.Equal<object>([new Note("one"), new byte[] { 1 }], await StorageWorld.Read(second.Probe("kv")));
+        await using var second = StorageHarness.Start(Settings, "kv");
+        Assert.Equal<object>([new Note("one"), new byte[] { 1 }], await StorageHarness.Read(second.Probe("kv")));
     }
 
     [Fact]
-    public async Task Fences_a_second_writer()
+    public async Task Second_writer_is_fenced()
     {
-        await using var world = StorageWorld.Start(Settings, "kv");
+        await using var world = StorageHarness.Start(Settings, "kv");
         var one = world.Probe("kv");
         var other = world.Probe("kv");
-        await StorageWorld.Read(one);
-        await StorageWorld.Read(other);
-        Assert.Equal(1, await StorageWorld.Write(one, "a"));
+        await StorageHarness.Read(one);
+        await StorageHarness.Read(other);
+        Assert.Equal(1, await StorageHarness.Write(one, "a"));
         other.Tell(new JournalProbe.Write("b"), Akka.Actor.ActorRefs.NoSender);
         Assert.Contains("another process", (await world.Failure()).Message, StringComparison.Ordinal);
     }
 
     [Fact]
-    public Task Runs_several_groups_in_one_system() => JournalContract.RunsSeveralGroupsInOneSystem(Settings);
+    public Task Groups_in_one_actor_system_have_separate_journals() => JournalContract.RunsSeveralGroupsInOneSystem(Settings);
 
     [Fact]
-    public async Task A_damaged_file_is_refused_and_named()
+    public async Task Recovery_fails_on_a_corrupt_segment_and_names_the_file()
     {
-        await using (var first = StorageWorld.Start(Settings, "kv"))
+        await using (var first = StorageHarness.Start(Settings, "kv"))
         {
             var probe = first.Probe("kv");
-            await StorageWorld.Write(probe, new string('a', 1000));
-            await StorageWorld.Write(probe, "b");
+            await StorageHarness.Write(probe, new string('a', 1000));
+            await StorageHarness.Write(probe, "b");
         }
 
         var file = Assert.Single(Directory.GetFiles(_directory["data", "kv", "n1"], "journal-*.seg"));
@@ -62,7 +62,7 @@ public sealed class SegmentStorageTests : IDisposable
         bytes[500] ^= 1;
         await File.WriteAllBytesAsync(file, bytes);
 
-        await using var second = StorageWorld.Start(Settings, "kv");
+        await using var second = StorageHarness.Start(Settings, "kv");
         second.Probe("kv");
         Assert.Contains(file, (await second.Failure()).ToString(), StringComparison.Ordinal);
     }
@@ -70,12 +70,12 @@ public sealed class SegmentStorageTests : IDisposable
     [Theory]
     [InlineData(JournalKind.Sql, JournalKind.Segments)]
     [InlineData(JournalKind.Segments, JournalKind.Sql)]
-    public async Task A_server_with_a_journal_of_one_kind_never_begins_an_empty_one_of_the_other(
+    public async Task Opening_an_existing_journal_as_another_kind_is_rejected(
         JournalKind before, JournalKind after)
     {
-        await using (var first = StorageWorld.Start(Settings with { Journal = before }, "kv"))
+        await using (var first = StorageHarness.Start(Settings with { Journal = before }, "kv"))
         {
-            await StorageWorld.Write(first.Probe("kv"), "a");
+            await StorageHarness.Write(first.Probe("kv"), "a");
         }
 
         var refusal = Assert.Throws<RaftConfigurationException>(
@@ -84,24 +84,24 @@ public sealed class SegmentStorageTests : IDisposable
     }
 
     [Fact]
-    public async Task A_new_server_gets_segments_and_one_with_SQLite_files_goes_on_with_them()
+    public async Task New_server_defaults_to_segments_and_an_existing_SQLite_journal_stays_in_use()
     {
         var settings = new RaftStorageSettings { Directory = _directory["data"] };
-        await using (var first = StorageWorld.Start(settings, "new"))
+        await using (var first = StorageHarness.Start(settings, "new"))
         {
-            await StorageWorld.Write(first.Probe("new"), "a");
+            await StorageHarness.Write(first.Probe("new"), "a");
         }
 
         Assert.NotEmpty(Directory.GetFiles(_directory["data", "new", "n1"], "journal-*.seg"));
         Assert.False(File.Exists(_directory["data", "new", "n1", "journal.db"]));
-        await using (var first = StorageWorld.Start(settings with { Journal = JournalKind.Sql }, "old"))
+        await using (var first = StorageHarness.Start(settings with { Journal = JournalKind.Sql }, "old"))
         {
-            await StorageWorld.Write(first.Probe("old"), "b");
+            await StorageHarness.Write(first.Probe("old"), "b");
         }
 
-        await using var second = StorageWorld.Start(settings, "new", "old");
-        Assert.Equal<object>(["a"], await StorageWorld.Read(second.Probe("new")));
-        Assert.Equal<object>(["b"], await StorageWorld.Read(second.Probe("old")));
+        await using var second = StorageHarness.Start(settings, "new", "old");
+        Assert.Equal<object>(["a"], await StorageHarness.Read(second.Probe("new")));
+        Assert.Equal<object>(["b"], await StorageHarness.Read(second.Probe("old")));
         Assert.Empty(Directory.GetFiles(_directory["data", "old", "n1"], "journal-*.seg"));
     }
 
@@ -109,12 +109,12 @@ public sealed class SegmentStorageTests : IDisposable
     [InlineData(JournalKind.Auto)]
     [InlineData(JournalKind.Sql)]
     [InlineData(JournalKind.Segments)]
-    public async Task A_directory_with_two_journals_is_refused(JournalKind wanted)
+    public async Task Directory_with_two_journals_is_rejected(JournalKind wanted)
     {
         foreach (var (kind, group) in new[] { (JournalKind.Sql, "kv"), (JournalKind.Segments, "other") })
         {
-            await using var world = StorageWorld.Start(Settings with { Journal = kind }, group);
-            await StorageWorld.Write(world.Probe(group), "a");
+            await using var world = StorageHarness.Start(Settings with { Journal = kind }, group);
+            await StorageHarness.Write(world.Probe(group), "a");
         }
 
         var segment = Assert.Single(Directory.GetFiles(_directory["data", "other", "n1"], "journal-*.seg"));
@@ -128,7 +128,7 @@ public sealed class SegmentStorageTests : IDisposable
     }
 
     [Fact]
-    public void Postgres_has_no_segments()
+    public void Segment_journal_with_the_Postgres_provider_is_rejected()
     {
         var refusal = Assert.Throws<RaftConfigurationException>(() =>
             RaftStorage.Open(Settings with { Provider = StorageProvider.Postgres, ConnectionString = "Host=nowhere" }, N1, "kv"));

@@ -21,7 +21,7 @@ public sealed class SegmentedLogTests : IDisposable
     public void Dispose() => _temporary.Dispose();
 
     [Fact]
-    public void Events_come_back_in_order_over_several_files()
+    public void Events_are_read_in_order_across_segments()
     {
         var events = Enumerable.Range(1, 500).Select(static number => new string('x', number)).ToArray();
         using (var log = Open(segmentSize: 4096))
@@ -42,7 +42,7 @@ public sealed class SegmentedLogTests : IDisposable
     }
 
     [Fact]
-    public void Deleted_events_stay_deleted_their_files_go_and_the_sequence_number_stays()
+    public void Deletion_is_durable_removes_segments_and_preserves_the_sequence_number()
     {
         var events = Enumerable.Range(1, 100).Select(static number => $"event {number} {new string('x', 100)}").ToArray();
         using (var log = Open(segmentSize: 1024))
@@ -74,7 +74,7 @@ public sealed class SegmentedLogTests : IDisposable
     /// </summary>
     [Fact]
     [Trait("Category", TestSeed.Category)]
-    public void A_write_that_a_crash_tore_is_cut_off_wherever_it_was_torn()
+    public void Torn_write_is_truncated_and_earlier_events_survive()
     {
         int confirmed;
         using (var log = Open())
@@ -84,26 +84,26 @@ public sealed class SegmentedLogTests : IDisposable
             Append(log, "three", $"four, which came with three {Words(3000)}");
         }
 
-        var whole = File.ReadAllBytes(TheFile());
+        var whole = File.ReadAllBytes(SingleSegmentPath());
         var used = (int)UsedBytes();
-        Gen.Select(Gen.Int[confirmed, used - 1], Gen.Int[1, (1 << ((used / TornWrite.Sector) + 1)) - 1], Gen.Bool).TryEach(
+        Gen.Select(Gen.Int[confirmed, used - 1], Gen.Int[1, (1 << ((used / TornWrite.SectorBytes) + 1)) - 1], Gen.Bool).TryEach(
             (at, missing, isShort) =>
             {
                 // Either the file is truncated at that offset, or some of its sectors never reached the disk.
                 var torn = isShort ? whole[..at] : [.. whole];
                 if (!isShort)
                 {
-                    for (var sector = 0; sector * TornWrite.Sector < used; sector++)
+                    for (var sector = 0; sector * TornWrite.SectorBytes < used; sector++)
                     {
                         if ((missing & (1 << sector)) != 0)
                         {
-                            var from = Math.Max(sector * TornWrite.Sector, confirmed);
-                            torn.AsSpan(from, Math.Max(0, ((sector + 1) * TornWrite.Sector) - from)).Clear();
+                            var from = Math.Max(sector * TornWrite.SectorBytes, confirmed);
+                            torn.AsSpan(from, Math.Max(0, ((sector + 1) * TornWrite.SectorBytes) - from)).Clear();
                         }
                     }
                 }
 
-                FileContent.Replace(TheFile(), torn);
+                FileContent.Replace(SingleSegmentPath(), torn);
                 using (var log = Open())
                 {
                     Assert.InRange(log.LastSequenceNr, 2, 3);
@@ -119,7 +119,7 @@ public sealed class SegmentedLogTests : IDisposable
 
     /// <summary>The last write is protected like any other: a flipped bit in it is corruption, not a torn write.</summary>
     [Fact]
-    public void Every_flipped_bit_is_refused_or_lies_where_nothing_counts()
+    public void Every_flipped_bit_is_detected_unless_it_is_in_unused_space()
     {
         using (var log = Open())
         {
@@ -128,12 +128,12 @@ public sealed class SegmentedLogTests : IDisposable
             Append(log, "three");
         }
 
-        var whole = File.ReadAllBytes(TheFile())[..((int)UsedBytes() + TornWrite.Sector)];
+        var whole = File.ReadAllBytes(SingleSegmentPath())[..((int)UsedBytes() + TornWrite.SectorBytes)];
         for (var bit = 0; bit < 8 * whole.Length; bit++)
         {
             byte[] damaged = [.. whole];
             damaged[bit / 8] ^= (byte)(1 << (bit % 8));
-            FileContent.Replace(TheFile(), damaged);
+            FileContent.Replace(SingleSegmentPath(), damaged);
             try
             {
                 using var log = Open();
@@ -142,7 +142,7 @@ public sealed class SegmentedLogTests : IDisposable
             }
             catch (InvalidDataException)
             {
-                Assert.Equal(damaged, File.ReadAllBytes(TheFile()));
+                Assert.Equal(damaged, File.ReadAllBytes(SingleSegmentPath()));
                 Assert.Throws<InvalidDataException>(() => SegmentedLog.OpenReadOnly(Files, PersistenceId, 0).Dispose());
             }
         }
@@ -153,34 +153,34 @@ public sealed class SegmentedLogTests : IDisposable
     /// events are missing.
     /// </summary>
     [Fact]
-    public void Confirmed_events_are_not_cut_off()
+    public void Log_with_missing_acknowledged_events_is_rejected_and_not_truncated()
     {
         using (var log = Open())
         {
             Array.ForEach(Enumerable.Range(1, 40).ToArray(), number => Append(log, $"event {number}"));
         }
 
-        var whole = File.ReadAllBytes(TheFile());
+        var whole = File.ReadAllBytes(SingleSegmentPath());
         var used = (int)UsedBytes();
         byte[] zeroed = [.. whole];
-        zeroed.AsSpan((used - TornWrite.Sector) / TornWrite.Sector * TornWrite.Sector, 2 * TornWrite.Sector).Clear();
+        zeroed.AsSpan((used - TornWrite.SectorBytes) / TornWrite.SectorBytes * TornWrite.SectorBytes, 2 * TornWrite.SectorBytes).Clear();
         foreach (var damaged in (byte[][])[
             zeroed, whole[..(used - 1)], whole[..SegmentHeader.LengthFor(PersistenceId)], whole[..10], []])
         {
-            FileContent.Replace(TheFile(), damaged);
+            FileContent.Replace(SingleSegmentPath(), damaged);
             var refusal = Assert.Throws<InvalidDataException>(() => Open(confirmed: 40).Dispose());
             Assert.Contains("acknowledged event 40", refusal.Message, StringComparison.Ordinal);
-            Assert.Equal(damaged, File.ReadAllBytes(TheFile()));
+            Assert.Equal(damaged, File.ReadAllBytes(SingleSegmentPath()));
         }
 
         // The mark is only a lower bound, so events above it may be truncated.
-        FileContent.Replace(TheFile(), zeroed);
+        FileContent.Replace(SingleSegmentPath(), zeroed);
         using var shorter = Open(confirmed: 10);
         Assert.InRange(shorter.LastSequenceNr, 10, 39);
     }
 
     [Fact]
-    public void A_log_whose_first_file_is_gone_is_refused()
+    public void Log_with_a_missing_first_segment_is_rejected()
     {
         using (var log = Open(segmentSize: 128))
         {
@@ -196,7 +196,7 @@ public sealed class SegmentedLogTests : IDisposable
 
     /// <summary>The log must neither write to nor delete the target of a symbolic link.</summary>
     [UnixFact(SkipReason.SymbolicLinks)]
-    public void A_link_in_the_place_of_the_next_file_is_not_followed()
+    public void Symbolic_link_at_the_next_segment_path_is_not_followed()
     {
         using var log = Open(segmentSize: 128);
         Append(log, new string('x', 200));
@@ -209,27 +209,27 @@ public sealed class SegmentedLogTests : IDisposable
 
     /// <summary>Even a very small file may hold an acknowledged event, so it must not be discarded.</summary>
     [Fact]
-    public void A_damaged_header_is_refused_and_the_file_stays()
+    public void Segment_with_a_corrupt_header_is_rejected_and_left_unchanged()
     {
         using (var log = Open())
         {
             Append(log, "confirmed");
         }
 
-        var whole = File.ReadAllBytes(TheFile())[..(int)UsedBytes()];
+        var whole = File.ReadAllBytes(SingleSegmentPath())[..(int)UsedBytes()];
         for (var bit = 0; bit < 8 * SegmentHeader.LengthFor(PersistenceId); bit++)
         {
             byte[] damaged = [.. whole];
             damaged[bit / 8] ^= (byte)(1 << (bit % 8));
-            FileContent.Replace(TheFile(), damaged);
+            FileContent.Replace(SingleSegmentPath(), damaged);
             Assert.Throws<InvalidDataException>(() => Open().Dispose());
             Assert.Throws<InvalidDataException>(() => SegmentedLog.OpenReadOnly(Files, PersistenceId, 0).Dispose());
-            Assert.Equal(damaged, File.ReadAllBytes(TheFile()));
+            Assert.Equal(damaged, File.ReadAllBytes(SingleSegmentPath()));
         }
     }
 
     [Fact]
-    public void Reading_changes_no_byte()
+    public void Read_only_open_modifies_no_file()
     {
         using (var log = Open())
         {
@@ -237,7 +237,7 @@ public sealed class SegmentedLogTests : IDisposable
             Append(log, "torn");
         }
 
-        var file = TheFile();
+        var file = SingleSegmentPath();
         var torn = File.ReadAllBytes(file)[..((int)UsedBytes() - 1)];
         FileContent.Replace(file, torn);
         var unfinished = Path.Combine(Files, Segment.NameOf(2));
@@ -258,7 +258,7 @@ public sealed class SegmentedLogTests : IDisposable
 
     [Fact]
     [Trait("Category", TestSeed.Category)]
-    public void Damage_before_a_confirmed_write_is_refused_and_not_cut_off()
+    public void Corruption_before_an_acknowledged_write_is_rejected_and_not_truncated()
     {
         int first, second;
         using (var log = Open())
@@ -270,22 +270,22 @@ public sealed class SegmentedLogTests : IDisposable
             Append(log, "three");
         }
 
-        var whole = File.ReadAllBytes(TheFile());
+        var whole = File.ReadAllBytes(SingleSegmentPath());
         Gen.Select(Gen.Int[first, second - 1], Gen.Byte[1, 255]).TryEach(
             (at, change) =>
             {
                 byte[] damaged = [.. whole];
                 damaged[at] ^= change;
-                FileContent.Replace(TheFile(), damaged);
+                FileContent.Replace(SingleSegmentPath(), damaged);
                 var error = Assert.Throws<InvalidDataException>(() => Open());
                 Assert.Contains("damaged", error.Message, StringComparison.Ordinal);
-                Assert.Equal(damaged, File.ReadAllBytes(TheFile()));
+                Assert.Equal(damaged, File.ReadAllBytes(SingleSegmentPath()));
             },
             inputs: 300);
     }
 
     [Fact]
-    public void A_missing_file_is_refused()
+    public void Log_with_a_missing_middle_segment_is_rejected()
     {
         using (var log = Open(segmentSize: 128))
         {
@@ -297,7 +297,7 @@ public sealed class SegmentedLogTests : IDisposable
     }
 
     [Fact]
-    public void A_file_whose_making_a_crash_interrupted_counts_for_nothing()
+    public void Partially_created_segment_is_ignored()
     {
         using (var log = Open())
         {
@@ -314,7 +314,7 @@ public sealed class SegmentedLogTests : IDisposable
     /// Anything that a failed write left in its segment is ignored once the next write has started a new segment.
     /// </summary>
     [Fact]
-    public void A_later_file_makes_the_end_of_an_earlier_one_void()
+    public void Later_segment_supersedes_the_overlapping_tail_of_an_earlier_one()
     {
         using (var log = Open())
         {
@@ -333,7 +333,7 @@ public sealed class SegmentedLogTests : IDisposable
     }
 
     [Fact]
-    public void A_second_writer_is_found_out()
+    public void Append_with_an_unexpected_sequence_number_throws()
     {
         using var log = Open();
         Append(log, "one");
@@ -342,7 +342,7 @@ public sealed class SegmentedLogTests : IDisposable
     }
 
     [Fact]
-    public void Files_of_another_server_are_refused()
+    public void Segments_of_another_server_are_rejected()
     {
         using (var log = Open())
         {
@@ -369,7 +369,7 @@ public sealed class SegmentedLogTests : IDisposable
     private SegmentedLog Open(long segmentSize = 1024 * 1024, long confirmed = 0) =>
         SegmentedLog.Open(Files, PersistenceId, segmentSize, confirmed);
 
-    private string TheFile() => Assert.Single(Directory.GetFiles(Files));
+    private string SingleSegmentPath() => Assert.Single(Directory.GetFiles(Files));
 
     // The file is preallocated for later writes, so it is longer than its content.
     private long UsedBytes() =>
@@ -378,7 +378,7 @@ public sealed class SegmentedLogTests : IDisposable
 
     private byte[] ReadShared()
     {
-        using var stream = new FileStream(TheFile(), FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
+        using var stream = new FileStream(SingleSegmentPath(), FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
         var bytes = new byte[stream.Length];
         stream.ReadExactly(bytes);
         return bytes;

@@ -12,17 +12,17 @@ namespace Raft.Tests.Storage;
 /// <summary>Contract tests for the snapshot store and for a node that uses it, shared by all storage providers.</summary>
 internal static class SnapshotContract
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
-    public static async Task KeepsChunksByTheirKeys(RaftStorageSettings settings)
+    public static async Task StoresChunksByKey(RaftStorageSettings settings)
     {
         var group = JournalContract.NewGroup();
-        await using var world = StorageWorld.Start(settings, group);
+        await using var world = StorageHarness.Start(settings, group);
         _ = RaftExtension.Get(world.System);
         var (store, keys) = StoreOf(world, group);
         foreach (var chunk in new[] { Chunk(1, 1), Chunk(1, 2), Chunk(3, 1), Chunk(3, 2) })
         {
-            Assert.IsType<SaveSnapshotSuccess>(await store.Ask<object>(keys.Save(chunk), Patience));
+            Assert.IsType<SaveSnapshotSuccess>(await store.Ask<object>(keys.Save(chunk), Timeout));
         }
 
         var snapshot = new StoredSnapshot(new SnapshotDescriptor(9, 1, Configuration.Empty, 0, 8, 0), 3, 2, 4);
@@ -36,19 +36,19 @@ internal static class SnapshotContract
             () => ChunkReader.BytesOf(snapshot with { Number = 2 }, 1, missing));
 
         // Deleting a row leaves the earlier rows in place.
-        Assert.IsType<DeleteSnapshotSuccess>(await store.Ask<object>(keys.Delete(3, 1), Patience));
+        Assert.IsType<DeleteSnapshotSuccess>(await store.Ask<object>(keys.Delete(3, 1), Timeout));
         Assert.Equal(SnapshotKeys.SequenceNr(1, 2), (await Load(store, keys.Load(3, 1))).Snapshot.Metadata.SequenceNr);
         Assert.Equal(SnapshotKeys.SequenceNr(3, 2), (await Load(store, keys.Load(3, 2))).Snapshot.Metadata.SequenceNr);
         Assert.Null((await Load(store, keys.Load(0, 5))).Snapshot);
     }
 
-    public static async Task SaysThatADamagedChunkIsDamaged(RaftStorageSettings settings)
+    public static async Task ReportsCorruptChunk(RaftStorageSettings settings)
     {
         var group = JournalContract.NewGroup();
-        await using var world = StorageWorld.Start(settings, group);
+        await using var world = StorageHarness.Start(settings, group);
         _ = RaftExtension.Get(world.System);
         var (store, keys) = StoreOf(world, group);
-        Assert.IsType<SaveSnapshotSuccess>(await store.Ask<object>(keys.Save(Chunk(1, 1)), Patience));
+        Assert.IsType<SaveSnapshotSuccess>(await store.Ask<object>(keys.Save(Chunk(1, 1)), Timeout));
         using (var connection = new DataConnection(world.Options(RaftStorage.SnapshotPlugin(group))))
         {
             // Flip one bit. The row is still valid SQL data, so only the checksum can detect the change.
@@ -60,7 +60,7 @@ internal static class SnapshotContract
                 new DataParameter("damaged", bytes)));
         }
 
-        var failed = Assert.IsType<LoadSnapshotFailed>(await store.Ask<object>(keys.Load(1, 1), Patience));
+        var failed = Assert.IsType<LoadSnapshotFailed>(await store.Ask<object>(keys.Load(1, 1), Timeout));
 
         Assert.True(ChunkReader.IsDamage(failed.Cause), failed.Cause.ToString());
     }
@@ -68,11 +68,11 @@ internal static class SnapshotContract
     /// <summary>
     /// A single-server group takes a snapshot, compacts its journal, restarts, and recovers its whole state.
     /// </summary>
-    public static async Task ANodeStartsFromItsSnapshot(RaftStorageSettings settings)
+    public static async Task NodeRestartsFromSnapshot(RaftStorageSettings settings)
     {
         var group = JournalContract.NewGroup();
         var rows = $"SELECT COUNT(*) FROM raft_journal WHERE persistence_id = 'raft/{group}/n1' AND sequence_number <= 40";
-        await using (var first = StorageWorld.Start(settings, group))
+        await using (var first = StorageHarness.Start(settings, group))
         {
             var raft = StartNode(first, group, []);
             for (var i = 0; i < 50; i++)
@@ -80,7 +80,7 @@ internal static class SnapshotContract
                 await Apply(raft, $"command {i}");
             }
 
-            var taken = Assert.IsType<SnapshotTaken>(await raft.Ask<object>(new TakeSnapshot(), Patience));
+            var taken = Assert.IsType<SnapshotTaken>(await raft.Ask<object>(new TakeSnapshot(), Timeout));
             Assert.InRange(taken.Index, 50, 60);
             if (settings.Journal == JournalKind.Sql || settings.Provider == StorageProvider.Postgres)
             {
@@ -88,14 +88,14 @@ internal static class SnapshotContract
             }
 
             await Apply(raft, "after");
-            await raft.Ask<object>(new Shutdown(), Patience);
+            await raft.Ask<object>(new Shutdown(), Timeout);
         }
 
         var applied = new ConcurrentQueue<string>();
-        await using var second = StorageWorld.Start(settings, group);
+        await using var second = StorageHarness.Start(settings, group);
         var again = StartNode(second, group, applied);
         await Apply(again, "later");
-        var state = (ReadResult)await again.Ask<object>(new Read(ReadOnlyMemory<byte>.Empty, ReadConsistency.Stale), Patience);
+        var state = (ReadResult)await again.Ask<object>(new Read(ReadOnlyMemory<byte>.Empty, ReadConsistency.Stale), Timeout);
         Assert.Equal(
             string.Join(
                 ',', Enumerable.Range(0, 50).Select(static number => $"command {number}").Append("after").Append("later")),
@@ -104,46 +104,46 @@ internal static class SnapshotContract
     }
 
     private static IActorRef StartNode(
-        StorageWorld world, string group, ConcurrentQueue<string> applied) => RaftExtension.Get(world.System).Start(
+        StorageHarness world, string group, ConcurrentQueue<string> applied) => RaftExtension.Get(world.System).Start(
         new RaftSettings
         {
             Group = group,
             ServerId = new ServerId("n1"),
             InitialConfiguration = new Configuration([new Server(new ServerId("n1"), "akka.tcp://raft@n1:1")]),
             Snapshots = new SnapshotSettings { TrailingEntries = 5, ChunkBytes = 100, MaxEventsPerDelete = 7 },
-            Intake = new IntakeSettings { EnqueueTimeout = TimeSpan.FromSeconds(10) },
+            Admission = new AdmissionSettings { EnqueueTimeout = TimeSpan.FromSeconds(10) },
         },
         () => new RecordingStateMachine(applied));
 
     private static async Task Apply(IActorRef raft, string command)
     {
-        object? answer = null;
+        object? response = null;
         await WaitUntil(async () =>
         {
-            answer = await raft.Ask<object>(new Apply(GroupTest.Bytes(command)), Patience);
-            return answer is not RaftFailure { Outcome: Outcome.NotDone };
+            response = await raft.Ask<object>(new Apply(GroupTest.Bytes(command)), Timeout);
+            return response is not RaftFailure { Outcome: Outcome.NotDone };
         });
-        Assert.IsType<Applied>(answer);
+        Assert.IsType<Applied>(response);
     }
 
     private static Task WaitUntil(Func<bool> condition) => WaitUntil(() => Task.FromResult(condition()));
 
     private static async Task WaitUntil(Func<Task<bool>> condition)
     {
-        using var patience = new CancellationTokenSource(Patience);
+        using var deadline = new CancellationTokenSource(Timeout);
         while (!await condition())
         {
-            await Task.Delay(20, patience.Token);
+            await Task.Delay(20, deadline.Token);
         }
     }
 
     private static SnapshotChunk Chunk(long number, int chunk) =>
         new(number, chunk, new byte[] { (byte)number, (byte)chunk, 3, 4 });
 
-    private static (IActorRef Store, SnapshotKeys Keys) StoreOf(StorageWorld world, string group) => (
+    private static (IActorRef Store, SnapshotKeys Keys) StoreOf(StorageHarness world, string group) => (
         Akka.Persistence.Persistence.Instance.Apply(world.System).SnapshotStoreFor(RaftStorage.SnapshotPlugin(group)),
         new SnapshotKeys(SnapshotKeys.PersistenceIdOf($"raft/{group}/n1")));
 
     private static async Task<LoadSnapshotResult> Load(IActorRef store, LoadSnapshot load) =>
-        Assert.IsType<LoadSnapshotResult>(await store.Ask<object>(load, Patience));
+        Assert.IsType<LoadSnapshotResult>(await store.Ask<object>(load, Timeout));
 }

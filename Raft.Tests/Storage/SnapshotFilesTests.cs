@@ -11,7 +11,7 @@ namespace Raft.Tests.Storage;
 /// <summary>Tests the file-based snapshot store, which needs only the core package.</summary>
 public sealed class SnapshotFilesTests : IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
 
     private readonly TemporaryDirectory _directory = new();
 
@@ -22,38 +22,38 @@ public sealed class SnapshotFilesTests : IDisposable
     public void Dispose() => _directory.Dispose();
 
     [Fact]
-    public Task Keeps_chunks_of_snapshots_by_their_keys() => SnapshotContract.KeepsChunksByTheirKeys(Settings);
+    public Task Snapshot_store_saves_loads_and_deletes_chunks_by_key() => SnapshotContract.StoresChunksByKey(Settings);
 
     [Fact]
-    public Task A_node_starts_from_its_snapshot() => SnapshotContract.ANodeStartsFromItsSnapshot(Settings);
+    public Task Node_restarts_from_its_snapshot() => SnapshotContract.NodeRestartsFromSnapshot(Settings);
 
     [Fact]
-    public async Task Says_that_a_damaged_chunk_is_damaged_and_stores_on_in_a_folder_that_was_removed()
+    public async Task Store_reports_a_corrupt_chunk_and_recreates_a_deleted_directory()
     {
-        await using var world = StorageWorld.Start(Settings, "kv");
+        await using var world = StorageHarness.Start(Settings, "kv");
         _ = RaftExtension.Get(world.System);
         var store = Akka.Persistence.Persistence.Instance.Apply(world.System).SnapshotStoreFor(RaftStorage.SnapshotPlugin("kv"));
         var keys = new SnapshotKeys(SnapshotKeys.PersistenceIdOf("raft/kv/n1"));
         var save = keys.Save(new SnapshotChunk(1, 1, new byte[] { 1, 2, 3 }));
-        Assert.IsType<SaveSnapshotSuccess>(await store.Ask<object>(save, Patience));
+        Assert.IsType<SaveSnapshotSuccess>(await store.Ask<object>(save, Timeout));
         var file = Assert.Single(Directory.GetFiles(Folder));
         var bytes = await File.ReadAllBytesAsync(file);
         bytes[^2] ^= 1;
         await File.WriteAllBytesAsync(file, bytes);
 
-        var failed = Assert.IsType<LoadSnapshotFailed>(await store.Ask<object>(keys.Load(1, 1), Patience));
+        var failed = Assert.IsType<LoadSnapshotFailed>(await store.Ask<object>(keys.Load(1, 1), Timeout));
         Directory.Delete(Folder, recursive: true);
 
         Assert.True(ChunkReader.IsDamage(failed.Cause), failed.Cause.ToString());
-        Assert.Null(Assert.IsType<LoadSnapshotResult>(await store.Ask<object>(keys.Load(1, 1), Patience)).Snapshot);
-        Assert.IsType<SaveSnapshotSuccess>(await store.Ask<object>(save, Patience));
-        Assert.NotNull(Assert.IsType<LoadSnapshotResult>(await store.Ask<object>(keys.Load(1, 1), Patience)).Snapshot);
+        Assert.Null(Assert.IsType<LoadSnapshotResult>(await store.Ask<object>(keys.Load(1, 1), Timeout)).Snapshot);
+        Assert.IsType<SaveSnapshotSuccess>(await store.Ask<object>(save, Timeout));
+        Assert.NotNull(Assert.IsType<LoadSnapshotResult>(await store.Ask<object>(keys.Load(1, 1), Timeout)).Snapshot);
     }
 
     [Theory]
     [InlineData(StorageProvider.Sqlite, JournalKind.Auto)]
     [InlineData(StorageProvider.Files, JournalKind.Sql)]
-    public void A_server_that_has_snapshots_in_SQLite_goes_on_with_them(StorageProvider provider, JournalKind journal)
+    public void Existing_SQLite_snapshot_store_stays_in_use(StorageProvider provider, JournalKind journal)
     {
         var n1 = new ServerId("n1");
         RaftStorage.Open(Settings with { Provider = provider, Journal = journal }, n1, "kv").Dispose();
@@ -65,12 +65,12 @@ public sealed class SnapshotFilesTests : IDisposable
     }
 
     [Fact]
-    public async Task Snapshots_stay_in_their_files_when_the_settings_or_the_journal_change_to_SQLite()
+    public async Task File_snapshot_store_stays_in_use_after_switching_to_SQLite()
     {
         var n1 = new ServerId("n1");
-        await using (var world = StorageWorld.Start(Settings, "kv"))
+        await using (var world = StorageHarness.Start(Settings, "kv"))
         {
-            await StorageWorld.Write(world.Probe("kv"), "an event");
+            await StorageHarness.Write(world.Probe("kv"), "an event");
         }
 
         AssertInFiles(Settings with { Provider = StorageProvider.Sqlite });
@@ -90,7 +90,7 @@ public sealed class SnapshotFilesTests : IDisposable
     }
 
     [UnixFact(SkipReason.SymbolicLinks)]
-    public void A_link_in_the_folders_place_is_refused()
+    public void Symbolic_link_at_the_snapshot_directory_is_rejected()
     {
         Directory.CreateDirectory(_directory["elsewhere"]);
         Directory.CreateDirectory(_directory["data", "kv", "n1"]);

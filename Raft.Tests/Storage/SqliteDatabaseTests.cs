@@ -10,14 +10,14 @@ public sealed class SqliteDatabaseTests : IDisposable
     private readonly TemporaryDirectory _directory = new();
 
     [Fact]
-    public void What_was_prepared_can_be_read_and_is_let_go()
+    public void Prepared_database_is_readable_and_leaves_no_WAL_files_after_release()
     {
         var database = new SqliteDatabase(_directory["journal.db"]);
 
         database.Prepare(Schema.SqliteJournal);
-        database.CheckReadable(leavesNoTrace: false);
+        database.CheckReadable(isStrictlyReadOnly: false);
         database.Release();
-        database.CheckReadable(leavesNoTrace: true);
+        database.CheckReadable(isStrictlyReadOnly: true);
 
         Assert.True(File.Exists(database.File));
 
@@ -26,9 +26,9 @@ public sealed class SqliteDatabaseTests : IDisposable
     }
 
     [Fact]
-    public void A_file_that_is_not_there_is_not_made_by_a_look()
+    public void CheckReadable_does_not_create_a_missing_database()
     {
-        new SqliteDatabase(_directory["journal.db"]).CheckReadable(leavesNoTrace: false);
+        new SqliteDatabase(_directory["journal.db"]).CheckReadable(isStrictlyReadOnly: false);
 
         Assert.Empty(Directory.GetFiles(_directory.Path));
     }
@@ -36,7 +36,7 @@ public sealed class SqliteDatabaseTests : IDisposable
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void A_file_that_is_none_of_ours_is_named(bool leavesNoTrace)
+    public void File_that_is_not_a_database_is_named_in_the_error(bool leavesNoTrace)
     {
         var database = new SqliteDatabase(_directory["journal.db"]);
         File.WriteAllText(database.File, string.Join('\n', Enumerable.Repeat("somebody's notes", 100)));

@@ -15,7 +15,7 @@ public sealed class SqliteStorageTests : IDisposable
 {
     private static readonly ServerId N1 = new("n1");
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
 
     private readonly TemporaryDirectory _directory = new();
 
@@ -24,48 +24,48 @@ public sealed class SqliteStorageTests : IDisposable
     public void Dispose() => _directory.Dispose();
 
     [Fact]
-    public Task Writes_recovers_and_deletes() => JournalContract.WritesRecoversAndDeletes(Settings);
+    public Task Journal_writes_recovers_and_deletes_events() => JournalContract.WritesRecoversAndDeletes(Settings);
 
     [Fact]
-    public Task Recovers_events_in_order() => JournalContract.RecoversEventsInOrder(Settings);
+    public Task Journal_recovers_events_in_order() => JournalContract.RecoversEventsInOrder(Settings);
 
     [Fact]
-    public Task Keeps_serializer_and_manifest() => JournalContract.KeepsSerializerAndManifest(Settings);
+    public Task Journal_stores_the_serializer_id_and_manifest() => JournalContract.KeepsSerializerAndManifest(Settings);
 
     [Fact]
-    public Task Refuses_to_recover_a_corrupt_row() => JournalContract.RefusesToRecoverACorruptRow(Settings);
+    public Task Recovery_fails_on_a_corrupt_row() => JournalContract.RefusesToRecoverACorruptRow(Settings);
 
     [Fact]
-    public Task Replays_over_a_missing_row() => JournalContract.ReplaysOverAMissingRow(Settings);
+    public Task Recovery_skips_a_missing_row_without_an_error() => JournalContract.ReplaysOverAMissingRow(Settings);
 
     [Fact]
-    public Task Refuses_to_recover_two_writers_mixed() => JournalContract.RefusesToRecoverTwoWritersMixed(Settings);
+    public Task Recovery_fails_on_events_of_interleaved_writers() => JournalContract.RefusesToRecoverInterleavedWriters(Settings);
 
     [Fact]
-    public Task Fences_a_second_writer() => JournalContract.FencesASecondWriter(Settings);
+    public Task Second_writer_is_fenced() => JournalContract.FencesASecondWriter(Settings);
 
     [Fact]
-    public Task Runs_several_groups_in_one_system() => JournalContract.RunsSeveralGroupsInOneSystem(Settings);
+    public Task Groups_in_one_actor_system_have_separate_journals() => JournalContract.RunsSeveralGroupsInOneSystem(Settings);
 
     [Fact]
-    public Task Keeps_chunks_of_snapshots_by_their_keys() => SnapshotContract.KeepsChunksByTheirKeys(Settings);
+    public Task Snapshot_store_saves_loads_and_deletes_chunks_by_key() => SnapshotContract.StoresChunksByKey(Settings);
 
     [Fact]
-    public Task Says_that_a_damaged_chunk_is_damaged() => SnapshotContract.SaysThatADamagedChunkIsDamaged(Settings);
+    public Task Corrupt_snapshot_chunk_is_reported_as_corruption() => SnapshotContract.ReportsCorruptChunk(Settings);
 
     [Fact]
-    public Task A_node_starts_from_its_snapshot() => SnapshotContract.ANodeStartsFromItsSnapshot(Settings);
+    public Task Node_restarts_from_its_snapshot() => SnapshotContract.NodeRestartsFromSnapshot(Settings);
 
     [Fact]
-    public void Joins_the_applications_own_plugins() => JournalContract.JoinsTheApplicationsOwnPlugins(Settings);
+    public void Storage_setup_preserves_the_applications_data_options() => JournalContract.MergesWithApplicationDataOptions(Settings);
 
     [Fact]
-    public async Task Every_connection_has_the_write_ahead_log_and_full_synchronous_also_under_load()
+    public async Task Every_connection_uses_WAL_and_synchronous_FULL_under_load()
     {
-        await using var world = StorageWorld.Start(Settings, "kv");
+        await using var world = StorageHarness.Start(Settings, "kv");
         var probe = world.Probe("kv");
-        var load = Enumerable.Range(0, 400).Select(number => StorageWorld.Write(probe, new byte[number])).ToList();
-        await StorageWorld.Snapshot(probe, new byte[100_000]);
+        var load = Enumerable.Range(0, 400).Select(number => StorageHarness.Write(probe, new byte[number])).ToList();
+        await StorageHarness.Snapshot(probe, new byte[100_000]);
         foreach (var plugin in new[] { RaftStorage.JournalPlugin("kv"), RaftStorage.SnapshotPlugin("kv") })
         {
             // Open ten connections at once, so that some are pooled and some are new. Repeat, so that all of them have been
@@ -92,20 +92,20 @@ public sealed class SqliteStorageTests : IDisposable
     }
 
     [UnixFact(SkipReason.DeletesOpenDatabase)]
-    public async Task A_snapshot_file_that_is_deleted_under_the_server_is_noticed_and_made_anew()
+    public async Task Snapshot_database_deleted_while_open_is_detected_and_recreated()
     {
-        await using var world = StorageWorld.Start(Settings, "kv");
+        await using var world = StorageHarness.Start(Settings, "kv");
         _ = RaftExtension.Get(world.System);
         var store = Akka.Persistence.Persistence.Instance.Apply(world.System).SnapshotStoreFor(RaftStorage.SnapshotPlugin("kv"));
         var keys = new SnapshotKeys("raft/kv/n1/snapshot");
-        Assert.IsType<SaveSnapshotSuccess>(await store.Ask<object>(keys.Save(new SnapshotChunk(1, 1, new byte[9])), Patience));
+        Assert.IsType<SaveSnapshotSuccess>(await store.Ask<object>(keys.Save(new SnapshotChunk(1, 1, new byte[9])), Timeout));
 
         DeleteDatabase("snapshots.db");
         var failed = Assert.IsType<SaveSnapshotFailure>(
-            await store.Ask<object>(keys.Save(new SnapshotChunk(2, 1, new byte[9])), Patience));
+            await store.Ask<object>(keys.Save(new SnapshotChunk(2, 1, new byte[9])), Timeout));
         Assert.Contains("was deleted, moved or replaced", failed.Cause.GetBaseException().Message, StringComparison.Ordinal);
 
-        Assert.IsType<SaveSnapshotSuccess>(await store.Ask<object>(keys.Save(new SnapshotChunk(3, 1, new byte[9])), Patience));
+        Assert.IsType<SaveSnapshotSuccess>(await store.Ask<object>(keys.Save(new SnapshotChunk(3, 1, new byte[9])), Timeout));
         var file = _directory["data", "kv", "n1", "snapshots.db"];
         using var elsewhere = new SqliteConnection($"Data Source={file};Mode=ReadOnly;Pooling=False");
         elsewhere.Open();
@@ -115,16 +115,16 @@ public sealed class SqliteStorageTests : IDisposable
     }
 
     [UnixFact(SkipReason.DeletesOpenDatabase)]
-    public async Task A_journal_that_is_deleted_under_the_server_is_written_no_more()
+    public async Task Journal_database_deleted_while_open_fails_all_later_writes()
     {
-        await using var world = StorageWorld.Start(Settings, "kv");
-        await StorageWorld.Write(world.Probe("kv"), new byte[1]);
+        await using var world = StorageHarness.Start(Settings, "kv");
+        await StorageHarness.Write(world.Probe("kv"), new byte[1]);
 
         DeleteDatabase("journal.db");
-        for (var life = 1; life <= 2; life++)
+        for (var incarnation = 1; incarnation <= 2; incarnation++)
         {
             // Each iteration is a new incarnation of the server.
-            _ = StorageWorld.Write(world.Probe("kv"), new byte[1]);
+            _ = StorageHarness.Write(world.Probe("kv"), new byte[1]);
             var failure = await world.Failure();
             Assert.Contains("was deleted, moved or replaced", failure.GetBaseException().Message, StringComparison.Ordinal);
         }
@@ -141,7 +141,7 @@ public sealed class SqliteStorageTests : IDisposable
     }
 
     [Fact]
-    public void A_database_without_a_write_ahead_log_is_refused()
+    public void Database_without_a_write_ahead_log_is_rejected()
     {
         using var connection = new SqliteConnection("Data Source=:memory:");
         connection.Open();
@@ -150,19 +150,19 @@ public sealed class SqliteStorageTests : IDisposable
     }
 
     [Fact]
-    public void The_tables_have_the_columns_that_the_plugin_would_make()
+    public void Table_columns_match_the_Akka_Persistence_Sql_schema()
     {
         using var storage = RaftStorage.Open(Settings, N1, "kv");
-        var theirs = StorageSchema.AutoInitialized(
+        var pluginOptions = StorageSchema.AutoInitialized(
             LinqToDB.ProviderName.SQLiteMS, $"Data Source={_directory["theirs.db"]};Pooling=false");
         var journal = StorageSchema.Options(storage, RaftStorage.JournalPlugin("kv"));
         var snapshots = StorageSchema.Options(storage, RaftStorage.SnapshotPlugin("kv"));
-        Assert.Equal(StorageSchema.SqliteColumns(theirs, "journal"), StorageSchema.SqliteColumns(journal, "raft_journal"));
-        Assert.Equal(StorageSchema.SqliteColumns(theirs, "snapshot"), StorageSchema.SqliteColumns(snapshots, "raft_snapshots"));
+        Assert.Equal(StorageSchema.SqliteColumns(pluginOptions, "journal"), StorageSchema.SqliteColumns(journal, "raft_journal"));
+        Assert.Equal(StorageSchema.SqliteColumns(pluginOptions, "snapshot"), StorageSchema.SqliteColumns(snapshots, "raft_snapshots"));
     }
 
     [Fact]
-    public void A_second_actor_system_of_the_process_is_refused_until_the_first_has_terminated()
+    public void Second_actor_system_is_rejected_until_the_first_releases_the_storage()
     {
         using (RaftStorage.Open(Settings, N1, "kv"))
         {
@@ -212,7 +212,7 @@ public sealed class SqliteStorageTests : IDisposable
     }
 
     [Fact]
-    public void A_second_process_is_refused_until_the_first_was_killed()
+    public void Second_process_is_rejected_until_the_first_is_killed()
     {
         using var child = ChildProcess.HoldStorage(StorageProvider.Sqlite, Settings.Directory, "kv", "n1");
         var refusal = Assert.Throws<JournalInUseException>(() => RaftStorage.Open(Settings, N1, "kv"));
@@ -222,7 +222,7 @@ public sealed class SqliteStorageTests : IDisposable
     }
 
     [Fact]
-    public void A_directory_that_cannot_be_made_is_refused()
+    public void Directory_that_cannot_be_created_is_a_configuration_error()
     {
         File.WriteAllText(_directory["data"], "a file");
         var refusal = Assert.Throws<RaftConfigurationException>(() => RaftStorage.Open(Settings, N1, "kv"));
@@ -233,7 +233,7 @@ public sealed class SqliteStorageTests : IDisposable
     [Theory]
     [InlineData("journal.db")]
     [InlineData("snapshots.db")]
-    public void A_file_that_is_no_database_is_refused_and_leaves_no_lock(string name)
+    public void File_that_is_not_a_database_is_rejected_and_the_lock_is_released(string name)
     {
         Directory.CreateDirectory(_directory["data", "kv", "n1"]);
         var file = _directory["data", "kv", "n1", name];
@@ -248,7 +248,7 @@ public sealed class SqliteStorageTests : IDisposable
     [InlineData("provider = mysql", "raft.storage.provider = 'mysql': use files, sqlite or postgres")]
     [InlineData("directory = \"\"", "raft.storage.directory = '': specify a directory")]
     [InlineData("provider = postgres", "raft.storage.connection-string = '': the postgres provider requires a connection string")]
-    public void A_wrong_setting_is_named(string setting, string message)
+    public void Invalid_setting_is_named_in_the_error(string setting, string message)
     {
         var config = ConfigurationFactory.ParseString($"raft {{ server-id = n1, storage {{ {setting} }} }}");
         Assert.StartsWith(
@@ -259,14 +259,14 @@ public sealed class SqliteStorageTests : IDisposable
     [InlineData("..", "n1", "raft.group = '..'")]
     [InlineData("kv", "..", "raft.server-id = '..'")]
     [InlineData("a/b", "n1", "raft.group = 'a/b'")]
-    public void A_name_that_leads_out_of_the_directory_is_refused(string group, string server, string message) =>
+    public void Group_or_server_name_with_path_traversal_is_rejected(string group, string server, string message) =>
         Assert.StartsWith(
             message,
             Assert.Throws<RaftConfigurationException>(() => RaftStorage.Open(Settings, new ServerId(server), group)).Message,
             StringComparison.Ordinal);
 
     [Fact]
-    public void A_configuration_opens_its_own_server()
+    public void Open_with_a_Config_uses_the_configured_group_and_server()
     {
         var directory = HoconText.Quote(_directory["data"]);
         var config = ConfigurationFactory.ParseString(

@@ -59,7 +59,7 @@ internal static class StorageSchema
 
     private sealed class Saver : UntypedPersistentActor
     {
-        private IActorRef _asker = ActorRefs.Nobody;
+        private IActorRef _requester = ActorRefs.Nobody;
 
         public override string PersistenceId => "schema";
 
@@ -68,11 +68,11 @@ internal static class StorageSchema
             switch (message)
             {
                 case "save":
-                    _asker = Sender;
+                    _requester = Sender;
                     Persist("event", SaveSnapshot);
                     break;
                 case SaveSnapshotSuccess:
-                    _asker.Tell("saved");
+                    _requester.Tell("saved");
                     break;
             }
         }

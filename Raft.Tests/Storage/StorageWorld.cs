@@ -7,13 +7,13 @@ using Raft.Actors.Storage;
 namespace Raft.Tests.Storage;
 
 /// <summary>An actor system with its storage, as in one server process.</summary>
-internal sealed class StorageWorld : IAsyncDisposable
+internal sealed class StorageHarness : IAsyncDisposable
 {
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(30);
 
     private readonly Channel<Exception> _failures = Channel.CreateUnbounded<Exception>();
 
-    private StorageWorld(RaftStorage storage, ActorSystem system)
+    private StorageHarness(RaftStorage storage, ActorSystem system)
     {
         Storage = storage;
         System = system;
@@ -23,7 +23,7 @@ internal sealed class StorageWorld : IAsyncDisposable
 
     public ActorSystem System { get; }
 
-    public static StorageWorld Start(RaftStorageSettings settings, params string[] groups)
+    public static StorageHarness Start(RaftStorageSettings settings, params string[] groups)
     {
         var storage = RaftStorage.Open(settings, new ServerId("n1"), groups);
         var config = ConfigurationFactory.ParseString("""
@@ -31,7 +31,7 @@ internal sealed class StorageWorld : IAsyncDisposable
             akka.actor.serializers.note = "Raft.Tests.Storage.NoteSerializer, Raft.Tests"
             akka.actor.serialization-bindings { "Raft.Tests.Storage.Note, Raft.Tests" = note }
             """);
-        return new StorageWorld(
+        return new StorageHarness(
             storage, ActorSystem.Create("storage", storage.Apply(BootstrapSetup.Create().WithConfig(config))));
     }
 

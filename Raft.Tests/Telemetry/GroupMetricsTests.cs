@@ -12,7 +12,7 @@ public sealed class GroupMetricsTests
     private readonly int _thread = Environment.CurrentManagedThreadId;
 
     [Fact]
-    public void A_new_leader_is_a_change_at_every_server_and_an_election_that_one_has_won()
+    public void Failover_records_a_leader_change_on_each_survivor_and_one_won_election()
     {
         using var recorder = Listen();
         var group = NewGroup();
@@ -35,7 +35,7 @@ public sealed class GroupMetricsTests
     }
 
     [Fact]
-    public void A_command_is_measured_on_its_way_by_the_groups_own_clock()
+    public void Command_metrics_use_the_groups_virtual_clock_and_are_reproducible()
     {
         var first = Run();
         var second = Run();

@@ -17,7 +17,7 @@ public sealed class MetricNamesTests
     private static readonly ServerId N2 = new("n2");
 
     [Fact]
-    public void Names_units_and_tags_are_those_that_are_promised()
+    public void Metric_names_units_and_tags_match_the_golden_file()
     {
         using var recorder = new MetricsRecorder(static measured => measured.Tags["group"] == Group);
         var server = MeasureEverything(Group);
@@ -44,7 +44,7 @@ public sealed class MetricNamesTests
     }
 
     [Fact]
-    public void The_docs_list_each_metric() => Assert.Equal(
+    public void Documentation_lists_every_metric() => Assert.Equal(
         RepositoryFiles.Lines("Raft.Tests/Telemetry/Golden/metrics.txt").Select(static line => line.Split(' ')[0]),
         RepositoryFiles.Lines("docs/metrics.md")
             .TakeWhile(static line => line != "## Traces")
@@ -60,21 +60,21 @@ public sealed class MetricNamesTests
 
     private static string BucketsOf(Instrument instrument) => instrument switch
     {
-        Histogram<double> { Advice.HistogramBucketBoundaries: { } buckets } => InText(buckets),
-        Histogram<int> { Advice.HistogramBucketBoundaries: { } buckets } => InText(buckets),
+        Histogram<double> { Advice.HistogramBucketBoundaries: { } buckets } => FormatBuckets(buckets),
+        Histogram<int> { Advice.HistogramBucketBoundaries: { } buckets } => FormatBuckets(buckets),
         _ => string.Empty,
     };
 
-    private static string InText<T>(IEnumerable<T> buckets) =>
+    private static string FormatBuckets<T>(IEnumerable<T> buckets) =>
         string.Create(CultureInfo.InvariantCulture, $" | {string.Join(' ', buckets)}");
 
     /// <summary>Creates server metrics and records a value for every instrument. The caller must end them.</summary>
     internal static ServerMetrics MeasureEverything(string group)
     {
         var server = new ServerMetrics(group, N1);
-        server.Begin(new Clock(), hasGauges: true);
+        server.Begin(new FrozenClock(), hasGauges: true);
         var state = ObservedState.Unknown(group, N1);
-        foreach (var what in new RaftObservation[]
+        foreach (var observation in new RaftObservation[]
         {
             new MembershipChanged(group, N1, 1, new Configuration([new Server(N1, "a"), new Server(N2, "b")]), true),
             new RoleChanged(group, N1, RaftRole.Candidate, 1),
@@ -85,25 +85,25 @@ public sealed class MetricNamesTests
             new SnapshotProgress(group, N1, SnapshotActivity.Failed, N2, 5, 0, 9),
         })
         {
-            state = state.After(what);
-            server.Note(what, state);
+            state = state.After(observation);
+            server.RecordObservation(observation, state);
         }
 
-        server.HasSnapshot(9);
-        server.Show(term: 1, [new FollowerSeen(N2, 3, TimeSpan.Zero)]);
-        server.Answered(N2, TimeSpan.Zero);
-        server.Committed(1, TimeSpan.Zero);
-        server.Wrote(TimeSpan.Zero, 1);
-        server.Handled(commitIndex: 1);
-        server.Applied(server.EndApply(server.BeginApply()), 1);
-        server.Refused(new Overloaded(1, TimeSpan.Zero));
-        server.Lost(1);
-        server.NodeRestarts();
+        server.RecordSnapshot(9);
+        server.SetStatus(term: 1, [new FollowerSample(N2, 3, TimeSpan.Zero)]);
+        server.RecordRoundTrip(N2, TimeSpan.Zero);
+        server.RecordCommitted(1, TimeSpan.Zero);
+        server.RecordJournalWrite(TimeSpan.Zero, 1);
+        server.OnMessageHandled(commitIndex: 1);
+        server.RecordApplied(server.EndApply(server.BeginApply()), 1);
+        server.RecordRefused(new Overloaded(1, TimeSpan.Zero));
+        server.RecordLost(1);
+        server.RecordRestart();
         return server;
     }
 
     /// <summary>A clock that never advances.</summary>
-    private sealed class Clock : ITimeProvider
+    private sealed class FrozenClock : ITimeProvider
     {
         public DateTimeOffset Now => DateTimeOffset.UnixEpoch;
 

@@ -19,11 +19,11 @@ internal sealed class MetricsRecorder : IDisposable
     private readonly MeterListener _listener = new();
     private readonly List<Measured> _measured = [];
     private readonly List<Instrument> _instruments = [];
-    private readonly Predicate<Measured> _isWanted;
+    private readonly Predicate<Measured> _filter;
 
-    public MetricsRecorder(Predicate<Measured> isWanted)
+    public MetricsRecorder(Predicate<Measured> filter)
     {
-        _isWanted = isWanted;
+        _filter = filter;
         _listener.InstrumentPublished = (instrument, listener) =>
         {
             if (instrument.Meter.Name == RaftTelemetry.MeterName)
@@ -77,7 +77,7 @@ internal sealed class MetricsRecorder : IDisposable
         }
 
         var measured = new Measured(instrument.Name, value, names);
-        if (_isWanted(measured))
+        if (_filter(measured))
         {
             lock (_measured)
             {

@@ -6,7 +6,7 @@ namespace Raft.Tests.Telemetry;
 public sealed class TracesTests
 {
     [Fact]
-    public void Whatever_is_no_traceparent_is_not_passed_on()
+    public void Invalid_traceparent_is_not_propagated()
     {
         using var listener = new ActivityListener
         {
@@ -15,8 +15,8 @@ public sealed class TracesTests
         ActivitySource.AddActivityListener(listener);
 
         const string Cause = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01";
-        Assert.Equal(Cause, Traces.Kept(Cause));
-        Assert.Null(Traces.Kept(new string('0', 1_000_000)));
-        Assert.Null(Traces.Kept(null));
+        Assert.Equal(Cause, Traces.FilterTraceParent(Cause));
+        Assert.Null(Traces.FilterTraceParent(new string('0', 1_000_000)));
+        Assert.Null(Traces.FilterTraceParent(null));
     }
 }

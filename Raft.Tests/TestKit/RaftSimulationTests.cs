@@ -9,7 +9,7 @@ namespace Raft.Tests.TestKit;
 public sealed class RaftSimulationTests(ITestOutputHelper output)
 {
     [Fact]
-    public void A_right_state_machine_passes_while_much_befalls_its_group()
+    public void Correct_state_machine_passes_under_many_faults()
     {
         var results = Enumerable.Range(1, 2).Select(seed => Run(() => new Ledger(), seed)).ToArray();
 
@@ -21,7 +21,7 @@ public sealed class RaftSimulationTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void One_that_reads_the_clock_makes_replicas_differ()
+    public void State_machine_that_reads_the_clock_is_reported_as_diverging()
     {
         var message = MessageOf(() => new ClockLedger());
 
@@ -31,11 +31,11 @@ public sealed class RaftSimulationTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void One_whose_snapshot_forgets_a_field_differs_after_a_restore() =>
+    public void Field_omitted_from_the_snapshot_is_reported_after_a_restore() =>
         Assert.Contains("Transfers", MessageOf(() => new ForgetfulLedger()), StringComparison.Ordinal);
 
     [Fact]
-    public void One_that_answers_otherwise_in_batches_makes_replicas_differ() =>
+    public void State_machine_whose_results_depend_on_batching_is_reported_as_diverging() =>
         Assert.Contains("its replicas differ", MessageOf(() => new HastyLedger()), StringComparison.Ordinal);
 
     private string MessageOf(Func<IStateMachine> factory)

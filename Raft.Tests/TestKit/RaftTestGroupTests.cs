@@ -26,16 +26,16 @@ public sealed class RaftTestGroupTests
     }
 
     [Fact]
-    public void A_server_that_was_away_gets_a_snapshot_and_one_that_restarts_has_its_own()
+    public void Lagging_server_installs_a_snapshot_and_a_restarted_server_loads_its_own()
     {
         var restores = 0;
         var group = new RaftTestGroup(3, () => new RestoredLedger(() => restores++), typeof(Deposit));
         group.Apply(new Deposit("bob", 5));
-        var away = group.Servers.First(server => server != group.Leader);
-        group.Kill(away);
+        var offline = group.Servers.First(server => server != group.Leader);
+        group.Kill(offline);
         group.Apply(new Deposit("bob", 1));
         group.TakeSnapshot(group.Leader);
-        group.Start(away);
+        group.Start(offline);
         group.WaitForAgreement();
         Assert.Equal(1, restores);
 
@@ -48,9 +48,9 @@ public sealed class RaftTestGroupTests
 
     /// <summary>A time to live based on log time may therefore expire late, but never early.</summary>
     [Fact]
-    public void The_time_that_a_state_machine_sees_goes_on_with_a_leader_and_stands_still_without()
+    public void Log_time_advances_only_while_the_group_has_a_leader()
     {
-        var group = new RaftTestGroup(3, () => new TimeTeller());
+        var group = new RaftTestGroup(3, () => new LogTimeMachine());
         var first = (long)group.Apply("tell")!;
         group.Advance(TimeSpan.FromSeconds(10));
         var second = (long)group.Apply("tell")!;
@@ -63,7 +63,7 @@ public sealed class RaftTestGroupTests
     }
 
     [Fact]
-    public void Without_a_majority_the_test_is_told_what_the_servers_do()
+    public void Timeout_without_a_majority_reports_the_state_of_each_server()
     {
         var group = NewGroup();
         group.Kill("n1");
@@ -75,7 +75,7 @@ public sealed class RaftTestGroupTests
     }
 
     [Fact]
-    public async Task One_server_is_enough_and_an_async_test_may_use_it()
+    public async Task Single_server_group_works_in_an_async_test()
     {
         var group = new RaftTestGroup(1, () => new Ledger(), typeof(Deposit));
         for (var sum = 1L; sum <= 5; sum++)
@@ -89,7 +89,7 @@ public sealed class RaftTestGroupTests
     }
 
     [Fact]
-    public async Task Clients_of_several_threads_take_turns()
+    public async Task Client_can_be_called_from_several_threads()
     {
         var bank = NewGroup().Client<Deposit, long>();
 
@@ -107,7 +107,7 @@ public sealed class RaftTestGroupTests
         public void OnRestored(long index) => restored();
     }
 
-    private sealed class TimeTeller : Ledger
+    private sealed class LogTimeMachine : Ledger
     {
         public override object? Apply(in Command command) => command.LogTime;
     }

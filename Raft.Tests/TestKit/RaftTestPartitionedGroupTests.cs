@@ -11,7 +11,7 @@ public sealed class RaftTestPartitionedGroupTests
     [Fact]
     public void State_survives_a_split_a_merge_and_the_loss_of_a_server()
     {
-        var group = new RaftTestPartitionedGroup(3, 1, static () => new Counts(forgetsOnRestore: false));
+        var group = new RaftTestPartitionedGroup(3, 1, static () => new Counts(losesStateOnRestore: false));
         Assert.All(Keys, key => Assert.Equal(1L, group.Apply(key, key)));
 
         group.Split(1);
@@ -28,7 +28,7 @@ public sealed class RaftTestPartitionedGroupTests
     [Fact]
     public void Split_exposes_a_snapshot_that_loses_state()
     {
-        var group = new RaftTestPartitionedGroup(1, 1, static () => new Counts(forgetsOnRestore: true));
+        var group = new RaftTestPartitionedGroup(1, 1, static () => new Counts(losesStateOnRestore: true));
         Array.ForEach(Keys, key => group.Apply(key, key));
 
         group.Split(1);
@@ -39,7 +39,7 @@ public sealed class RaftTestPartitionedGroupTests
     [Fact]
     public async Task Client_fails_without_a_majority_and_works_after_the_network_heals()
     {
-        var group = new RaftTestPartitionedGroup(3, 2, static () => new Counts(forgetsOnRestore: false));
+        var group = new RaftTestPartitionedGroup(3, 2, static () => new Counts(losesStateOnRestore: false));
         var client = group.Client<string, long>("a");
         group.Isolate("n1");
         group.Isolate("n2");
@@ -53,7 +53,7 @@ public sealed class RaftTestPartitionedGroupTests
         Assert.Throws<RaftRequestException>(() => group.Merge(1, 99));
     }
 
-    private sealed class Counts(bool forgetsOnRestore) : IStateMachine
+    private sealed class Counts(bool losesStateOnRestore) : IStateMachine
     {
         private Dictionary<string, long> _counts = [];
 
@@ -65,6 +65,6 @@ public sealed class RaftTestPartitionedGroupTests
         public IStateMachineSnapshot TakeSnapshot() => JsonSnapshot.Of(_counts);
 
         public IStateMachineRestore BeginRestore() =>
-            JsonSnapshot.Restore<Dictionary<string, long>>(counts => _counts = forgetsOnRestore ? [] : counts);
+            JsonSnapshot.Restore<Dictionary<string, long>>(counts => _counts = losesStateOnRestore ? [] : counts);
     }
 }

@@ -26,7 +26,7 @@ public sealed class ReleaseCheckTests : IDisposable
     public void Dispose() => File.Delete(_file);
 
     [Fact]
-    public void The_first_run_writes_the_samples_and_later_ones_what_has_a_new_form()
+    public void First_run_writes_all_samples_and_later_runs_append_only_new_shapes()
     {
         Check(new Reserve("nail", 2, Size.Large), new Reserved(98));
         var first = File.ReadAllLines(_file);
@@ -43,35 +43,35 @@ public sealed class ReleaseCheckTests : IDisposable
     }
 
     [Fact]
-    public void What_a_release_no_longer_reads_is_named_with_the_way_back()
+    public void Breaking_payload_change_is_reported_with_a_remedy()
     {
         Check(new Reserve("nail", 2, Size.Large), new Reserved(98));
-        Assert.Contains("Shop.Reserve.Count is not read", FlawIn(new Renamed("nail", 2, Size.Large), new Reserved(98)));
-        Assert.Contains("[JsonPropertyName]", FlawIn(new Renamed("nail", 2, Size.Large), new Reserved(98)));
-        Assert.Contains("Shop.Reserve.Item does not match its type", FlawIn(new Retyped(1, 2), new Reserved(98)));
-        Assert.Contains("'Shop.Reserved' is not listed", FlawIn(new Reserve("nail", 2, Size.Large)));
+        Assert.Contains("Shop.Reserve.Count is not read", FailureOf(new Renamed("nail", 2, Size.Large), new Reserved(98)));
+        Assert.Contains("[JsonPropertyName]", FailureOf(new Renamed("nail", 2, Size.Large), new Reserved(98)));
+        Assert.Contains("Shop.Reserve.Item does not match its type", FailureOf(new Retyped(1, 2), new Reserved(98)));
+        Assert.Contains("'Shop.Reserved' is not listed", FailureOf(new Reserve("nail", 2, Size.Large)));
         Assert.Contains(
-            "Shop.Reserve.Address is null", FlawIn(new Stricter("nail", 2, Size.Large, new Address("x")), new Reserved(98)));
+            "Shop.Reserve.Address is null", FailureOf(new Stricter("nail", 2, Size.Large, new Address("x")), new Reserved(98)));
         new ReleaseCheck(_file) { Removed = ["Shop.Reserve.Count"], AddsSamples = true }
             .Run(new Renamed("nail", 2, Size.Large), new Reserved(98));
     }
 
     [Fact]
-    public void A_member_of_an_enumeration_that_has_another_number_is_named()
+    public void Renumbered_enum_member_is_reported()
     {
         File.WriteAllText(_file, $$"""enum {{typeof(Moved).FullName}} {"Small":0,"Large":1}""");
-        Assert.Contains("Moved.Small changed from 0 to 1", FlawIn(new Sized(Moved.Tiny)));
+        Assert.Contains("Moved.Small changed from 0 to 1", FailureOf(new Sized(Moved.Tiny)));
     }
 
     [Fact]
-    public void A_time_that_has_got_an_offset_is_the_same_moment()
+    public void Changing_DateTime_to_DateTimeOffset_is_compatible()
     {
         Check(new Sold(new DateTime(2026, 12, 22, 9, 0, 0, DateTimeKind.Utc)));
         Check(new SoldSomewhere(new DateTimeOffset(2026, 12, 22, 9, 0, 0, TimeSpan.Zero)));
     }
 
     [Fact]
-    public void Where_nobody_would_commit_the_file_a_new_sample_is_an_error()
+    public void New_sample_is_an_error_when_adding_samples_is_disabled()
     {
         var failure = Assert.Throws<StateMachineCheckException>(
             () => new ReleaseCheck(_file) { AddsSamples = false }.Run(new Reserved(98)));
@@ -81,7 +81,7 @@ public sealed class ReleaseCheckTests : IDisposable
 
     private void Check(params object[] samples) => new ReleaseCheck(_file) { AddsSamples = true }.Run(samples);
 
-    private string FlawIn(params object[] samples) => Assert.Throws<StateMachineCheckException>(() => Check(samples)).Message;
+    private string FailureOf(params object[] samples) => Assert.Throws<StateMachineCheckException>(() => Check(samples)).Message;
 
     [PayloadName("Shop.Reserve")]
     public sealed record Reserve(string Item, int Count, Size Size);
@@ -90,7 +90,7 @@ public sealed class ReleaseCheckTests : IDisposable
     public sealed record Later(string Item, int Count, Size Size, string? Customer = null);
 
     [PayloadName("Shop.Reserve")]
-    public sealed record Renamed(string Item, int Pieces, Size Size);
+    public sealed record Renamed(string Item, int Chunks, Size Size);
 
     [PayloadName("Shop.Reserve")]
     public sealed record Retyped(int Item, int Count);

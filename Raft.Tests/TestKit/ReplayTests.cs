@@ -19,12 +19,12 @@ public sealed class ReplayTests : IDisposable
     public void Dispose() => _directory.Dispose();
 
     [Fact]
-    public void Replay_on_the_same_build_passes_and_leaves_the_file()
+    public void Replay_on_the_same_build_passes_and_leaves_the_recording_unchanged()
     {
-        Check.Replay(static () => new Till(), Commands);
+        Check.Replay(static () => new CashRegister(), Commands);
         var recorded = File.ReadAllLines(_directory["recording.jsonl"]);
 
-        Check.Replay(static () => new Till(), [new Sell(7)]);
+        Check.Replay(static () => new CashRegister(), [new Sell(7)]);
 
         Assert.Equal(1 + Commands.Length, recorded.Length);
         Assert.Equal(recorded, File.ReadAllLines(_directory["recording.jsonl"]));
@@ -33,13 +33,13 @@ public sealed class ReplayTests : IDisposable
     [Theory]
     [InlineData(true, "the result is 2148, but 2149 was recorded")]
     [InlineData(false, "the state's hash is")]
-    public void Replay_with_another_rounding_names_the_first_command_and_both_runtimes(bool returnsTotal, string difference)
+    public void Replay_with_changed_rounding_reports_the_first_differing_command_and_both_runtimes(bool returnsTotal, string difference)
     {
-        Check.Replay(() => new Till { ReturnsTotal = returnsTotal }, Commands);
+        Check.Replay(() => new CashRegister { ReturnsTotal = returnsTotal }, Commands);
         var file = _directory["recording.jsonl"];
         File.WriteAllText(file, File.ReadAllText(file).Replace(RuntimeInformation.FrameworkDescription, ".NET 9.0.1"));
 
-        var message = FailureOf(() => new Till { ReturnsTotal = returnsTotal, TruncatesFrom = 0 });
+        var message = FailureOf(() => new CashRegister { ReturnsTotal = returnsTotal, TruncatesFrom = 0 });
 
         Assert.Contains("After command 5 (Sell { Price: 19.99 })", message, StringComparison.Ordinal);
         Assert.Contains(difference, message, StringComparison.Ordinal);
@@ -50,32 +50,32 @@ public sealed class ReplayTests : IDisposable
     [Fact]
     public void Replay_uses_the_recorded_version()
     {
-        Check.Replay(static () => new Till(), Commands);
+        Check.Replay(static () => new CashRegister(), Commands);
 
-        Check.Replay(static () => new Till { SupportedVersion = 1, TruncatesFrom = 1 }, Commands);
+        Check.Replay(static () => new CashRegister { SupportedVersion = 1, TruncatesFrom = 1 }, Commands);
 
         File.Delete(_directory["recording.jsonl"]);
-        Check.Replay(static () => new Till { SupportedVersion = 1 }, Commands);
-        Assert.Contains("command 5", FailureOf(static () => new Till { TruncatesFrom = 1 }), StringComparison.Ordinal);
+        Check.Replay(static () => new CashRegister { SupportedVersion = 1 }, Commands);
+        Assert.Contains("command 5", FailureOf(static () => new CashRegister { TruncatesFrom = 1 }), StringComparison.Ordinal);
     }
 
     [Fact]
     public void Replay_with_another_format_reports_that_the_state_was_not_compared()
     {
-        Check.Replay(static () => new Till(), Commands);
+        Check.Replay(static () => new CashRegister(), Commands);
 
-        Assert.Contains("state cannot be compared", FailureOf(static () => new Till { Format = "2" }), StringComparison.Ordinal);
+        Assert.Contains("state cannot be compared", FailureOf(static () => new CashRegister { Format = "2" }), StringComparison.Ordinal);
     }
 
     [Fact]
-    public void Replay_without_a_recording_fails_in_ci_and_with_another_file_everywhere()
+    public void Replay_fails_on_a_missing_recording_in_CI_and_on_an_invalid_one_anywhere()
     {
         var inCi = new ReleaseCheck(_directory["recording.jsonl"]) { AddsSamples = false };
-        var missing = Assert.Throws<StateMachineCheckException>(() => inCi.Replay(static () => new Till(), Commands));
+        var missing = Assert.Throws<StateMachineCheckException>(() => inCi.Replay(static () => new CashRegister(), Commands));
         Assert.Contains("is missing", missing.Message, StringComparison.Ordinal);
 
         Check.Run(new Sell(1));
-        Assert.Contains("is not a recording", FailureOf(static () => new Till()), StringComparison.Ordinal);
+        Assert.Contains("is not a recording", FailureOf(static () => new CashRegister()), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -97,7 +97,7 @@ public sealed class ReplayTests : IDisposable
 
     private sealed record Sell(double Price);
 
-    private sealed class Till : IStateMachine, IVersionedStateMachine
+    private sealed class CashRegister : IStateMachine, IVersionedStateMachine
     {
         private long _cents;
 

@@ -10,13 +10,13 @@ namespace Raft.Tests.TestKit;
 public sealed class StateMachineCheckTests(ITestOutputHelper output)
 {
     [Fact]
-    public void A_right_state_machine_passes_and_gives_the_same_digest_in_every_process() =>
+    public void Correct_state_machine_passes_with_the_same_digest_in_every_process() =>
         Assert.Equal(
             "b2acec2d341db538",
             new StateMachineCheck(() => new Ledger()) { Queries = ["bob", "transfers"] }.Run(Ledger.DrawCommand));
 
     [Fact]
-    public void One_that_reads_the_clock_is_caught_at_the_command_that_does_so()
+    public void Reading_the_clock_is_reported_at_the_offending_command()
     {
         var message = MessageOf(() => new ClockLedger());
 
@@ -29,7 +29,7 @@ public sealed class StateMachineCheckTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void One_whose_snapshot_forgets_a_field_is_told_which()
+    public void Field_omitted_from_the_snapshot_is_named_in_the_error()
     {
         var message = MessageOf(() => new ForgetfulLedger(), "transfers");
 
@@ -41,21 +41,21 @@ public sealed class StateMachineCheckTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void A_field_that_is_no_state_may_be_named() =>
+    public void Field_listed_in_IgnoredFields_is_not_compared() =>
         new StateMachineCheck(() => new ForgetfulLedger()) { IgnoredFields = ["Transfers"] }.Run(Ledger.DrawCommand);
 
     [Fact]
-    public void Random_numbers_new_ids_and_cultures_give_themselves_away()
+    public void Random_numbers_new_GUIDs_and_culture_dependence_are_detected()
     {
-        Assert.Matches(@"returned \d+ on one instance, \d+ on the other", MessageOfAnswer(static _ => Random.Shared.Next()));
-        Assert.Matches(@"returned \S{36} on one instance, \S{36} on the other", MessageOfAnswer(static _ => Guid.NewGuid()));
-        Assert.Matches("returned \"0.5\" on one instance, \"0,5\" on the other", MessageOfAnswer(static _ => $"{0.5}"));
+        Assert.Matches(@"returned \d+ on one instance, \d+ on the other", MessageForResult(static _ => Random.Shared.Next()));
+        Assert.Matches(@"returned \S{36} on one instance, \S{36} on the other", MessageForResult(static _ => Guid.NewGuid()));
+        Assert.Matches("returned \"0.5\" on one instance, \"0,5\" on the other", MessageForResult(static _ => $"{0.5}"));
     }
 
     [Fact]
-    public void A_command_at_which_it_throws_is_named()
+    public void Command_that_makes_Apply_throw_is_named_in_the_error()
     {
-        var message = MessageOfAnswer(static deposit =>
+        var message = MessageForResult(static deposit =>
             deposit.Account == "eve" ? throw new KeyNotFoundException("no eve") : null);
 
         Assert.Contains("Apply must not throw", message, StringComparison.Ordinal);
@@ -68,7 +68,7 @@ public sealed class StateMachineCheckTests(ITestOutputHelper output)
     [InlineData(Fault.RestoresInPlace, "an abandoned restore changes its state")]
     [InlineData(Fault.AddsToTheOldState, "a restore keeps part of the old state")]
     [InlineData(Fault.KeepsTheLibrarysBuffer, "its snapshot does not contain its whole state")]
-    public void Each_rule_of_snapshots_is_checked(Fault fault, string rule)
+    public void Each_violation_of_the_snapshot_contract_is_detected(Fault fault, string rule)
     {
         var check = new StateMachineCheck(() => new WordList(fault));
 
@@ -80,7 +80,7 @@ public sealed class StateMachineCheckTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void A_snapshot_of_an_earlier_release_is_where_it_begins()
+    public void Check_starts_from_the_given_snapshot_of_an_earlier_release()
     {
         var old = new Ledger();
         old.Apply(new Command(1, 1, default, new Deposit("bob", 5), default, 0));
@@ -97,7 +97,7 @@ public sealed class StateMachineCheckTests(ITestOutputHelper output)
     [Theory]
     [InlineData(null, "2")]
     [InlineData(1, "1")]
-    public void The_groups_version_is_the_highest_or_the_one_that_is_named(int? version, string expected)
+    public void Command_version_defaults_to_the_highest_supported_and_can_be_overridden(int? version, string expected)
     {
         var seen = new HashSet<int>();
 
@@ -108,7 +108,7 @@ public sealed class StateMachineCheckTests(ITestOutputHelper output)
 
     private static byte[] Word(Random random) => [(byte)('a' + random.Next(26))];
 
-    private string MessageOfAnswer(Func<Deposit, object?> answer) => MessageOf(() => new OddLedger(answer));
+    private string MessageForResult(Func<Deposit, object?> resultOf) => MessageOf(() => new OddLedger(resultOf));
 
     private string MessageOf(Func<IStateMachine> factory, params object[] queries)
     {
@@ -127,10 +127,10 @@ public sealed class StateMachineCheckTests(ITestOutputHelper output)
         KeepsTheLibrarysBuffer,
     }
 
-    private sealed class OddLedger(Func<Deposit, object?> answer) : Ledger
+    private sealed class OddLedger(Func<Deposit, object?> resultOf) : Ledger
     {
         public override object? Apply(in Command command) =>
-            command.Value is Deposit deposit ? answer(deposit) : base.Apply(in command);
+            command.Value is Deposit deposit ? resultOf(deposit) : base.Apply(in command);
     }
 
     private sealed class Versioned(HashSet<int> seen) : IStateMachine, IVersionedStateMachine
@@ -171,9 +171,9 @@ public sealed class StateMachineCheckTests(ITestOutputHelper output)
         {
             IEnumerable<ReadOnlyMemory<byte>> IStateMachineSnapshot.Blocks()
             {
-                for (var place = 0; place < words.Count; place++)
+                for (var index = 0; index < words.Count; index++)
                 {
-                    yield return words[place];
+                    yield return words[index];
                 }
             }
 

@@ -17,7 +17,7 @@ public sealed class ChangesActorTests : Akka.TestKit.Xunit2.TestKit
         _changes = Sys.ActorOf(ChangesActor.Props(_feed, new WatchSettings { MaxWaiting = 2 }));
 
     [Fact]
-    public async Task Changes_come_in_order_and_in_pieces_that_fit_into_a_message()
+    public async Task Changes_are_returned_in_order_in_batches_that_fit_a_message()
     {
         for (var index = 1; index <= 50; index++)
         {
@@ -38,10 +38,10 @@ public sealed class ChangesActorTests : Akka.TestKit.Xunit2.TestKit
     }
 
     [Fact]
-    public async Task A_waiting_reader_gets_the_next_change_that_it_wants()
+    public async Task Waiting_reader_gets_the_next_change_that_matches_its_prefix()
     {
         Put(1, "a", "x");
-        Tell(2, "a", Long);
+        SendRead(2, "a", Long);
         Put(2, "b", "x");
         await ExpectNoMsgAsync(TimeSpan.FromMilliseconds(100));
         Put(5, "a", "y");
@@ -50,9 +50,9 @@ public sealed class ChangesActorTests : Akka.TestKit.Xunit2.TestKit
     }
 
     [Fact]
-    public async Task A_reader_that_waits_in_vain_learns_where_to_go_on()
+    public async Task Reader_whose_wait_times_out_gets_the_index_to_resume_from()
     {
-        Tell(1, "a", TimeSpan.FromMilliseconds(150));
+        SendRead(1, "a", TimeSpan.FromMilliseconds(150));
         Put(7, "b", "x");
         var read = await ExpectMsgAsync<ChangesRead>();
         Assert.Equal(8, read.Next);
@@ -61,13 +61,13 @@ public sealed class ChangesActorTests : Akka.TestKit.Xunit2.TestKit
     }
 
     [Fact]
-    public async Task Readers_are_told_of_forgotten_changes_even_while_they_wait()
+    public async Task Waiting_and_new_readers_get_ChangesCompacted_after_a_restore()
     {
-        Tell(1, "", Long);
+        SendRead(1, "", Long);
         _feed.Restored(50);
-        Assert.Equal(50, (await ExpectMsgAsync<ChangesForgotten>()).Forgotten);
-        Tell(50, "", Long);
-        Assert.Equal(50, (await ExpectMsgAsync<ChangesForgotten>()).Forgotten);
+        Assert.Equal(50, (await ExpectMsgAsync<ChangesCompacted>()).CompactedIndex);
+        SendRead(50, "", Long);
+        Assert.Equal(50, (await ExpectMsgAsync<ChangesCompacted>()).CompactedIndex);
         Put(51, "a", "x");
         Assert.Equal(51, Assert.Single((await Read(51)).Changes).Index);
     }
@@ -77,7 +77,7 @@ public sealed class ChangesActorTests : Akka.TestKit.Xunit2.TestKit
     /// ahead of a lagging server keeps waiting.
     /// </summary>
     [Fact]
-    public async Task A_reader_beyond_the_end_of_the_log_is_told_so()
+    public async Task Reader_beyond_the_end_of_the_log_gets_ChangesCompacted()
     {
         var changes = ActorOfAsTestActorRef<ChangesActor>(ChangesActor.Props(_feed, new WatchSettings()), TestActor);
         Put(7, "a", "x");
@@ -87,14 +87,14 @@ public sealed class ChangesActorTests : Akka.TestKit.Xunit2.TestKit
         Assert.Equal(0, (await ExpectMsgAsync<ReadChanges>()).From);
 
         changes.Tell(new ChangesRead(20, []));
-        Assert.Equal(7, (await lost.ExpectMsgAsync<ChangesForgotten>()).Forgotten);
+        Assert.Equal(7, (await lost.ExpectMsgAsync<ChangesCompacted>()).CompactedIndex);
         await ahead.ExpectNoMsgAsync(TimeSpan.FromMilliseconds(100));
         Put(12, "a", "y");
         Assert.Equal(12, Assert.Single((await ahead.ExpectMsgAsync<ChangesRead>()).Changes).Index);
     }
 
     [Fact]
-    public async Task A_reader_is_not_judged_by_an_end_that_was_asked_for_before_it_came()
+    public async Task Reader_is_not_rejected_based_on_a_log_end_requested_before_it_arrived()
     {
         var changes = ActorOfAsTestActorRef<ChangesActor>(ChangesActor.Props(_feed, new WatchSettings()), TestActor);
         Put(7, "a", "x");
@@ -107,11 +107,11 @@ public sealed class ChangesActorTests : Akka.TestKit.Xunit2.TestKit
     }
 
     [Fact]
-    public async Task Waiting_readers_are_limited_and_all_answered_at_the_stop()
+    public async Task Waiting_readers_are_limited_and_get_ShuttingDown_when_the_actor_stops()
     {
-        Tell(1, "", Long);
-        Tell(1, "", Long);
-        Tell(1, "", Long);
+        SendRead(1, "", Long);
+        SendRead(1, "", Long);
+        SendRead(1, "", Long);
         Assert.IsType<Overloaded>(await ExpectMsgAsync<object>());
         Sys.Stop(_changes);
         Assert.Equal(Outcome.NotDone, (await ExpectMsgAsync<ShuttingDown>()).Outcome);
@@ -122,12 +122,12 @@ public sealed class ChangesActorTests : Akka.TestKit.Xunit2.TestKit
     private void Put(long index, string key, string value) =>
         _feed.Applied(index, new KeyChange(index, Encoding.UTF8.GetBytes(key), Encoding.UTF8.GetBytes(value)));
 
-    private void Tell(long from, string prefix, TimeSpan wait) =>
+    private void SendRead(long from, string prefix, TimeSpan wait) =>
         _changes.Tell(new ReadChanges(from, Encoding.UTF8.GetBytes(prefix)) { Wait = wait }, TestActor);
 
     private async Task<ChangesRead> Read(long from, string prefix = "")
     {
-        Tell(from, prefix, TimeSpan.Zero);
+        SendRead(from, prefix, TimeSpan.Zero);
         return await ExpectMsgAsync<ChangesRead>();
     }
 }

@@ -10,7 +10,7 @@ public sealed class WatchActorTests : Akka.TestKit.Xunit2.TestKit
     private readonly TestProbe _servers;
     private readonly TestProbe _subscriber;
     private readonly IActorRef _client;
-    private TimeSpan _patience = TimeSpan.FromSeconds(20);
+    private TimeSpan _timeout = TimeSpan.FromSeconds(20);
 
     public WatchActorTests(ITestOutputHelper output)
         : base("akka.test.single-expect-default = 10s", "watch", output)
@@ -21,77 +21,77 @@ public sealed class WatchActorTests : Akka.TestKit.Xunit2.TestKit
     }
 
     [Fact]
-    public async Task Changes_are_told_in_order_and_the_next_only_when_they_are_taken()
+    public async Task Changes_are_delivered_in_order_and_only_after_ContinueWatch()
     {
         var watch = await Watch(5);
-        (await Asked(5)).Answer(Changes(5, 6));
-        Assert.Equal([5L, 6L], (await Told()).Changes.Select(static change => change.Index));
+        (await ExpectRequest(5)).Respond(Changes(5, 6));
+        Assert.Equal([5L, 6L], (await ExpectChanges()).Changes.Select(static change => change.Index));
 
         // The watch prefetches exactly one response.
-        (await Asked(7)).Answer(Changes(9));
+        (await ExpectRequest(7)).Respond(Changes(9));
         await _servers.ExpectNoMsgAsync(TimeSpan.FromMilliseconds(150));
         await _subscriber.ExpectNoMsgAsync(TimeSpan.FromMilliseconds(50));
         watch.Tell(new ContinueWatch());
-        Assert.Equal(9, Assert.Single((await Told()).Changes).Index);
-        await Asked(10);
+        Assert.Equal(9, Assert.Single((await ExpectChanges()).Changes).Index);
+        await ExpectRequest(10);
     }
 
     [Fact]
-    public async Task A_silent_or_stopped_server_is_replaced_by_another_from_the_same_index_on()
+    public async Task Watch_fails_over_from_an_unresponsive_or_stopped_server_at_the_same_index()
     {
         var watch = await Watch(5);
-        (await Asked(5)).Answer(Changes(5));
+        (await ExpectRequest(5)).Respond(Changes(5));
         watch.Tell(new ContinueWatch());
-        await Told();
+        await ExpectChanges();
         watch.Tell(new ContinueWatch());
-        var silent = await Asked(6);
-        var next = await Asked(6);
-        Assert.NotEqual(silent.Address, next.Address);
-        next.Answer(new ShuttingDown(Outcome.NotDone));
-        var third = await Asked(6);
-        third.Answer(Changes(6));
+        var unresponsive = await ExpectRequest(6);
+        var next = await ExpectRequest(6);
+        Assert.NotEqual(unresponsive.Address, next.Address);
+        next.Respond(new ShuttingDown(Outcome.NotDone));
+        var third = await ExpectRequest(6);
+        third.Respond(Changes(6));
 
         // The late response from the unresponsive server must not deliver the change twice.
-        silent.Answer(Changes(6));
-        Assert.Equal(6, Assert.Single((await Told()).Changes).Index);
+        unresponsive.Respond(Changes(6));
+        Assert.Equal(6, Assert.Single((await ExpectChanges()).Changes).Index);
         watch.Tell(new ContinueWatch());
-        (await Asked(7)).Answer(Changes(7));
-        Assert.Equal(7, Assert.Single((await Told()).Changes).Index);
+        (await ExpectRequest(7)).Respond(Changes(7));
+        Assert.Equal(7, Assert.Single((await ExpectChanges()).Changes).Index);
     }
 
     [Fact]
-    public async Task Another_server_is_asked_for_forgotten_changes_and_the_watch_ends_when_none_has_them()
+    public async Task Watch_tries_other_servers_for_compacted_changes_and_ends_if_none_has_them()
     {
         var watch = await Watch(5);
-        (await Asked(5)).Answer(new ChangesForgotten(30));
-        (await Asked(5)).Answer(Changes(5));
-        await Told();
-        for (var answered = 0; answered < WatchCursor.ServersToTry; answered++)
+        (await ExpectRequest(5)).Respond(new ChangesCompacted(30));
+        (await ExpectRequest(5)).Respond(Changes(5));
+        await ExpectChanges();
+        for (var attempt = 0; attempt < WatchCursor.ServersToTry; attempt++)
         {
-            (await Asked(6)).Answer(new ChangesForgotten(40));
+            (await ExpectRequest(6)).Respond(new ChangesCompacted(40));
         }
 
         var ended = await _subscriber.ExpectMsgAsync<WatchEnded>();
-        Assert.Equal((WatchEnd.Forgotten, 6, 40), (ended.End, ended.Next, ended.Forgotten));
+        Assert.Equal((WatchEnd.Compacted, 6, 40), (ended.End, ended.Next, ended.CompactedIndex));
         await _subscriber.ExpectTerminatedAsync(watch);
     }
 
     [Fact]
-    public async Task A_slow_subscriber_learns_where_to_go_on_and_delays_no_other()
+    public async Task Watch_of_a_slow_subscriber_ends_with_the_index_to_resume_from()
     {
-        _patience = TimeSpan.FromMilliseconds(300);
+        _timeout = TimeSpan.FromMilliseconds(300);
         var client = Start();
         var watch = await Watch(5, client);
-        (await Asked(5)).Answer(Changes(5));
-        (await Asked(6)).Answer(Changes(6));
-        Assert.Equal(6, (await Told()).Next);
+        (await ExpectRequest(5)).Respond(Changes(5));
+        (await ExpectRequest(6)).Respond(Changes(6));
+        Assert.Equal(6, (await ExpectChanges()).Next);
         var ended = await _subscriber.ExpectMsgAsync<WatchEnded>();
         Assert.Equal((WatchEnd.TooSlow, 6), (ended.End, ended.Next));
         await _subscriber.ExpectTerminatedAsync(watch);
     }
 
     [Fact]
-    public async Task A_watch_ends_with_its_subscriber_or_on_request()
+    public async Task Watch_ends_on_request_or_when_its_subscriber_stops()
     {
         var watch = await Watch(5);
         watch.Tell(new StopWatching());
@@ -106,12 +106,12 @@ public sealed class WatchActorTests : Akka.TestKit.Xunit2.TestKit
     }
 
     [Fact]
-    public async Task A_watch_is_refused_without_changes_at_a_wrong_index_and_beyond_the_limit()
+    public async Task Watch_is_refused_without_a_change_feed_at_a_negative_index_or_beyond_the_limit()
     {
         var watch = await Watch(5);
-        for (var answered = 0; answered < WatchCursor.ServersToTry; answered++)
+        for (var attempt = 0; attempt < WatchCursor.ServersToTry; attempt++)
         {
-            (await Asked(5)).Answer(new InvalidRequest("the state machine tells no changes"));
+            (await ExpectRequest(5)).Respond(new InvalidRequest("the state machine tells no changes"));
         }
 
         Assert.Equal(WatchEnd.Refused, (await _subscriber.ExpectMsgAsync<WatchEnded>()).End);
@@ -136,14 +136,14 @@ public sealed class WatchActorTests : Akka.TestKit.Xunit2.TestKit
         return await _subscriber.WatchAsync(_subscriber.LastSender);
     }
 
-    private async Task<Asked> Asked(long from)
+    private async Task<CapturedRequest> ExpectRequest(long from)
     {
-        var asked = await _servers.ExpectMsgAsync<Asked>();
-        Assert.Equal(from, ((ReadChanges)asked.Request).From);
-        return asked;
+        var request = await _servers.ExpectMsgAsync<CapturedRequest>();
+        Assert.Equal(from, ((ReadChanges)request.Request).From);
+        return request;
     }
 
-    private async Task<KeysChanged> Told() => await _subscriber.ExpectMsgAsync<KeysChanged>();
+    private async Task<KeysChanged> ExpectChanges() => await _subscriber.ExpectMsgAsync<KeysChanged>();
 
     private IActorRef Start()
     {
@@ -154,20 +154,20 @@ public sealed class WatchActorTests : Akka.TestKit.Xunit2.TestKit
             AttemptTimeout = TimeSpan.FromMilliseconds(400),
             MinBackoff = TimeSpan.FromMilliseconds(5),
             MaxBackoff = TimeSpan.FromMilliseconds(50),
-            WatchPatience = _patience,
+            WatchAckTimeout = _timeout,
             MaxWatches = 2,
         };
         return Sys.ActorOf(RaftClientActor.Props(
-            settings, address => Sys.ActorOf(Props.Create(() => new PlayedServer(address, _servers.Ref))), 1));
+            settings, address => Sys.ActorOf(Props.Create(() => new FakeServer(address, _servers.Ref))), 1));
     }
 
-    private sealed class PlayedServer(string address, IActorRef test) : UntypedActor
+    private sealed class FakeServer(string address, IActorRef test) : UntypedActor
     {
         protected override void OnReceive(object message)
         {
             if (message is not GetStatus)
             {
-                test.Tell(new Asked(address, (IRaftRequest)message, Sender));
+                test.Tell(new CapturedRequest(address, (IRaftRequest)message, Sender));
             }
         }
     }

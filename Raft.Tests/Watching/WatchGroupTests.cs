@@ -16,10 +16,10 @@ public sealed class WatchGroupTests(ITestOutputHelper output) : GroupTest(output
     protected override ChangeFeed? ChangesOf(ServerId server) => _feeds[server] = new ChangeFeed(_maxBytes);
 
     protected override IStateMachine StateMachineOf(ServerId server, ConcurrentQueue<string> applied) =>
-        new TellingMachine(new RecordingStateMachine(applied), _feeds[server]);
+        new PublishingMachine(new RecordingStateMachine(applied), _feeds[server]);
 
     [Fact]
-    public async Task A_subscriber_sees_every_change_once_and_in_order_while_servers_are_killed()
+    public async Task Subscriber_sees_every_change_once_and_in_order_across_leader_failures()
     {
         StartGroup(3);
         var client = StartClient();
@@ -52,15 +52,15 @@ public sealed class WatchGroupTests(ITestOutputHelper output) : GroupTest(output
         }
 
         await client.ApplyAsync(Bytes("last"), TimeSpan.FromSeconds(60));
-        await watching.WaitAsync(Patience);
-        var applied = await Settled();
+        await watching.WaitAsync(WaitTimeout);
+        var applied = await AwaitConvergence();
         Assert.Equal(applied[..^1], seen.Select(static change => Text(change.Value!.Value)));
         Assert.Equal(seen.Select(static change => change.Index).Order().Distinct(), seen.Select(static change => change.Index));
-        Assert.Equal(seen.Select(static change => change.Index), await streamed.WaitAsync(Patience));
+        Assert.Equal(seen.Select(static change => change.Index), await streamed.WaitAsync(WaitTimeout));
     }
 
     [Fact]
-    public async Task A_watch_from_now_on_begins_after_all_that_is_committed_even_on_a_server_that_has_just_started()
+    public async Task Watch_from_now_starts_after_the_commit_index_even_on_a_just_restarted_server()
     {
         StartGroup(3);
         var leader = await Leader();
@@ -79,19 +79,19 @@ public sealed class WatchGroupTests(ITestOutputHelper output) : GroupTest(output
         server = StartServer(server.Settings);
         await Eventually(
             async () => Assert.Equal(leader.Id, Assert.IsType<RaftStatus>(await Ask<object>(server, new GetStatus())).LeaderId));
-        var asked = Ask<object>(server, new ReadChanges(0, default));
+        var pendingRead = Ask<object>(server, new ReadChanges(0, default));
         Assert.True((await StatusOf(server)).CommitIndex < committed);
         Network.Heal();
-        var next = Assert.IsType<ChangesRead>(await asked).Next;
+        var next = Assert.IsType<ChangesRead>(await pendingRead).Next;
         Assert.True(next > committed, $"the watch starts at {next}, but {committed} was already committed");
 
         await Apply(leader, "new");
-        var read = await Ask<ChangesRead>(server, new ReadChanges(next, default) { Wait = Patience });
+        var read = await Ask<ChangesRead>(server, new ReadChanges(next, default) { Wait = WaitTimeout });
         Assert.Equal("new", Text(read.Changes[0].Value!.Value));
     }
 
     [Fact]
-    public async Task A_fault_of_the_changes_actor_is_reported_to_readers_and_does_not_end_it()
+    public async Task Changes_actor_failure_is_reported_to_readers_and_the_actor_recovers()
     {
         StartGroup(1);
         var leader = await Leader();
@@ -105,7 +105,7 @@ public sealed class WatchGroupTests(ITestOutputHelper output) : GroupTest(output
     }
 
     [Fact]
-    public async Task A_subscriber_that_asks_for_forgotten_changes_is_told_so_and_goes_on()
+    public async Task Watch_of_compacted_changes_ends_and_can_resume_after_reading_the_state()
     {
         _maxBytes = 2000;
         StartGroup(3);
@@ -119,9 +119,9 @@ public sealed class WatchGroupTests(ITestOutputHelper output) : GroupTest(output
         client.Watch(subscriber, 1);
         await subscriber.ExpectMsgAsync<WatchStarted>();
         var ended = await subscriber.ExpectMsgAsync<WatchEnded>();
-        Assert.Equal(WatchEnd.Forgotten, ended.End);
+        Assert.Equal(WatchEnd.Compacted, ended.End);
         var refused = await Assert.ThrowsAsync<RaftRequestException>(() => StreamAsync(client, "none"));
-        Assert.IsType<ChangesForgotten>(refused.Failure);
+        Assert.IsType<ChangesCompacted>(refused.Failure);
 
         // Recover as the error advises: read the state, then watch from the index after it.
         var state = await client.ReadAsync(new ReadOnlyMemory<byte>(Bytes("all")));
@@ -162,7 +162,7 @@ public sealed class WatchGroupTests(ITestOutputHelper output) : GroupTest(output
     }
 
     /// <summary>A state machine wrapper that publishes each command to a feed as a change of one key.</summary>
-    private sealed class TellingMachine(IStateMachine inner, ChangeFeed feed) : IStateMachine, IRestoreObserver
+    private sealed class PublishingMachine(IStateMachine inner, ChangeFeed feed) : IStateMachine, IRestoreObserver
     {
         public object? Apply(in Command command)
         {

@@ -80,10 +80,10 @@ public sealed class Customers(IReadOnlyList<Branch> branches, int accounts, Canc
             var address = new Uri(branches[Random.Shared.Next(branches.Count)].Http, path);
             try
             {
-                using var answer = await (command is null
+                using var response = await (command is null
                     ? _http.GetAsync(address, giveUp)
                     : _http.PostAsJsonAsync(address, command, giveUp));
-                return (await answer.EnsureSuccessStatusCode().Content.ReadFromJsonAsync<T>(giveUp))!;
+                return (await response.EnsureSuccessStatusCode().Content.ReadFromJsonAsync<T>(giveUp))!;
             }
             catch (Exception failure) when (
                 failure is HttpRequestException or TaskCanceledException or System.Net.Sockets.SocketException)

@@ -26,7 +26,7 @@ internal sealed class ApplicationGroups
     private readonly Lazy<ImmutableArray<Group>> _groups;
     private readonly CancellationToken _started;
 
-    public ApplicationGroups(IServiceProvider services, PolicyAccess access)
+    public ApplicationGroups(IServiceProvider services, PolicyAuthorizer access)
     {
         _groups = new(() =>
         {
@@ -40,10 +40,10 @@ internal sealed class ApplicationGroups
                 .SelectMany(static system => RaftExtension.Get(system).Servers)
                 .OrderBy(static server => server.System.Settings.Config.GetString("raft.group") != server.Settings.Group)
                 .ToArray();
-            var process = new ServedProcess(
-                [.. servers.Select(static server => server.Settings.Group)], context => access.MayAsync(context, Role.Operate))
+            var process = new HostProcessInfo(
+                [.. servers.Select(static server => server.Settings.Group)], context => access.IsAuthorizedAsync(context, Role.Operate))
             {
-                MaySeeReasons = context => access.MayAsync(context, Role.Read),
+                MaySeeReasons = context => access.IsAuthorizedAsync(context, Role.Read),
                 IsPartitioned = group => runtime?.Builder.FindGroup(group) is { IsPartitioned: true },
             };
             return [.. servers.Select(server => Serve(server, process, runtime))];
@@ -72,13 +72,13 @@ internal sealed class ApplicationGroups
     /// </summary>
     public LockEndpoints LocksOf(HttpContext context)
     {
-        var meant = context.Request.RouteValues.ContainsKey(Parameter) ? [GroupOf(context)] : All;
-        if (meant.Any(static group => group.Server.StateMachineType() is null))
+        var candidates = context.Request.RouteValues.ContainsKey(Parameter) ? [GroupOf(context)] : All;
+        if (candidates.Any(static group => group.Server.StateMachineType() is null))
         {
             throw Starting();
         }
 
-        return meant.RemoveAll(static group => !group.HasLocks) switch
+        return candidates.RemoveAll(static group => !group.HasLocks) switch
         {
             [var only] => only.Locks,
             [] => throw NotFound("no lock group was found here; register one with AddLocks"),
@@ -86,12 +86,12 @@ internal sealed class ApplicationGroups
         };
     }
 
-    private static Group Serve(StartedServer server, ServedProcess process, RaftRuntime? runtime)
+    private static Group Serve(StartedServer server, HostProcessInfo process, RaftRuntime? runtime)
     {
         var (system, settings, actor, _) = server;
         var gateway = new RaftGateway(system, settings.Group, actor, Settings)
         {
-            AsksLeader = settings.ApplyOnFollower == ApplyOnFollower.Redirect,
+            FollowsRedirects = settings.ApplyOnFollower == ApplyOnFollower.Redirect,
         };
         var history = system.ActorOf(
             Props.Create(() => new HistoryActor(settings.Group, settings.ServerId, actor, TimeProvider.System)));
@@ -116,7 +116,7 @@ internal sealed class ApplicationGroups
 
     private Group GroupOf(HttpContext context) => context.Request.RouteValues[Parameter] is string name
         ? All.FirstOrDefault(group => group.Server.Settings.Group == name)
-            ?? throw NotFound($"this process has no server of group '{RequestTarget.Shortened(name)}'; the status endpoint "
+            ?? throw NotFound($"this process has no server of group '{RequestTarget.Truncate(name)}'; the status endpoint "
                 + $"lists its groups")
         : All.FirstOrDefault() ?? throw NotFound("this process has no server of any group; add one in services.AddRaft(…)");
 

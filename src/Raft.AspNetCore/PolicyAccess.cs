@@ -11,13 +11,13 @@ namespace Raft.AspNetCore;
 /// here: it cannot express "any of these policies", an enclosing AllowAnonymous would disable it, and it redirects API
 /// clients to a login page.
 /// </summary>
-internal sealed class PolicyAccess
+internal sealed class PolicyAuthorizer
 {
     private readonly ImmutableArray<(Role Role, string Name, AuthorizationPolicy Policy)> _grants;
 
     /// <summary>Resolves the policy for each role.</summary>
     /// <exception cref="InvalidOperationException">The application has no policy with a given name.</exception>
-    public PolicyAccess(IServiceProvider services, params (Role Role, string? Policy)[] grants)
+    public PolicyAuthorizer(IServiceProvider services, params (Role Role, string? Policy)[] grants)
     {
         using var scope = services.CreateScope();
         var policies = scope.ServiceProvider.GetService<IAuthorizationPolicyProvider>();
@@ -27,32 +27,32 @@ internal sealed class PolicyAccess
                 grant.Role,
                 grant.Policy!,
                 policies?.GetPolicyAsync(grant.Policy!).GetAwaiter().GetResult() ?? throw new InvalidOperationException(
-                    $"MapRaft({Word(grant.Role)}: \"{grant.Policy}\"): the application has no such policy; add it with "
+                    $"MapRaft({RoleName(grant.Role)}: \"{grant.Policy}\"): the application has no such policy; add it with "
                     + $"services.AddAuthorizationBuilder().AddPolicy(…), or correct the name."))),
         ];
     }
 
     private enum Verdict
     {
-        Stranger,
+        Unauthenticated,
         Forbidden,
         Allowed,
     }
 
-    public async Task<bool> MayAsync(HttpContext context, Role role) => await JudgeAsync(context, role) == Verdict.Allowed;
+    public async Task<bool> IsAuthorizedAsync(HttpContext context, Role role) => await EvaluateAsync(context, role) == Verdict.Allowed;
 
     /// <summary>Requires the caller to have a role.</summary>
     /// <exception cref="RequestRefusedException">The caller is not authenticated, or does not have the role.</exception>
     public async Task RequireAsync(HttpContext context, Role role)
     {
-        var verdict = role == Role.None ? Verdict.Allowed : await JudgeAsync(context, role);
+        var verdict = role == Role.None ? Verdict.Allowed : await EvaluateAsync(context, role);
         if (verdict == Verdict.Allowed)
         {
             return;
         }
 
         var names = string.Join(" or ", _grants.Where(grant => grant.Role >= role).Select(static grant => $"'{grant.Name}'"));
-        if (verdict == Verdict.Stranger && names.Length > 0)
+        if (verdict == Verdict.Unauthenticated && names.Length > 0)
         {
             context.Response.Headers.WWWAuthenticate = "Bearer";
             throw new RequestRefusedException(
@@ -64,22 +64,22 @@ internal sealed class PolicyAccess
             StatusCodes.Status403Forbidden,
             names.Length > 0
                 ? $"this request requires the application's policy {names}, which you do not satisfy"
-                : $"this request is disabled: the application configures no policy for it, as in MapRaft({Word(role)}: \"…\")");
+                : $"this request is disabled: the application configures no policy for it, as in MapRaft({RoleName(role)}: \"…\")");
     }
 
     /// <summary>Challenges an unauthenticated user who opens the dashboard.</summary>
     /// <returns><see langword="true"/> if the challenge produced a response, such as a redirect to a login page.</returns>
-    public async Task<bool> SendsToLoginAsync(HttpContext context)
+    public async Task<bool> TryChallengeAsync(HttpContext context)
     {
-        if (_grants.IsEmpty || context.RequestServices.GetService<IAuthenticationSchemeProvider>() is not { } known
-            || await JudgeAsync(context, Role.Read) != Verdict.Stranger)
+        if (_grants.IsEmpty || context.RequestServices.GetService<IAuthenticationSchemeProvider>() is not { } schemeProvider
+            || await EvaluateAsync(context, Role.Read) != Verdict.Unauthenticated)
         {
             return false;
         }
 
         var schemes = _grants[0].Policy.AuthenticationSchemes;
-        var usual = await known.GetDefaultChallengeSchemeAsync();
-        foreach (var scheme in schemes.Count == 0 && usual is not null ? [usual.Name] : schemes)
+        var defaultScheme = await schemeProvider.GetDefaultChallengeSchemeAsync();
+        foreach (var scheme in schemes.Count == 0 && defaultScheme is not null ? [defaultScheme.Name] : schemes)
         {
             await context.ChallengeAsync(scheme);
             if (context.Response.HasStarted || context.Response.Headers.Location.Count > 0)
@@ -91,11 +91,11 @@ internal sealed class PolicyAccess
         return false;
     }
 
-    private static string Word(Role role) => role.ToString().ToLowerInvariant();
+    private static string RoleName(Role role) => role.ToString().ToLowerInvariant();
 
-    private async Task<Verdict> JudgeAsync(HttpContext context, Role role)
+    private async Task<Verdict> EvaluateAsync(HttpContext context, Role role)
     {
-        var (user, verdict) = (context.User, Verdict.Stranger);
+        var (user, verdict) = (context.User, Verdict.Unauthenticated);
         foreach (var (_, _, policy) in _grants.Where(grant => grant.Role >= role))
         {
             var evaluator = context.RequestServices.GetRequiredService<IPolicyEvaluator>();

@@ -43,14 +43,14 @@ public static class RaftDataProtectionExtensions
         services.AddRaft(raft => raft.AddKeyedDictionary<Guid, string>(name, group));
         services.AddOptions<KeyManagementOptions>().Configure<IServiceProvider>((options, provider) => options.XmlRepository =
             new DictionaryXmlRepository(provider.GetRequiredKeyedService<IReplicatedDictionary<Guid, string>>(name)));
-        services.AddSingleton<XmlKeyManager>().AddSingleton<WatchfulKeyManager>();
-        services.AddSingleton<IKeyManager>(static provider => provider.GetRequiredService<WatchfulKeyManager>());
+        services.AddSingleton<XmlKeyManager>().AddSingleton<RefreshingKeyManager>();
+        services.AddSingleton<IKeyManager>(static provider => provider.GetRequiredService<RefreshingKeyManager>());
         DecryptableKeyResolver.AddTo(services);
         services.AddSingleton<KeyChangeFilter>();
         services.AddDictionaryFollower(name, group, delaysStart: false, static (provider, copy, stopping) =>
             provider.GetRequiredService<KeyChangeFilter>()
                 .Update(copy.Entries.Select(static entry => Encoding.UTF8.GetString(entry.Value.Span)))
-                ? provider.GetRequiredService<WatchfulKeyManager>().RefreshAsync(provider.GetDataProtector("Raft"), stopping)
+                ? provider.GetRequiredService<RefreshingKeyManager>().RefreshAsync(provider.GetDataProtector("Raft"), stopping)
                 : Task.CompletedTask);
         return builder;
     }

@@ -13,7 +13,7 @@ public static class RaftEndpointExtensions
 {
     // A policy that always succeeds. Without it, the application's fallback policy would apply in addition to the policies
     // passed to MapRaft.
-    private static readonly AuthorizationPolicy DecidedLater =
+    private static readonly AuthorizationPolicy AllowAllPolicy =
         new AuthorizationPolicyBuilder().RequireAssertion(static _ => true).Build();
 
     /// <summary>
@@ -52,29 +52,29 @@ public static class RaftEndpointExtensions
     {
         ArgumentNullException.ThrowIfNull(routes);
         ArgumentNullException.ThrowIfNull(prefix);
-        var access = new PolicyAccess(routes.ServiceProvider, (Role.Read, read), (Role.Write, write), (Role.Operate, operate));
+        var access = new PolicyAuthorizer(routes.ServiceProvider, (Role.Read, read), (Role.Write, write), (Role.Operate, operate));
         var groups = new ApplicationGroups(routes.ServiceProvider, access);
-        var all = routes.MapGroup(prefix).WithMetadata(DecidedLater).ExcludeFromDescription();
-        foreach (var place in new[] { all, all.MapGroup($"{RequestTarget.GroupPrefix}{{{ApplicationGroups.Parameter}}}") })
+        var all = routes.MapGroup(prefix).WithMetadata(AllowAllPolicy).ExcludeFromDescription();
+        foreach (var groupRoutes in new[] { all, all.MapGroup($"{RequestTarget.GroupPrefix}{{{ApplicationGroups.Parameter}}}") })
         {
-            GroupEndpoints.Map(place, groups.EndpointsOf);
-            LockEndpoints.Map(place.Needing(Role.Read, Role.Write), groups.LocksOf);
-            PartitionEndpoints.Map(place.Needing(Role.Read, Role.Operate), groups.PartitionsOf);
-            SettingsEndpoint.Map(place, groups.SystemOf, "raft", "akka.remote");
+            GroupEndpoints.Map(groupRoutes, groups.EndpointsOf);
+            LockEndpoints.Map(groupRoutes.WithRequiredRole(Role.Read, Role.Write), groups.LocksOf);
+            PartitionEndpoints.Map(groupRoutes.WithRequiredRole(Role.Read, Role.Operate), groups.PartitionsOf);
+            SettingsEndpoint.Map(groupRoutes, groups.SystemOf, "raft", "akka.remote");
         }
 
-        DashboardPage.Map(all.Needing(Role.None, Role.Operate), access.SendsToLoginAsync);
+        DashboardPage.Map(all.WithRequiredRole(Role.None, Role.Operate), access.TryChallengeAsync);
         all.AddEndpointFilter(async (invocation, next) =>
         {
-            await ErrorAnswers.AroundAsync(invocation.HttpContext, async context =>
+            await ErrorMiddleware.InvokeAsync(invocation.HttpContext, async context =>
             {
                 context.Features.Set(TargetOf(context));
-                if (RequestSource.Of(context).ForeignChange() is { } reason)
+                if (RequestSource.Of(context).GetCrossOriginRejection() is { } reason)
                 {
                     throw new RequestRefusedException(StatusCodes.Status403Forbidden, reason);
                 }
 
-                await access.RequireAsync(context, RoleNeeded.By(context));
+                await access.RequireAsync(context, RequiredRole.For(context));
                 await next(invocation);
             });
             return Results.Empty;

@@ -20,7 +20,7 @@ internal sealed partial class ServerRestarter(
 {
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
-        var proven = new HashSet<IResource>();
+        var onceHealthy = new HashSet<IResource>();
         await foreach (var change in notifications.WatchAsync(stoppingToken))
         {
             var (server, now) = (change.Resource, change.Snapshot);
@@ -34,17 +34,17 @@ internal sealed partial class ServerRestarter(
             {
                 if (now is { HealthStatus: HealthStatus.Healthy, HealthReports.IsEmpty: false })
                 {
-                    proven.Add(server);
+                    onceHealthy.Add(server);
                 }
             }
-            else if (proven.Remove(server) && KnownResourceStates.TerminalStates.Contains(state) && now.ExitCode != 0)
+            else if (onceHealthy.Remove(server) && KnownResourceStates.TerminalStates.Contains(state) && now.ExitCode != 0)
             {
                 var result = await commands.ExecuteCommandAsync(server, KnownResourceCommands.StartCommand, stoppingToken);
-                LogDeath(logs.GetLogger(server), now.ExitCode, result.Success ? "restarting it" : result.Message);
+                LogExit(logs.GetLogger(server), now.ExitCode, result.Success ? "restarting it" : result.Message);
             }
         }
     }
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "The server exited with exit code {ExitCode}: {Result}")]
-    private static partial void LogDeath(ILogger logger, int? exitCode, string? result);
+    private static partial void LogExit(ILogger logger, int? exitCode, string? result);
 }

@@ -8,11 +8,11 @@ namespace Raft.Cluster;
 internal sealed class AkkaCluster : ICluster
 {
     /// <inheritdoc />
-    public bool Has(ActorSystem system) => ((ExtendedActorSystem)system).Provider is IClusterActorRefProvider;
+    public bool IsEnabled(ActorSystem system) => ((ExtendedActorSystem)system).Provider is IClusterActorRefProvider;
 
     /// <inheritdoc />
     /// <remarks>Joining members are included, because no member moves to Up while any member is unreachable.</remarks>
-    public ClusterView Look(ActorSystem system, string role)
+    public ClusterView GetView(ActorSystem system, string role)
     {
         var cluster = Akka.Cluster.Cluster.Get(system);
         var state = cluster.State;

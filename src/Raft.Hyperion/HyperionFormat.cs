@@ -26,7 +26,7 @@ internal sealed class HyperionFormat : IObjectFormat
     public HyperionFormat(ImmutableArray<Type> types)
     {
         _types = new PayloadTypes(types);
-        _hyperion = MakeSerializer(_types);
+        _hyperion = CreateSerializer(_types);
     }
 
     /// <inheritdoc />
@@ -58,7 +58,7 @@ internal sealed class HyperionFormat : IObjectFormat
         try
         {
             // Allocate the exact size, because the payload may stay in the log for a long time.
-            return [.. PayloadHead.Of(PayloadInspector.Inspect(stream.Bytes.Span, _types)), .. stream.Bytes.Span];
+            return [.. HyperionHeader.Of(PayloadInspector.Inspect(stream.Bytes.Span, _types)), .. stream.Bytes.Span];
         }
         catch (PayloadException cause)
         {
@@ -69,17 +69,17 @@ internal sealed class HyperionFormat : IObjectFormat
     /// <inheritdoc />
     public object Read(ReadOnlyMemory<byte> bytes)
     {
-        var head = PayloadHead.In(bytes.Span);
-        foreach (var type in head.Types)
+        var header = HyperionHeader.Read(bytes.Span);
+        foreach (var type in header.Types)
         {
             if (_types.Find(type) is null)
             {
-                throw Unknown(PayloadInspector.OutermostName(bytes.Span[head.Length..]));
+                throw UnknownType(PayloadInspector.OutermostName(bytes.Span[header.Length..]));
             }
         }
 
-        bytes = bytes[head.Length..];
-        if (!head.Types.SequenceEqual(PayloadHead.TypesOf(PayloadInspector.Inspect(bytes.Span, _types))))
+        bytes = bytes[header.Length..];
+        if (!header.Types.SequenceEqual(HyperionHeader.TypesOf(PayloadInspector.Inspect(bytes.Span, _types))))
         {
             throw new PayloadException("the object's types do not match its header");
         }
@@ -103,19 +103,19 @@ internal sealed class HyperionFormat : IObjectFormat
     /// <inheritdoc />
     public IReadOnlyList<CarriedType> TypesIn(ReadOnlySpan<byte> bytes)
     {
-        var head = PayloadHead.In(bytes);
-        var outermost = PayloadInspector.OutermostName(bytes[head.Length..]);
-        return [.. head.Types.Select(type => _types.Find(type) ?? new CarriedType(outermost, type))];
+        var header = HyperionHeader.Read(bytes);
+        var outermost = PayloadInspector.OutermostName(bytes[header.Length..]);
+        return [.. header.Types.Select(type => _types.Find(type) ?? new CarriedType(outermost, type))];
     }
 
-    private PayloadException Unknown(string outermost) => _types.Find(outermost) is null
+    private PayloadException UnknownType(string outermost) => _types.Find(outermost) is null
         ? PayloadException.NotListed(outermost)
         : new PayloadException(
             $"the type '{outermost}', or a type that it contains, is not listed here or has different properties than where "
             + $"the object was written. Hyperion can read an object only with the properties that it was written with: undo "
             + $"the change, put the new properties in a new type, or serialize objects as JSON (raft.object-formats)");
 
-    private static Serializer MakeSerializer(PayloadTypes types)
+    private static Serializer CreateSerializer(PayloadTypes types)
     {
         // Known types are not used. Hyperion writes them as a list position instead of a name, so a longer or reordered list
         // on another server would read them, and old journals, as different types. References are not preserved, because

@@ -7,9 +7,9 @@ namespace Raft.Hyperion;
 /// The header of a serialized object: one byte with the number of types that have fields, followed by an eight-byte hash for
 /// each.
 /// </summary>
-internal readonly ref struct PayloadHead
+internal readonly ref struct HyperionHeader
 {
-    private PayloadHead(ReadOnlySpan<byte> bytes) => Bytes = bytes;
+    private HyperionHeader(ReadOnlySpan<byte> bytes) => Bytes = bytes;
 
     /// <summary>The type hashes (<see cref="CarriedType.Hash"/>), in order of first occurrence in the object.</summary>
     public ulong[] Types => MemoryMarshal.Cast<byte, ulong>(Bytes[1..]).ToArray();
@@ -35,11 +35,11 @@ internal readonly ref struct PayloadHead
 
     /// <summary>Reads the header at the start of a payload.</summary>
     /// <exception cref="PayloadException">The payload is truncated.</exception>
-    public static PayloadHead In(ReadOnlySpan<byte> bytes)
+    public static HyperionHeader Read(ReadOnlySpan<byte> bytes)
     {
         var length = bytes.IsEmpty ? 1 : 1 + (bytes[0] * sizeof(ulong));
         return length <= bytes.Length
-            ? new PayloadHead(bytes[..length])
+            ? new HyperionHeader(bytes[..length])
             : throw new PayloadException("the bytes end in the middle of an object");
     }
 }

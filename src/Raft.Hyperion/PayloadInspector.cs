@@ -56,7 +56,7 @@ internal ref struct PayloadInspector
     public static IReadOnlyList<PayloadShape> Inspect(ReadOnlySpan<byte> bytes, PayloadTypes types)
     {
         var inspector = new PayloadInspector(bytes, types);
-        inspector.Root();
+        inspector.InspectRoot();
         if (inspector.Remaining > 0)
         {
             throw new PayloadException($"{inspector.Remaining} bytes are left over after the object");
@@ -82,7 +82,7 @@ internal ref struct PayloadInspector
             : string.Empty;
     }
 
-    private void Root()
+    private void InspectRoot()
     {
         if (Remaining > 0 && Primitives[_bytes[0]] is { } primitive && !_types.IsAllowedAsPayload(primitive.Type))
         {
@@ -95,20 +95,20 @@ internal ref struct PayloadInspector
             throw new PayloadException($"the type '{typeof(object)}' is not listed in raft.types");
         }
 
-        Value(0);
+        InspectValue(0);
     }
 
-    private void Value(int depth)
+    private void InspectValue(int depth)
     {
         if (depth > MaxDepth)
         {
             throw new PayloadException($"objects are nested more than {MaxDepth} deep");
         }
 
-        var manifest = Byte();
+        var manifest = ReadByte();
         if (Primitives[manifest] is { } primitive)
         {
-            Content(primitive);
+            InspectContent(primitive);
             return;
         }
 
@@ -117,16 +117,16 @@ internal ref struct PayloadInspector
             case Null or EmptyObject:
                 break;
             case ByteArray:
-                Skip(Int());
+                Skip(ReadInt32());
                 break;
             case PrimitiveArray:
-                Array();
+                InspectArray();
                 break;
             case NamedType:
-                Content(Named(), depth);
+                InspectContent(ReadTypeName(), depth);
                 break;
             case TypeIndex:
-                Content(Seen(), depth);
+                InspectContent(ReadTypeIndex(), depth);
                 break;
             case TypeValue:
                 throw new PayloadException("the type 'System.Type' cannot be serialized");
@@ -135,12 +135,12 @@ internal ref struct PayloadInspector
         }
     }
 
-    private void Content(PayloadShape shape, int depth)
+    private void InspectContent(PayloadShape shape, int depth)
     {
         if (shape.IsCounted)
         {
             // Each value takes at least one byte, for its manifest.
-            var count = Int();
+            var count = ReadInt32();
             if (count < 0 || count > Remaining)
             {
                 throw new PayloadException($"a collection declares {count} elements, but only {Remaining} bytes remain");
@@ -148,7 +148,7 @@ internal ref struct PayloadInspector
 
             for (var i = 0; i < count; i++)
             {
-                Value(depth + 1);
+                InspectValue(depth + 1);
             }
 
             return;
@@ -158,21 +158,21 @@ internal ref struct PayloadInspector
         {
             if (field is null)
             {
-                Value(depth + 1);
+                InspectValue(depth + 1);
             }
             else
             {
-                Content(field);
+                InspectContent(field);
             }
         }
     }
 
-    private void Content(PayloadPrimitive primitive) => Skip(primitive.Size > 0 ? primitive.Size : StringLength());
+    private void InspectContent(PayloadPrimitive primitive) => Skip(primitive.Size > 0 ? primitive.Size : ReadStringLength());
 
-    private void Array()
+    private void InspectArray()
     {
-        var element = Primitives[Byte()] ?? throw new PayloadException("an array has an unknown element type");
-        var count = Int();
+        var element = Primitives[ReadByte()] ?? throw new PayloadException("an array has an unknown element type");
+        var count = ReadInt32();
         if (count < 0 || count > Remaining)
         {
             throw new PayloadException($"a collection declares {count} elements, but only {Remaining} bytes remain");
@@ -186,13 +186,13 @@ internal ref struct PayloadInspector
 
         for (var i = 0; i < count; i++)
         {
-            Skip(StringLength());
+            Skip(ReadStringLength());
         }
     }
 
-    private PayloadShape Named()
+    private PayloadShape ReadTypeName()
     {
-        var length = Int();
+        var length = ReadInt32();
         if (length < 0 || length > Math.Min(Remaining, MaxNameLength))
         {
             throw new PayloadException($"a type name has the invalid length {length}");
@@ -207,7 +207,7 @@ internal ref struct PayloadInspector
         return shape;
     }
 
-    private PayloadShape Seen()
+    private PayloadShape ReadTypeIndex()
     {
         var index = BinaryPrimitives.ReadUInt16LittleEndian(Skip(sizeof(ushort)));
         return _named is not null && index < _named.Count
@@ -215,16 +215,16 @@ internal ref struct PayloadInspector
             : throw new PayloadException("a type index refers to a type that was not named earlier");
     }
 
-    private int StringLength() => Byte() switch
+    private int ReadStringLength() => ReadByte() switch
     {
         0 => 0,
-        LongString => Int(),
+        LongString => ReadInt32(),
         var length => length - 1,
     };
 
-    private byte Byte() => Skip(1)[0];
+    private byte ReadByte() => Skip(1)[0];
 
-    private int Int() => BinaryPrimitives.ReadInt32LittleEndian(Skip(sizeof(int)));
+    private int ReadInt32() => BinaryPrimitives.ReadInt32LittleEndian(Skip(sizeof(int)));
 
     private ReadOnlySpan<byte> Skip(long count)
     {

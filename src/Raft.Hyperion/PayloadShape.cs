@@ -28,7 +28,7 @@ internal sealed record PayloadShape(Type Type, string Name, ImmutableArray<Paylo
     /// <exception cref="NotSupportedException">The type cannot be serialized; the message gives the reason.</exception>
     public static PayloadShape Of(Type type)
     {
-        Refuse(type);
+        ThrowIfUnsupported(type);
         var fields = IsCollection(type)
             ? default
             : FieldsOf(type).Select(static field => PayloadPrimitive.Of(field.FieldType)).ToImmutableArray();
@@ -63,7 +63,7 @@ internal sealed record PayloadShape(Type Type, string Name, ImmutableArray<Paylo
     private static ulong HashOf(Type type, string name) => CarriedType.HashOf(
         $"{name}({string.Join(',', FieldsOf(type).Select(static field => $"{field.Name} {NameOf(field.FieldType)}"))})");
 
-    private static void Refuse(Type type)
+    private static void ThrowIfUnsupported(Type type)
     {
         var reason = type switch
         {

@@ -92,7 +92,7 @@ internal sealed class PayloadTypes : ITypeFilter
         {
             foreach (var argument in type.GetGenericArguments())
             {
-                Imply(argument);
+                AddImplied(argument);
             }
 
             if (type.GetInterfaces().Any(static candidate =>
@@ -105,19 +105,19 @@ internal sealed class PayloadTypes : ITypeFilter
 
         if (type.IsSZArray)
         {
-            Imply(type.GetElementType()!);
+            AddImplied(type.GetElementType()!);
         }
         else if (!shape.IsCounted)
         {
             foreach (var field in PayloadShape.FieldsOf(type))
             {
-                Imply(field.FieldType);
+                AddImplied(field.FieldType);
             }
         }
     }
 
     /// <summary>Allows the types that a declared type implies, if they are safe.</summary>
-    private void Imply(Type declared)
+    private void AddImplied(Type declared)
     {
         var type = Nullable.GetUnderlyingType(declared) ?? declared;
         if (type.IsEnum || SimpleTypes.Contains(type) || type.IsSZArray)

@@ -15,17 +15,17 @@ internal static class AkkaTimeouts
     private const string Recovery = $"{RaftPersistence.JournalPlugin}.recovery-event-timeout";
     private const string RecoveryFallback = "akka.persistence.journal-plugin-fallback.recovery-event-timeout";
     private const int DefaultRecoverySeconds = 30;
-    private const string QueueDamage = "the durable queue can drop messages that it has stored";
+    private const string QueueConsequence = "the durable queue can drop messages that it has stored";
 
     private static readonly TimeSpan Margin = TimeSpan.FromSeconds(10);
 
     // AkkaDefault is in seconds. It is null for a key that has no default of its own and overrides another one.
-    private static readonly (string Key, int? AkkaDefault, string Damage)[] All =
+    private static readonly (string Key, int? AkkaDefault, string Consequence)[] All =
     [
         ("akka.cluster.sharding.updating-state-timeout", 5, "shards that remember entities restart, with all their entities"),
         ("akka.cluster.sharding.handoff-timeout", 60, "a rebalance stops entities that still wait for a write"),
-        ($"{Delivery}.producer-controller.durable-queue.request-timeout", 3, QueueDamage),
-        ($"{Delivery}.sharding.producer-controller.durable-queue.request-timeout", null, QueueDamage),
+        ($"{Delivery}.producer-controller.durable-queue.request-timeout", 3, QueueConsequence),
+        ($"{Delivery}.sharding.producer-controller.durable-queue.request-timeout", null, QueueConsequence),
         ($"{Delivery}.sharding.producer-controller.internal-ask-timeout", 60, "confirmations to producers are lost"),
         (Recovery, DefaultRecoverySeconds, "recoveries fail"),
     ];
@@ -46,17 +46,17 @@ internal static class AkkaTimeouts
     }
 
     /// <summary>Logs a warning for each Akka timeout that does not exceed the journal's own timeouts.</summary>
-    public static void WarnOfShortOnes(ActorSystem application, EntitySettings settings)
+    public static void WarnIfTooShort(ActorSystem application, EntitySettings settings)
     {
         var (config, needed) = (application.Settings.Config, NeededBy(settings));
-        foreach (var (key, _, damage) in All)
+        foreach (var (key, _, consequence) in All)
         {
             if (Read(config, key) is { } timeout && timeout != Timeout.InfiniteTimeSpan && timeout <= needed)
             {
                 Logging.GetLogger(application, typeof(RaftPersistence)).Warning(
                     "{Setting} is {Timeout} s, but the journal waits up to {JournalTimeout} s for an election. In a longer "
                     + "pause {Damage}. Set it to {Recommended} s or more",
-                    key, timeout.TotalSeconds, needed.TotalSeconds, damage, (needed + Margin).TotalSeconds);
+                    key, timeout.TotalSeconds, needed.TotalSeconds, consequence, (needed + Margin).TotalSeconds);
             }
         }
     }

@@ -43,33 +43,33 @@ public sealed class EntityLog : IDurableStateMachine, IRestoreObserver
     public object? Apply(in Command command)
     {
         var before = _store.Totals;
-        var asked = Decode(command.Bytes, EntityCodec.DecodeCommand, out var problem);
-        var answer = asked is null ? new NotAccepted(problem) : Decide(asked);
-        var hasNews = _store.Totals.LastPosition != before.LastPosition || _store.Totals.Entities != before.Entities;
-        _changes?.Applied(command.Index, hasNews ? new KeyChange(command.Index, Topics.KeyOf(asked), null) : null);
-        return EntityCodec.Encode(answer);
+        var request = Decode(command.Bytes, EntityCodec.DecodeCommand, out var problem);
+        var result = request is null ? new NotAccepted(problem) : Execute(request);
+        var hasChanged = _store.Totals.LastPosition != before.LastPosition || _store.Totals.Entities != before.Entities;
+        _changes?.Applied(command.Index, hasChanged ? new KeyChange(command.Index, Topics.KeyOf(request), null) : null);
+        return EntityCodec.Encode(result);
     }
 
     /// <inheritdoc />
     public object? Query(object query) => EntityCodec.Encode(
-        Decode(BytesOf(query), EntityCodec.DecodeQuery, out var problem) is { } asked
-            ? QueryRules.Answer(_store.Rows, asked)
+        Decode(BytesOf(query), EntityCodec.DecodeQuery, out var problem) is { } request
+            ? QueryRules.Execute(_store.Rows, request)
             : new NotAccepted(problem));
 
     /// <inheritdoc />
     public Func<object?>? BeginQuery(object query)
     {
-        var asked = Decode(BytesOf(query), EntityCodec.DecodeQuery, out _);
-        if (asked is null || QueryRules.IsQuick(_store.Rows, asked))
+        var request = Decode(BytesOf(query), EntityCodec.DecodeQuery, out _);
+        if (request is null || QueryRules.IsQuick(_store.Rows, request))
         {
             return null;
         }
 
-        var takeView = _store.PrepareView((((asked as ReadVersioned)?.Query ?? asked) as ReadHistory)?.Entity);
+        var openView = _store.PrepareView((((request as ReadVersioned)?.Query ?? request) as ReadHistory)?.Entity);
         return () =>
         {
-            using var view = takeView();
-            return EntityCodec.Encode(QueryRules.Answer(view.Rows, asked));
+            using var view = openView();
+            return EntityCodec.Encode(QueryRules.Execute(view.Rows, request));
         };
     }
 
@@ -92,7 +92,7 @@ public sealed class EntityLog : IDurableStateMachine, IRestoreObserver
     public IStateMachineSnapshot TakeChanges(ReadOnlyMemory<byte> mark)
     {
         var from = StateMark.Read(mark.Span);
-        return new OutgoingState(_store.TakeView(), StateMark.Of(_store.Totals).Reaches(from) ? from : default);
+        return new OutgoingState(_store.TakeView(), StateMark.Of(_store.Totals).IsAtLeast(from) ? from : default);
     }
 
     /// <inheritdoc />
@@ -121,7 +121,7 @@ public sealed class EntityLog : IDurableStateMachine, IRestoreObserver
         }
     }
 
-    private EntityAnswer Decide(EntityCommand command) => command switch
+    private EntityResult Execute(EntityCommand command) => command switch
     {
         RestoreItems items => RestoreRules.Restore(_store, items),
         _ when _store.Totals.IsRestoring => RestoreRules.Unfinished,

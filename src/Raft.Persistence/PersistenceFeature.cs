@@ -32,7 +32,7 @@ internal sealed class PersistenceFeature(
     };
 
     public override Config Defaults { get; } = EntitySettings.Reference.GetConfig("raft-persistence.system-defaults")
-        .WithFallback(Only(EntitySettings.Reference, EntitySettings.Path));
+        .WithFallback(ExtractSection(EntitySettings.Reference, EntitySettings.Path));
 
     public override bool RequiresAkkaHosting => journal is not null;
 
@@ -43,8 +43,8 @@ internal sealed class PersistenceFeature(
     ];
 
     /// <summary>Returns a configuration that contains only the given section, at its original path.</summary>
-    public static Config Only(Config config, string path) => Enumerable.Reverse(path.Split('.'))
-        .Aggregate(config.GetConfig(path), static (inner, key) => GroupSections.Under(key, inner.Root));
+    public static Config ExtractSection(Config config, string path) => Enumerable.Reverse(path.Split('.'))
+        .Aggregate(config.GetConfig(path), static (inner, key) => GroupSections.WrapSection(key, inner.Root));
 
     public override void Validate(RaftBuilder builder, Config settings)
     {
@@ -61,16 +61,16 @@ internal sealed class PersistenceFeature(
                 $"AddPersistence does not combine with ClusterRole = '{role}'; list the entities' servers in raft.servers.");
         }
 
-        EntitySettings.RefuseOldSection(settings);
+        EntitySettings.ThrowIfLegacySection(settings);
         _ = SettingsOf(settings);
     }
 
     public override void Configure(AkkaConfigurationBuilder application, Config settings)
     {
-        EntitySettings.RefuseOldSection(application.Configuration.Value);
+        EntitySettings.ThrowIfLegacySection(application.Configuration.Value);
         foreach (var path in new[] { RaftPersistence.JournalPlugin, RaftPersistence.SnapshotPlugin, ReadJournalSection })
         {
-            application.AddHocon(Only(EntitySettings.Reference, path), HoconAddMode.Append);
+            application.AddHocon(ExtractSection(EntitySettings.Reference, path), HoconAddMode.Append);
         }
 
         if (isDefaultPlugin)
@@ -103,9 +103,9 @@ internal sealed class PersistenceFeature(
         return new EntityStore(groups.Partitions?.MapGroup ?? runtime.GetClient(_group), groups);
     }
 
-    private static async Task<HealthCheckResult> CheckHealthAsync(RaftRuntime runtime, CancellationToken cancellation)
+    private static async Task<HealthCheckResult> CheckHealthAsync(RaftRuntime runtime, CancellationToken cancellationToken)
     {
-        var health = await RaftPersistence.Get(runtime).Groups.CheckAsync(cancellation).ConfigureAwait(false);
+        var health = await RaftPersistence.Get(runtime).Groups.CheckAsync(cancellationToken).ConfigureAwait(false);
         var status = health.Status switch
         {
             PersistenceHealthStatus.Healthy => HealthStatus.Healthy,
@@ -119,7 +119,7 @@ internal sealed class PersistenceFeature(
 
     private ServerStarter Prepare(Config config)
     {
-        RefuseOtherPartitionCount(config);
+        ThrowIfPartitionCountChanged(config);
         return partitions > 0
             ? PartitionedServer.Fixed(config, _group, partitions, static feed => new EntityLog(feed)).Start
             : GroupDefinition.Single(_group, static feed => new EntityLog(feed!), isWatched: true).Prepare(config);
@@ -129,7 +129,7 @@ internal sealed class PersistenceFeature(
     /// Rejects a changed number of partitions. The number is part of the group's name, so a change would start an empty group
     /// next to the existing events.
     /// </summary>
-    private void RefuseOtherPartitionCount(Config config)
+    private void ThrowIfPartitionCountChanged(Config config)
     {
         var server = RaftSettings.Create(config, _group).ServerId.Value;
         var root = GroupSections.Read(config, _group, RaftStorageSettings.Read).Directory;
@@ -137,7 +137,7 @@ internal sealed class PersistenceFeature(
         {
             var other = Path.Combine(root, EntitySettings.GroupOf(name, count), server);
             RaftSettings.Check(
-                count == 0 ? !Directory.Exists(other) : KindMark.In(other) != GroupKind.FixedMap, "raft.storage.directory", root,
+                count == 0 ? !Directory.Exists(other) : GroupKindMarker.Detect(other) != GroupKind.FixedMap, "raft.storage.directory", root,
                 $"{other} was created with AddPersistence(partitions: {count}), but the number is now {partitions}. Restore "
                 + $"the old number. Move that directory away only if it was created by mistake");
         }

@@ -24,14 +24,14 @@ public static class RaftPersistence
     /// a setup.
     /// </summary>
     public static Config Defaults { get; } =
-        PersistenceFeature.Only(EntitySettings.Reference, "akka").WithFallback(DurableQueueDefaults);
+        PersistenceFeature.ExtractSection(EntitySettings.Reference, "akka").WithFallback(DurableQueueDefaults);
 
     /// <summary>
     /// Akka's own defaults for the durable queue. Akka loads them only when Akka.Persistence starts; until then, setting one
     /// key in this section makes all the others read as zero.
     /// </summary>
     internal static Config DurableQueueDefaults =>
-        PersistenceFeature.Only(Akka.Persistence.Persistence.DefaultConfig(), "akka.reliable-delivery");
+        PersistenceFeature.ExtractSection(Akka.Persistence.Persistence.DefaultConfig(), "akka.reliable-delivery");
 
     /// <summary>Returns the store that an application's plugins use.</summary>
     /// <param name="application">The application's actor system.</param>
@@ -39,7 +39,7 @@ public static class RaftPersistence
     /// <exception cref="Actors.Settings.RaftConfigurationException">
     /// The configuration contains settings of version 0.1 that were removed.
     /// </exception>
-    public static EntityStore Get(ActorSystem application) => application.WithExtension<Link, LinkProvider>().Store;
+    public static EntityStore Get(ActorSystem application) => application.WithExtension<StoreExtension, StoreExtensionProvider>().Store;
 
     /// <summary>Returns the store of a runtime.</summary>
     /// <param name="runtime">The runtime.</param>
@@ -51,21 +51,21 @@ public static class RaftPersistence
             ?? throw new InvalidOperationException("The Raft builder has no persistence group; call AddPersistence.");
     }
 
-    private sealed record Link(EntityStore Store) : IExtension;
+    private sealed record StoreExtension(EntityStore Store) : IExtension;
 
-    private sealed class LinkProvider : ExtensionIdProvider<Link>
+    private sealed class StoreExtensionProvider : ExtensionIdProvider<StoreExtension>
     {
-        public override Link CreateExtension(ExtendedActorSystem system)
+        public override StoreExtension CreateExtension(ExtendedActorSystem system)
         {
-            EntitySettings.RefuseOldSection(system.Settings.Config);
+            EntitySettings.ThrowIfLegacySection(system.Settings.Config);
 
             // Akka's scheduler starts lazily. Start it now, instead of during entity recovery.
             system.Scheduler.Advanced.ScheduleOnce(TimeSpan.Zero, static () => { });
             var store = system.Settings.Setup.Get<EntityStore.Override>() is { HasValue: true } given
                 ? given.Value.Store
                 : RaftPersistence.Get(RaftRuntime.Of(system));
-            AkkaTimeouts.WarnOfShortOnes(system, store.Groups.Settings);
-            return new Link(store);
+            AkkaTimeouts.WarnIfTooShort(system, store.Groups.Settings);
+            return new StoreExtension(store);
         }
     }
 }

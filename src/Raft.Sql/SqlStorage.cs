@@ -27,9 +27,9 @@ internal sealed class SqlStorage : IDatabaseStorage
     /// <inheritdoc />
     public void AddTo(ICollection<Setup> setups)
     {
-        if (setups.OfType<MultiDataOptionsSetup>().FirstOrDefault() is { } known)
+        if (setups.OfType<MultiDataOptionsSetup>().FirstOrDefault() is { } existing)
         {
-            _plugins.AddTo(known);
+            _plugins.AddTo(existing);
         }
         else
         {
@@ -45,7 +45,7 @@ internal sealed class SqlStorage : IDatabaseStorage
     public ISnapshotFiles Snapshots(string file, bool isReadOnly) => new SqliteSnapshots(file, isReadOnly, _plugins);
 
     /// <inheritdoc />
-    public GroupStorage OpenPostgres(RaftStorageSettings settings, string group, ServerId server, bool isToExist) => isToExist
+    public GroupStorage OpenPostgres(RaftStorageSettings settings, string group, ServerId server, bool mustExist) => mustExist
         ? PostgresGroupStorage.OpenExisting(settings, group, server, _plugins)
         : PostgresGroupStorage.Open(settings, group, server, _plugins);
 }

@@ -22,7 +22,7 @@ namespace Raft.TestKit;
 /// </example>
 public sealed class RaftSimulation(Func<IStateMachine> factory)
 {
-    private static readonly TimeSpan LongestRecovery = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan RecoveryTimeout = TimeSpan.FromSeconds(60);
 
     /// <summary>
     /// The types of the commands, queries and results that are not raw bytes, as in <c>raft.types</c>. Empty by default.
@@ -57,85 +57,85 @@ public sealed class RaftSimulation(Func<IStateMachine> factory)
     /// </exception>
     public RaftSimulationResult Run(int seed, Func<Random, object> next)
     {
-        Subject.InMemory(factory());
+        MachineUnderTest.RequireInMemory(factory());
         var world = new SimulatedWorld((ulong)seed, new Trace(false), Types);
-        var log = new AppliedLog(Describe ?? ValueText.Of);
+        var log = new AppliedLog(Describe ?? ValueFormatter.Format);
         var group = new SimulatedGroup(
             world, GroupFaults.Plan((ulong)seed), server => new RecordedMachine(server.Id.Value, factory(), log));
         var faults = new GroupFaults(world, group);
         var random = new Random(seed);
         var clients = new RecordedClients(world, group, log, () => next(random), Queries);
 
-        world.RunUntil(Duration, () => log.Flaw is not null);
-        clients.End();
-        faults.End();
-        world.RunUntil(world.Elapsed + LongestRecovery, () => log.Flaw is not null || group.IsAtRest);
-        if (log.Flaw is null && !group.IsAtRest)
+        world.RunUntil(Duration, () => log.Failure is not null);
+        clients.Stop();
+        faults.Stop();
+        world.RunUntil(world.Elapsed + RecoveryTimeout, () => log.Failure is not null || group.HasConverged);
+        if (log.Failure is null && !group.HasConverged)
         {
-            log.Report(new Flaw(
-                "the group does not recover", $"{LongestRecovery.TotalSeconds} s after the last fault", [group.InWords()],
+            log.Report(new CheckFailure(
+                "the group does not recover", $"{RecoveryTimeout.TotalSeconds} s after the last fault", [group.Describe()],
                 "If your state machine does not throw, this is a bug in RaftAkka. Please report it."));
         }
 
-        if ((log.Flaw ?? CompareWithOne(group, log, clients.Told)) is { } flaw)
+        if ((log.Failure ?? CompareWithReference(group, log, clients.Results)) is { } failure)
         {
             throw new StateMachineCheckException(
                 $"""
-                {flaw.Of(factory())}
+                {failure.ToMessage(factory())}
                 Seed {seed} reproduces this run. The last injected faults were:
-                {string.Join('\n', faults.Struck.TakeLast(5).Select(static fault => $"  {fault}"))}
+                {string.Join('\n', faults.Injected.TakeLast(5).Select(static fault => $"  {fault}"))}
                 """,
-                flaw.Cause);
+                failure.Cause);
         }
 
-        return new RaftSimulationResult(log.Entries.Count(), clients.Told.Count, faults.Struck.Count, log.Restores);
+        return new RaftSimulationResult(log.Entries.Count(), clients.Results.Count, faults.Injected.Count, log.Restores);
     }
 
     /// <summary>
     /// Replays the log on a single reference instance. That instance must reproduce every result that a client received, and
     /// reach the same state as every server.
     /// </summary>
-    private Flaw? CompareWithOne(SimulatedGroup group, AppliedLog log, IEnumerable<ToldAnswer> told)
+    private CheckFailure? CompareWithReference(SimulatedGroup group, AppliedLog log, IEnumerable<ObservedResult> observed)
     {
         const string Advice =
             """
             Apply is not deterministic, Query changes the state, or a snapshot does not contain the whole state.
             Run StateMachineCheck to find out which.
             """;
-        var subject = new Subject(factory, Queries, IgnoredFields, null, null) { ComparesSnapshots = false };
+        var subject = new MachineUnderTest(factory, Queries, IgnoredFields, null, null) { ComparesSnapshots = false };
         var machine = factory();
-        var answers = new Queue<ToldAnswer>(told.OrderBy(static answer => answer.Index));
+        var results = new Queue<ObservedResult>(observed.OrderBy(static result => result.Index));
         foreach (var entry in log.Entries)
         {
-            while (answers.TryPeek(out var read) && read.Index < entry.Index)
+            while (results.TryPeek(out var read) && read.Index < entry.Index)
             {
-                if (Check(answers.Dequeue()) is { } flaw)
+                if (Check(results.Dequeue()) is { } failure)
                 {
-                    return flaw;
+                    return failure;
                 }
             }
 
-            if (entry.Replay(machine) is var answer && answer != entry.Answer)
+            if (entry.Replay(machine) is var result && result != entry.Result)
             {
-                return Differs($"At entry {entry.Index} ({entry.Text})", entry.Answer, answer);
+                return Mismatch($"At entry {entry.Index} ({entry.Text})", entry.Result, result);
             }
         }
 
-        if (answers.Select(Check).FirstOrDefault(static flaw => flaw is not null) is { } last)
+        if (results.Select(Check).FirstOrDefault(static failure => failure is not null) is { } last)
         {
             return last;
         }
 
-        var expected = new Instance(subject, machine).Look(0);
+        var expected = new MachineInstance(subject, machine).Observe(0);
         foreach (var server in group.Servers)
         {
-            var found = new Instance(subject, ((RecordedMachine)server.StateMachine!).Machine).Look(0);
-            var differences = expected.Against(
+            var found = new MachineInstance(subject, ((RecordedMachine)server.StateMachine!).Machine).Observe(0);
+            var differences = expected.CompareWith(
                 found, false,
                 (what, one, other) => $"{what} is {other} on {server.Id}, not {one}");
             if (differences.Count > 0)
             {
-                return new Flaw(
+                return new CheckFailure(
                     "a server's state does not match its log", "At the end", differences,
                     Advice + "\nIf the state does not depend on a field, name it in IgnoredFields.");
             }
@@ -143,19 +143,19 @@ public sealed class RaftSimulation(Func<IStateMachine> factory)
 
         return null;
 
-        Flaw? Check(ToldAnswer given)
+        CheckFailure? Check(ObservedResult actual)
         {
-            var expected = given.Query is null
-                ? log.Find(given.Index)?.Answer ?? "nothing: no server applied it"
-                : new Instance(subject, machine).Ask(given.Query);
-            return expected == given.Answer ? null : Differs($"At entry {given.Index} ({given.Text})", given.Answer, expected);
+            var expected = actual.Query is null
+                ? log.Find(actual.Index)?.Result ?? "nothing: no server applied it"
+                : new MachineInstance(subject, machine).Query(actual.Query);
+            return expected == actual.Result ? null : Mismatch($"At entry {actual.Index} ({actual.Text})", actual.Result, expected);
         }
 
-        static Flaw Differs(string place, string given, string expected)
+        static CheckFailure Mismatch(string location, string actual, string expected)
         {
-            var (one, other) = TextDifference.Between(given, expected);
-            return new Flaw(
-                "its results do not match a replay of the log", place,
+            var (one, other) = TextDifference.Between(actual, expected);
+            return new CheckFailure(
+                "its results do not match a replay of the log", location,
                 [$"the group returned {one}; a single instance that applied the same log returned {other}"], Advice);
         }
     }
@@ -163,7 +163,7 @@ public sealed class RaftSimulation(Func<IStateMachine> factory)
 
 /// <summary>Statistics of one <see cref="RaftSimulation"/> run.</summary>
 /// <param name="Commands">The number of commands that the group applied.</param>
-/// <param name="Answers">The number of commands and queries for which a client received a result.</param>
+/// <param name="Responses">The number of commands and queries for which a client received a result.</param>
 /// <param name="Faults">The number of injected faults.</param>
 /// <param name="Restores">The number of times that a server restored a snapshot.</param>
-public sealed record RaftSimulationResult(int Commands, int Answers, int Faults, int Restores);
+public sealed record RaftSimulationResult(int Commands, int Responses, int Faults, int Restores);

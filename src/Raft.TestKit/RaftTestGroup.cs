@@ -29,9 +29,9 @@ namespace Raft.TestKit;
 public sealed class RaftTestGroup
 {
     /// <summary>The timeout of a call, in virtual time. A healthy group needs less than a tenth of it.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(60);
 
-    private readonly Lock _turn = new();
+    private readonly Lock _gate = new();
     private readonly SimulatedWorld _world;
     private readonly SimulatedGroup _group;
     private readonly List<string> _warnings = [];
@@ -47,7 +47,7 @@ public sealed class RaftTestGroup
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(servers, 1);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(servers, 9);
-        _world = new SimulatedWorld(1, new Trace(false), types) { Logged = (life, entry) => Log(life, entry) };
+        _world = new SimulatedWorld(1, new Trace(false), types) { Logged = (incarnation, entry) => Log(incarnation, entry) };
 
         // With no trailing entries, a server that fell behind always receives a snapshot if one was taken in the meantime.
         var snapshots = new SnapshotSettings { TrailingEntries = 0 };
@@ -115,7 +115,7 @@ public sealed class RaftTestGroup
     /// </remarks>
     public IRaftGroup<TCommand, TResult> Client<TCommand, TResult>()
         where TCommand : notnull => new TestClient<TCommand, TResult>(
-            (request, patience) => TryAsk(() => _group.Leader, request, patience));
+            (request, timeout) => TryAsk(() => _group.Leader, request, timeout));
 
     /// <summary>Takes a snapshot on a server and compacts its log.</summary>
     /// <param name="server">The server's name.</param>
@@ -123,12 +123,12 @@ public sealed class RaftTestGroup
     public void TakeSnapshot(string server) => Ask(() => Find(server), new TakeSnapshot());
 
     /// <summary>Kills a server, as <c>kill -9</c> does. Its disk keeps all acknowledged writes.</summary>
-    public void Kill(string server) => Do(() => _group.Kill(Find(server)));
+    public void Kill(string server) => RunLocked(() => _group.Kill(Find(server)));
 
     /// <summary>Starts a server that was killed, and runs the group until the server has recovered its state.</summary>
     public void Start(string server)
     {
-        Do(() => _group.Start(Find(server)));
+        RunLocked(() => _group.Start(Find(server)));
         RunUntil(() => Find(server).Observe() is { HasState: true }, $"{server} did not recover its state");
     }
 
@@ -142,78 +142,78 @@ public sealed class RaftTestGroup
     /// <summary>
     /// Isolates a server from the others with a network partition. If it is the leader, the others elect a new one.
     /// </summary>
-    public void Isolate(string server) => Do(() => _group.Isolate(Find(server)));
+    public void Isolate(string server) => RunLocked(() => _group.Isolate(Find(server)));
 
     /// <summary>Reconnects an isolated server to the others.</summary>
-    public void Reconnect(string server) => Do(() => _group.Reconnect(Find(server)));
+    public void Reconnect(string server) => RunLocked(() => _group.Reconnect(Find(server)));
 
     /// <summary>Runs the group until every running, connected server has applied every command.</summary>
     /// <exception cref="TimeoutException">The servers did not catch up within 60 seconds of virtual time.</exception>
-    public void WaitForAgreement() => RunUntil(() => _group.IsAtRest, "the servers did not converge to the same state");
+    public void WaitForAgreement() => RunUntil(() => _group.HasConverged, "the servers did not converge to the same state");
 
     /// <summary>Runs the group for the given amount of virtual time.</summary>
-    public void Advance(TimeSpan time) => Do(() => _world.RunUntil(_world.Elapsed + time));
+    public void Advance(TimeSpan time) => RunLocked(() => _world.RunUntil(_world.Elapsed + time));
 
     private object AskLeader(IRaftRequest request) => Ask(() => _group.Leader, request);
 
-    private object Ask(Func<SimulatedServer?> choose, IRaftRequest request) =>
-        TryAsk(choose, request, Patience) switch
+    private object Ask(Func<SimulatedServer?> selectServer, IRaftRequest request) =>
+        TryAsk(selectServer, request, CallTimeout) switch
         {
-            DeadlinePassed => throw Late($"{request} received no response"),
+            DeadlineExceeded => throw TimedOut($"{request} received no response"),
             RaftFailure failure => throw new RaftRequestException(failure),
-            var answer => answer,
+            var response => response,
         };
 
     /// <summary>Sends a request, and retries while it fails with a transient error and was not executed.</summary>
-    /// <param name="choose">Selects the server to send to, or returns null if none is available yet.</param>
+    /// <param name="selectServer">Selects the server to send to, or returns null if none is available yet.</param>
     /// <param name="request">The request.</param>
-    /// <param name="patience">The total timeout, in virtual time.</param>
-    /// <returns>The response, or <see cref="DeadlinePassed"/> if none arrived in time.</returns>
-    private object TryAsk(Func<SimulatedServer?> choose, IRaftRequest request, TimeSpan patience)
+    /// <param name="timeout">The total timeout, in virtual time.</param>
+    /// <returns>The response, or <see cref="DeadlineExceeded"/> if none arrived in time.</returns>
+    private object TryAsk(Func<SimulatedServer?> selectServer, IRaftRequest request, TimeSpan timeout)
     {
         var attempts = 0;
-        object? answer = null;
-        SimulatedServer? asked = null;
-        Do(() => _world.RunUntil(
-            _world.Elapsed + patience,
+        object? response = null;
+        SimulatedServer? target = null;
+        RunLocked(() => _world.RunUntil(
+            _world.Elapsed + timeout,
             () =>
             {
-                if (answer is RaftFailure { Outcome: Outcome.NotDone, IsPermanent: false } and not SnapshotNotTaken)
+                if (response is RaftFailure { Outcome: Outcome.NotDone, IsPermanent: false } and not SnapshotNotTaken)
                 {
-                    (answer, asked) = (null, null);
+                    (response, target) = (null, null);
                 }
 
-                if (asked is null && choose() is { } server)
+                if (target is null && selectServer() is { } server)
                 {
-                    asked = server;
+                    target = server;
                     attempts++;
-                    _group.Ask(server, request, given => answer = given);
+                    _group.Ask(server, request, given => response = given);
                 }
 
-                return answer is not null;
+                return response is not null;
             }));
-        return answer ?? new DeadlinePassed(asked is null ? Outcome.NotDone : Outcome.Unknown, attempts, _group.InWords());
+        return response ?? new DeadlineExceeded(target is null ? Outcome.NotDone : Outcome.Unknown, attempts, _group.Describe());
     }
 
     private SimulatedServer Find(string server) => _group.Servers.Find(known => known.Id.Value == server)
         ?? throw new ArgumentException($"there is no server '{server}'; there are {string.Join(", ", Servers)}", nameof(server));
 
-    private void RunUntil(Func<bool> condition, string otherwise) => Do(() =>
+    private void RunUntil(Func<bool> condition, string timeoutMessage) => RunLocked(() =>
     {
-        _world.RunUntil(_world.Elapsed + Patience, condition);
+        _world.RunUntil(_world.Elapsed + CallTimeout, condition);
         if (!condition())
         {
-            throw Late(otherwise);
+            throw TimedOut(timeoutMessage);
         }
     });
 
-    private TimeoutException Late(string what) => new(
-        $"{what}, after {Patience.TotalSeconds} s of virtual time: {_group.InWords()}. "
+    private TimeoutException TimedOut(string what) => new(
+        $"{what}, after {CallTimeout.TotalSeconds} s of virtual time: {_group.Describe()}. "
         + $"{string.Join(' ', _warnings.TakeLast(3))}".TrimEnd());
 
-    private void Do(Action action)
+    private void RunLocked(Action action)
     {
-        lock (_turn)
+        lock (_gate)
         {
             // An async test may go on in another thread after each await.
             _world.MoveToThisThread();
@@ -221,11 +221,11 @@ public sealed class RaftTestGroup
         }
     }
 
-    private void Log(Life? life, LogEvent entry)
+    private void Log(Incarnation? incarnation, LogEvent entry)
     {
         if (entry.LogLevel() >= LogLevel.WarningLevel)
         {
-            _warnings.Add($"{life} logged: {entry.Message}");
+            _warnings.Add($"{incarnation} logged: {entry.Message}");
         }
     }
 }

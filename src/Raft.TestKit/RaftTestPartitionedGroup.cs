@@ -34,7 +34,7 @@ public sealed class RaftTestPartitionedGroup
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan SettleTimeout = TimeSpan.FromMinutes(5);
 
-    private readonly Lock _turn = new();
+    private readonly Lock _gate = new();
     private readonly SimulatedWorld _world;
     private readonly PartitionedState _state;
     private readonly Action<object, Action<object>> _send;
@@ -110,13 +110,13 @@ public sealed class RaftTestPartitionedGroup
     public void Kill(string server) => Run(() => Find(server).Kill());
 
     /// <summary>Starts a server that was killed.</summary>
-    public void Start(string server) => Run(() => Find(server).Begin());
+    public void Start(string server) => Run(() => Find(server).StartProcess());
 
     /// <summary>Isolates a server from the others with a network partition.</summary>
     public void Isolate(string server) => Run(() => ForEachLink(server, _isolated.Add, _state.Cut));
 
     /// <summary>Reconnects an isolated server to the others.</summary>
-    public void Reconnect(string server) => Run(() => ForEachLink(server, _isolated.Remove, _state.Mend));
+    public void Reconnect(string server) => Run(() => ForEachLink(server, _isolated.Remove, _state.HealLink));
 
     /// <summary>Runs the group for the given amount of virtual time.</summary>
     public void Advance(TimeSpan time) => Run(() => _world.RunUntil(_world.Elapsed + time));
@@ -135,13 +135,13 @@ public sealed class RaftTestPartitionedGroup
             _send(request, given => response = given);
             _world.RunUntil(_world.Elapsed + timeout + RequestTimeout, () => response is not null);
         });
-        return response ?? new DeadlinePassed(Outcome.Unknown, 1, $"the last warning was: {_lastWarning}");
+        return response ?? new DeadlineExceeded(Outcome.Unknown, 1, $"the last warning was: {_lastWarning}");
     }
 
     private void Reshape(MapCommand command)
     {
         var request = new ClientRequest(new Apply(PartitionJson.Write(command)), RequestTimeout);
-        if (PartitionJson.Read<MapAnswer>(Require<Applied>(Send(request, RequestTimeout)).Result).Refusal is { } reason)
+        if (PartitionJson.Read<MapResult>(Require<Applied>(Send(request, RequestTimeout)).Result).Refusal is { } reason)
         {
             throw new RaftRequestException(new ConfigurationRefused(reason));
         }
@@ -176,7 +176,7 @@ public sealed class RaftTestPartitionedGroup
 
     private void Run(Action action)
     {
-        lock (_turn)
+        lock (_gate)
         {
             // An async test may continue on another thread after each await.
             _world.MoveToThisThread();
@@ -184,11 +184,11 @@ public sealed class RaftTestPartitionedGroup
         }
     }
 
-    private void OnLogged(Life? life, LogEvent entry)
+    private void OnLogged(Incarnation? incarnation, LogEvent entry)
     {
         if (entry.LogLevel() >= LogLevel.WarningLevel)
         {
-            _lastWarning = $"{life}: {entry.Message}";
+            _lastWarning = $"{incarnation}: {entry.Message}";
         }
     }
 }

@@ -50,24 +50,24 @@ public sealed class ReleaseCheck(string file)
     public void Run(params IReadOnlyCollection<object> samples)
     {
         var codec = new PayloadCodec(samples.Select(static sample => sample.GetType()));
-        var forms = new ObjectForms(samples.Select(static sample => sample.GetType()));
+        var forms = new JsonShapes(samples.Select(static sample => sample.GetType()));
         string[] written = File.Exists(file) ? [.. File.ReadLines(file).Where(static line => !line.StartsWith('#'))] : [];
-        string[] flaws = [.. written.SelectMany(line => FlawsOf(line, codec, forms)).Distinct(StringComparer.Ordinal)];
-        if (flaws.Length > 0)
+        string[] problems = [.. written.SelectMany(line => FindProblems(line, codec, forms)).Distinct(StringComparer.Ordinal)];
+        if (problems.Length > 0)
         {
             throw new StateMachineCheckException(
                 $"""
                 This release cannot read everything that earlier releases wrote ({file}):
-                {string.Join('\n', flaws.Select(static flaw => $"  * {flaw}"))}
+                {string.Join('\n', problems.Select(static failure => $"  * {failure}"))}
                 """,
                 cause: null);
         }
 
-        var known = written.Select(ObjectForms.FormOf).ToHashSet(StringComparer.Ordinal);
+        var known = written.Select(JsonShapes.ShapeOf).ToHashSet(StringComparer.Ordinal);
         string[] added =
         [
-            .. samples.Select(sample => TextOf(codec, sample)).Concat(forms.Enumerations)
-                .Where(line => known.Add(ObjectForms.FormOf(line))),
+            .. samples.Select(sample => Serialize(codec, sample)).Concat(forms.Enumerations)
+                .Where(line => known.Add(JsonShapes.ShapeOf(line))),
         ];
         if (added.Length == 0)
         {
@@ -114,17 +114,17 @@ public sealed class ReleaseCheck(string file)
         }
 
         var recording = new Recording(file, factory, all);
-        if ((File.Exists(file) ? recording.Compare() : recording.Write()) is { } flaw)
+        if ((File.Exists(file) ? recording.Compare() : recording.Write()) is { } failure)
         {
-            throw new StateMachineCheckException(flaw.Of(factory()), flaw.Cause);
+            throw new StateMachineCheckException(failure.ToMessage(factory()), failure.Cause);
         }
     }
 
-    private IEnumerable<string> FlawsOf(string line, PayloadCodec codec, ObjectForms forms)
+    private IEnumerable<string> FindProblems(string line, PayloadCodec codec, JsonShapes forms)
     {
-        if (ObjectForms.IsEnumeration(line))
+        if (JsonShapes.IsEnumeration(line))
         {
-            return forms.FlawsOfEnumeration(line);
+            return forms.FindEnumChanges(line);
         }
 
         object read;
@@ -137,17 +137,17 @@ public sealed class ReleaseCheck(string file)
             return [unreadable.Message];
         }
 
-        var (name, before) = ObjectForms.Parse(line);
-        var lost = ObjectForms.Lost(name, before, ObjectForms.Parse(TextOf(codec, read)).Json)
-            .Where(place => !Removed.Contains(place))
-            .Select(static place =>
-                $"{place} is not read. If the property was renamed, keep its old JSON name with [JsonPropertyName]; if its "
+        var (name, before) = JsonShapes.Parse(line);
+        var lost = JsonShapes.FindLostProperties(name, before, JsonShapes.Parse(Serialize(codec, read)).Json)
+            .Where(path => !Removed.Contains(path))
+            .Select(static path =>
+                $"{path} is not read. If the property was renamed, keep its old JSON name with [JsonPropertyName]; if its "
                 + $"type changed, give the new property a new name; if it is no longer needed, list it in Removed");
-        return lost.Concat(forms.Nulls(name, read).Select(static place =>
-            $"{place} is null, although it is declared non-nullable: give it a default value or declare it with ?"));
+        return lost.Concat(forms.FindUnexpectedNulls(name, read).Select(static path =>
+            $"{path} is null, although it is declared non-nullable: give it a default value or declare it with ?"));
     }
 
-    private static string TextOf(PayloadCodec codec, object value)
+    private static string Serialize(PayloadCodec codec, object value)
     {
         var payload = codec.Encode(value);
         return payload.Format == PayloadFormat.Json

@@ -86,18 +86,18 @@ public sealed class StateMachineCheck(Func<IStateMachine> factory)
     public string Run(IEnumerable<object> commands)
     {
         object[] all = [.. commands];
-        var subject = new Subject(
+        var subject = new MachineUnderTest(
             factory, Queries, IgnoredFields, Snapshot is { } snapshot ? BlocksOf(snapshot) : null, Version)
         {
             ComparesSnapshots = ComparesSnapshots,
         };
-        var trial = new Trial(subject, Describe ?? ValueText.Of);
-        if (trial.Run(all) is { } flaw)
+        var trial = new DeterminismCheck(subject, Describe ?? ValueFormatter.Format);
+        if (trial.Run(all) is { } failure)
         {
-            throw Shorten(trial, all, flaw);
+            throw Minimize(trial, all, failure);
         }
 
-        return DigestOf(trial.Seen.Answers, trial.Seen.End);
+        return DigestOf(trial.Reference.Results, trial.Reference.End);
     }
 
     /// <summary>
@@ -110,9 +110,9 @@ public sealed class StateMachineCheck(Func<IStateMachine> factory)
     {
         using var snapshot = stateMachine.TakeSnapshot();
         using var written = new MemoryStream();
-        foreach (var piece in SnapshotFrames.Write([], [], snapshot.Blocks()))
+        foreach (var chunk in SnapshotFrames.Write([], [], snapshot.Blocks()))
         {
-            written.Write(piece.Span);
+            written.Write(chunk.Span);
         }
 
         return written.ToArray();
@@ -136,32 +136,32 @@ public sealed class StateMachineCheck(Func<IStateMachine> factory)
             : throw new ArgumentException("Snapshot: it is truncated; pass the complete output of WriteSnapshot");
     }
 
-    private StateMachineCheckException Shorten(Trial trial, IReadOnlyList<object> commands, Flaw flaw)
+    private StateMachineCheckException Minimize(DeterminismCheck trial, IReadOnlyList<object> commands, CheckFailure failure)
     {
         var shortest = DeltaDebugging.Reduce(commands, fewer =>
         {
-            if (trial.Run(fewer) is not { } found || found.Rule != flaw.Rule)
+            if (trial.Run(fewer) is not { } found || found.Rule != failure.Rule)
             {
                 return null;
             }
 
-            flaw = found;
+            failure = found;
             return fewer;
         });
-        var shown = shortest.Select((command, place) => $"  {place + 1}. {(Describe ?? ValueText.Of)(command)}");
+        var shown = shortest.Select((command, position) => $"  {position + 1}. {(Describe ?? ValueFormatter.Format)(command)}");
         return new StateMachineCheckException(
             $"""
-            {flaw.Of(factory())}
+            {failure.ToMessage(factory())}
             {(shortest.Count == 0 ? "It shows without any command." : "The shortest list of commands that shows it:")}
             {string.Join('\n', shown)}
             """.TrimEnd(),
-            flaw.Cause);
+            failure.Cause);
     }
 
-    private static string DigestOf(IEnumerable<string> answers, Sight end)
+    private static string DigestOf(IEnumerable<string> results, StateObservation end)
     {
-        var queries = end.Facts.Where(static fact => fact.What.StartsWith("answer ", StringComparison.Ordinal));
-        var text = string.Join('\n', answers.Concat(queries.Select(static fact => fact.Text)));
+        var queries = end.Values.Where(static fact => fact.What.StartsWith("answer ", StringComparison.Ordinal));
+        var text = string.Join('\n', results.Concat(queries.Select(static fact => fact.Text)));
         byte[] all = [.. Encoding.UTF8.GetBytes(text), .. end.Snapshot.SelectMany(static block => block)];
         return Convert.ToHexStringLower(SHA256.HashData(all).AsSpan(0, 8));
     }

@@ -14,7 +14,7 @@ using Raft.Benchmarks.Snapshots;
 // Terminate the child server processes when this process exits, for whatever reason.
 using var end = args is ["node" or "dotnext-node" or "kommander-node" or "entity-node" or "partition-node" or "hog", ..]
     ? null
-    : ProcessGroup.EndWithThisProcess();
+    : ProcessGroup.DisposeAllOnSignal();
 try
 {
     return args switch
@@ -23,7 +23,7 @@ try
         ["failover", .. var options] => await FailoverCommand.RunAsync(options),
         ["hops", .. var options] => await HopsCommand.RunAsync(options),
         ["micro", .. var options] => MicroCommand.Run(options),
-        ["rest", .. var options] => await RestCommand.RunAsync(options),
+        ["rest", .. var options] => await QuiescenceCommand.RunAsync(options),
         ["steady", .. var options] => await SteadyCommand.RunAsync(options),
         ["soak", .. var options] => await SoakCommand.RunAsync(options),
         ["load", .. var options] => await LoadCommand.RunAsync(options),

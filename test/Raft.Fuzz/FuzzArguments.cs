@@ -35,21 +35,21 @@ internal sealed record FuzzArguments
     public TimeSpan? Seconds { get; init; }
 
     /// <summary>The effective time limit per target.</summary>
-    public TimeSpan Time => Seconds ?? (Inputs == long.MaxValue ? TimeSpan.FromSeconds(60) : TimeSpan.MaxValue);
+    public TimeSpan TimeLimit => Seconds ?? (Inputs == long.MaxValue ? TimeSpan.FromSeconds(60) : TimeSpan.MaxValue);
 
     /// <summary>The seed of the first input.</summary>
     public ulong Seed { get; init; } = (ulong)RandomNumberGenerator.GetInt32(1, int.MaxValue);
 
     /// <summary>Parses the command line.</summary>
     /// <exception cref="FormatException">The arguments are invalid; the message gives the reason.</exception>
-    public static FuzzArguments Parse(IReadOnlyList<string> typed)
+    public static FuzzArguments Parse(IReadOnlyList<string> args)
     {
         var targets = new Argument<string[]>("targets");
         Option<string> inputs = new("--inputs"), seconds = new("--seconds"), seed = new("--seed");
-        var parsed = new Command("Raft.Fuzz") { targets, inputs, seconds, seed }.Parse(typed);
-        if (parsed.Errors is [var wrong, ..])
+        var parsed = new Command("Raft.Fuzz") { targets, inputs, seconds, seed }.Parse(args);
+        if (parsed.Errors is [var error, ..])
         {
-            throw new FormatException(wrong.Message);
+            throw new FormatException(error.Message);
         }
 
         var arguments = new FuzzArguments { Targets = parsed.GetValue(targets) ?? [] };

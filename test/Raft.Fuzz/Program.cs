@@ -11,7 +11,7 @@ try
     {
         // Print the seed first, because a run that runs out of memory prints nothing more.
         Console.WriteLine($"{name}: starting at seed {arguments.Seed}");
-        var report = await Fuzzer.RunAsync(await targets.FindAsync(name), arguments.Seed, arguments.Inputs, arguments.Time);
+        var report = await Fuzzer.RunAsync(await targets.FindAsync(name), arguments.Seed, arguments.Inputs, arguments.TimeLimit);
         failed |= report.Finding is not null;
         Console.WriteLine(report);
     }

@@ -5,12 +5,12 @@ namespace Raft.Actors.Membership.Discovery;
 /// empty servers, and no discovered server with data.
 /// </summary>
 /// <remarks>
-/// The plan is only a proposal. The bootstrap votes (<see cref="Protocol.PledgeBootstrap"/>) are what prevents two servers
+/// The plan is only a proposal. The bootstrap votes (<see cref="Protocol.DiscoveryVoteRequest"/>) are what prevents two servers
 /// that see different halves of a cluster from both bootstrapping.
 /// </remarks>
 /// <param name="Configuration">The configuration; null if the group cannot bootstrap yet.</param>
-/// <param name="Waits">The condition that the server is waiting for; empty if there is a configuration.</param>
-internal sealed record BootstrapPlan(Configuration? Configuration, string Waits)
+/// <param name="WaitingFor">The condition that the server is waiting for; empty if there is a configuration.</param>
+internal sealed record BootstrapPlan(Configuration? Configuration, string WaitingFor)
 {
     /// <summary>The server that performs the bootstrap: the one with the lowest id.</summary>
     public ServerId Coordinator => Configuration is { } configuration ? configuration.Servers[0].Id : default;
@@ -19,7 +19,7 @@ internal sealed record BootstrapPlan(Configuration? Configuration, string Waits)
     /// <param name="expect">The expected number of servers.</param>
     /// <param name="view">The current view of the cluster.</param>
     /// <param name="seen">The discovered servers, including this one.</param>
-    public static BootstrapPlan Make(int expect, ClusterView view, ImmutableArray<SeenServer> seen)
+    public static BootstrapPlan Create(int expect, ClusterView view, ImmutableArray<DiscoveredServer> seen)
     {
         if (view.Members.FirstOrDefault(member =>
             !member.IsReachable || seen.All(server => server.Address != member.Address)) is { } unknown)
@@ -27,9 +27,9 @@ internal sealed record BootstrapPlan(Configuration? Configuration, string Waits)
             return Wait($"{unknown.Address} to identify itself");
         }
 
-        if (seen.FirstOrDefault(static server => !server.IsEmpty) is { } full)
+        if (seen.FirstOrDefault(static server => !server.IsEmpty) is { } nonEmpty)
         {
-            return Wait($"the group to add this server, because {full.Id} at {full.Address} already has state");
+            return Wait($"the group to add this server, because {nonEmpty.Id} at {nonEmpty.Address} already has state");
         }
 
         // Servers without bootstrap-expect do not take part, and wait to be added.
@@ -44,10 +44,10 @@ internal sealed record BootstrapPlan(Configuration? Configuration, string Waits)
                 + $"this server expects {expect} (raft.discovery.bootstrap-expect)");
         }
 
-        if (candidates.GroupBy(static server => server.Id).FirstOrDefault(static same => same.Count() > 1) is { } twice)
+        if (candidates.GroupBy(static server => server.Id).FirstOrDefault(static same => same.Count() > 1) is { } duplicates)
         {
-            var addresses = string.Join(", ", twice.Select(static server => server.Address));
-            return Wait($"the duplicate server id {twice.Key} to be resolved; it is used at {addresses}");
+            var addresses = string.Join(", ", duplicates.Select(static server => server.Address));
+            return Wait($"the duplicate server id {duplicates.Key} to be resolved; it is used at {addresses}");
         }
 
         return candidates.Length == expect

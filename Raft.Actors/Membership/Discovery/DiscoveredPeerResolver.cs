@@ -21,7 +21,7 @@ internal sealed class DiscoveredPeerResolver(IPeerResolver inner) : IPeerResolve
     /// </summary>
     /// <param name="seen">The discovered servers.</param>
     /// <param name="known">The latest configuration.</param>
-    public void Update(ImmutableArray<SeenServer> seen, Configuration known) =>
+    public void Update(ImmutableArray<DiscoveredServer> seen, Configuration known) =>
         _moved = seen
             .Where(server => server.HasMovedIn(known) && seen.Count(other => other.Id == server.Id) == 1)
             .ToImmutableDictionary(server => (server.Id, known.Find(server.Id)!.Address), static server => server.Address);

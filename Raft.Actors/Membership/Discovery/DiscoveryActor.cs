@@ -15,7 +15,7 @@ namespace Raft.Actors.Membership.Discovery;
 internal sealed record DiscoveryEnvironment(
     RaftSettings Settings,
     IActorRef Raft,
-    Func<RaftStatus?, ImmutableArray<SeenServer>, ClusterView> View,
+    Func<RaftStatus?, ImmutableArray<DiscoveredServer>, ClusterView> View,
     DiscoveredPeerResolver Resolver,
     Action<string> Down)
 {
@@ -35,28 +35,28 @@ internal sealed class DiscoveryActor : UntypedActor, IWithTimers
 
     private readonly DiscoveryEnvironment _environment;
     private readonly ILoggingAdapter _logger = Context.GetLogger();
-    private readonly Sightings _sightings;
-    private readonly SortedSet<string> _pledged = new(StringComparer.Ordinal);
+    private readonly DiscoveredServers _discovered;
+    private readonly SortedSet<string> _bootstrapVotes = new(StringComparer.Ordinal);
     private readonly DiscoveryPolicy _policy;
     private ClusterView _view;
     private RaftStatus? _status;
     private ConfigurationInfo? _configuration;
     private TimeSpan _statusAt;
-    private TimeSpan _ledSince;
-    private long _ledTerm;
+    private TimeSpan _leaderSince;
+    private long _leaderTerm;
     private BootstrapPlan _plan = new(null, string.Empty);
     private TimeSpan _planSince;
-    private TimeSpan _beginAgainAt;
+    private TimeSpan _retryBootstrapAt;
     private MembershipRequest? _pending;
     private TimeSpan _pendingUntil;
     private TimeSpan _notBefore;
-    private string _said = string.Empty;
+    private string _lastMessage = string.Empty;
 
     public DiscoveryActor(DiscoveryEnvironment environment)
     {
         _environment = environment;
         _view = new ClusterView(string.Empty, []);
-        _sightings = new Sightings(FreshIntervals * Settings.Interval);
+        _discovered = new DiscoveredServers(FreshIntervals * Settings.Interval);
         _policy = new DiscoveryPolicy(
             Settings.JoinAs,
             Settings.StableFor,
@@ -77,14 +77,14 @@ internal sealed class DiscoveryActor : UntypedActor, IWithTimers
 
     public static Props Props(DiscoveryEnvironment environment) => Akka.Actor.Props.Create(() => new DiscoveryActor(environment));
 
-    protected override void PreStart() => Timers.StartPeriodicTimer(Tick.Look, Tick.Look, TimeSpan.Zero, Settings.Interval);
+    protected override void PreStart() => Timers.StartPeriodicTimer(Tick.Discover, Tick.Discover, TimeSpan.Zero, Settings.Interval);
 
     protected override void OnReceive(object message)
     {
         switch (message)
         {
-            case Tick.Look:
-                Look();
+            case Tick.Discover:
+                Discover();
                 break;
             case RaftStatus status:
                 OnStatus(status);
@@ -98,16 +98,16 @@ internal sealed class DiscoveryActor : UntypedActor, IWithTimers
             case DescribeServer:
                 break;
             case ServerDescription description:
-                _sightings.Add(description, _view, Now);
+                _discovered.Add(description, _view, Now);
                 break;
-            case PledgeBootstrap pledge:
-                OnPledge(pledge);
+            case DiscoveryVoteRequest request:
+                OnBootstrapVoteRequest(request);
                 break;
-            case BootstrapPledged pledged:
-                OnPledged(pledged);
+            case DiscoveryVoteGranted vote:
+                OnBootstrapVote(vote);
                 break;
             case ConfigurationChanged changed:
-                Say($"changed the configuration to {changed.Configuration}");
+                LogOnce($"changed the configuration to {changed.Configuration}");
                 _pending = null;
 
                 // Update the configuration now, or the next round would plan from the old one and request this change again.
@@ -122,12 +122,12 @@ internal sealed class DiscoveryActor : UntypedActor, IWithTimers
         }
     }
 
-    private void Look()
+    private void Discover()
     {
         var now = Now;
-        _view = _environment.View(_status, _sightings.Seen(now));
-        _sightings.Update(_view, now);
-        foreach (var superseded in _sightings.Superseded(_view))
+        _view = _environment.View(_status, _discovered.GetVisible(now));
+        _discovered.Update(_view, now);
+        foreach (var superseded in _discovered.Superseded(_view))
         {
             _logger.Info(
                 "raft/{Group}: the member at {Address} restarted at another address; downing the old member",
@@ -142,7 +142,7 @@ internal sealed class DiscoveryActor : UntypedActor, IWithTimers
             Discovery(member.Address).Tell(new DescribeServer(), Self);
         }
 
-        var seen = _sightings.Seen(now);
+        var seen = _discovered.GetVisible(now);
         _environment.Resolver.Update(seen, _configuration?.Configuration ?? Configuration.Empty);
         if (IsStatusFresh && _status is { } status)
         {
@@ -150,19 +150,19 @@ internal sealed class DiscoveryActor : UntypedActor, IWithTimers
             _environment.ReportMissedRemoval?.Invoke(removal);
             if ((removal ?? LostMajority.Remedy(status, seen)) is { } remedy)
             {
-                Say(remedy, isWarning: true);
+                LogOnce(remedy, isWarning: true);
             }
 
-            Begin(status, seen, now);
-            Lead(status, seen, now);
+            AdvanceBootstrap(status, seen, now);
+            ReconcileMembership(status, seen, now);
         }
     }
 
     private void OnStatus(RaftStatus status)
     {
-        if (status.Role == RaftRole.Leader && (_status?.Role != RaftRole.Leader || _ledTerm != status.Term))
+        if (status.Role == RaftRole.Leader && (_status?.Role != RaftRole.Leader || _leaderTerm != status.Term))
         {
-            (_ledSince, _ledTerm) = (Now, status.Term);
+            (_leaderSince, _leaderTerm) = (Now, status.Term);
         }
 
         (_status, _statusAt) = (status, Now);
@@ -172,7 +172,7 @@ internal sealed class DiscoveryActor : UntypedActor, IWithTimers
     {
         if (_configuration is { } before)
         {
-            _sightings.OnConfigurationChanged(before.Configuration, configuration.Configuration);
+            _discovered.OnConfigurationChanged(before.Configuration, configuration.Configuration);
         }
 
         _configuration = configuration;
@@ -188,7 +188,7 @@ internal sealed class DiscoveryActor : UntypedActor, IWithTimers
         return new ServerDescription(
             status.ServerId, _view.Self, Settings.BootstrapExpect, IsEmpty(status), status.Configuration)
         {
-            PledgedTo = IsEmpty(status) ? status.VotedFor : default,
+            BootstrapVotedFor = IsEmpty(status) ? status.VotedFor : default,
         };
     }
 
@@ -200,31 +200,31 @@ internal sealed class DiscoveryActor : UntypedActor, IWithTimers
         status.LastLogIndex == 0 && status.Configuration.IsEmpty && status.Term <= 1;
 
     /// <summary>Advances the bootstrap if this server is empty and expects to form a group with others.</summary>
-    private void Begin(RaftStatus status, ImmutableArray<SeenServer> seen, TimeSpan now)
+    private void AdvanceBootstrap(RaftStatus status, ImmutableArray<DiscoveredServer> seen, TimeSpan now)
     {
         if (Settings.BootstrapExpect == 0 || !IsEmpty(status))
         {
             return;
         }
 
-        var plan = BootstrapPlan.Make(Settings.BootstrapExpect, _view, seen);
+        var plan = BootstrapPlan.Create(Settings.BootstrapExpect, _view, seen);
         if (!Equals(plan.Configuration, _plan.Configuration))
         {
-            (_planSince, _beginAgainAt) = (now, TimeSpan.Zero);
-            _pledged.Clear();
+            (_planSince, _retryBootstrapAt) = (now, TimeSpan.Zero);
+            _bootstrapVotes.Clear();
         }
 
         _plan = plan;
         if (plan.Configuration is not { } configuration)
         {
-            Say($"is waiting for {plan.Waits}");
+            LogOnce($"is waiting for {plan.WaitingFor}");
         }
         else if (plan.Coordinator == status.ServerId && now - _planSince >= Settings.StableFor)
         {
-            BeginWhenAllPledged(configuration);
-            foreach (var server in configuration.Servers.Where(server => !_pledged.Contains(server.Id.Value)))
+            BootstrapIfAllVoted(configuration);
+            foreach (var server in configuration.Servers.Where(server => !_bootstrapVotes.Contains(server.Id.Value)))
             {
-                Discovery(server.Address).Tell(new PledgeBootstrap(status.ServerId, configuration), Self);
+                Discovery(server.Address).Tell(new DiscoveryVoteRequest(status.ServerId, configuration), Self);
             }
         }
     }
@@ -233,30 +233,30 @@ internal sealed class DiscoveryActor : UntypedActor, IWithTimers
     /// Handles a coordinator's request for a bootstrap vote. It is forwarded to the node only if this server has computed the
     /// same plan.
     /// </summary>
-    private void OnPledge(PledgeBootstrap pledge)
+    private void OnBootstrapVoteRequest(DiscoveryVoteRequest request)
     {
-        if (pledge.Configuration.Equals(_plan.Configuration) && pledge.Coordinator == _plan.Coordinator)
+        if (request.Configuration.Equals(_plan.Configuration) && request.Coordinator == _plan.Coordinator)
         {
-            _environment.Raft.Forward(pledge);
+            _environment.Raft.Forward(request);
         }
         else
         {
-            var own = _plan.Configuration is { } configuration ? $"would bootstrap with {configuration}" : $"is waiting for {_plan.Waits}";
-            Sender.Tell(new ConfigurationRefused($"server {_environment.Settings.ServerId} {own}"), Self);
+            var ownPlan = _plan.Configuration is { } configuration ? $"would bootstrap with {configuration}" : $"is waiting for {_plan.WaitingFor}";
+            Sender.Tell(new ConfigurationRefused($"server {_environment.Settings.ServerId} {ownPlan}"), Self);
         }
     }
 
-    private void OnPledged(BootstrapPledged pledged)
+    private void OnBootstrapVote(DiscoveryVoteGranted vote)
     {
-        if (pledged.Coordinator != _environment.Settings.ServerId || _plan.Configuration is not { } configuration)
+        if (vote.Coordinator != _environment.Settings.ServerId || _plan.Configuration is not { } configuration)
         {
             return;
         }
 
         // Ignore a duplicate vote, caused by a repeated request, so that the node is asked to bootstrap only once.
-        if (_pledged.Add(pledged.ServerId.Value))
+        if (_bootstrapVotes.Add(vote.ServerId.Value))
         {
-            BeginWhenAllPledged(configuration);
+            BootstrapIfAllVoted(configuration);
         }
     }
 
@@ -264,40 +264,40 @@ internal sealed class DiscoveryActor : UntypedActor, IWithTimers
     /// Asks the node to bootstrap once all servers have voted. The request is repeated after a long delay, because it is lost
     /// if the node restarts.
     /// </summary>
-    private void BeginWhenAllPledged(Configuration configuration)
+    private void BootstrapIfAllVoted(Configuration configuration)
     {
-        if (Now >= _beginAgainAt && configuration.Servers.All(server => _pledged.Contains(server.Id.Value)))
+        if (Now >= _retryBootstrapAt && configuration.Servers.All(server => _bootstrapVotes.Contains(server.Id.Value)))
         {
-            Say($"received bootstrap votes from all {configuration.Servers.Length} servers and is bootstrapping the group");
-            _beginAgainAt = Now + _environment.Settings.Membership.CatchUpTimeout;
+            LogOnce($"received bootstrap votes from all {configuration.Servers.Length} servers and is bootstrapping the group");
+            _retryBootstrapAt = Now + _environment.Settings.Membership.CatchUpTimeout;
             _environment.Raft.Tell(new Bootstrap(configuration), Self);
         }
     }
 
     /// <summary>On the leader, reconciles the configuration with the discovered servers, one change at a time.</summary>
-    private void Lead(RaftStatus status, ImmutableArray<SeenServer> seen, TimeSpan now)
+    private void ReconcileMembership(RaftStatus status, ImmutableArray<DiscoveredServer> seen, TimeSpan now)
     {
         if (status.Role != RaftRole.Leader || now < _notBefore || (_pending is not null && now < _pendingUntil))
         {
             return;
         }
 
-        if (DiscoveryPlanner.ForeignGroup(status.Configuration, seen) is { } foreign)
+        if (DiscoveryPlanner.FindForeignServer(status.Configuration, seen) is { } foreign)
         {
-            Say(
+            LogOnce(
                 $"will not add servers while {foreign.Id} at {foreign.Address} is visible, because it belongs to another "
                 + $"group with the same name ({foreign.Configuration}): stop one of the two groups");
         }
 
         var healthyWithin = _environment.Settings.HeartbeatTimeout;
         var contacts = status.Followers
-            .Select(follower => new MemberContact(follower.ServerId, follower.LastContact ?? now - _ledSince))
+            .Select(follower => new MemberContact(follower.ServerId, follower.LastContact ?? now - _leaderSince))
             .Append(new MemberContact(status.ServerId, TimeSpan.Zero))
             .ToImmutableArray();
         if (_configuration is { } current
-            && DiscoveryPlanner.Next(_policy, status.ServerId, current, seen, contacts, healthyWithin) is { } change)
+            && DiscoveryPlanner.PlanNextChange(_policy, status.ServerId, current, seen, contacts, healthyWithin) is { } change)
         {
-            Say($"requested {change}");
+            LogOnce($"requested {change}");
             _pending = change;
             _pendingUntil = now + _environment.Settings.Membership.CatchUpTimeout + Settings.StableFor;
             _environment.Raft.Tell(change, Self);
@@ -308,7 +308,7 @@ internal sealed class DiscoveryActor : UntypedActor, IWithTimers
     {
         if (failure is not (Unavailable or NotLeader))
         {
-            Say(failure.Message);
+            LogOnce(failure.Message);
         }
 
         if (_pending is not null)
@@ -322,26 +322,26 @@ internal sealed class DiscoveryActor : UntypedActor, IWithTimers
         address == _view.Self ? Self : Context.ActorSelection($"{address}/user/{NameOf(_environment.Settings.Group)}");
 
     /// <summary>Logs a message unless it repeats the previous one.</summary>
-    private void Say(string what, bool isWarning = false)
+    private void LogOnce(string message, bool isWarning = false)
     {
-        if (what == _said)
+        if (message == _lastMessage)
         {
             return;
         }
 
-        _said = what;
+        _lastMessage = message;
         if (isWarning)
         {
-            _logger.Warning("{Server} {Message}", _environment.Settings.PersistenceId, what);
+            _logger.Warning("{Server} {Message}", _environment.Settings.PersistenceId, message);
         }
         else
         {
-            _logger.Info("{Server} {Message}", _environment.Settings.PersistenceId, what);
+            _logger.Info("{Server} {Message}", _environment.Settings.PersistenceId, message);
         }
     }
 
     private enum Tick
     {
-        Look,
+        Discover,
     }
 }

@@ -21,13 +21,13 @@ internal sealed record DiscoveryPolicy(JoinPolicy JoinAs, TimeSpan StableFor, Ti
 /// <param name="SeenFor">How long it has been continuously visible at that address.</param>
 /// <param name="IsEmpty">Whether it has no log and no configuration.</param>
 /// <param name="Configuration">Its latest configuration.</param>
-internal sealed record SeenServer(ServerId Id, string Address, TimeSpan SeenFor, bool IsEmpty, Configuration Configuration)
+internal sealed record DiscoveredServer(ServerId Id, string Address, TimeSpan SeenFor, bool IsEmpty, Configuration Configuration)
 {
     /// <summary>The number of servers with which it would bootstrap a group; 0 if it does not bootstrap.</summary>
     public int BootstrapExpect { get; init; }
 
     /// <summary>The coordinator to which an empty server gave its bootstrap vote; none if it has not voted.</summary>
-    public ServerId PledgedTo { get; init; }
+    public ServerId BootstrapVotedFor { get; init; }
 
     /// <summary>
     /// Returns whether this is a non-empty member of a configuration, found at a different address. The group identity is
@@ -61,11 +61,11 @@ internal static class DiscoveryPlanner
     /// The leader's last contact with each member. A missing member is considered neither healthy nor gone.
     /// </param>
     /// <param name="healthyWithin">A member is healthy if it has responded within this time.</param>
-    public static MembershipRequest? Next(
+    public static MembershipRequest? PlanNextChange(
         DiscoveryPolicy policy,
         ServerId self,
         ConfigurationInfo current,
-        ImmutableArray<SeenServer> seen,
+        ImmutableArray<DiscoveredServer> seen,
         ImmutableArray<MemberContact> contacts,
         TimeSpan healthyWithin)
     {
@@ -77,13 +77,13 @@ internal static class DiscoveryPlanner
         }
 
         // Ignore servers that share an id or an address, because it is unknown which one is genuine.
-        var believed = seen
+        var trusted = seen
             .Where(server => seen.Count(other => other.Id == server.Id || other.Address == server.Address) == 1
                 && server.SeenFor >= policy.StableFor)
             .OrderBy(static server => server.Id.Value, StringComparer.Ordinal)
             .ToList();
-        var request = (MembershipRequest?)Move(current.Configuration, believed)
-            ?? (ForeignGroup(current.Configuration, seen) is null ? Join(policy, current.Configuration, believed) : null)
+        var request = (MembershipRequest?)Move(current.Configuration, trusted)
+            ?? (FindForeignServer(current.Configuration, seen) is null ? Join(policy, current.Configuration, trusted) : null)
             ?? (MembershipRequest?)Promote(policy, current.Configuration, contacts, healthyWithin)
             ?? Remove(policy, self, current.Configuration, seen, contacts, healthyWithin);
         return request is null ? null : request with { PreviousIndex = current.Index };
@@ -93,7 +93,7 @@ internal static class DiscoveryPlanner
     /// Returns a server of another group with the same name, or null if there is none. While one is visible, neither group
     /// adds servers, because two leaders that replicate to the same empty server would mix their logs.
     /// </summary>
-    public static SeenServer? ForeignGroup(Configuration configuration, ImmutableArray<SeenServer> seen) =>
+    public static DiscoveredServer? FindForeignServer(Configuration configuration, ImmutableArray<DiscoveredServer> seen) =>
         seen.FirstOrDefault(server => !configuration.Contains(server.Id)
             && !server.Configuration.IsEmpty
             && server.Configuration.Servers.All(other => !configuration.Contains(other.Id)));
@@ -102,7 +102,7 @@ internal static class DiscoveryPlanner
     /// Plans an address update for a member that is found with its state at a single new address. It keeps its suffrage. An
     /// empty server with a member's id has lost its disk, and an operator must decide whether it replaces that member.
     /// </summary>
-    private static AddNonvoter? Move(Configuration configuration, List<SeenServer> seen) =>
+    private static AddNonvoter? Move(Configuration configuration, List<DiscoveredServer> seen) =>
         seen.Where(server => server.HasMovedIn(configuration)
                 && configuration.Servers.All(other => other.Address != server.Address))
             .Select(static server => new AddNonvoter(server.Id, server.Address))
@@ -112,10 +112,10 @@ internal static class DiscoveryPlanner
     /// Plans the addition of an empty server. A server with state belongs to another group or was removed from this one. A
     /// server that gave its bootstrap vote to a non-member is skipped too, because it may be about to join another group.
     /// </summary>
-    private static MembershipRequest? Join(DiscoveryPolicy policy, Configuration configuration, List<SeenServer> seen) =>
+    private static MembershipRequest? Join(DiscoveryPolicy policy, Configuration configuration, List<DiscoveredServer> seen) =>
         policy.JoinAs == JoinPolicy.None ? null : seen
             .Where(server => server.IsEmpty
-                && (server.PledgedTo.IsNone || configuration.Contains(server.PledgedTo))
+                && (server.BootstrapVotedFor.IsNone || configuration.Contains(server.BootstrapVotedFor))
                 && !configuration.Contains(server.Id)
                 && configuration.Servers.All(member => member.Address != server.Address))
             .Select(server => policy.JoinAs == JoinPolicy.Voter
@@ -139,7 +139,7 @@ internal static class DiscoveryPlanner
         DiscoveryPolicy policy,
         ServerId self,
         Configuration configuration,
-        ImmutableArray<SeenServer> seen,
+        ImmutableArray<DiscoveredServer> seen,
         ImmutableArray<MemberContact> contacts,
         TimeSpan healthyWithin)
     {

@@ -7,13 +7,13 @@ public interface ICluster
 {
     /// <summary>Returns whether an actor system uses Akka.Cluster, even if it has not joined a cluster yet.</summary>
     /// <param name="system">The actor system.</param>
-    bool Has(ActorSystem system);
+    bool IsEnabled(ActorSystem system);
 
     /// <summary>Returns an actor system's current view of its cluster.</summary>
     /// <param name="system">The actor system.</param>
     /// <param name="role">The role that members must have, or an empty string for all members.</param>
     /// <returns>The members with that role and their reachability.</returns>
-    ClusterView Look(ActorSystem system, string role);
+    ClusterView GetView(ActorSystem system, string role);
 
     /// <summary>Marks a cluster member as down.</summary>
     /// <param name="system">The actor system that performs the downing.</param>
@@ -27,7 +27,7 @@ public interface ICluster
     internal static ICluster Require(ActorSystem system, string setting, string value)
     {
         var cluster = OptionalPackage.Require<ICluster>("Raft.Cluster", "AkkaCluster", $"{setting} = '{value}'");
-        RaftSettings.Check(cluster.Has(system), setting, value, "needs akka.actor.provider = cluster");
+        RaftSettings.Check(cluster.IsEnabled(system), setting, value, "needs akka.actor.provider = cluster");
         return cluster;
     }
 }

@@ -28,7 +28,7 @@ internal sealed class ListedServers(string self, Configuration listed)
     /// <param name="status">The node's status; null if it is not available yet.</param>
     /// <param name="seen">The servers that have responded recently.</param>
     /// <returns>An empty view while there is a leader and the settings agree with the log on all addresses.</returns>
-    public ClusterView Look(RaftStatus? status, ImmutableArray<SeenServer> seen)
+    public ClusterView GetView(RaftStatus? status, ImmutableArray<DiscoveredServer> seen)
     {
         var known = status?.Configuration ?? Configuration.Empty;
         if (_atStart.IsEmpty)
@@ -38,10 +38,10 @@ internal sealed class ListedServers(string self, Configuration listed)
 
         var hasLeader = status is { LeaderId.IsNone: false };
         var addresses = known.Servers
-            .Where(member => !hasLeader || ListedElsewhere(member) is not null)
+            .Where(member => !hasLeader || GetDifferingAddress(member) is not null)
             .SelectMany(member => seen.Any(server => server.Id == member.Id && server.Address == member.Address)
                 ? [member.Address]
-                : new[] { member.Address, ListedElsewhere(member) ?? member.Address })
+                : new[] { member.Address, GetDifferingAddress(member) ?? member.Address })
             .ToList();
         return new ClusterView(
             self,
@@ -56,7 +56,7 @@ internal sealed class ListedServers(string self, Configuration listed)
     /// Returns a member's address from the settings if it differs from the one in the log. Returns null if the address in the
     /// log has changed since this server started, because it is then newer than the settings.
     /// </summary>
-    private string? ListedElsewhere(Server member) =>
+    private string? GetDifferingAddress(Server member) =>
         listed.Find(member.Id) is { } server && server.Address != member.Address
         && _atStart.Find(member.Id)?.Address == member.Address
             ? server.Address

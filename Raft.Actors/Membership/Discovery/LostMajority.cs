@@ -11,7 +11,7 @@ internal static class LostMajority
     /// </summary>
     /// <param name="status">This server's status.</param>
     /// <param name="seen">The discovered servers, in any order.</param>
-    public static string? Remedy(RaftStatus status, ImmutableArray<SeenServer> seen)
+    public static string? Remedy(RaftStatus status, ImmutableArray<DiscoveredServer> seen)
     {
         // Before the first election, servers that recently reported being empty may have bootstrapped since.
         if (!status.LeaderId.IsNone || status.Term <= 1)
@@ -22,25 +22,25 @@ internal static class LostMajority
         var configuration = status.Configuration;
         var voters = seen.Where(server => configuration.IsVoter(server.Id))
             .ToLookup(static server => server.Configuration.IsEmpty);
-        var (empty, whole) = (voters[true].ToArray(), voters[false].ToArray());
+        var (empty, intact) = (voters[true].ToArray(), voters[false].ToArray());
         if (empty.Length == 0
-            || whole.Length == 0
-            || whole.Length >= configuration.QuorumSize
-            || empty.Length + whole.Length < configuration.Voters.Length)
+            || intact.Length == 0
+            || intact.Length >= configuration.QuorumSize
+            || empty.Length + intact.Length < configuration.Voters.Length)
         {
             return null;
         }
 
-        var (lost, left) = (Names(empty), Names(whole));
-        var servers = string.Join(',', whole.Select(static server => $"{server.Id}@{HostOf(server)}"));
+        var (lost, survivors) = (Names(empty), Names(intact));
+        var servers = string.Join(',', intact.Select(static server => $"{server.Id}@{HostOf(server)}"));
         var adds = string.Join(", then ", empty.Select(static server => $"'member add {server.Id} {HostOf(server)}'"));
-        return $"no leader can be elected: {lost} restarted with an empty disk and cannot vote, and {left} alone "
-            + $"{(whole.Length == 1 ? "is" : "are")} not a majority. Stop {left}. On the server with the longest log, run "
-            + $"'recover --servers {servers} --yes' with its configuration. Start {left} again, and run {adds} "
+        return $"no leader can be elected: {lost} restarted with an empty disk and cannot vote, and {survivors} alone "
+            + $"{(intact.Length == 1 ? "is" : "are")} not a majority. Stop {survivors}. On the server with the longest log, run "
+            + $"'recover --servers {servers} --yes' with its configuration. Start {survivors} again, and run {adds} "
             + $"(docs/repair.md, A majority is lost for good)";
     }
 
-    private static string Names(SeenServer[] servers) => string.Join(" and ", servers.Select(static server => server.Id.Value));
+    private static string Names(DiscoveredServer[] servers) => string.Join(" and ", servers.Select(static server => server.Id.Value));
 
-    private static string HostOf(SeenServer server) => server.Address.Split('@')[^1];
+    private static string HostOf(DiscoveredServer server) => server.Address.Split('@')[^1];
 }

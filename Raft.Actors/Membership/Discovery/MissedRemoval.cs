@@ -12,7 +12,7 @@ internal static class MissedRemoval
     /// </summary>
     /// <param name="status">This server's status.</param>
     /// <param name="seen">The servers that have responded recently.</param>
-    public static string? Evidence(RaftStatus status, ImmutableArray<SeenServer> seen)
+    public static string? Evidence(RaftStatus status, ImmutableArray<DiscoveredServer> seen)
     {
         var own = status.Configuration;
         if (!status.LeaderId.IsNone || !own.Contains(status.ServerId))

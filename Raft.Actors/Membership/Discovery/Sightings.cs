@@ -4,23 +4,23 @@ namespace Raft.Actors.Membership.Discovery;
 /// Tracks which server was discovered at each address, and for how long it has been continuously visible. Its size is bounded
 /// by the number of cluster members.
 /// </summary>
-internal sealed class Sightings(TimeSpan fresh)
+internal sealed class DiscoveredServers(TimeSpan maxAge)
 {
-    private readonly SortedDictionary<string, Sighting> _byAddress = new(StringComparer.Ordinal);
-    private readonly Dictionary<string, ServerId> _lastAt = [];
+    private readonly SortedDictionary<string, Observation> _byAddress = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, ServerId> _lastIdByAddress = [];
 
     /// <summary>Returns the currently visible servers, sorted by address.</summary>
-    public ImmutableArray<SeenServer> Seen(TimeSpan now) =>
+    public ImmutableArray<DiscoveredServer> GetVisible(TimeSpan now) =>
     [
-        .. _byAddress.Values.Select(sighting => new SeenServer(
-            sighting.Description.ServerId,
-            sighting.Description.Address,
-            now - sighting.Since,
-            sighting.Description.IsEmpty,
-            sighting.Description.Configuration)
+        .. _byAddress.Values.Select(observation => new DiscoveredServer(
+            observation.Description.ServerId,
+            observation.Description.Address,
+            now - observation.Since,
+            observation.Description.IsEmpty,
+            observation.Description.Configuration)
         {
-            BootstrapExpect = sighting.Description.BootstrapExpect,
-            PledgedTo = sighting.Description.PledgedTo,
+            BootstrapExpect = observation.Description.BootstrapExpect,
+            BootstrapVotedFor = observation.Description.BootstrapVotedFor,
         }),
     ];
 
@@ -36,24 +36,24 @@ internal sealed class Sightings(TimeSpan fresh)
             && before.Description.ServerId == description.ServerId
                 ? before.Since
                 : now;
-        _byAddress[description.Address] = new Sighting(description, since, now);
-        _lastAt[description.Address] = description.ServerId;
+        _byAddress[description.Address] = new Observation(description, since, now);
+        _lastIdByAddress[description.Address] = description.ServerId;
     }
 
     /// <summary>Removes the servers that have left the cluster, are unreachable or have stopped responding.</summary>
     public void Update(ClusterView view, TimeSpan now)
     {
-        foreach (var (address, sighting) in _byAddress.ToArray())
+        foreach (var (address, observation) in _byAddress.ToArray())
         {
-            if (now - sighting.HeardAt > fresh || !view.Members.Any(member => member.Address == address && member.IsReachable))
+            if (now - observation.LastSeenAt > maxAge || !view.Members.Any(member => member.Address == address && member.IsReachable))
             {
                 _byAddress.Remove(address);
             }
         }
 
-        foreach (var gone in _lastAt.Keys.Where(address => view.Members.All(member => member.Address != address)).ToArray())
+        foreach (var gone in _lastIdByAddress.Keys.Where(address => view.Members.All(member => member.Address != address)).ToArray())
         {
-            _lastAt.Remove(gone);
+            _lastIdByAddress.Remove(gone);
         }
     }
 
@@ -63,9 +63,9 @@ internal sealed class Sightings(TimeSpan fresh)
     /// </summary>
     public void OnConfigurationChanged(Configuration before, Configuration now)
     {
-        foreach (var (address, sighting) in _byAddress.ToArray())
+        foreach (var (address, observation) in _byAddress.ToArray())
         {
-            var id = sighting.Description.ServerId;
+            var id = observation.Description.ServerId;
             if (now.Find(id) is { } member && member.Address != address && before.Find(id)?.Address != member.Address)
             {
                 _byAddress.Remove(address);
@@ -82,11 +82,11 @@ internal sealed class Sightings(TimeSpan fresh)
     [
         .. view.Members
             .Where(member => !member.IsReachable
-                && _lastAt.TryGetValue(member.Address, out var id)
-                && _byAddress.Values.Any(sighting =>
-                    sighting.Description.ServerId == id && sighting.Description.Address != member.Address))
+                && _lastIdByAddress.TryGetValue(member.Address, out var id)
+                && _byAddress.Values.Any(observation =>
+                    observation.Description.ServerId == id && observation.Description.Address != member.Address))
             .Select(static member => member.Address),
     ];
 
-    private sealed record Sighting(ServerDescription Description, TimeSpan Since, TimeSpan HeardAt);
+    private sealed record Observation(ServerDescription Description, TimeSpan Since, TimeSpan LastSeenAt);
 }

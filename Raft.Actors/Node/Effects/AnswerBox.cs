@@ -1,24 +1,24 @@
 namespace Raft.Actors.Node.Effects;
 
 /// <summary>
-/// Wraps a peer's response that reached the node through an <see cref="AnswerBox"/>, which proves that it was solicited.
+/// Wraps a peer's response that reached the node through an <see cref="ResponseEndpointActor"/>, which proves that it was solicited.
 /// </summary>
-/// <param name="Answer">The response.</param>
-internal sealed record AnswerReceived(IPeerAnswer Answer);
+/// <param name="Response">The response.</param>
+internal sealed record ResponseReceived(IPeerResponse Response);
 
 /// <summary>
 /// Acts as the sender of the node's requests to peers, and forwards their responses to the node. Its unguessable name is
 /// known only to the node and the recipients.
 /// </summary>
-internal sealed class AnswerBox : UntypedActor
+internal sealed class ResponseEndpointActor : UntypedActor
 {
-    public static Props Props { get; } = Akka.Actor.Props.Create(() => new AnswerBox());
+    public static Props Props { get; } = Akka.Actor.Props.Create(() => new ResponseEndpointActor());
 
     protected override void OnReceive(object message)
     {
-        if (message is IPeerAnswer answer)
+        if (message is IPeerResponse response)
         {
-            Context.Parent.Forward(new AnswerReceived(answer));
+            Context.Parent.Forward(new ResponseReceived(response));
         }
         else
         {

@@ -3,9 +3,9 @@ namespace Raft.Actors.Node.Effects;
 /// <summary>
 /// Tracks how this incarnation of the node ends, and provides the failures that are returned to pending requests.
 /// </summary>
-internal sealed class LastWords(Outbox outbox)
+internal sealed class NodeTermination(Outbox outbox)
 {
-    private Func<long, RaftFailure> _openOutcome = static _ => new ShuttingDown(Outcome.Unknown);
+    private Func<long, RaftFailure> _unknownOutcome = static _ => new ShuttingDown(Outcome.Unknown);
 
     /// <summary>Whether a graceful shutdown is in progress.</summary>
     public bool IsStopping { get; set; }
@@ -21,19 +21,19 @@ internal sealed class LastWords(Outbox outbox)
     /// <param name="notDone">The response for clients whose requests were definitely not applied.</param>
     public void Fail(NodeFailed failure, RaftFailure notDone)
     {
-        Announce(failure, notDone);
+        ReportFailure(failure, notDone);
         outbox.Stop(outbox.Self);
     }
 
     /// <summary>
     /// Reports a failure to the supervisor without stopping the node, for cases in which Akka.Persistence stops it.
     /// </summary>
-    public void Announce(NodeFailed failure, RaftFailure notDone)
+    public void ReportFailure(NodeFailed failure, RaftFailure notDone)
     {
-        (HasFailed, _openOutcome, NotDone) = (true, failure.OpenOutcome, notDone);
+        (HasFailed, _unknownOutcome, NotDone) = (true, failure.UnknownOutcome, notDone);
         outbox.Tell(outbox.Supervisor, failure);
     }
 
     /// <summary>Returns the failure for a client whose entry may still be applied.</summary>
-    public RaftFailure OpenOutcome(long index) => _openOutcome(index);
+    public RaftFailure UnknownOutcome(long index) => _unknownOutcome(index);
 }

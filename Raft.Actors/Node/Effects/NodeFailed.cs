@@ -6,11 +6,11 @@ namespace Raft.Actors.Node.Effects;
 /// Notifies the supervisor that the node is about to stop, with the reason and the response for clients whose entries have an
 /// unknown outcome.
 /// </summary>
-internal sealed record NodeFailed(string Reason, Func<long, RaftFailure> OpenOutcome)
+internal sealed record NodeFailed(string Reason, Func<long, RaftFailure> UnknownOutcome)
 {
     /// <summary>The entries at which the state machine threw; null if it did not throw.</summary>
     public FailedEntries? Entries { get; init; }
 
     /// <summary>Whether the node requested the restart itself, in which case the backoff is reset.</summary>
-    public bool IsWanted { get; init; }
+    public bool IsIntentional { get; init; }
 }

@@ -28,10 +28,10 @@ internal enum NodeTick
     Reads,
 
     /// <summary>Checks whether forwarded requests are waiting for a leader that is gone.</summary>
-    PassedOn,
+    Forwarding,
 
     /// <summary>Retries the bootstrap vote requests that have not been granted.</summary>
-    Founding,
+    Bootstrap,
 
     /// <summary>Expires commands that have waited too long for admission.</summary>
     EnqueueDeadline,

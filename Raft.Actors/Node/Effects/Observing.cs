@@ -7,16 +7,16 @@ namespace Raft.Actors.Node.Effects;
 /// message it compares the node's state with the last published state, so code that changes the role or term does not have to
 /// publish anything. It never changes the node's state.
 /// </summary>
-internal sealed class Observing(NodeState state, Outbox outbox)
+internal sealed class ObservationPublisher(NodeState state, Outbox outbox)
 {
-    private ObservedState _told = ObservedState.Unknown(state.Settings.Group, state.Self);
+    private ObservedState _published = ObservedState.Unknown(state.Settings.Group, state.Self);
 
     private string Group => state.Settings.Group;
 
     /// <summary>Publishes any change of membership, leader, role or term. Called after each message.</summary>
-    public void TellWhatChanged()
+    public void PublishChanges()
     {
-        state.Metrics.Handled(state.CommitIndex);
+        state.Metrics.OnMessageHandled(state.CommitIndex);
         if (state.Role == RaftRole.Recovering)
         {
             return;
@@ -24,31 +24,31 @@ internal sealed class Observing(NodeState state, Outbox outbox)
 
         var (term, configurations) = (state.Term, state.Configurations);
         var (index, isCommitted) = (configurations.LatestIndex, configurations.IsLatestCommitted);
-        if (_told.ConfigurationIndex != index || _told.IsCommitted != isCommitted)
+        if (_published.ConfigurationIndex != index || _published.IsCommitted != isCommitted)
         {
-            Tell(new MembershipChanged(Group, state.Self, index, configurations.Latest, isCommitted));
+            Publish(new MembershipChanged(Group, state.Self, index, configurations.Latest, isCommitted));
         }
 
         var address = state.LeaderAddress;
-        if (_told.LeaderId != state.Leader.Id || (_told.LeaderAddress != address && !state.Leader.Id.IsNone))
+        if (_published.LeaderId != state.Leader.Id || (_published.LeaderAddress != address && !state.Leader.Id.IsNone))
         {
-            Tell(new LeaderChanged(Group, state.Self, term, state.Leader.Id, address));
+            Publish(new LeaderChanged(Group, state.Self, term, state.Leader.Id, address));
         }
 
-        if (_told.Role != state.Role || _told.Term != term)
+        if (_published.Role != state.Role || _published.Term != term)
         {
-            Tell(new RoleChanged(Group, state.Self, state.Role, term));
+            Publish(new RoleChanged(Group, state.Self, state.Role, term));
         }
     }
 
     /// <summary>Publishes an event to the observers.</summary>
-    public void Tell(RaftObservation observation)
+    public void Publish(RaftObservation observation)
     {
-        _told = _told.After(observation);
+        _published = _published.After(observation);
         outbox.Tell(outbox.Supervisor, observation);
     }
 
     /// <summary>Publishes snapshot progress to the observers.</summary>
-    public void TellSnapshot(SnapshotActivity activity, ServerId peer, long index, long bytesDone, long bytes) =>
-        Tell(new SnapshotProgress(Group, state.Self, activity, peer, index, bytesDone, bytes));
+    public void PublishSnapshotProgress(SnapshotActivity activity, ServerId peer, long index, long bytesDone, long bytes) =>
+        Publish(new SnapshotProgress(Group, state.Self, activity, peer, index, bytesDone, bytes));
 }

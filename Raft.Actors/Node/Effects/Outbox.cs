@@ -12,7 +12,7 @@ namespace Raft.Actors.Node.Effects;
 /// </summary>
 internal abstract class Outbox(NodeState state)
 {
-    private readonly RepeatedLines _lines = new();
+    private readonly LogDeduplicator _logLimiter = new();
 
     /// <summary>The node's actor reference.</summary>
     public abstract IActorRef Self { get; }
@@ -24,7 +24,7 @@ internal abstract class Outbox(NodeState state)
     public abstract IActorRef Supervisor { get; }
 
     /// <summary>The process's coalesced heartbeat actor; null if the group never quiesces.</summary>
-    public abstract IActorRef? Pulse { get; }
+    public abstract IActorRef? CoalescedHeartbeat { get; }
 
     /// <summary>The node's logger.</summary>
     public abstract ILoggingAdapter Logger { get; }
@@ -60,18 +60,18 @@ internal abstract class Outbox(NodeState state)
     /// Registers a quiescent link to a peer with the coalesced heartbeat actor. The link ends when that peer's process has
     /// been silent for the timeout.
     /// </summary>
-    public void BeginRest(ulong token, Server other, TimeSpan patience) => Tell(
-        Pulse!,
-        new BeginRest(token, Resolve(other).Path.Address, state.HeaderTo(other.Id), state.Settings.HeartbeatInterval, patience));
+    public void BeginQuiescence(ulong token, Server other, TimeSpan timeout) => Tell(
+        CoalescedHeartbeat!,
+        new RegisterQuiescence(token, Resolve(other).Path.Address, state.HeaderTo(other.Id), state.Settings.HeartbeatInterval, timeout));
 
     /// <summary>Unregisters all of the node's quiescent links.</summary>
-    public void EndRests() => Tell(Pulse!, Resting.EndRests.Instance);
+    public void EndQuiescence() => Tell(CoalescedHeartbeat!, Resting.UnregisterQuiescence.Instance);
 
     /// <summary>Responds to the sender of the current message.</summary>
-    public void Reply(object answer) => Tell(Sender, answer);
+    public void Reply(object response) => Tell(Sender, response);
 
     /// <summary>
     /// Returns whether to log a message about a server now. Each combination of server and reason is rate-limited.
     /// </summary>
-    public bool ShouldLog(ServerId server, string reason) => _lines.ShouldLog(server, reason, state.Now);
+    public bool ShouldLog(ServerId server, string reason) => _logLimiter.ShouldLog(server, reason, state.Now);
 }

@@ -8,30 +8,30 @@ namespace Raft.Actors.Node.Effects;
 /// forged vote could elect a second leader. Each request is therefore sent from a child actor with a random name, so only its
 /// recipient or an eavesdropper can respond. Servers always respond to the sender of a request.
 /// </summary>
-internal sealed class QuestionBox(NodeState state, Outbox outbox)
+internal sealed class ResponseEndpoint(NodeState state, Outbox outbox)
 {
-    private IActorRef _box = ActorRefs.Nobody;
+    private IActorRef _actor = ActorRefs.Nobody;
 
     /// <summary>Starts the actor that receives the responses, unless it is already running.</summary>
-    /// <param name="question">The kind of request, used as the prefix of the actor's name.</param>
+    /// <param name="requestName">The kind of request, used as the prefix of the actor's name.</param>
     /// <returns>The actor to use as the sender of the request.</returns>
-    public IActorRef Open(string question)
+    public IActorRef Open(string requestName)
     {
-        if (_box.IsNobody())
+        if (_actor.IsNobody())
         {
-            _box = outbox.Spawn(AnswerBox.Props.On(state.Settings.Dispatcher), $"{question}-{outbox.NewSecret()}");
+            _actor = outbox.Spawn(ResponseEndpointActor.Props.On(state.Settings.Dispatcher), $"{requestName}-{outbox.NewSecret()}");
         }
 
-        return _box;
+        return _actor;
     }
 
     /// <summary>Stops the actor. Responses that arrive later are dropped.</summary>
     public void Close()
     {
-        if (!_box.IsNobody())
+        if (!_actor.IsNobody())
         {
-            outbox.Stop(_box);
-            _box = ActorRefs.Nobody;
+            outbox.Stop(_actor);
+            _actor = ActorRefs.Nobody;
         }
     }
 }

@@ -10,7 +10,7 @@ namespace Raft.Actors.Node.Following;
 /// the local commit index to reach it. A bounded-staleness read is served immediately if the local state is known to be fresh
 /// enough.
 /// </summary>
-internal sealed class FollowerReading(NodeState state, Outbox outbox, MachineState machine, Serving serving, long firstSequence)
+internal sealed class FollowerReadHandler(NodeState state, Outbox outbox, StateMachineProxy machine, ServingStatus serving, long firstSequence)
 {
     // Sequence numbers start at a random value, so that a read index response cannot be forged.
     private readonly FollowerReads<PendingRead> _reads = new(firstSequence);
@@ -28,8 +28,8 @@ internal sealed class FollowerReading(NodeState state, Outbox outbox, MachineSta
     {
         switch (message)
         {
-            case ReadIndexResponse answer:
-                _reads.Answer(answer.Sequence, answer.Index);
+            case ReadIndexResponse response:
+                _reads.OnResponse(response.Sequence, response.Index);
                 return true;
             case NodeTick.Reads:
                 OnTick();
@@ -42,7 +42,7 @@ internal sealed class FollowerReading(NodeState state, Outbox outbox, MachineSta
     /// <summary>Handles a read whose consistency level does not require the leader to serve it.</summary>
     public void OnRead(Read read)
     {
-        if (serving.WhyNot is { } reason)
+        if (serving.NotServingReason is { } reason)
         {
             // Reject immediately: recovering the state has no time bound, and another server can serve the read.
             outbox.Reply(new Unavailable(reason));
@@ -52,7 +52,7 @@ internal sealed class FollowerReading(NodeState state, Outbox outbox, MachineSta
         switch (read.Consistency)
         {
             case ReadConsistency.Stale:
-                machine.Answer(read.Query, outbox.Sender);
+                machine.Serve(read.Query, outbox.Sender);
                 break;
             case ReadConsistency.Bounded:
                 OnBoundedRead(NewRead(read));
@@ -70,7 +70,7 @@ internal sealed class FollowerReading(NodeState state, Outbox outbox, MachineSta
     /// </summary>
     public void OnWatchFromNow(PendingRead read)
     {
-        if (serving.WhyNot is { } reason)
+        if (serving.NotServingReason is { } reason)
         {
             outbox.Tell(read.Client, new Unavailable(reason));
         }
@@ -85,12 +85,12 @@ internal sealed class FollowerReading(NodeState state, Outbox outbox, MachineSta
     private void OnBoundedRead(PendingRead read)
     {
         var bound = read.MaxStaleness!.Value;
-        if (machine.TryAnswerBounded(read, Staleness))
+        if (machine.TryServeBounded(read, Staleness))
         {
             if (Staleness > bound / 2)
             {
                 // Refresh the read index early, so that later reads do not have to wait.
-                _reads.Want();
+                _reads.ScheduleRequest();
             }
         }
         else if (HasLeader)
@@ -117,7 +117,7 @@ internal sealed class FollowerReading(NodeState state, Outbox outbox, MachineSta
 
     private void Add(PendingRead read)
     {
-        if (_reads.Count >= state.Settings.Intake.MaxReadsWaiting)
+        if (_reads.Count >= state.Settings.Admission.MaxReadsWaiting)
         {
             outbox.Tell(read.Client, new Overloaded(_reads.Count, PendingRead.RetryAfter));
             return;
@@ -133,42 +133,42 @@ internal sealed class FollowerReading(NodeState state, Outbox outbox, MachineSta
     /// <summary>
     /// Sends one read index request for all waiting reads, and resends it if the request or its response appears to be lost.
     /// </summary>
-    private void Ask()
+    private void RequestReadIndexIfDue()
     {
         var now = state.Now;
         if (state.Leader.Id != state.Self && _reads.IsDue(now, state.Settings.HeartbeatTimeout / 2)
             && state.KnownLeader is { } leader)
         {
-            outbox.Tell(leader, new RequestReadIndex(state.HeaderTo(leader.Id), _reads.Ask(now)));
+            outbox.Tell(leader, new RequestReadIndex(state.HeaderTo(leader.Id), _reads.RecordRequest(now)));
         }
     }
 
     /// <summary>Abandons the outstanding read index request, because the previous leader will not respond to it.</summary>
-    public void OnLeaderChanged() => _reads.Lose();
+    public void OnLeaderChanged() => _reads.MarkRequestsLost();
 
     /// <summary>
     /// Serves the reads whose read index is committed and dispatched to the state machine, and requests a read index for the
     /// others. A server without a state rejects all waiting reads.
     /// </summary>
-    public void AnswerOrAsk()
+    public void ProcessWaiting()
     {
         if (_reads.IsIdle)
         {
             return;
         }
 
-        if (machine.WhyNoState is { } reason)
+        if (machine.UnavailableReason is { } reason)
         {
-            Refuse(new Unavailable(reason));
+            RefuseAll(new Unavailable(reason));
             return;
         }
 
-        if (!machine.IsHeldBack && _reads.Committed(state.CommitIndex) is { Count: > 0 } committed)
+        if (!machine.IsBlockedBySkip && _reads.TakeCommitted(state.CommitIndex) is { Count: > 0 } committed)
         {
-            machine.Answer(committed, Staleness);
+            machine.Serve(committed, Staleness);
         }
 
-        Ask();
+        RequestReadIndexIfDue();
     }
 
     /// <summary>
@@ -192,7 +192,7 @@ internal sealed class FollowerReading(NodeState state, Outbox outbox, MachineSta
     public IReadOnlyList<PendingRead> TakeAll() => _reads.TakeWhere(static _ => true);
 
     /// <summary>Rejects all waiting reads.</summary>
-    public void Refuse(RaftFailure reason)
+    public void RefuseAll(RaftFailure reason)
     {
         foreach (var read in TakeAll())
         {

@@ -11,41 +11,41 @@ namespace Raft.Actors.Node.Following;
 /// process cover the group. It sends nothing when it wakes: its process drops the group from its own coalesced heartbeats,
 /// which wakes the leader.
 /// </summary>
-internal sealed class FollowerRest(NodeState state, Outbox outbox, Serving serving, LocalSnapshots snapshots)
+internal sealed class FollowerQuiescence(NodeState state, Outbox outbox, ServingStatus serving, SnapshotCoordinator snapshots)
 {
     private ulong? _token;
 
     /// <summary>
     /// Whether this server can quiesce: it needs nothing from the leader that it could request only in a response.
     /// </summary>
-    public bool IsPossible => outbox.Pulse is not null && serving.WhyNot is null && !snapshots.NeedsLeaders;
+    public bool CanQuiesce => outbox.CoalescedHeartbeat is not null && serving.NotServingReason is null && !snapshots.NeedsLeaderSnapshot;
 
     /// <summary>Enters quiescence at the request of the current leader.</summary>
-    public void Begin(ulong token)
+    public void Quiesce(ulong token)
     {
-        if (!IsPossible || state.KnownLeader is not { } leader)
+        if (!CanQuiesce || state.KnownLeader is not { } leader)
         {
             return;
         }
 
         if (_token is not null)
         {
-            outbox.EndRests();
+            outbox.EndQuiescence();
         }
 
-        (_token, state.Leader.IsResting) = (token, true);
-        outbox.BeginRest(token, leader, patience: state.Settings.HeartbeatTimeout);
+        (_token, state.Leader.IsQuiescent) = (token, true);
+        outbox.BeginQuiescence(token, leader, timeout: state.Settings.HeartbeatTimeout);
     }
 
     /// <summary>Leaves quiescence and expects heartbeats again. The last leader contact is set to now.</summary>
     public void Wake() => WakeAsOf(state.Now);
 
     /// <summary>Wakes the follower when the coalesced heartbeats of the leader's process no longer cover the group.</summary>
-    public void OnEnded(RestEnded ended)
+    public void OnEnded(QuiescenceExpired ended)
     {
         if (ended.Token == _token)
         {
-            WakeAsOf(ended.VouchedAt);
+            WakeAsOf(ended.RenewedAt);
         }
     }
 
@@ -54,24 +54,24 @@ internal sealed class FollowerRest(NodeState state, Outbox outbox, Serving servi
     /// </summary>
     public bool TryEnd()
     {
-        if (_token is null || (state.Leader.IsResting && IsPossible))
+        if (_token is null || (state.Leader.IsQuiescent && CanQuiesce))
         {
             return false;
         }
 
         Wake();
         _token = null;
-        outbox.EndRests();
+        outbox.EndQuiescence();
         return true;
     }
 
-    private void WakeAsOf(TimeSpan vouchedAt)
+    private void WakeAsOf(TimeSpan lastContact)
     {
-        if (state.Leader.IsResting && vouchedAt > state.Leader.HeardAt)
+        if (state.Leader.IsQuiescent && lastContact > state.Leader.LastContact)
         {
-            state.Leader.Hear(vouchedAt);
+            state.Leader.RecordContact(lastContact);
         }
 
-        state.Leader.IsResting = false;
+        state.Leader.IsQuiescent = false;
     }
 }

@@ -13,7 +13,7 @@ namespace Raft.Actors.Node.Following;
 /// <param name="append">The request being acknowledged.</param>
 /// <param name="matchIndex">The index up to which the logs match.</param>
 /// <param name="commitIndex">The commit index to adopt once the write is durable.</param>
-internal sealed class HeldConfirmation(long write, IActorRef leader, AppendEntries append, long matchIndex, long commitIndex)
+internal sealed class PendingAcknowledgement(long write, IActorRef leader, AppendEntries append, long matchIndex, long commitIndex)
 {
     public IActorRef Leader { get; } = leader;
 
@@ -29,7 +29,7 @@ internal sealed class HeldConfirmation(long write, IActorRef leader, AppendEntri
     /// Merges a later request into this acknowledgement. Returns false if it waits for a different write or comes from a
     /// different leader.
     /// </summary>
-    public bool TryJoin(long awaitedWrite, IActorRef sender, AppendEntries later, long matches, long committed)
+    public bool TryMerge(long awaitedWrite, IActorRef sender, AppendEntries later, long laterMatchIndex, long laterCommitIndex)
     {
         if (awaitedWrite != write || later.Header.Term != Term || !Leader.Equals(sender))
         {
@@ -37,8 +37,8 @@ internal sealed class HeldConfirmation(long write, IActorRef leader, AppendEntri
         }
 
         Sequence = Math.Max(Sequence, later.Sequence);
-        MatchIndex = Math.Max(MatchIndex, matches);
-        CommitIndex = Math.Max(CommitIndex, committed);
+        MatchIndex = Math.Max(MatchIndex, laterMatchIndex);
+        CommitIndex = Math.Max(CommitIndex, laterCommitIndex);
         return true;
     }
 }

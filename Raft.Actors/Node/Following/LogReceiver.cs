@@ -11,11 +11,11 @@ namespace Raft.Actors.Node.Following;
 /// The receiver side of AppendEntries (figure 3.1) and of heartbeats. A response is sent only once everything that it asserts
 /// is durable. Requests that wait for the same write share one response, so a stalled disk does not accumulate responses.
 /// </summary>
-internal sealed class LogReceiver(
-    NodeState state, Outbox outbox, MachineState machine, Serving serving, KeptSnapshots kept, LocalSnapshots snapshots,
-    FollowerRest rest)
+internal sealed class AppendEntriesHandler(
+    NodeState state, Outbox outbox, StateMachineProxy machine, ServingStatus serving, RetainedSnapshots retained, SnapshotCoordinator snapshots,
+    FollowerQuiescence quiescence)
 {
-    private HeldConfirmation? _latest;
+    private PendingAcknowledgement? _latestAcknowledgement;
     private (IActorRef Leader, Heartbeat Heartbeat)? _heldHeartbeat;
 
     /// <summary>Handles an AppendEntries request from the current leader.</summary>
@@ -27,14 +27,14 @@ internal sealed class LogReceiver(
         var match = LogMatching.Check(state.Log.View, append.PrevLogIndex, append.PrevLogTerm, append.Entries);
         if (!match.IsMatch)
         {
-            Deny(append, match);
+            Reject(append, match);
             return;
         }
 
         if (match.KnownEntries < append.Entries.Length && append.Entries[match.KnownEntries].Index == state.Log.LastIndex + 1
-            && MustRefuse(append.Entries.AsSpan()[match.KnownEntries..]))
+            && IsOverLogLimit(append.Entries.AsSpan()[match.KnownEntries..]))
         {
-            RefuseEntries(append, match.KnownEntries);
+            DropEntries(append, match.KnownEntries);
             return;
         }
 
@@ -42,11 +42,11 @@ internal sealed class LogReceiver(
         Append(append, match.KnownEntries);
         if (match.MatchIndex >= state.CommitIndex)
         {
-            state.Safety.Trust();
+            state.Safety.ClearContradiction();
         }
 
         // Rule 5: advance the commit index to the leader's.
-        Confirm(append, match);
+        Acknowledge(append, match);
     }
 
     private void Append(AppendEntries append, int known)
@@ -80,15 +80,15 @@ internal sealed class LogReceiver(
     /// whatever the leader accepted before it stopped too. Such a server always accepts entries that do not come from
     /// clients, since elections may have added many before the skip (seed 760004540).
     /// </remarks>
-    private bool MustRefuse(ReadOnlySpan<LogEntry> entries) => machine.StoppedAt is null
-        ? state.IsLogFull && (snapshots.NeedsLeaders || state.CommitIndex > kept.NewestIndex)
-        : state.IsLogFullBy(2) && HasEntryOfClient(entries);
+    private bool IsOverLogLimit(ReadOnlySpan<LogEntry> entries) => machine.StoppedAt is null
+        ? state.IsLogFull && (snapshots.NeedsLeaderSnapshot || state.CommitIndex > retained.NewestIndex)
+        : state.HasLogReachedLimitTimes(2) && HasClientEntry(entries);
 
-    private static bool HasEntryOfClient(ReadOnlySpan<LogEntry> entries)
+    private static bool HasClientEntry(ReadOnlySpan<LogEntry> entries)
     {
         foreach (var entry in entries)
         {
-            if (!entry.IsOfGroup)
+            if (!entry.IsControlEntry)
             {
                 return true;
             }
@@ -101,7 +101,7 @@ internal sealed class LogReceiver(
     /// Drops new entries because the log is full. The leader treats them as lost and retries with backoff, while this server
     /// commits what it already has. A server that needs the leader's snapshot responds to say so.
     /// </summary>
-    private void RefuseEntries(AppendEntries append, int known)
+    private void DropEntries(AppendEntries append, int known)
     {
         if (outbox.ShouldLog(append.Header.From, "full"))
         {
@@ -111,9 +111,9 @@ internal sealed class LogReceiver(
         }
 
         var last = append.PrevLogIndex + known;
-        if (snapshots.NeedsLeaders)
+        if (snapshots.NeedsLeaderSnapshot)
         {
-            Confirm(append with { Entries = append.Entries[..known] }, LogMatch.Matches(last, known));
+            Acknowledge(append with { Entries = append.Entries[..known] }, LogMatch.Matches(last, known));
         }
         else
         {
@@ -122,42 +122,42 @@ internal sealed class LogReceiver(
     }
 
     /// <summary>Acknowledges matching entries and advances the commit index, once the entries are durable.</summary>
-    private void Confirm(AppendEntries append, LogMatch match)
+    private void Acknowledge(AppendEntries append, LogMatch match)
     {
-        if (append.TraceParent is { } cause)
+        if (append.TraceParent is { } traceParent)
         {
             var since = state.Now;
-            state.Journal.WhenDurable(() => state.Metrics.Trace("raft.journal", cause, since));
+            state.Journal.WhenDurable(() => state.Metrics.Trace("raft.journal", traceParent, since));
         }
 
         var commitIndex = Math.Min(append.LeaderCommit, match.MatchIndex);
         var write = state.Journal.AwaitedWrite;
-        if (write > 0 && _latest?.TryJoin(write, outbox.Sender, append, match.MatchIndex, commitIndex) == true)
+        if (write > 0 && _latestAcknowledgement?.TryMerge(write, outbox.Sender, append, match.MatchIndex, commitIndex) == true)
         {
             return;
         }
 
-        var confirmation = new HeldConfirmation(write, outbox.Sender, append, match.MatchIndex, commitIndex);
-        _latest = confirmation;
+        var acknowledgement = new PendingAcknowledgement(write, outbox.Sender, append, match.MatchIndex, commitIndex);
+        _latestAcknowledgement = acknowledgement;
         state.Journal.WhenDurable(() =>
         {
-            if (state.Term == confirmation.Term)
+            if (state.Term == acknowledgement.Term)
             {
-                var (sequence, matchIndex) = (confirmation.Sequence, confirmation.MatchIndex);
-                var answer = NewAnswer(append, sequence, success: true, matchIndex, conflictTerm: 0, conflictIndex: 0);
-                outbox.Tell(confirmation.Leader, answer);
-                state.CommitUpTo(confirmation.CommitIndex);
+                var (sequence, matchIndex) = (acknowledgement.Sequence, acknowledgement.MatchIndex);
+                var response = CreateResponse(append, sequence, success: true, matchIndex, conflictTerm: 0, conflictIndex: 0);
+                outbox.Tell(acknowledgement.Leader, response);
+                state.CommitUpTo(acknowledgement.CommitIndex);
             }
         });
     }
 
     /// <summary>Rejects an AppendEntries request. A rejection does not have to wait for the journal.</summary>
-    public void Deny(AppendEntries append, LogMatch match) => outbox.Reply(
-        NewAnswer(append, append.Sequence, success: false, matchIndex: 0, match.ConflictTerm, match.ConflictIndex));
+    public void Reject(AppendEntries append, LogMatch match) => outbox.Reply(
+        CreateResponse(append, append.Sequence, success: false, matchIndex: 0, match.ConflictTerm, match.ConflictIndex));
 
-    private AppendEntriesResponse NewAnswer(
+    private AppendEntriesResponse CreateResponse(
         AppendEntries append, long sequence, bool success, long matchIndex, long conflictTerm, long conflictIndex) => new(
-        state.HeaderTo(append.Header.From), sequence, success, matchIndex, conflictTerm, conflictIndex, snapshots.NeedsLeaders);
+        state.HeaderTo(append.Header.From), sequence, success, matchIndex, conflictTerm, conflictIndex, snapshots.NeedsLeaderSnapshot);
 
     /// <summary>
     /// Responds to a heartbeat. The response never waits for entries, only for a new term to become durable. While it waits,
@@ -168,24 +168,24 @@ internal sealed class LogReceiver(
         machine.Integrity.TrustedLeaderTerm = heartbeat.IsLeaderUntrusted ? 0 : state.Term;
         if (state.HardState.DurableTerm == state.Term)
         {
-            Answer(outbox.Sender, heartbeat);
+            RespondToHeartbeat(outbox.Sender, heartbeat);
             return;
         }
 
         if (_heldHeartbeat is null)
         {
-            state.Journal.WhenDurable(AnswerHeld);
+            state.Journal.WhenDurable(RespondToHeldHeartbeat);
         }
 
         _heldHeartbeat = (outbox.Sender, heartbeat);
     }
 
-    private void AnswerHeld()
+    private void RespondToHeldHeartbeat()
     {
         var term = state.Term;
         if (_heldHeartbeat is var (leader, heartbeat) && heartbeat.Header.Term == term && state.HardState.DurableTerm == term)
         {
-            Answer(leader, heartbeat);
+            RespondToHeartbeat(leader, heartbeat);
         }
 
         _heldHeartbeat = null;
@@ -195,20 +195,20 @@ internal sealed class LogReceiver(
     /// Sends a heartbeat response. It carries this server's capabilities, in full if the leader asks for them and has an
     /// outdated digest, and the reason if the server is not serving clients.
     /// </summary>
-    private void Answer(IActorRef leader, Heartbeat heartbeat)
+    private void RespondToHeartbeat(IActorRef leader, Heartbeat heartbeat)
     {
         var response = new HeartbeatResponse(state.HeaderTo(heartbeat.Header.From), heartbeat.Sequence);
-        var abilities = machine.Version.Abilities;
+        var capabilities = machine.Version.Capabilities;
         var report = heartbeat.KnownReport is null ? null : machine.Integrity.Report;
-        outbox.Tell(leader, heartbeat.KnownAbilities is not { } known
+        outbox.Tell(leader, heartbeat.KnownCapabilities is not { } known
             ? response
             : response with
             {
-                AbilitiesDigest = abilities.Digest,
-                Abilities = known == abilities.Digest ? null : abilities,
-                NotServing = serving.WhyNot,
+                CapabilitiesDigest = capabilities.Digest,
+                Capabilities = known == capabilities.Digest ? null : capabilities,
+                NotServing = serving.NotServingReason,
                 State = new StateReport(machine.LastApplied, machine.StoppedAt?.Index ?? 0),
-                MayRest = rest.IsPossible,
+                CanQuiesce = quiescence.CanQuiesce,
                 ReportRevision = report?.Revision,
                 Report = report?.Revision == heartbeat.KnownReport ? null : report,
             });

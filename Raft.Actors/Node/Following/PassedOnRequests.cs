@@ -11,28 +11,28 @@ namespace Raft.Actors.Node.Following;
 /// because it, unlike the client, notices when the leader is gone. An idempotent request is then forwarded to the next
 /// leader. Any other request fails promptly with an unknown outcome.
 /// </summary>
-internal sealed class PassedOnRequests(NodeState state, Outbox outbox)
+internal sealed class RequestForwarder(NodeState state, Outbox outbox)
 {
     // The number of election timeouts that a request waits for a new leader.
-    private const int AwaitedElections = 5;
+    private const int MaxElectionTimeouts = 5;
 
     // After this long no client is still waiting: the request or its response was lost.
-    private static readonly TimeSpan Longest = TimeSpan.FromMinutes(10);
-    private static readonly TimeSpan LookEvery = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan MaxAge = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan CheckInterval = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(50);
 
-    private readonly SortedDictionary<long, PassedOn> _open = [];
+    private readonly SortedDictionary<long, PendingForward> _pending = [];
     private long _lastNumber;
     private long _bytes;
-    private (long Term, bool IsLed) _seen;
+    private (long Term, bool IsLed) _lastObserved;
 
     // When a leader was last known.
-    private TimeSpan _ledUntil;
-    private bool _looksSoon;
+    private TimeSpan _leaderKnownUntil;
+    private bool _isEarlyCheckScheduled;
     private bool _isStopping;
 
     /// <summary>The number of forwarded requests without a response.</summary>
-    public int Count => _open.Count;
+    public int Count => _pending.Count;
 
     /// <summary>Handles the leader's responses and the expiry timer.</summary>
     /// <returns>False for any other message.</returns>
@@ -40,10 +40,10 @@ internal sealed class PassedOnRequests(NodeState state, Outbox outbox)
     {
         switch (message)
         {
-            case Answered { Question: PassedOn passed } answered:
-                OnAnswered(passed, answered.Answer);
+            case ReplyReceived { Request: PendingForward pending } received:
+                OnResponse(pending, received.Response);
                 return true;
-            case NodeTick.PassedOn:
+            case NodeTick.Forwarding:
                 OnTick();
                 return true;
             default:
@@ -54,19 +54,19 @@ internal sealed class PassedOnRequests(NodeState state, Outbox outbox)
     /// <summary>
     /// Forwards a request to the leader if <c>raft.apply-on-follower</c> allows it. Returns whether the request was handled.
     /// </summary>
-    public bool TryPassOn(IRaftRequest request)
+    public bool TryForward(IRaftRequest request)
     {
         if (state.Settings.ApplyOnFollower != ApplyOnFollower.Forward || state.KnownLeader is not { } leader)
         {
             return false;
         }
 
-        switch (RequestRules.Of(request).Passing)
+        switch (RequestRules.Of(request).Forwarding)
         {
-            case Passing.Watched:
-                PassOn(request, leader);
+            case ForwardingMode.Tracked:
+                Forward(request, leader);
                 return true;
-            case Passing.Unwatched:
+            case ForwardingMode.Untracked:
                 outbox.Resolve(leader).Tell(new ForwardedRequest(state.HeaderTo(leader.Id), request), outbox.Sender);
                 return true;
             default:
@@ -74,76 +74,76 @@ internal sealed class PassedOnRequests(NodeState state, Outbox outbox)
         }
     }
 
-    private void PassOn(IRaftRequest request, Server leader)
+    private void Forward(IRaftRequest request, Server leader)
     {
         var size = RequestRules.Of(request).Size;
-        var limits = state.Settings.Intake;
-        if (_open.Count >= limits.MaxCommandsInFlight || (_open.Count > 0 && _bytes + size > limits.MaxBytesInFlight))
+        var limits = state.Settings.Admission;
+        if (_pending.Count >= limits.MaxCommandsInFlight || (_pending.Count > 0 && _bytes + size > limits.MaxBytesInFlight))
         {
             // The leader would be at its in-flight limit too.
-            outbox.Reply(new Overloaded(_open.Count, RetryAfter));
+            outbox.Reply(new Overloaded(_pending.Count, RetryAfter));
             return;
         }
 
-        if (_open.Count == 0)
+        if (_pending.Count == 0)
         {
-            (_seen, _looksSoon) = ((state.Term, true), false);
-            outbox.Timers.StartSingleTimer(NodeTick.PassedOn, NodeTick.PassedOn, LookEvery);
+            (_lastObserved, _isEarlyCheckScheduled) = ((state.Term, true), false);
+            outbox.Timers.StartSingleTimer(NodeTick.Forwarding, NodeTick.Forwarding, CheckInterval);
         }
 
-        var passed = new PassedOn(++_lastNumber, request, outbox.Sender, state.Now);
-        _open.Add(passed.Number, passed);
+        var pending = new PendingForward(++_lastNumber, request, outbox.Sender, state.Now);
+        _pending.Add(pending.Number, pending);
         _bytes += size;
-        Send(passed, leader);
+        Send(pending, leader);
     }
 
-    private void OnAnswered(PassedOn passed, object answer)
+    private void OnResponse(PendingForward pending, object response)
     {
         // An earlier attempt may still be in the log. A client that sent the request only once would take SessionExpired to
         // mean "not applied".
-        var isOpen = answer is RaftFailure { Outcome: Outcome.NotDone } or SessionExpired && passed.Copies > 1
-            && passed.Rules.Effect != Effect.None;
-        if (isOpen)
+        var isOutcomeUnknown = response is RaftFailure { Outcome: Outcome.NotDone } or SessionExpired && pending.Attempts > 1
+            && pending.Rules.Effect != RequestEffect.None;
+        if (isOutcomeUnknown)
         {
-            End(passed, new LeaderGone(passed.Leader, passed.Term));
+            Fail(pending, new LeaderGone(pending.Leader, pending.Term));
         }
-        else if (Forget(passed))
+        else if (Remove(pending))
         {
             // Keep the leader as the sender, so that the client learns where to send its next request.
-            passed.Client.Tell(answer, outbox.Sender);
+            pending.Client.Tell(response, outbox.Sender);
         }
     }
 
     /// <summary>Resends idempotent requests if the leader has changed. Called after each message.</summary>
-    public void FollowLeader()
+    public void ResendIfLeaderChanged()
     {
-        if (_open.Count == 0 || _seen == (state.Term, !state.Leader.Id.IsNone))
+        if (_pending.Count == 0 || _lastObserved == (state.Term, !state.Leader.Id.IsNone))
         {
             return;
         }
 
-        (_seen, _ledUntil) = ((state.Term, !state.Leader.Id.IsNone), _seen.IsLed ? state.Now : _ledUntil);
+        (_lastObserved, _leaderKnownUntil) = ((state.Term, !state.Leader.Id.IsNone), _lastObserved.IsLed ? state.Now : _leaderKnownUntil);
         if (state.KnownLeader is { } leader)
         {
-            foreach (var passed in _open.Values)
+            foreach (var pending in _pending.Values)
             {
-                if (passed.Term != state.Term && passed.Rules.IsRepeatable)
+                if (pending.Term != state.Term && pending.Rules.IsIdempotent)
                 {
-                    Send(passed, leader);
+                    Send(pending, leader);
                 }
             }
         }
 
-        LookSoon();
+        ScheduleEarlyCheck();
     }
 
     // Allow a short grace period: a leader that has transferred leadership still responds to the commands it committed.
-    private void LookSoon()
+    private void ScheduleEarlyCheck()
     {
-        if (!_looksSoon && _open.Count > 0)
+        if (!_isEarlyCheckScheduled && _pending.Count > 0)
         {
-            _looksSoon = true;
-            outbox.Timers.StartSingleTimer(NodeTick.PassedOn, NodeTick.PassedOn, state.Settings.HeartbeatTimeout / 2);
+            _isEarlyCheckScheduled = true;
+            outbox.Timers.StartSingleTimer(NodeTick.Forwarding, NodeTick.Forwarding, state.Settings.HeartbeatTimeout / 2);
         }
     }
 
@@ -151,90 +151,90 @@ internal sealed class PassedOnRequests(NodeState state, Outbox outbox)
     public void Stop()
     {
         _isStopping = true;
-        LookSoon();
+        ScheduleEarlyCheck();
     }
 
     private void OnTick()
     {
         if (_isStopping)
         {
-            EndAll();
+            FailAll();
             return;
         }
 
-        _looksSoon = false;
+        _isEarlyCheckScheduled = false;
 
         // A new leader never contacts a removed server, which may never learn of its removal (seed 26122621075).
-        var patience = state.Leader.Id.IsNone
-            ? _ledUntil + (AwaitedElections * state.Settings.ElectionTimeout) - state.Now
-            : LookEvery;
-        var isLeftAlone = state.Leader.Id.IsNone && (patience <= TimeSpan.Zero || !state.Configuration.Contains(state.Self));
-        foreach (var passed in _open.Values.ToArray())
+        var timeout = state.Leader.Id.IsNone
+            ? _leaderKnownUntil + (MaxElectionTimeouts * state.Settings.ElectionTimeout) - state.Now
+            : CheckInterval;
+        var expectsNoLeader = state.Leader.Id.IsNone && (timeout <= TimeSpan.Zero || !state.Configuration.Contains(state.Self));
+        foreach (var pending in _pending.Values.ToArray())
         {
-            var isLeaderGone = state.Leader.Id.IsNone || state.Term != passed.Term;
-            if (isLeftAlone || state.Now - passed.Since > Longest || (isLeaderGone && !passed.Rules.IsRepeatable))
+            var isLeaderGone = state.Leader.Id.IsNone || state.Term != pending.Term;
+            if (expectsNoLeader || state.Now - pending.Since > MaxAge || (isLeaderGone && !pending.Rules.IsIdempotent))
             {
-                End(passed, new LeaderGone(passed.Leader, passed.Term));
+                Fail(pending, new LeaderGone(pending.Leader, pending.Term));
             }
         }
 
-        if (_open.Count > 0)
+        if (_pending.Count > 0)
         {
-            outbox.Timers.StartSingleTimer(NodeTick.PassedOn, NodeTick.PassedOn, patience);
+            outbox.Timers.StartSingleTimer(NodeTick.Forwarding, NodeTick.Forwarding, timeout);
         }
     }
 
     /// <summary>
     /// Fails all pending requests with an unknown outcome, because this server can no longer receive their responses.
     /// </summary>
-    public void EndAll()
+    public void FailAll()
     {
-        foreach (var passed in _open.Values.ToArray())
+        foreach (var pending in _pending.Values.ToArray())
         {
-            End(passed, new LeaderGone(passed.Leader, passed.Term));
+            Fail(pending, new LeaderGone(pending.Leader, pending.Term));
         }
     }
 
-    private void Send(PassedOn passed, Server leader)
+    private void Send(PendingForward pending, Server leader)
     {
-        passed.Answers?.Close();
-        var client = AnswerRef.NameClient(outbox.Self, ProposalSender.NameOf(passed.Client));
-        passed.Answers = new AnswerRef(outbox.Self, passed, client);
-        (passed.Leader, passed.Term) = (leader.Id, state.Term);
-        passed.Copies++;
+        pending.ReplyTo?.Close();
+        var client = ResponseRef.GetClientPath(outbox.Self, ProposalSender.NameOf(pending.Client));
+        pending.ReplyTo = new ResponseRef(outbox.Self, pending, client);
+        (pending.Leader, pending.Term) = (leader.Id, state.Term);
+        pending.Attempts++;
         if (leader.Id == state.Self)
         {
-            outbox.Self.Tell(passed.Request, passed.Answers);
+            outbox.Self.Tell(pending.Request, pending.ReplyTo);
         }
         else
         {
-            outbox.Resolve(leader).Tell(new ForwardedRequest(state.HeaderTo(leader.Id), passed.Request), passed.Answers);
+            outbox.Resolve(leader).Tell(new ForwardedRequest(state.HeaderTo(leader.Id), pending.Request), pending.ReplyTo);
         }
     }
 
-    private void End(PassedOn passed, LeaderGone answer)
+    private void Fail(PendingForward pending, LeaderGone response)
     {
-        if (Forget(passed))
+        if (Remove(pending))
         {
-            outbox.Tell(passed.Client, answer);
+            outbox.Tell(pending.Client, response);
         }
     }
 
-    private bool Forget(PassedOn passed)
+    private bool Remove(PendingForward pending)
     {
-        if (!_open.Remove(passed.Number))
+        if (!_pending.Remove(pending.Number))
         {
             return false;
         }
 
-        _bytes -= passed.Rules.Size;
-        passed.Answers!.Close();
+        _bytes -= pending.Rules.Size;
+        pending.ReplyTo!.Close();
         return true;
     }
 }
 
 /// <summary>A forwarded request that is waiting for its response.</summary>
-internal sealed class PassedOn(long number, IRaftRequest request, IActorRef client, TimeSpan since)
+internal sealed class PendingForward(long number, IRaftRequest request, IActorRef client, TimeSpan since)
 {
     public long Number => number;
 
@@ -252,8 +252,8 @@ internal sealed class PassedOn(long number, IRaftRequest request, IActorRef clie
     /// <summary>The term of that leader.</summary>
     public long Term { get; set; }
 
-    public int Copies { get; set; }
+    public int Attempts { get; set; }
 
     /// <summary>The reference that receives the response to the latest attempt.</summary>
-    public AnswerRef? Answers { get; set; }
+    public ResponseRef? ReplyTo { get; set; }
 }

@@ -12,28 +12,28 @@ namespace Raft.Actors.Node.Identity;
 /// confirm that it is empty too. Each does so with a durable bootstrap vote in term 1, which never has a leader. Once it has
 /// all votes, the coordinator derives the group's identity and writes the first entry.
 /// </summary>
-internal sealed class GroupFounding(NodeState state, Outbox outbox)
+internal sealed class GroupBootstrapper(NodeState state, Outbox outbox)
 {
-    private const long FoundingTerm = 1;
+    private const long BootstrapTerm = 1;
     private const long FirstEntry = 1;
 
-    private static readonly TimeSpan SayWhatIsAwaitedAfter = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan WarnAfter = TimeSpan.FromSeconds(5);
 
-    private readonly Dictionary<ServerId, JournalIdentity> _pledges = [];
-    private readonly QuestionBox _box = new(state, outbox);
+    private readonly Dictionary<ServerId, JournalIdentity> _votes = [];
+    private readonly ResponseEndpoint _responseEndpoint = new(state, outbox);
     private Configuration _planned = Configuration.Empty;
     private IActorRef? _client;
-    private TimeSpan _since;
+    private TimeSpan _startedAt;
     private string? _refusal;
-    private bool _hasEnded;
+    private bool _isComplete;
 
     /// <summary>Whether this server has never been part of a group, apart from casting a bootstrap vote.</summary>
-    public bool IsEmpty => state.Log.LastIndex == 0 && state.Term <= FoundingTerm;
+    public bool IsEmpty => state.Log.LastIndex == 0 && state.Term <= BootstrapTerm;
 
     /// <summary>Handles an operator's bootstrap request.</summary>
     public void OnBootstrap(Bootstrap request)
     {
-        if (WhyNoBootstrap(request.Configuration) is { } reason)
+        if (GetBootstrapRejection(request.Configuration) is { } reason)
         {
             outbox.Reply(new ConfigurationRefused(reason));
             return;
@@ -41,35 +41,35 @@ internal sealed class GroupFounding(NodeState state, Outbox outbox)
 
         if (!outbox.Sender.Equals(_client))
         {
-            AnswerClient(new ConfigurationRefused("the request was superseded by another bootstrap request"));
+            RespondToClient(new ConfigurationRefused("the request was superseded by another bootstrap request"));
             _client = outbox.Sender;
         }
 
-        Begin(request.Configuration);
+        Start(request.Configuration);
     }
 
     /// <summary>Responds to the operator's pending bootstrap request, if there is one.</summary>
-    public void AnswerClient(IRaftReply answer)
+    public void RespondToClient(IRaftReply response)
     {
         if (_client is { } client)
         {
-            outbox.Tell(client, answer);
+            outbox.Tell(client, response);
         }
 
         _client = null;
     }
 
     /// <summary>Returns the reason why this server cannot bootstrap with a configuration, or null if it can.</summary>
-    private string? WhyNoBootstrap(Configuration configuration) =>
-        !IsEmpty ? StateInWords()
+    private string? GetBootstrapRejection(Configuration configuration) =>
+        !IsEmpty ? DescribeExistingState()
         : !configuration.IsVoter(state.Self) ? $"server {state.Self} is not a voter in it ({configuration})"
-        : !VotingRule.IsFree(state.VotedFor, FounderOf(configuration))
+        : !VotingRule.CanVoteFor(state.VotedFor, CoordinatorOf(configuration))
             ? $"server {state.Self} has already cast its bootstrap vote for {state.VotedFor}"
         : !_planned.IsEmpty && !HasSameServers(configuration, _planned)
             ? $"server {state.Self} is bootstrapping with different servers: {_planned}"
         : null;
 
-    private string StateInWords() =>
+    private string DescribeExistingState() =>
         $"server {state.Self} already has state (term {state.Term}, last entry {state.Log.LastIndex}, group "
         + $"{state.Identity.Group})";
 
@@ -77,7 +77,7 @@ internal sealed class GroupFounding(NodeState state, Outbox outbox)
     /// Returns the bootstrap coordinator: the voter with the lowest id, so that all servers with this configuration agree on
     /// it.
     /// </summary>
-    private static ServerId FounderOf(Configuration configuration) =>
+    private static ServerId CoordinatorOf(Configuration configuration) =>
         configuration.Voters.MinBy(static voter => voter.Value, StringComparer.Ordinal);
 
     /// <summary>Compares ids and suffrage only, because the same address can be spelled in different ways.</summary>
@@ -86,12 +86,12 @@ internal sealed class GroupFounding(NodeState state, Outbox outbox)
         && one.Servers.All(server => other.Find(server.Id)?.Suffrage == server.Suffrage);
 
     /// <summary>Starts bootstrapping with a configuration, and retries until the group exists.</summary>
-    public void Begin(Configuration configuration)
+    public void Start(Configuration configuration)
     {
         if (_planned.IsEmpty)
         {
-            _since = state.Now;
-            outbox.Timers.StartPeriodicTimer(NodeTick.Founding, NodeTick.Founding, state.Settings.HeartbeatTimeout / 4);
+            _startedAt = state.Now;
+            outbox.Timers.StartPeriodicTimer(NodeTick.Bootstrap, NodeTick.Bootstrap, state.Settings.HeartbeatTimeout / 4);
         }
 
         _planned = configuration;
@@ -104,19 +104,19 @@ internal sealed class GroupFounding(NodeState state, Outbox outbox)
     {
         switch (message)
         {
-            case RequestFounding request:
-                OnRequestFounding(request);
+            case RequestBootstrap request:
+                OnRequestBootstrap(request);
                 return true;
-            case RequestPledge request:
-                OnRequestPledge(request);
+            case RequestBootstrapVote request:
+                OnRequestBootstrapVote(request);
                 return true;
-            case PledgeResponse response:
-                OnPledgeResponse(response);
+            case BootstrapVoteResponse response:
+                OnBootstrapVoteResponse(response);
                 return true;
-            case BeginGroup begin:
-                OnBeginGroup(begin);
+            case BootstrapEntryWritten written:
+                OnBootstrapEntryWritten(written);
                 return true;
-            case NodeTick.Founding:
+            case NodeTick.Bootstrap:
                 OnTick();
                 return true;
             default:
@@ -129,108 +129,108 @@ internal sealed class GroupFounding(NodeState state, Outbox outbox)
     {
         if (!IsEmpty || _planned.IsEmpty)
         {
-            outbox.Timers.Cancel(NodeTick.Founding);
+            outbox.Timers.Cancel(NodeTick.Bootstrap);
         }
-        else if (FounderOf(_planned) == state.Self)
+        else if (CoordinatorOf(_planned) == state.Self)
         {
-            AskForPledges();
-            BeginWhenAllPledged();
+            RequestVotes();
+            BootstrapIfAllVoted();
         }
-        else if (_client is not null && _planned.Find(FounderOf(_planned)) is { } founder)
+        else if (_client is not null && _planned.Find(CoordinatorOf(_planned)) is { } coordinator)
         {
             // An operator sent the request to this server, so the coordinator may not know of it yet.
-            outbox.Tell(founder, new RequestFounding(state.HeaderTo(founder.Id, FoundingTerm), _planned));
+            outbox.Tell(coordinator, new RequestBootstrap(state.HeaderTo(coordinator.Id, BootstrapTerm), _planned));
         }
     }
 
     /// <summary>The reason why the group has not bootstrapped yet; null if this server is not bootstrapping one.</summary>
-    public string? InWords =>
+    public string? PendingReason =>
         !IsEmpty || _planned.IsEmpty ? null
-        : FounderOf(_planned) is var founder && founder != state.Self
-            ? $"{founder} will bootstrap the group once every initial voter is running and empty"
-        : _refusal ?? $"{string.Join(", ", _planned.Voters.Where(voter => !_pledges.ContainsKey(voter)))} has not responded. "
+        : CoordinatorOf(_planned) is var coordinator && coordinator != state.Self
+            ? $"{coordinator} will bootstrap the group once every initial voter is running and empty"
+        : _refusal ?? $"{string.Join(", ", _planned.Voters.Where(voter => !_votes.ContainsKey(voter)))} has not responded. "
             + $"A group bootstraps once every initial voter is running and empty";
 
     /// <summary>Handles a bootstrap request that another server has relayed to this server as the coordinator.</summary>
-    private void OnRequestFounding(RequestFounding request)
+    private void OnRequestBootstrap(RequestBootstrap request)
     {
-        if (WhyNoPledge(state.Self, request.Configuration) is null && _planned.IsEmpty)
+        if (GetVoteRejection(state.Self, request.Configuration) is null && _planned.IsEmpty)
         {
-            Begin(request.Configuration);
+            Start(request.Configuration);
         }
     }
 
-    private void AskForPledges()
+    private void RequestVotes()
     {
-        Pledge(state.Self);
-        var box = _box.Open("pledges");
-        var missing = _planned.Voters.Where(voter => voter != state.Self && !_pledges.ContainsKey(voter)).ToArray();
+        CastVote(state.Self);
+        var replyTo = _responseEndpoint.Open("pledges");
+        var missing = _planned.Voters.Where(voter => voter != state.Self && !_votes.ContainsKey(voter)).ToArray();
         foreach (var voter in missing)
         {
-            var request = new RequestPledge(state.HeaderTo(voter, FoundingTerm), _planned);
-            outbox.Resolve(_planned.Find(voter)!).Tell(request, box);
+            var request = new RequestBootstrapVote(state.HeaderTo(voter, BootstrapTerm), _planned);
+            outbox.Resolve(_planned.Find(voter)!).Tell(request, replyTo);
         }
 
-        if (missing.Length > 0 && state.Now - _since >= SayWhatIsAwaitedAfter && outbox.ShouldLog(missing[0], "pledge"))
+        if (missing.Length > 0 && state.Now - _startedAt >= WarnAfter && outbox.ShouldLog(missing[0], "pledge"))
         {
-            outbox.Logger.Warning("{Server} cannot bootstrap the group yet: {Reason}", state.Name, InWords);
+            outbox.Logger.Warning("{Server} cannot bootstrap the group yet: {Reason}", state.Name, PendingReason);
         }
     }
 
     /// <summary>Casts this server's only vote in term 1.</summary>
-    private void Pledge(ServerId founder)
+    private void CastVote(ServerId coordinator)
     {
         if (state.VotedFor.IsNone)
         {
-            state.EnterTerm(FoundingTerm, founder);
+            state.SetTermAndVote(BootstrapTerm, coordinator);
         }
 
-        if (founder == state.Self && !_pledges.ContainsKey(state.Self))
+        if (coordinator == state.Self && !_votes.ContainsKey(state.Self))
         {
             // The coordinator's own vote counts only once it is durable, so that it produces the same first entry after a
             // crash.
             state.Journal.WhenDurable(
                 () =>
                 {
-                    _pledges[state.Self] = state.Identity.Journal;
-                    BeginWhenAllPledged();
+                    _votes[state.Self] = state.Identity.Journal;
+                    BootstrapIfAllVoted();
                 },
-                key: nameof(Pledge));
+                key: nameof(CastVote));
         }
     }
 
-    private string? WhyNoPledge(ServerId founder, Configuration configuration) =>
-        WhyNoBootstrap(configuration)
-        ?? (founder != FounderOf(configuration)
-            ? $"the bootstrap coordinator for {configuration} is server {FounderOf(configuration)}, not {founder}"
+    private string? GetVoteRejection(ServerId coordinator, Configuration configuration) =>
+        GetBootstrapRejection(configuration)
+        ?? (coordinator != CoordinatorOf(configuration)
+            ? $"the bootstrap coordinator for {configuration} is server {CoordinatorOf(configuration)}, not {coordinator}"
             : null);
 
     /// <summary>
     /// Handles a coordinator's request for a bootstrap vote, which is granted only if this server is empty.
     /// </summary>
-    private void OnRequestPledge(RequestPledge request)
+    private void OnRequestBootstrapVote(RequestBootstrapVote request)
     {
-        var founder = request.Header.From;
-        var header = state.HeaderTo(founder);
-        if (WhyNoPledge(founder, request.Configuration) is { } reason)
+        var coordinator = request.Header.From;
+        var header = state.HeaderTo(coordinator);
+        if (GetVoteRejection(coordinator, request.Configuration) is { } reason)
         {
-            outbox.Reply(new PledgeResponse(header, reason));
+            outbox.Reply(new BootstrapVoteResponse(header, reason));
             return;
         }
 
         if (state.VotedFor.IsNone)
         {
-            outbox.Logger.Info("{Server} voted for {Coordinator} to bootstrap with configuration {Configuration}", state.Name, founder, request.Configuration);
+            outbox.Logger.Info("{Server} voted for {Coordinator} to bootstrap with configuration {Configuration}", state.Name, coordinator, request.Configuration);
         }
 
-        Pledge(founder);
+        CastVote(coordinator);
         var sender = outbox.Sender;
         state.Journal.WhenDurable(
-            () => outbox.Tell(sender, new PledgeResponse(header, Refusal: null)), key: (nameof(RequestPledge), sender));
+            () => outbox.Tell(sender, new BootstrapVoteResponse(header, Refusal: null)), key: (nameof(RequestBootstrapVote), sender));
     }
 
     /// <summary>Records a server's response to this coordinator's vote request.</summary>
-    private void OnPledgeResponse(PledgeResponse response)
+    private void OnBootstrapVoteResponse(BootstrapVoteResponse response)
     {
         var server = response.Header.From;
         if (!IsEmpty || !_planned.IsVoter(server) || response.Header.Journal.IsNone)
@@ -242,32 +242,32 @@ internal sealed class GroupFounding(NodeState state, Outbox outbox)
         {
             _refusal = $"{server} refused: {refusal}. If the group already exists, its leader will catch this server up; if "
                 + $"it has lost its majority, recover a server that still has data (docs/repair.md)";
-            GiveUpBootstrap(refusal);
+            CancelBootstrap(refusal);
             return;
         }
 
-        _pledges[server] = response.Header.Journal;
-        BeginWhenAllPledged();
+        _votes[server] = response.Header.Journal;
+        BootstrapIfAllVoted();
     }
 
     /// <summary>
     /// Fails the operator's request and cancels the bootstrap, which must not happen after it was reported as not done. A
     /// bootstrap from the settings continues.
     /// </summary>
-    private void GiveUpBootstrap(string refusal)
+    private void CancelBootstrap(string refusal)
     {
         if (_client is not null)
         {
             _planned = state.Settings.InitialConfiguration.IsVoter(state.Self) ? _planned : Configuration.Empty;
-            AnswerClient(new ConfigurationRefused(refusal));
+            RespondToClient(new ConfigurationRefused(refusal));
         }
     }
 
-    private void BeginWhenAllPledged()
+    private void BootstrapIfAllVoted()
     {
-        if (IsEmpty && !_planned.IsEmpty && _planned.Voters.All(_pledges.ContainsKey))
+        if (IsEmpty && !_planned.IsEmpty && _planned.Voters.All(_votes.ContainsKey))
         {
-            WriteAndTell(WithIdentities(_planned));
+            WriteAndAnnounce(WithIdentities(_planned));
         }
     }
 
@@ -276,13 +276,13 @@ internal sealed class GroupFounding(NodeState state, Outbox outbox)
     /// </summary>
     private Configuration WithIdentities(Configuration configuration)
     {
-        var identified = configuration.Servers.Select(server => server with { Journal = _pledges.GetValueOrDefault(server.Id) });
+        var identified = configuration.Servers.Select(server => server with { Journal = _votes.GetValueOrDefault(server.Id) });
         var first = new Configuration([.. identified]);
         return new Configuration(first.Servers, GroupIdentity.Of(first));
     }
 
     /// <summary>Writes the first entry on the coordinator and, once it is durable, sends it to the other voters.</summary>
-    private void WriteAndTell(Configuration configuration)
+    private void WriteAndAnnounce(Configuration configuration)
     {
         WriteFirstEntry(configuration);
         state.Journal.WhenDurable(() =>
@@ -290,18 +290,18 @@ internal sealed class GroupFounding(NodeState state, Outbox outbox)
             var others = configuration.Servers.Where(server => server.Suffrage == Suffrage.Voter && server.Id != state.Self);
             foreach (var server in others)
             {
-                outbox.Tell(server, new BeginGroup(state.HeaderTo(server.Id, FoundingTerm), configuration));
+                outbox.Tell(server, new BootstrapEntryWritten(state.HeaderTo(server.Id, BootstrapTerm), configuration));
             }
         });
     }
 
     /// <summary>Writes the first entry that the coordinator has announced.</summary>
-    private void OnBeginGroup(BeginGroup begin)
+    private void OnBootstrapEntryWritten(BootstrapEntryWritten written)
     {
-        if (IsEmpty && state.VotedFor == begin.Header.From && !begin.Configuration.Identity.IsNone
-            && begin.Configuration.IsVoter(state.Self, state.Identity.Journal))
+        if (IsEmpty && state.VotedFor == written.Header.From && !written.Configuration.Identity.IsNone
+            && written.Configuration.IsVoter(state.Self, state.Identity.Journal))
         {
-            WriteFirstEntry(begin.Configuration);
+            WriteFirstEntry(written.Configuration);
         }
     }
 
@@ -310,54 +310,54 @@ internal sealed class GroupFounding(NodeState state, Outbox outbox)
         outbox.Logger.Info("{Server} bootstrapped group {GroupIdentity} with configuration {Configuration}", state.Name, configuration.Identity, configuration);
         state.Identity.Join(configuration.Identity);
         var encoded = ConfigurationCodec.Encode(configuration);
-        state.Append(new LogEntry(FirstEntry, FoundingTerm, EntryKind.Configuration, encoded, default, 0));
+        state.Append(new LogEntry(FirstEntry, BootstrapTerm, EntryKind.Configuration, encoded, default, 0));
     }
 
     /// <summary>Stops receiving vote responses, because the node no longer participates in the group.</summary>
-    public void Stop() => _box.Close();
+    public void Stop() => _responseEndpoint.Close();
 
     /// <summary>
     /// Completes the bootstrap once the log is not empty, whether from the coordinator's entry or from a leader's entries or
     /// snapshot.
     /// </summary>
-    public void EndIfBegun()
+    public void CompleteIfBootstrapped()
     {
-        if (!_hasEnded && state.Log.LastIndex > 0)
+        if (!_isComplete && state.Log.LastIndex > 0)
         {
-            End();
+            Complete();
         }
     }
 
-    private void End()
+    private void Complete()
     {
-        _hasEnded = true;
-        outbox.Timers.Cancel(NodeTick.Founding);
-        _box.Close();
+        _isComplete = true;
+        outbox.Timers.Cancel(NodeTick.Bootstrap);
+        _responseEndpoint.Close();
         var (index, configuration) = state.Configurations.At(Math.Max(FirstEntry, state.Log.BaseIndex));
 
         // An empty server can be a voter only if it cast a bootstrap vote. In that case the group bootstrapped as planned and
         // has changed since.
-        IRaftReply answer = HasSameServers(configuration, _planned) || state.IsVoter
+        IRaftReply response = HasSameServers(configuration, _planned) || state.IsVoter
             ? new ConfigurationChanged(index, configuration)
             : new ConfigurationRefused($"the group already exists, with configuration {configuration}");
-        state.Journal.WhenDurable(() => AnswerClient(answer));
+        state.Journal.WhenDurable(() => RespondToClient(response));
     }
 
     /// <summary>
-    /// Handles a bootstrap vote request from discovery, which acts for the coordinator; see <see cref="OnRequestPledge"/>.
+    /// Handles a bootstrap vote request from discovery, which acts for the coordinator; see <see cref="OnRequestBootstrapVote"/>.
     /// </summary>
-    public void OnPledgeBootstrap(PledgeBootstrap request)
+    public void OnDiscoveryVoteRequest(DiscoveryVoteRequest request)
     {
-        if (WhyNoPledge(request.Coordinator, request.Configuration) is { } reason)
+        if (GetVoteRejection(request.Coordinator, request.Configuration) is { } reason)
         {
             outbox.Reply(new ConfigurationRefused(reason));
             return;
         }
 
-        Pledge(request.Coordinator);
+        CastVote(request.Coordinator);
         var client = outbox.Sender;
         state.Journal.WhenDurable(
-            () => outbox.Tell(client, new BootstrapPledged(state.Self, request.Coordinator)),
-            key: (nameof(PledgeBootstrap), client));
+            () => outbox.Tell(client, new DiscoveryVoteGranted(state.Self, request.Coordinator)),
+            key: (nameof(DiscoveryVoteRequest), client));
     }
 }

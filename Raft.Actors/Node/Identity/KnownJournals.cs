@@ -8,15 +8,15 @@ namespace Raft.Actors.Node.Identity;
 /// Enforces that a server's votes and acknowledgements count only with the journal recorded in the configuration
 /// (docs/architecture.md, Identity).
 /// </summary>
-internal static class KnownJournals
+internal static class JournalIdentityCheck
 {
     /// <summary>
     /// Returns whether a peer's message counts toward a quorum, and logs a warning if the peer's journal has changed.
     /// </summary>
-    public static bool Counts(NodeState state, Outbox outbox, PeerHeader header)
+    public static bool CountsTowardQuorum(NodeState state, Outbox outbox, PeerHeader header)
     {
         var configuration = state.Configuration;
-        if (configuration.Counts(header.From, header.Journal))
+        if (configuration.MatchesJournal(header.From, header.Journal))
         {
             return true;
         }

@@ -9,20 +9,20 @@ namespace Raft.Actors.Node.Identity;
 /// Tracks whether this server is a member of its group, and warns when its settings no longer match the group's
 /// configuration.
 /// </summary>
-internal sealed class OwnMembership(NodeState state, Outbox outbox)
+internal sealed class LocalMembership(NodeState state, Outbox outbox)
 {
     private bool _wasMember;
-    private bool _hasWarnedOfOldList;
+    private bool _hasWarnedOfStaleList;
 
     /// <summary>
     /// Whether this incarnation was a member, its removal is committed, and <c>raft.shutdown-on-remove</c> is on.
     /// </summary>
-    public bool MustLeave =>
+    public bool ShouldShutDown =>
         state.Settings.ShutdownOnRemove && _wasMember && state.Configurations.IsLatestCommitted
         && !state.Configuration.Contains(state.Self);
 
     /// <summary>Records whether a committed configuration, such as a snapshot's, includes this server.</summary>
-    public void Learn(Configuration committed) => _wasMember |= committed.Contains(state.Self);
+    public void RecordMembership(Configuration committed) => _wasMember |= committed.Contains(state.Self);
 
     /// <summary>Handles a newly committed configuration.</summary>
     public void OnCommitted(long index, Configuration configuration)
@@ -33,8 +33,8 @@ internal sealed class OwnMembership(NodeState state, Outbox outbox)
             outbox.Logger.Warning("{Server} was removed from its group by entry {Index}: stop it, or add it again", state.Name, index);
         }
 
-        WarnOfOldList(configuration);
-        Learn(configuration);
+        WarnIfServerListIsStale(configuration);
+        RecordMembership(configuration);
     }
 
     /// <summary>
@@ -42,9 +42,9 @@ internal sealed class OwnMembership(NodeState state, Outbox outbox)
     /// its disk. This happens when the settings were changed after the group grew. Only this server can detect it, and only
     /// while it has its journal.
     /// </summary>
-    public void WarnOfBeginningAlone()
+    public void WarnIfSoloBootstrapPossible()
     {
-        if (LoneBeginning.Why(state.Settings) is { } setting
+        if (SingleServerBootstrap.FindCause(state.Settings) is { } setting
             && state.Configuration.Servers.Any(server => server.Id != state.Self))
         {
             outbox.Logger.Warning(
@@ -59,12 +59,12 @@ internal sealed class OwnMembership(NodeState state, Outbox outbox)
     /// Warns if <c>raft.servers</c> lists none of the current voters. If the listed servers lost their disks, they would
     /// bootstrap a second group, and none of them would know that one exists.
     /// </summary>
-    private void WarnOfOldList(Configuration configuration)
+    private void WarnIfServerListIsStale(Configuration configuration)
     {
         var listed = state.Settings.InitialConfiguration.Voters;
-        if (!_hasWarnedOfOldList && !listed.IsEmpty && configuration.Contains(state.Self) && !listed.Any(configuration.IsVoter))
+        if (!_hasWarnedOfStaleList && !listed.IsEmpty && configuration.Contains(state.Self) && !listed.Any(configuration.IsVoter))
         {
-            _hasWarnedOfOldList = true;
+            _hasWarnedOfStaleList = true;
             outbox.Logger.Warning(
                 "{Server}: raft.servers lists the voters {ListedVoters}, but the group's voters are {Voters}. If the listed "
                 + "servers lost their disks, they would bootstrap a second group. List the current voters on every server, or "

@@ -9,13 +9,13 @@ namespace Raft.Actors.Node.Leading;
 /// Raises the group's command version once every member supports a higher one (docs/architecture.md, The version of the
 /// commands). Nonvoters are included, because they apply the same commands.
 /// </summary>
-internal sealed class CommandVersion(NodeState state, Outbox outbox, MachineState machine, Followers followers)
+internal sealed class CommandVersionGate(NodeState state, Outbox outbox, StateMachineProxy machine, Followers followers)
 {
     /// <summary>
     /// Returns a configuration with the highest version that every member has recently announced, or null if that is not
     /// above the current version.
     /// </summary>
-    public Configuration? Next()
+    public Configuration? NextConfiguration()
     {
         var configuration = state.Configuration;
         var next = configuration.Servers.Min(server => SupportedBy(server.Id) ?? 0);
@@ -32,22 +32,22 @@ internal sealed class CommandVersion(NodeState state, Outbox outbox, MachineStat
     }
 
     /// <summary>Returns a rejection reason if a command needs a higher version than the group's, or null.</summary>
-    public string? WhyNot(int needed)
+    public string? GetRejection(int required)
     {
         var configuration = state.Configuration;
-        if (needed <= configuration.StateMachineVersion)
+        if (required <= configuration.StateMachineVersion)
         {
             return null;
         }
 
         var behind = configuration.Servers
             .Select(server => (server.Id, Supported: SupportedBy(server.Id)))
-            .Where(server => !(server.Supported >= needed))
+            .Where(server => !(server.Supported >= required))
             .Select(server => server.Supported is { } supported
                 ? $"{server.Id} supports {supported}"
                 : $"{server.Id} has not announced a version")
             .ToArray();
-        return $"the command requires state machine version {needed}, but the group is at version "
+        return $"the command requires state machine version {required}, but the group is at version "
             + $"{configuration.StateMachineVersion}: "
             + (behind.Length == 0
                 ? "it is about to be raised; try again in a moment"
@@ -58,7 +58,7 @@ internal sealed class CommandVersion(NodeState state, Outbox outbox, MachineStat
     /// Returns the version that a member's state machine supports, or null if it has not announced one recently.
     /// </summary>
     private int? SupportedBy(ServerId server) =>
-        server == state.Self ? machine.Version.Abilities.StateMachineVersion
-        : followers.IsHeard(server) ? followers.Find(server)?.Abilities?.StateMachineVersion
+        server == state.Self ? machine.Version.Capabilities.StateMachineVersion
+        : followers.HasRecentContact(server) ? followers.Find(server)?.Capabilities?.StateMachineVersion
         : null;
 }

@@ -14,8 +14,8 @@ namespace Raft.Actors.Node.Leading;
 /// appended. The rules are in <see cref="ConfigurationRules"/>, <see cref="QuorumHealth"/> and <see cref="CatchUp"/>.
 /// </summary>
 internal sealed class ConfigurationChanges(
-    NodeState state, Outbox outbox, Leadership leadership, Followers followers, HandOver handOver, Intake intake,
-    CommandTypes types, MachineState machine)
+    NodeState state, Outbox outbox, LeaderState leadership, Followers followers, LeadershipTransferTracker leadershipTransfer, AdmissionController admission,
+    CommandTypeValidator types, StateMachineProxy machine)
 {
     private PendingChange? _change;
 
@@ -27,39 +27,39 @@ internal sealed class ConfigurationChanges(
     /// <para>The leader also needs recent contact with a quorum. After a pause it would not know which disks were lost in the
     /// meantime, and could leave a majority that depends on one of them (seeds 731001130, 731005064).</para>
     /// </remarks>
-    public string? WhyNotNow =>
-        leadership.QuorumSilence > state.Settings.LeaderLeaseTimeout
+    public string? BlockedReason =>
+        leadership.TimeSinceQuorumContact > state.Settings.LeaderLeaseTimeout
             ? $"the leader has had no response from a quorum for {state.Settings.LeaderLeaseTimeout.TotalSeconds:0.###} s; "
                 + $"try again in a moment"
         : !leadership.Commitment.HasCommittedInTerm
             ? $"the leader has not committed an entry of its term {state.Term} yet; try again in a moment"
         : !state.Configurations.IsLatestCommitted ? $"the configuration change at index {state.Configurations.LatestIndex} is not committed yet"
-        : _change is { } other ? InWords(other)
+        : _change is { } other ? Describe(other)
         : null;
 
     /// <summary>
     /// Returns the reason why a server that has caught up is not promoted yet, or null if there is none or the server is not
     /// being promoted.
     /// </summary>
-    public string? WhyWaits(ServerId server) => _change is { } change && change.Request.Server == server ? change.Waits : null;
+    public string? GetPendingPromotionReason(ServerId server) => _change is { } change && change.Request.Server == server ? change.DelayReason : null;
 
     /// <summary>Handles an operator's membership change request.</summary>
     public void OnRequest(MembershipRequest request)
     {
-        if (handOver.IsUnderWay)
+        if (leadershipTransfer.IsInProgress)
         {
-            outbox.Reply(handOver.RefusalOfNewWork());
+            outbox.Reply(leadershipTransfer.RejectionForNewRequests());
             return;
         }
 
-        MakeWayFor(request);
-        if ((WhyNotNow ?? WhyNoCompany(request) ?? WhyNotRemovable(request)) is { } reason)
+        CancelIfSupersededBy(request);
+        if ((BlockedReason ?? CheckSoloBootstrap(request) ?? CheckRemoval(request)) is { } reason)
         {
             outbox.Reply(new ConfigurationRefused(reason));
             return;
         }
 
-        Begin(request, outbox.Sender, hasAnswered: false);
+        Begin(request, outbox.Sender, hasResponded: false);
     }
 
     /// <summary>Appends a configuration entry, which takes effect immediately.</summary>
@@ -71,7 +71,7 @@ internal sealed class ConfigurationChanges(
             change.Index = state.Log.LastIndex + 1;
         }
 
-        state.Append(intake.NewEntry(EntryKind.Configuration, ConfigurationCodec.Encode(next)));
+        state.Append(admission.NewEntry(EntryKind.Configuration, ConfigurationCodec.Encode(next)));
         followers.OnConfigurationChanged();
     }
 
@@ -85,7 +85,7 @@ internal sealed class ConfigurationChanges(
             change.Index = 0;
             if (change.CatchUp is null)
             {
-                End(new ConfigurationChanged(index, configuration));
+                Complete(new ConfigurationChanged(index, configuration));
             }
         }
     }
@@ -97,7 +97,7 @@ internal sealed class ConfigurationChanges(
     /// Promotes the pending voter once it has nearly caught up and responds to heartbeats. If the catch-up times out, it
     /// stays a nonvoter.
     /// </summary>
-    public void PromoteIfClose()
+    public void PromoteIfCaughtUp()
     {
         if (_change is not { CatchUp: { } catchUp } change || !state.Configurations.IsLatestCommitted)
         {
@@ -109,27 +109,27 @@ internal sealed class ConfigurationChanges(
         var progress = followers.Find(server)?.Progress;
         if (state.Configuration.Find(server) is not { Suffrage: Suffrage.Nonvoter })
         {
-            End(new ConfigurationRefused($"server {server} is no longer a nonvoter"));
+            Complete(new ConfigurationRefused($"server {server} is no longer a nonvoter"));
         }
-        else if (IsClose() && (change.Waits = WhyNotPromoted(server, change)) is null)
+        else if (IsCaughtUp() && (change.DelayReason = CheckPromotion(server, change)) is null)
         {
             outbox.Logger.Info("{Server} promoted {Follower} to voter after {Rounds} catch-up rounds", state.Name, server, catchUp.Rounds);
             change.CatchUp = null;
             Append(ConfigurationRules.Promote(state.Configuration, server, progress!.Journal)!);
         }
-        else if (catchUp.IsOver(now))
+        else if (catchUp.HasTimedOut(now))
         {
             var timeout = $"{catchUp.Timeout.TotalSeconds:0.###} s";
-            End(new ConfigurationRefused(
-                change.Waits is { } reason
+            Complete(new ConfigurationRefused(
+                change.DelayReason is { } reason
                     ? $"server {server} stays a nonvoter: it did not become eligible to vote within {timeout}: {reason}. Once "
                         + $"that is resolved, add it as a voter again"
                     : $"server {server} did not catch up within {timeout} and stays a nonvoter; is it running, and can it "
                         + $"reach the leader? Add it as a voter again to continue"));
         }
 
-        bool IsClose() =>
-            catchUp.IsClose(progress?.MatchIndex ?? 0, state.Log.LastIndex, now)
+        bool IsCaughtUp() =>
+            catchUp.IsCaughtUp(progress?.MatchIndex ?? 0, state.Log.LastIndex, now)
             && progress is { Journal.IsNone: false }
             && leadership.Lease.LastContact(server) is { } contact
             && now - contact <= state.Settings.LeaderLeaseTimeout;
@@ -147,13 +147,13 @@ internal sealed class ConfigurationChanges(
         }
 
         _change = null;
-        if (handOver.IsUnderWay)
+        if (leadershipTransfer.IsInProgress)
         {
-            outbox.Tell(change.Client, handOver.RefusalOfNewWork());
+            outbox.Tell(change.Client, leadershipTransfer.RejectionForNewRequests());
         }
-        else if (probed.HasAnswered)
+        else if (probed.HasResponded)
         {
-            Begin(change.Request, change.Client, hasAnswered: true);
+            Begin(change.Request, change.Client, hasResponded: true);
         }
         else
         {
@@ -162,7 +162,7 @@ internal sealed class ConfigurationChanges(
             outbox.Logger.Warning(
                 "{Server} rejected a configuration change: no response at {Address} from server "
                     + "{Target}", state.Name, address, server);
-            var waited = state.Settings.Membership.AnswerTimeout.TotalSeconds;
+            var waited = state.Settings.Membership.ResponseTimeout.TotalSeconds;
             outbox.Tell(
                 change.Client,
                 new ConfigurationRefused(
@@ -176,46 +176,46 @@ internal sealed class ConfigurationChanges(
     /// Fails the pending change when leadership is lost. A change that has started has an unknown outcome; one that was still
     /// probing its server was not applied.
     /// </summary>
-    public void LoseLeadership()
+    public void OnLeadershipLost()
     {
-        if (_change is { Probe: not null } asked)
+        if (_change is { Probe: not null } probing)
         {
-            GiveUpProbe(asked, new NotLeader(default, null));
+            CancelProbe(probing, new NotLeader(default, null));
         }
 
-        End(new LeadershipLost(Math.Max(_change?.Index ?? 0, state.Configurations.LatestIndex), leadership.Term));
+        Complete(new LeadershipLost(Math.Max(_change?.Index ?? 0, state.Configurations.LatestIndex), leadership.Term));
     }
 
     /// <summary>Fails the pending change with an unknown outcome, because the node is stopping.</summary>
-    public void Fail(Func<long, RaftFailure> openOutcome)
+    public void Fail(Func<long, RaftFailure> unknownOutcome)
     {
         if (_change is { } change)
         {
-            End(openOutcome(change.Index));
+            Complete(unknownOutcome(change.Index));
         }
     }
 
-    private static string InWords(PendingChange change) => change.Probe is null
+    private static string Describe(PendingChange change) => change.Probe is null
         ? $"{change.Request.Server} is being promoted to voter and has to "
-            + (change.Waits is { } reason ? $"become eligible to vote first: {reason}" : "catch up first")
+            + (change.DelayReason is { } reason ? $"become eligible to vote first: {reason}" : "catch up first")
         : $"the leader is waiting for a response from {change.Request.Server}, which is being added or moved";
 
     /// <summary>Cancels the pending change if a new request supersedes it.</summary>
-    private void MakeWayFor(MembershipRequest request)
+    private void CancelIfSupersededBy(MembershipRequest request)
     {
         // The server is being removed, so its unfinished catch-up must not block the removal.
         if (request is RemoveServer && _change is { CatchUp: not null } abandoned && abandoned.Request.Server == request.Server
             && state.Configurations.IsLatestCommitted)
         {
-            End(new ConfigurationRefused($"server {request.Server} was removed before it had caught up"));
+            Complete(new ConfigurationRefused($"server {request.Server} was removed before it had caught up"));
         }
 
-        if (request is RemoveServer && _change is { Probe: not null } asked && asked.Request.Server == request.Server)
+        if (request is RemoveServer && _change is { Probe: not null } probing && probing.Request.Server == request.Server)
         {
-            GiveUpProbe(asked, new ConfigurationRefused($"the removal of server {request.Server} was requested before it responded"));
+            CancelProbe(probing, new ConfigurationRefused($"the removal of server {request.Server} was requested before it responded"));
         }
 
-        if (_change is { CatchUp: not null } own && own.Client.IsNobody() && state.Configurations.IsLatestCommitted)
+        if (_change is { CatchUp: not null } automatic && automatic.Client.IsNobody() && state.Configurations.IsLatestCommitted)
         {
             // The leader started this promotion itself, for a server that lost its journal, and resumes it later.
             _change = null;
@@ -223,11 +223,11 @@ internal sealed class ConfigurationChanges(
     }
 
     /// <summary>Starts a change, first probing its server if necessary.</summary>
-    private void Begin(MembershipRequest request, IActorRef client, bool hasAnswered)
+    private void Begin(MembershipRequest request, IActorRef client, bool hasResponded)
     {
         var (configuration, latestIndex) = (state.Configuration, state.Configurations.LatestIndex);
         var step = ConfigurationRules.Step(configuration, latestIndex, request);
-        if ((step.Refusal ?? (step.Next is { } result ? WhyNoMajority(request, result) : null)) is { } refusal)
+        if ((step.Refusal ?? (step.Next is { } result ? CheckQuorumHealth(request, result) : null)) is { } refusal)
         {
             outbox.Tell(client, new ConfigurationRefused(refusal));
             return;
@@ -239,9 +239,9 @@ internal sealed class ConfigurationChanges(
             return;
         }
 
-        if (!hasAnswered && step.Next?.Find(request.Server) is { } placed && MustAnswerFirst(request))
+        if (!hasResponded && step.Next?.Find(request.Server) is { } target && RequiresProbe(request))
         {
-            Probe(request, client, placed);
+            Probe(request, client, target);
             return;
         }
 
@@ -267,13 +267,13 @@ internal sealed class ConfigurationChanges(
 
     /// <summary>
     /// Returns the reason against adding a second server while this one could bootstrap a group by itself
-    /// (<see cref="LoneBeginning"/>), or null.
+    /// (<see cref="SingleServerBootstrap"/>), or null.
     /// </summary>
-    private string? WhyNoCompany(MembershipRequest request) =>
+    private string? CheckSoloBootstrap(MembershipRequest request) =>
         request is AddVoter or AddNonvoter
         && !state.Configuration.Contains(request.Server)
         && state.Configuration.Servers is [var only] && only.Id == state.Self
-        && LoneBeginning.Why(state.Settings) is { } setting
+        && SingleServerBootstrap.FindCause(state.Settings) is { } setting
             ? $"{setting}: if it lost its disk, it would bootstrap a second group by itself. List the future servers too, or "
                 + $"leave the list empty, and restart it; it keeps its data"
             : null;
@@ -282,7 +282,7 @@ internal sealed class ConfigurationChanges(
     /// Returns the reason against removing a server from a partition map's group, or null. The map of a new leader may be
     /// outdated until it has applied the first entry of its term.
     /// </summary>
-    private string? WhyNotRemovable(MembershipRequest request) =>
+    private string? CheckRemoval(MembershipRequest request) =>
         request is not RemoveServer { Force: false } || state.Settings.Kind == GroupKind.Ordinary
             || !state.Configuration.Contains(request.Server) ? null
         : machine.RemovalCheck is { } check && machine.LastApplied >= leadership.Commitment.StartIndex ? check(request.Server)
@@ -291,8 +291,8 @@ internal sealed class ConfigurationChanges(
     /// <summary>
     /// Returns a rejection reason if the change would leave no healthy majority, or null if it would not or is forced.
     /// </summary>
-    private string? WhyNoMajority(MembershipRequest request, Configuration next) =>
-        request.Force ? null : QuorumHealth.WhyNot(state.Configuration, next, IsHealthy);
+    private string? CheckQuorumHealth(MembershipRequest request, Configuration next) =>
+        request.Force ? null : QuorumHealth.GetRejectionReason(state.Configuration, next, IsHealthy);
 
     /// <summary>
     /// Returns whether a voter responds to heartbeats with the journal recorded in the configuration. The leader always
@@ -300,24 +300,24 @@ internal sealed class ConfigurationChanges(
     /// </summary>
     private bool IsHealthy(ServerId voter) =>
         voter == state.Self
-            ? state.Configuration.Counts(state.Self, state.Identity.Journal)
+            ? state.Configuration.MatchesJournal(state.Self, state.Identity.Journal)
             : followers.Find(voter) is { } follower
-                && state.Configuration.Counts(voter, follower.KnownJournal)
-                && leadership.Lease.IsHeard(
-                    voter, hasConfirmed: followers.MatchOf(follower) > 0, state.Now, state.Settings.LeaderLeaseTimeout);
+                && state.Configuration.MatchesJournal(voter, follower.KnownJournal)
+                && leadership.Lease.HasRecentContact(
+                    voter, hasAcknowledged: followers.MatchIndexOf(follower) > 0, state.Now, state.Settings.LeaderLeaseTimeout);
 
     /// <summary>
     /// Returns whether the server must respond to a probe before its address enters the configuration. The leader does not
     /// probe itself.
     /// </summary>
-    private bool MustAnswerFirst(MembershipRequest request) =>
+    private bool RequiresProbe(MembershipRequest request) =>
         !request.Force && request is AddVoter or AddNonvoter && request.Server != state.Self;
 
     /// <summary>Probes whether the server is reachable. No other change starts in the meantime.</summary>
     private void Probe(MembershipRequest request, IActorRef client, Server server)
     {
         var (link, settings) = (followers.LinkTo(server), state.Settings);
-        var (interval, timeout) = (settings.HeartbeatInterval, settings.Membership.AnswerTimeout);
+        var (interval, timeout) = (settings.HeartbeatInterval, settings.Membership.ResponseTimeout);
         var probe = Props.Create(() => new ProbeActor(link, interval, timeout));
         _change = new PendingChange(request, client)
         {
@@ -325,10 +325,10 @@ internal sealed class ConfigurationChanges(
         };
     }
 
-    private void GiveUpProbe(PendingChange change, IRaftReply answer)
+    private void CancelProbe(PendingChange change, IRaftReply response)
     {
         outbox.Stop(change.Probe!);
-        End(answer);
+        Complete(response);
     }
 
     /// <summary>
@@ -336,22 +336,22 @@ internal sealed class ConfigurationChanges(
     /// a vote to a lost journal, create a majority that cannot apply what it commits, or force the leader to reject commands
     /// that the group uses.
     /// </summary>
-    private string? WhyNotPromoted(ServerId server, PendingChange change) =>
-        followers.Find(server) is not { } follower || !(follower.AnsweredSentAt >= (change.CloseSince ??= state.Now))
+    private string? CheckPromotion(ServerId server, PendingChange change) =>
+        followers.Find(server) is not { } follower || !(follower.AcknowledgedSentAt >= (change.CaughtUpSince ??= state.Now))
             ? "it has not responded to a heartbeat since it caught up"
         : follower.Journal != follower.Progress?.Journal ? "it responds with a different journal than the one that caught up"
         : follower.NotServing is { } reason ? $"it is not serving clients: {reason}"
-        : (follower.Abilities?.StateMachineVersion ?? 0) < state.Configuration.StateMachineVersion
-            ? $"its state machine supports version {follower.Abilities?.StateMachineVersion ?? 0}, but the group's command "
+        : (follower.Capabilities?.StateMachineVersion ?? 0) < state.Configuration.StateMachineVersion
+            ? $"its state machine supports version {follower.Capabilities?.StateMachineVersion ?? 0}, but the group's command "
                 + $"version is {state.Configuration.StateMachineVersion}"
-        : follower.Abilities is { } abilities ? types.WhyNotAllRead(abilities, change)
+        : follower.Capabilities is { } capabilities ? types.CheckLogTypes(capabilities, change)
         : null;
 
-    private void End(IRaftReply answer)
+    private void Complete(IRaftReply response)
     {
         if (_change is { } change)
         {
-            outbox.Tell(change.Client, answer);
+            outbox.Tell(change.Client, response);
         }
 
         _change = null;

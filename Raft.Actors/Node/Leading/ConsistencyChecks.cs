@@ -14,16 +14,16 @@ namespace Raft.Actors.Node.Leading;
 /// replica, so two replicas can never each discard their state in favour of the other's.
 /// </summary>
 internal sealed class ConsistencyChecks(
-    NodeState state, Outbox outbox, MachineState machine, Leadership leadership, Followers followers, HandOver handOver,
-    Intake intake, LocalSnapshots snapshots)
+    NodeState state, Outbox outbox, StateMachineProxy machine, LeaderState leadership, Followers followers, LeadershipTransferTracker leadershipTransfer,
+    AdmissionController admission, SnapshotCoordinator snapshots)
 {
     // The pause after a check is at least this many times its duration, whatever the interval.
     private const int PausePerDuration = 20;
 
     // A follower may be this many election timeouts slower than the leader, or twice as slow.
-    private const int MinWaitInTimeouts = 10;
+    private const int MinWaitInElectionTimeouts = 10;
 
-    private readonly ReplicaIntegrity _own = machine.Integrity;
+    private readonly ReplicaIntegrity _local = machine.Integrity;
 
     // The incarnations that existed at the last check. One that was too slow for it waits for the next regular check.
     private ulong[] _invited = [];
@@ -38,42 +38,42 @@ internal sealed class ConsistencyChecks(
 
     /// <summary>Whether a check waits for hashes. The group must not quiesce then, because they come with heartbeats.</summary>
     public bool IsRunning =>
-        _startedIndex > machine.LastApplied || _own.Check?.Index > Math.Max(_concludedIndex, _own.LastCheck?.Index ?? 0);
+        _startedIndex > machine.LastApplied || _local.Check?.Index > Math.Max(_concludedIndex, _local.LastCheck?.Index ?? 0);
 
     /// <summary>Whether this leader has applied the results of earlier terms, and may append an entry.</summary>
     private bool IsReady =>
-        machine.LastApplied >= leadership.Commitment.StartIndex && machine.WhyNoState is null && !handOver.IsUnderWay
+        machine.LastApplied >= leadership.Commitment.StartIndex && machine.UnavailableReason is null && !leadershipTransfer.IsInProgress
         && !state.IsLogFull;
 
     /// <summary>The reports of the replicas that serve, this one included.</summary>
-    private IEnumerable<ReplicaReport> Reports => followers.Present
-        .Where(follower => follower.NotServing is null && followers.IsHeard(follower.Server.Id))
+    private IEnumerable<ReplicaReport> Reports => followers.Members
+        .Where(follower => follower.NotServing is null && followers.HasRecentContact(follower.Server.Id))
         .Select(static follower => follower.Report)
         .OfType<ReplicaReport>()
-        .Append(_own.Report);
+        .Append(_local.Report);
 
     /// <summary>Starts a check for an operator.</summary>
     public void OnRequest(VerifyReplicas request)
     {
-        var refusal = !state.Settings.AreChecksOn ? "checks need raft.integrity.check-interval and snapshots on the leader"
+        var refusal = !state.Settings.AreChecksEnabled ? "checks need raft.integrity.check-interval and snapshots on the leader"
             : !request.Source.IsNone && !state.Configuration.IsVoter(request.Source)
                 ? $"the source {request.Source} is not a voter ({state.Configuration}), so it could not lead the repair"
-            : !request.Source.IsNone && _own.LastCheck?.Outcome != CheckOutcome.NoMajority
+            : !request.Source.IsNone && _local.LastCheck?.Outcome != CheckOutcome.NoMajority
                 ? "a source is chosen only after a check that found no majority; verify without a source first"
             : null;
         if (refusal is not null)
         {
-            intake.Refuse(outbox.Sender, new InvalidRequest(refusal));
+            admission.Refuse(outbox.Sender, new InvalidRequest(refusal));
             return;
         }
 
-        intake.Propose(new Proposal(EntryKind.Barrier, IntegrityFormat.Encode(request), default, outbox.Sender), null);
+        admission.Propose(new Proposal(EntryKind.Barrier, IntegrityFormat.Encode(request), default, outbox.Sender), null);
     }
 
     /// <summary>Concludes the running check, or schedules the next one. The timer also runs in a quiescent group.</summary>
     public void OnTick()
     {
-        if (!state.Settings.AreChecksOn || !IsReady)
+        if (!state.Settings.AreChecksEnabled || !IsReady)
         {
             return;
         }
@@ -97,16 +97,16 @@ internal sealed class ConsistencyChecks(
             return;
         }
 
-        if (_own.IsHashable is true)
+        if (_local.IsHashable is true)
         {
             Start();
         }
-        else if (_own.IsHashable is null && snapshots.UnderWay is null)
+        else if (_local.IsHashable is null && snapshots.Pending is null)
         {
             _isProbing = true;
             machine.Tell(ProbeHashing.Instance);
         }
-        else if (_own.IsHashable is null)
+        else if (_local.IsHashable is null)
         {
             // A state machine that has not opted in may not expect two open snapshots.
             Schedule(state.Now + state.Settings.Integrity.CheckDelay);
@@ -128,11 +128,11 @@ internal sealed class ConsistencyChecks(
 
     /// <summary>Returns whether the last check has outvoted a server.</summary>
     public bool WasOutvoted(ServerId server) =>
-        _own.LastCheck?.Replicas.Any(replica => replica.ServerId == server && replica.Outcome == ReplicaOutcome.Outvoted) == true;
+        _local.LastCheck?.Replicas.Any(replica => replica.ServerId == server && replica.Outcome == ReplicaOutcome.Outvoted) == true;
 
     private TimeSpan? NextDueAt()
     {
-        if (_own.IsHashable is false || state.Configuration.Servers.Length < 2 || LastCommand() == 0)
+        if (_local.IsHashable is false || state.Configuration.Servers.Length < 2 || LastCommand() == 0)
         {
             return null;
         }
@@ -141,13 +141,13 @@ internal sealed class ConsistencyChecks(
         var waiting = Reports.Where(report => report.NeedsCheck && !_compared.Contains(report.Incarnation)).ToList();
         var settings = state.Settings.Integrity;
         var earliest = Max(state.Now + settings.CheckDelay, _notBefore);
-        if (_own.LastCheckAt is not { } last || waiting.Exists(report => !_invited.Contains(report.Incarnation)))
+        if (_local.LastCheckAt is not { } last || waiting.Exists(report => !_invited.Contains(report.Incarnation)))
         {
             return earliest;
         }
 
-        var regular = last + Max(settings.CheckInterval, PausePerDuration * (_own.Check?.Duration ?? TimeSpan.Zero));
-        return waiting.Count > 0 || _lastCommand > _own.LastCheck!.Index ? Max(earliest, regular) : null;
+        var regular = last + Max(settings.CheckInterval, PausePerDuration * (_local.Check?.Duration ?? TimeSpan.Zero));
+        return waiting.Count > 0 || _lastCommand > _local.LastCheck!.Index ? Max(earliest, regular) : null;
     }
 
     /// <summary>Returns the index of the last entry that may have changed the state; 0 if there is none.</summary>
@@ -172,41 +172,41 @@ internal sealed class ConsistencyChecks(
 
     private void Start()
     {
-        state.Append(intake.NewEntry(EntryKind.Barrier, IntegrityFormat.Encode(new VerifyReplicas())));
+        state.Append(admission.NewEntry(EntryKind.Barrier, IntegrityFormat.Encode(new VerifyReplicas())));
         _startedIndex = state.Log.LastIndex;
         _invited =
         [
-            _own.Report.Incarnation,
-            .. followers.Present.Where(static follower => follower.NotServing is null)
+            _local.Report.Incarnation,
+            .. followers.Members.Where(static follower => follower.NotServing is null)
                 .Select(static follower => follower.Report?.Incarnation ?? 0),
         ];
     }
 
     private void ConcludeIfComplete()
     {
-        if (_startedIndex > machine.LastApplied || _own.Check is not { EndedAt: { } endedAt } check)
+        if (_startedIndex > machine.LastApplied || _local.Check is not { EndedAt: { } endedAt } check)
         {
             return;
         }
 
-        var timeout = Max(MinWaitInTimeouts * state.Settings.ElectionTimeout, check.Duration);
-        if (state.Now - Max(endedAt, leadership.BeganAt) < timeout
-            && followers.Present.Any(follower => IsAwaited(follower, check)))
+        var timeout = Max(MinWaitInElectionTimeouts * state.Settings.ElectionTimeout, check.Duration);
+        if (state.Now - Max(endedAt, leadership.StartedAt) < timeout
+            && followers.Members.Any(follower => IsAwaited(follower, check)))
         {
             return;
         }
 
         CheckedMember[] members =
         [
-            MemberOf(state.Self, state.Identity.Journal, _own.Report, check.Index),
-            .. followers.Present.Select(follower => MemberOf(follower.Server.Id, follower.Journal, follower.Report, check.Index)),
+            MemberOf(state.Self, state.Identity.Journal, _local.Report, check.Index),
+            .. followers.Members.Select(follower => MemberOf(follower.Server.Id, follower.Journal, follower.Report, check.Index)),
         ];
         var result = CheckRules.Decide(
             check.Index,
             [.. members.OrderBy(static member => member.Check.ServerId.Value, StringComparer.Ordinal)],
             state.Configuration.Voters.Length,
             CanLeadRepair(check.Source) ? check.Source : default);
-        state.Append(intake.NewEntry(EntryKind.Barrier, IntegrityFormat.Encode(result)));
+        state.Append(admission.NewEntry(EntryKind.Barrier, IntegrityFormat.Encode(result)));
         (_startedIndex, _concludedIndex) = (state.Log.LastIndex, check.Index);
         _compared = [.. Reports.Where(report => HasReported(report, check.Index)).Select(static report => report.Incarnation)];
         _dueAt = null;
@@ -221,22 +221,22 @@ internal sealed class ConsistencyChecks(
         source == state.Self || followers.Find(source)?.Progress?.MatchIndex >= state.Log.BaseIndex;
 
     /// <summary>Returns whether a follower may still report its hash.</summary>
-    private bool IsAwaited(FollowerActors follower, OwnCheck check)
+    private bool IsAwaited(FollowerActors follower, LocalCheck check)
     {
-        var since = Max(check.StartedAt, leadership.BeganAt);
-        if (!(follower.AnsweredSentAt >= since))
+        var since = Max(check.StartedAt, leadership.StartedAt);
+        if (!(follower.AcknowledgedSentAt >= since))
         {
             return state.Now - since <= state.Settings.HeartbeatTimeout;
         }
 
-        return followers.IsHeard(follower.Server.Id) && follower is { NotServing: null, Report: { } report }
+        return followers.HasRecentContact(follower.Server.Id) && follower is { NotServing: null, Report: { } report }
             && (report.CheckIndex == check.Index ? report.IsHashing : follower.State?.LastApplied < check.Index);
     }
 
     private CheckedMember MemberOf(ServerId server, JournalIdentity journal, ReplicaReport? report, long index)
     {
         // The last result also records that a state is a copy, in case its server failed to store the marker.
-        var before = _own.LastCheck?.Replicas.FirstOrDefault(replica => replica.ServerId == server);
+        var before = _local.LastCheck?.Replicas.FirstOrDefault(replica => replica.ServerId == server);
         var hasReported = HasReported(report, index);
         var check = new ReplicaCheck(
             server, hasReported ? ReplicaOutcome.NotHashable : ReplicaOutcome.NoHash, hasReported ? report!.Hash : null)

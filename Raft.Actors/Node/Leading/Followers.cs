@@ -7,7 +7,7 @@ using Raft.Actors.Replication;
 namespace Raft.Actors.Node.Leading;
 
 /// <summary>Manages a leader's followers for one term. Each follower has a replicator actor and a heartbeat actor.</summary>
-internal sealed class Followers(NodeState state, Outbox outbox, Leadership leadership, bool isTrusted)
+internal sealed class Followers(NodeState state, Outbox outbox, LeaderState leadership, bool isTrusted)
 {
     // Removed servers that have not yet learned of their removal.
     private readonly List<FollowerActors> _leaving = [];
@@ -15,37 +15,37 @@ internal sealed class Followers(NodeState state, Outbox outbox, Leadership leade
     private long _round;
 
     /// <summary>The followers in the current configuration.</summary>
-    public ImmutableArray<FollowerActors> Present { get; private set; } = [];
+    public ImmutableArray<FollowerActors> Members { get; private set; } = [];
 
     /// <summary>Whether a removed server has yet to learn of its removal.</summary>
-    public bool AreSomeLeaving => _leaving.Count > 0;
+    public bool HasLeavingServers => _leaving.Count > 0;
 
     /// <summary>Whether the log or the commit index has changed since they were last published to the replicators.</summary>
-    public bool HasNews => _published?.CommitIndex != state.CommitIndex || !ReferenceEquals(_published.Log, state.Log.View);
+    public bool HasUnpublishedChanges => _published?.CommitIndex != state.CommitIndex || !ReferenceEquals(_published.Log, state.Log.View);
 
     /// <summary>Returns a member's follower state, or null if the server is not a member or is this server.</summary>
-    public FollowerActors? Find(ServerId follower) => Present.FirstOrDefault(known => known.Server.Id == follower);
+    public FollowerActors? Find(ServerId follower) => Members.FirstOrDefault(known => known.Server.Id == follower);
 
-    /// <summary>Generates a unique, unguessable name for a follower's actor (see <see cref="AnswerBox"/>).</summary>
+    /// <summary>Generates a unique, unguessable name for a follower's actor (see <see cref="ResponseEndpointActor"/>).</summary>
     public string NewName(ServerId follower) => $"{follower}-{outbox.NewSecret()}-{leadership.Term}";
 
     /// <summary>Creates the link to a server for this term.</summary>
     public FollowerLink LinkTo(Server server) =>
         new(state.Settings.Group, state.Self, server.Id, leadership.Term, outbox.Resolve(server))
         {
-            Identity = state.Identity.To(state.Configuration.Find(server.Id)),
+            Identity = state.Identity.ForPeer(state.Configuration.Find(server.Id)),
             CatchUpBytesPerSecond = server.Suffrage == Suffrage.Voter ? 0 : state.Settings.Membership.CatchUpBytesPerSecond,
         };
 
     /// <summary>Returns a follower's match index, or 0 if its journal is not the one recorded in the configuration.</summary>
-    public long MatchOf(FollowerActors follower) =>
-        follower.Progress is { } progress && state.Configuration.Counts(follower.Server.Id, progress.Journal)
+    public long MatchIndexOf(FollowerActors follower) =>
+        follower.Progress is { } progress && state.Configuration.MatchesJournal(follower.Server.Id, progress.Journal)
             ? progress.MatchIndex
             : 0;
 
     /// <summary>Returns whether a server has responded to a heartbeat recently, regardless of its journal identity.</summary>
-    public bool IsHeard(ServerId server) =>
-        Find(server)?.HeardAt is { } heardAt && state.Now - heardAt <= state.Settings.LeaderLeaseTimeout;
+    public bool HasRecentContact(ServerId server) =>
+        Find(server)?.LastResponseAt is { } lastContact && state.Now - lastContact <= state.Settings.LeaderLeaseTimeout;
 
     /// <summary>Starts the actors for members that do not have any yet.</summary>
     public void Start()
@@ -54,7 +54,7 @@ internal sealed class Followers(NodeState state, Outbox outbox, Leadership leade
         {
             if (server.Id != state.Self && Find(server.Id) is null)
             {
-                Present = Present.Add(Start(server));
+                Members = Members.Add(Start(server));
             }
         }
     }
@@ -68,7 +68,7 @@ internal sealed class Followers(NodeState state, Outbox outbox, Leadership leade
         var log = new LogAdvanced(state.Log.View, state.CommitIndex, state.Log.Skips.All);
         var (last, interval, timeout) = (log.Log.LastIndex, settings.HeartbeatInterval, settings.HeartbeatTimeout);
         var replicator = Props.Create(() => new ReplicatorActor(link, settings, random, log, last));
-        var (wantsReports, trusted) = (settings.AreChecksOn || state.Identity.Build is not null, isTrusted);
+        var (wantsReports, trusted) = (settings.AreChecksEnabled || state.Identity.Build is not null, isTrusted);
         var heartbeat = Props.Create(() => new HeartbeatActor(link, interval, timeout, wantsReports, trusted));
         var name = NewName(server.Id);
         var follower = new FollowerActors(
@@ -87,7 +87,7 @@ internal sealed class Followers(NodeState state, Outbox outbox, Leadership leade
     /// <summary>Stops the actors of all followers at the end of the leadership.</summary>
     public void StopAll()
     {
-        foreach (var follower in Present.Concat(_leaving))
+        foreach (var follower in Members.Concat(_leaving))
         {
             Stop(follower);
         }
@@ -99,18 +99,18 @@ internal sealed class Followers(NodeState state, Outbox outbox, Leadership leade
     /// </summary>
     public void OnConfigurationChanged()
     {
-        foreach (var follower in Present)
+        foreach (var follower in Members)
         {
             if (state.Configuration.Find(follower.Server.Id) is not { } server)
             {
-                Present = Present.Remove(follower);
+                Members = Members.Remove(follower);
                 _leaving.Add(follower);
                 follower.RemovedAt = state.Configurations.LatestIndex;
                 outbox.Tell(follower.Replicator, new FinishAt(follower.RemovedAt));
             }
             else if (server.Address != follower.Server.Address)
             {
-                Present = Present.Remove(follower);
+                Members = Members.Remove(follower);
                 Stop(follower);
             }
             else
@@ -121,36 +121,36 @@ internal sealed class Followers(NodeState state, Outbox outbox, Leadership leade
 
         foreach (var returned in _leaving.Where(leaving => state.Configuration.Contains(leaving.Server.Id)).ToArray())
         {
-            LetGo(returned.Server.Id);
+            ReleaseRemoved(returned.Server.Id);
         }
 
         Start();
         leadership.Commitment.SetVoters(state.Configuration.Voters);
-        foreach (var follower in Present)
+        foreach (var follower in Members)
         {
             // A newly promoted voter has already acknowledged entries as a nonvoter.
-            leadership.Commitment.Match(follower.Server.Id, MatchOf(follower));
+            leadership.Commitment.Match(follower.Server.Id, MatchIndexOf(follower));
         }
     }
 
     /// <summary>Stops replicating to removed servers one election timeout after their removal was committed.</summary>
-    public void LetGoOfRemoved()
+    public void ReleaseExpiredRemovals()
     {
         foreach (var leaving in _leaving.ToArray())
         {
-            if (leaving.LeavesUntil is null && leaving.RemovedAt <= state.CommitIndex)
+            if (leaving.RemovalDeadline is null && leaving.RemovedAt <= state.CommitIndex)
             {
-                leaving.LeavesUntil = state.Now + state.Settings.ElectionTimeout;
+                leaving.RemovalDeadline = state.Now + state.Settings.ElectionTimeout;
             }
-            else if (leaving.LeavesUntil <= state.Now)
+            else if (leaving.RemovalDeadline <= state.Now)
             {
-                LetGo(leaving.Server.Id);
+                ReleaseRemoved(leaving.Server.Id);
             }
         }
     }
 
     /// <summary>Stops the actors of a removed server.</summary>
-    public void LetGo(ServerId removed)
+    public void ReleaseRemoved(ServerId removed)
     {
         if (_leaving.Find(leaving => leaving.Server.Id == removed) is { } leaving)
         {
@@ -165,13 +165,13 @@ internal sealed class Followers(NodeState state, Outbox outbox, Leadership leade
     /// </summary>
     public void Publish()
     {
-        if (!HasNews)
+        if (!HasUnpublishedChanges)
         {
             return;
         }
 
         _published = new LogAdvanced(state.Log.View, state.CommitIndex, state.Log.Skips.All);
-        foreach (var follower in Present)
+        foreach (var follower in Members)
         {
             outbox.Tell(follower.Replicator, _published);
         }
@@ -187,7 +187,7 @@ internal sealed class Followers(NodeState state, Outbox outbox, Leadership leade
     {
         _round = round;
         var begin = new BeginRound(round);
-        foreach (var follower in Present)
+        foreach (var follower in Members)
         {
             outbox.Tell(follower.Heartbeat, begin);
         }
@@ -213,7 +213,7 @@ internal sealed class Followers(NodeState state, Outbox outbox, Leadership leade
         if (trusted != isTrusted)
         {
             isTrusted = trusted;
-            foreach (var follower in Present)
+            foreach (var follower in Members)
             {
                 outbox.Tell(follower.Heartbeat, new LeaderTrust(trusted));
             }
@@ -221,17 +221,17 @@ internal sealed class Followers(NodeState state, Outbox outbox, Leadership leade
     }
 
     /// <summary>Applies the configured heartbeat interval to all followers.</summary>
-    public void SetPace()
+    public void SetHeartbeatInterval()
     {
-        foreach (var follower in Present.Concat(_leaving))
+        foreach (var follower in Members.Concat(_leaving))
         {
-            SetPace(follower, state.Settings.HeartbeatInterval);
+            SetHeartbeatInterval(follower, state.Settings.HeartbeatInterval);
         }
     }
 
     /// <summary>Sets the heartbeat interval of one follower.</summary>
-    public void SetPace(FollowerActors follower, TimeSpan interval) =>
-        outbox.Tell(follower.Heartbeat, new HeartbeatPace(interval, state.Settings.HeartbeatTimeout));
+    public void SetHeartbeatInterval(FollowerActors follower, TimeSpan interval) =>
+        outbox.Tell(follower.Heartbeat, new HeartbeatTiming(interval, state.Settings.HeartbeatTimeout));
 
     private void Stop(FollowerActors follower)
     {

@@ -8,28 +8,28 @@ namespace Raft.Actors.Node.Leading;
 /// Tracks a leadership transfer (dissertation 3.10) from its start until the client has the result. It outlives the leader
 /// role, because the next leader is known only after this server has stepped down.
 /// </summary>
-internal sealed class HandOver(NodeState state, Outbox outbox)
+internal sealed class LeadershipTransferTracker(NodeState state, Outbox outbox)
 {
     private LeadershipTransfer? _current;
 
     /// <summary>Whether this server is the leader and rejects new work because it is transferring leadership.</summary>
-    public bool IsUnderWay => state.Role == RaftRole.Leader && _current?.Term == state.Term;
+    public bool IsInProgress => state.Role == RaftRole.Leader && _current?.Term == state.Term;
 
     /// <summary>Whether the node shuts down when the transfer ends.</summary>
-    public bool ShutsDownNext { get; private set; }
+    public bool IsShutdownRequested { get; private set; }
 
     /// <summary>The target of the transfer.</summary>
-    public ServerId Successor => _current?.To ?? default;
+    public ServerId Target => _current?.To ?? default;
 
     /// <summary>Whether a transfer has started and its result has not been reported yet.</summary>
-    public bool IsOpen => _current is not null;
+    public bool IsResultPending => _current is not null;
 
     /// <summary>Returns the failure for requests that arrive during the transfer.</summary>
-    public RaftFailure RefusalOfNewWork() =>
-        ShutsDownNext ? new ShuttingDown(Outcome.NotDone) : new LeadershipTransferInProgress();
+    public RaftFailure RejectionForNewRequests() =>
+        IsShutdownRequested ? new ShuttingDown(Outcome.NotDone) : new LeadershipTransferInProgress();
 
     /// <summary>Records that the node is shutting down. Returns false if a shutdown was already requested.</summary>
-    public bool TryBeginShutdown() => !ShutsDownNext && (ShutsDownNext = true);
+    public bool TryBeginShutdown() => !IsShutdownRequested && (IsShutdownRequested = true);
 
     /// <summary>Starts tracking a transfer of this term's leadership, and starts its timeout.</summary>
     public void Begin(ServerId to, IActorRef? client)
@@ -43,14 +43,14 @@ internal sealed class HandOver(NodeState state, Outbox outbox)
     /// <summary>
     /// Records that <see cref="TimeoutNow"/> was sent. From now on the target may become the leader at any time.
     /// </summary>
-    public void OnSuccessorTold() => _current!.IsTold = true;
+    public void OnTimeoutNowSent() => _current!.IsTimeoutNowSent = true;
 
     /// <summary>Completes the transfer as soon as the leader of a later term is known.</summary>
-    public void EndIfSucceeded()
+    public void CompleteIfSucceeded()
     {
         if (_current is { } current && state.Role != RaftRole.Leader && !state.Leader.Id.IsNone && state.Term > current.Term)
         {
-            End(new LeadershipTransferred(state.Leader.Id, state.Term));
+            Complete(new LeadershipTransferred(state.Leader.Id, state.Term));
         }
     }
 
@@ -59,19 +59,19 @@ internal sealed class HandOver(NodeState state, Outbox outbox)
     {
         if (_current is { } current)
         {
-            var reason = current.IsTold
+            var reason = current.IsTimeoutNowSent
                 ? $"{current.To} was not elected in time"
                 : $"{current.To} did not catch up in time";
-            End(new LeadershipTransferFailed(reason, current.IsTold ? Outcome.Unknown : Outcome.NotDone));
+            Complete(new LeadershipTransferFailed(reason, current.IsTimeoutNowSent ? Outcome.Unknown : Outcome.NotDone));
         }
     }
 
     /// <summary>Ends the transfer and sends the result to the client.</summary>
-    public void End(object answer)
+    public void Complete(object response)
     {
         if (_current?.Client is { } client)
         {
-            outbox.Tell(client, answer);
+            outbox.Tell(client, response);
         }
 
         _current = null;

@@ -10,15 +10,15 @@ namespace Raft.Actors.Node.Leading;
 /// <summary>
 /// The leader's admission control: each proposal is appended to the log, queued until there is capacity, or rejected.
 /// </summary>
-internal sealed class Intake(
-    NodeState state, Outbox outbox, MachineState machine, Leadership leadership, ProposalQueue proposals, CommandTypes types,
-    CommandVersion version)
+internal sealed class AdmissionController(
+    NodeState state, Outbox outbox, StateMachineProxy machine, LeaderState leadership, ProposalQueue proposals, CommandTypeValidator types,
+    CommandVersionGate version)
 {
     // Cap the timeout, so that a client-supplied value cannot overflow the clock.
     private static readonly TimeSpan MaxEnqueueTimeout = TimeSpan.FromDays(1);
 
     private TimeSpan _deadline;
-    private bool _waitsForReaders;
+    private bool _awaitsCapabilities;
 
     /// <summary>Validates, serializes and proposes a command.</summary>
     public void Propose(Apply apply)
@@ -30,7 +30,7 @@ internal sealed class Intake(
         }
         catch (PayloadException unfit)
         {
-            Refuse(outbox.Sender, Carriage.RefusalOf(state, unfit));
+            Refuse(outbox.Sender, PayloadValidator.ToFailure(state, unfit));
             return;
         }
 
@@ -39,13 +39,13 @@ internal sealed class Intake(
         {
             Refuse(outbox.Sender, new InvalidRequest("a command must not be null"));
         }
-        else if (size > state.Settings.Intake.MaxCommandBytes)
+        else if (size > state.Settings.Admission.MaxCommandBytes)
         {
-            Refuse(outbox.Sender, new TooLarge(size, state.Settings.Intake.MaxCommandBytes));
+            Refuse(outbox.Sender, new TooLarge(size, state.Settings.Admission.MaxCommandBytes));
         }
-        else if (apply.Session?.Flaw is { } flaw)
+        else if (apply.Session?.ValidationError is { } error)
         {
-            Refuse(outbox.Sender, new InvalidRequest(flaw));
+            Refuse(outbox.Sender, new InvalidRequest(error));
         }
         else
         {
@@ -53,7 +53,7 @@ internal sealed class Intake(
             {
                 Session = apply.Session,
                 MinimumVersion = apply.MinimumVersion,
-                TraceParent = Traces.Kept(apply.TraceParent),
+                TraceParent = Traces.FilterTraceParent(apply.TraceParent),
             };
             Propose(proposal, apply.EnqueueTimeout);
         }
@@ -75,8 +75,8 @@ internal sealed class Intake(
                 var limits = SessionLimits.Of(state.Settings.Sessions).Encode();
                 Propose(new Proposal(EntryKind.RegisterSession, limits, default, outbox.Sender), register.EnqueueTimeout);
                 break;
-            case KeepSessionAlive { SessionId: > 0, LowestUnanswered: > 0 } keep:
-                var lowest = keep.LowestUnanswered;
+            case KeepSessionAlive { SessionId: > 0, LowestPendingSequence: > 0 } keep:
+                var lowest = keep.LowestPendingSequence;
                 ProposeSession(EntryKind.KeepSessionAlive, new CommandSession(keep.SessionId, lowest, lowest));
                 break;
             case CloseSession { SessionId: > 0 } close:
@@ -93,18 +93,18 @@ internal sealed class Intake(
     /// <param name="enqueueTimeout">How long it may wait for admission; null uses the configured timeout.</param>
     public void Propose(Proposal proposal, TimeSpan? enqueueTimeout)
     {
-        var timeout = enqueueTimeout ?? state.Settings.Intake.EnqueueTimeout;
+        var timeout = enqueueTimeout ?? state.Settings.Admission.EnqueueTimeout;
         timeout = timeout < MaxEnqueueTimeout ? timeout : MaxEnqueueTimeout;
-        if (proposals.HasRoomFor(proposal) && !state.IsLogFull && KnowsReaders(proposal))
+        if (proposals.HasCapacityFor(proposal) && !state.IsLogFull && CanValidateTypes(proposal))
         {
             Accept(proposal);
         }
-        else if (timeout > TimeSpan.Zero && proposals.TryWait(proposal, state.Now, timeout))
+        else if (timeout > TimeSpan.Zero && proposals.TryEnqueue(proposal, state.Now, timeout))
         {
-            _waitsForReaders |= !KnowsReaders(proposal);
-            WatchDeadline(state.Now + timeout);
+            _awaitsCapabilities |= !CanValidateTypes(proposal);
+            ScheduleDeadline(state.Now + timeout);
         }
-        else if (!KnowsReaders(proposal))
+        else if (!CanValidateTypes(proposal))
         {
             Refuse(
                 proposal.Client,
@@ -122,7 +122,7 @@ internal sealed class Intake(
     /// </summary>
     public void Accept(Proposal proposal)
     {
-        if ((version.WhyNot(proposal.MinimumVersion) ?? types.WhyNotRead(proposal)) is { } reason)
+        if ((version.GetRejection(proposal.MinimumVersion) ?? types.GetRejection(proposal)) is { } reason)
         {
             Refuse(proposal.Client, new Unavailable(reason));
             return;
@@ -130,26 +130,26 @@ internal sealed class Intake(
 
         var entry = NewEntry(proposal.Kind, proposal.Data, proposal.Extensions, proposal.Session);
         proposals.Accept(entry.Index, proposal, state.Now);
-        if (proposal.TraceParent is not { } cause)
+        if (proposal.TraceParent is not { } traceParent)
         {
             state.Append(entry);
             return;
         }
 
         var since = state.Now;
-        state.Append(entry with { TraceParent = cause });
-        state.Journal.WhenDurable(() => state.Metrics.Trace("raft.journal", cause, since));
+        state.Append(entry with { TraceParent = traceParent });
+        state.Journal.WhenDurable(() => state.Metrics.Trace("raft.journal", traceParent, since));
     }
 
     /// <summary>Creates the next log entry without appending it.</summary>
     public LogEntry NewEntry(
         EntryKind kind, EncodedPayload data, ReadOnlyMemory<byte> extensions = default, CommandSession? session = null) =>
-        new(state.Log.LastIndex + 1, state.Term, kind, data, extensions, leadership.Stamp) { Session = session };
+        new(state.Log.LastIndex + 1, state.Term, kind, data, extensions, leadership.Timestamp) { Session = session };
 
     /// <summary>Admits waiting proposals in order, as far as capacity allows.</summary>
     public void AcceptWaiting()
     {
-        while (proposals.MayHaveTurn && !state.IsLogFull && (!_waitsForReaders || leadership.HasHeardQuorum)
+        while (proposals.MayAdmitWaiting && !state.IsLogFull && (!_awaitsCapabilities || leadership.HasQuorumResponded)
             && proposals.TryTakeWaiting(out var proposal))
         {
             Accept(proposal);
@@ -166,24 +166,24 @@ internal sealed class Intake(
 
         if (proposals.NextDeadline is { } next)
         {
-            WatchDeadline(next);
+            ScheduleDeadline(next);
         }
     }
 
     /// <summary>Rejects a request without appending it, and counts the rejection.</summary>
     public void Refuse(IActorRef client, RaftFailure reason)
     {
-        state.Metrics.Refused(reason);
+        state.Metrics.RecordRefused(reason);
         outbox.Tell(client, reason);
     }
 
     private void ProposeSession(EntryKind kind, CommandSession session) =>
         Propose(new Proposal(kind, EncodedPayload.None, default, outbox.Sender) { Session = session }, enqueueTimeout: null);
 
-    private bool KnowsReaders(Proposal proposal) => !proposal.Data.IsObject || leadership.HasHeardQuorum;
+    private bool CanValidateTypes(Proposal proposal) => !proposal.Data.IsObject || leadership.HasQuorumResponded;
 
     /// <summary>Sets the timer for the earliest deadline of the waiting proposals.</summary>
-    private void WatchDeadline(TimeSpan deadline)
+    private void ScheduleDeadline(TimeSpan deadline)
     {
         if (!outbox.Timers.IsTimerActive(NodeTick.EnqueueDeadline) || deadline < _deadline)
         {

@@ -10,7 +10,7 @@ namespace Raft.Actors.Node.Leading;
 /// write to the log. The state machine receives all entries up to the commit index before a query, so the query sees them.
 /// </summary>
 internal sealed class LeaderReads(
-    NodeState state, Outbox outbox, Leadership leadership, Followers followers, HandOver handOver, MachineState machine)
+    NodeState state, Outbox outbox, LeaderState leadership, Followers followers, LeadershipTransferTracker leadershipTransfer, StateMachineProxy machine)
 {
     private readonly ReadIndexQueue<PendingRead> _waiting = new(state.Self);
 
@@ -18,10 +18,10 @@ internal sealed class LeaderReads(
     public int Count => _waiting.Count;
 
     /// <summary>Whether some reads are waiting for a heartbeat round that has not started yet.</summary>
-    public bool AreGathering => _waiting is { Count: > 0, NeedsRound: true };
+    public bool IsBatching => _waiting is { Count: > 0, NeedsRound: true };
 
     /// <summary>A counter that increases with every read, whether or not the read has to wait.</summary>
-    public long Asked { get; private set; }
+    public long ReceivedCount { get; private set; }
 
     /// <summary>
     /// Whether the leader lease is valid, so that no other server can have been elected: a quorum responded so recently that
@@ -31,8 +31,8 @@ internal sealed class LeaderReads(
     private bool HasLease =>
         state.Settings.Reads.Lease
         && leadership.Commitment.HasCommittedInTerm
-        && !handOver.IsUnderWay
-        && !leadership.HasToldSuccessor
+        && !leadershipTransfer.IsInProgress
+        && !leadership.HasSentTimeoutNow
         && leadership.ConfirmedAt is { } confirmed
         && state.Now - confirmed < state.Settings.ReadLease;
 
@@ -54,16 +54,16 @@ internal sealed class LeaderReads(
     /// <summary>
     /// Serves a client's read immediately if its consistency level allows, and otherwise queues it for confirmation.
     /// </summary>
-    public void Answer(Read read, PendingRead pending)
+    public void OnRead(Read read, PendingRead pending)
     {
-        Asked++;
+        ReceivedCount++;
         if (read.Consistency == ReadConsistency.Lease && HasLease)
         {
-            machine.Answer(read.Query, outbox.Sender);
+            machine.Serve(read.Query, outbox.Sender);
         }
-        else if (pending.MaxStaleness is null || !machine.TryAnswerBounded(pending, Staleness))
+        else if (pending.MaxStaleness is null || !machine.TryServeBounded(pending, Staleness))
         {
-            Confirm(pending);
+            EnqueueForConfirmation(pending);
         }
     }
 
@@ -71,19 +71,19 @@ internal sealed class LeaderReads(
     /// Handles a follower's read index request. If too many reads are waiting, the request is dropped and the follower
     /// retries.
     /// </summary>
-    public void OnRequestReadIndex(RequestReadIndex asked)
+    public void OnRequestReadIndex(RequestReadIndex request)
     {
-        if (_waiting.Count < state.Settings.Intake.MaxReadsWaiting)
+        if (_waiting.Count < state.Settings.Admission.MaxReadsWaiting)
         {
-            Confirm(new PendingRead(null, outbox.Sender, state.Now, state.Now + state.Settings.Reads.Timeout) { Asked = asked });
+            EnqueueForConfirmation(new PendingRead(null, outbox.Sender, state.Now, state.Now + state.Settings.Reads.Timeout) { ReadIndexRequest = request });
         }
     }
 
     /// <summary>Queues a read until a quorum has confirmed that this server is still the leader.</summary>
-    public void Confirm(PendingRead read)
+    public void EnqueueForConfirmation(PendingRead read)
     {
-        Asked++;
-        if (_waiting.Count >= state.Settings.Intake.MaxReadsWaiting)
+        ReceivedCount++;
+        if (_waiting.Count >= state.Settings.Admission.MaxReadsWaiting)
         {
             outbox.Tell(read.Client, new Overloaded(_waiting.Count, PendingRead.RetryAfter));
             return;
@@ -102,29 +102,29 @@ internal sealed class LeaderReads(
     }
 
     /// <summary>Records a server's acknowledgement of a heartbeat round.</summary>
-    public void OnRoundAnswered(ServerId server, long round) => _waiting.Answer(server, round);
+    public void OnRoundAcknowledged(ServerId server, long round) => _waiting.Acknowledge(server, round);
 
     /// <summary>Starts a heartbeat round if one is due.</summary>
     public void BeginRoundIfDue()
     {
         if (IsRoundDue)
         {
-            followers.BeginRound(_waiting.Begin());
+            followers.BeginRound(_waiting.StartRound());
         }
     }
 
     /// <summary>Serves the reads whose round a quorum has acknowledged.</summary>
-    public void AnswerConfirmed()
+    public void ServeConfirmed()
     {
         var confirmed = _waiting.TakeConfirmed(state.Configuration.Voters);
         if (confirmed.Count > 0)
         {
-            machine.Answer(confirmed, Staleness);
+            machine.Serve(confirmed, Staleness);
         }
     }
 
     /// <summary>Fails the reads whose deadline has passed.</summary>
-    public void GiveUpLate()
+    public void FailExpired()
     {
         var now = state.Now;
         foreach (var read in _waiting.TakeWhere(read => read.Deadline <= now))
@@ -147,7 +147,7 @@ internal sealed class LeaderReads(
     /// </summary>
     private void Refuse(PendingRead read, RaftFailure reason)
     {
-        if (read.Asked is null)
+        if (read.ReadIndexRequest is null)
         {
             outbox.Tell(read.Client, reason);
         }

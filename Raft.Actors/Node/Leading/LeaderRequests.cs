@@ -8,27 +8,27 @@ namespace Raft.Actors.Node.Leading;
 /// <summary>
 /// Routes the requests that a leader handles differently from a follower to the responsible component, or rejects them.
 /// </summary>
-internal sealed class LeaderRequests(
-    NodeState state, Outbox outbox, MachineState machine, Leadership leadership, HandOver handOver, Intake intake,
-    LeaderReads reads, RestoreRequests restores, SkipRequests skips, ConfigurationChanges changes, Succession succession,
+internal sealed class LeaderRequestRouter(
+    NodeState state, Outbox outbox, StateMachineProxy machine, LeaderState leadership, LeadershipTransferTracker leadershipTransfer, AdmissionController admission,
+    LeaderReads reads, RestoreRequests restores, SkipRequests skips, ConfigurationChanges changes, LeadershipTransferInitiator transferInitiator,
     ConsistencyChecks checks)
 {
     /// <summary>Handles a request.</summary>
     /// <returns>False if the request is handled the same way in every role.</returns>
     public bool Handle(IRaftRequest request)
     {
-        var answerer = RequestRules.Of(request).Answerer;
-        var (isEntry, isRead) = (answerer == Answerer.Log, request is Read { Consistency: not ReadConsistency.Stale });
-        if (!isEntry && !isRead && answerer != Answerer.Leader)
+        var handledBy = RequestRules.Of(request).ServedBy;
+        var (isEntry, isRead) = (handledBy == ServedBy.Log, request is Read { Consistency: not ReadConsistency.Stale });
+        if (!isEntry && !isRead && handledBy != ServedBy.Leader)
         {
             return false;
         }
 
-        if (isEntry && handOver.IsUnderWay)
+        if (isEntry && leadershipTransfer.IsInProgress)
         {
-            intake.Refuse(outbox.Sender, handOver.RefusalOfNewWork());
+            admission.Refuse(outbox.Sender, leadershipTransfer.RejectionForNewRequests());
         }
-        else if ((isEntry || isRead) && machine.WhyStopped is { } stopped && request is not SkipEntry)
+        else if ((isEntry || isRead) && machine.StoppedReason is { } stopped && request is not SkipEntry)
         {
             outbox.Reply(new Unavailable(stopped));
         }
@@ -45,25 +45,25 @@ internal sealed class LeaderRequests(
         switch (request)
         {
             case Apply apply:
-                intake.Propose(apply);
+                admission.Propose(apply);
                 break;
             case ApplyBarrier barrier:
-                intake.Propose(barrier);
+                admission.Propose(barrier);
                 break;
             case RegisterSession or KeepSessionAlive or CloseSession:
-                intake.ProposeSession(request);
+                admission.ProposeSession(request);
                 break;
             case RestoreRequest restore:
-                restores.Propose(restore, intake, leadership.Commitment.HasCommittedInTerm);
+                restores.Propose(restore, admission, leadership.Commitment.HasCommittedInTerm);
                 break;
             case SkipEntry skip:
-                skips.On(skip);
+                skips.OnRequest(skip);
                 break;
             case VerifyReplicas verify:
                 checks.OnRequest(verify);
                 break;
             case VerifyLeader:
-                reads.Confirm(new PendingRead(null, outbox.Sender, state.Now, state.Now + state.Settings.Reads.Timeout));
+                reads.EnqueueForConfirmation(new PendingRead(null, outbox.Sender, state.Now, state.Now + state.Settings.Reads.Timeout));
                 break;
             case Read read:
                 On(read);
@@ -72,7 +72,7 @@ internal sealed class LeaderRequests(
                 changes.OnRequest(change);
                 break;
             case TransferLeadership transfer:
-                succession.OnTransferRequest(transfer);
+                transferInitiator.OnTransferRequest(transfer);
                 break;
             default:
                 outbox.Reply(new InvalidRequest($"the leader has no handler for {request.GetType().Name}"));
@@ -82,13 +82,13 @@ internal sealed class LeaderRequests(
 
     private void On(Read read)
     {
-        if (Carriage.WhyNot(state, machine.Codec, read) is { } unfit)
+        if (PayloadValidator.Validate(state, machine.Codec, read) is { } invalid)
         {
-            outbox.Reply(unfit);
+            outbox.Reply(invalid);
         }
         else
         {
-            reads.Answer(read, PendingRead.Of(read, outbox.Sender, state.Now, state.Settings.Reads));
+            reads.OnRead(read, PendingRead.Of(read, outbox.Sender, state.Now, state.Settings.Reads));
         }
     }
 }

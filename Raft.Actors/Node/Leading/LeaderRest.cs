@@ -11,55 +11,55 @@ namespace Raft.Actors.Node.Leading;
 /// the group is idle and the coalesced heartbeats of its followers' processes cover the group. Quiescence never extends the
 /// leader lease or confirms a read.
 /// </summary>
-internal sealed class LeaderRest(
-    NodeState state, Outbox outbox, MachineState machine, Leadership leadership, Followers followers, HandOver handOver,
-    ConfigurationChanges changes, LeaderReads reads, FollowerReports reports, ConsistencyChecks checks)
+internal sealed class LeaderQuiescence(
+    NodeState state, Outbox outbox, StateMachineProxy machine, LeaderState leadership, Followers followers, LeadershipTransferTracker leadershipTransfer,
+    ConfigurationChanges changes, LeaderReads reads, FollowerMonitor reports, ConsistencyChecks checks)
 {
     // Further requests are handled with what the leader knows now, which usually means "try again in a moment".
-    private const int MostHeld = 16;
+    private const int MaxHeldRequests = 16;
 
     private readonly List<(IRaftRequest Request, IActorRef Client)> _held = [];
     private (long LastIndex, long Reads) _work;
-    private TimeSpan _quietSince = state.Now;
+    private TimeSpan _idleSince = state.Now;
     private TimeSpan? _wokeAt;
-    private bool _hasRested;
+    private bool _hasQuiesced;
 
     /// <summary>Whether the leader is quiescent.</summary>
-    public bool IsResting { get; private set; }
+    public bool IsQuiescent { get; private set; }
 
     /// <summary>Whether the leader has just woken and is still waiting for some followers to respond.</summary>
     public bool IsWaking => _wokeAt is not null;
 
-    private (long LastIndex, long Reads) Work => (state.Log.LastIndex, reads.Asked);
+    private (long LastIndex, long Reads) Work => (state.Log.LastIndex, reads.ReceivedCount);
 
     /// <summary>
     /// Whether the group has been idle since the election. Such a group quiesces immediately: when a thousand groups start
     /// together, the heartbeats of the first would starve the elections of the others.
     /// </summary>
-    private bool IsUnused => !_hasRested && Work == (leadership.Commitment.StartIndex, 0);
+    private bool IsUnused => !_hasQuiesced && Work == (leadership.Commitment.StartIndex, 0);
 
-    private bool HasNothingToDo =>
+    private bool IsIdle =>
         Work == _work && machine.LastApplied == state.Log.LastIndex && machine.HasState && state.Journal.IsEmpty
-        && reads.Count == 0 && !handOver.IsOpen && machine.Integrity.IsTrusted && !checks.IsRunning;
+        && reads.Count == 0 && !leadershipTransfer.IsResultPending && machine.Integrity.IsTrusted && !checks.IsRunning;
 
     /// <summary>Quiesces if the group has been idle for long enough. Called on each leader tick.</summary>
-    public void BeginIfQuiet()
+    public void QuiesceIfIdle()
     {
-        if (outbox.Pulse is null || IsResting)
+        if (outbox.CoalescedHeartbeat is null || IsQuiescent)
         {
             return;
         }
 
-        if (!HasNothingToDo || IsWaking)
+        if (!IsIdle || IsWaking)
         {
-            (_work, _quietSince) = (Work, state.Now);
+            (_work, _idleSince) = (Work, state.Now);
         }
-        else if ((IsUnused || state.Now - _quietSince >= state.Settings.RestAfter)
+        else if ((IsUnused || state.Now - _idleSince >= state.Settings.QuiesceAfter)
             && state.Now - leadership.ConfirmedAt <= state.Settings.LeaderLeaseTimeout
-            && changes.WhyNotNow is null && !followers.AreSomeLeaving
-            && followers.Present.All(follower => IsSilent(follower) || NeedsNothing(follower)))
+            && changes.BlockedReason is null && !followers.HasLeavingServers
+            && followers.Members.All(follower => IsUnresponsive(follower) || IsReadyToQuiesce(follower)))
         {
-            Begin();
+            Quiesce();
         }
     }
 
@@ -69,15 +69,15 @@ internal sealed class LeaderRest(
     /// </summary>
     public void WakeIfNeeded()
     {
-        if (IsResting && (!HasNothingToDo || followers.Present.Any(HasReturned)))
+        if (IsQuiescent && (!IsIdle || followers.Members.Any(HasReturned)))
         {
             Wake();
         }
 
-        if (_wokeAt is { } wokeAt && (state.Now - wokeAt > state.Settings.LeaderLeaseTimeout || HaveAnsweredSince(wokeAt)))
+        if (_wokeAt is { } wokeAt && (state.Now - wokeAt > state.Settings.LeaderLeaseTimeout || HaveRespondedSince(wokeAt)))
         {
             _wokeAt = null;
-            Release();
+            ReleaseHeld();
         }
     }
 
@@ -88,13 +88,13 @@ internal sealed class LeaderRest(
     /// <returns>Whether the request is held.</returns>
     public bool TryHold(IRaftRequest request)
     {
-        if (!(IsResting || IsWaking) || request is not (MembershipRequest or TransferLeadership or Shutdown))
+        if (!(IsQuiescent || IsWaking) || request is not (MembershipRequest or TransferLeadership or Shutdown))
         {
             return false;
         }
 
         Wake();
-        if (_held.Count >= MostHeld)
+        if (_held.Count >= MaxHeldRequests)
         {
             return false;
         }
@@ -105,37 +105,37 @@ internal sealed class LeaderRest(
 
     /// <summary>Wakes the leader when the coalesced heartbeats of a follower's process no longer cover the group.</summary>
     /// <returns>False if the notification does not concern this leader's current quiescence.</returns>
-    public bool OnEnded(RestEnded ended)
+    public bool OnEnded(QuiescenceExpired ended)
     {
-        if (followers.Present.FirstOrDefault(follower => follower.RestToken == ended.Token) is not { } silent)
+        if (followers.Members.FirstOrDefault(follower => follower.QuiescenceToken == ended.Token) is not { } silent)
         {
             return false;
         }
 
         Wake();
-        silent.RestedUntil = ended.VouchedAt;
+        silent.QuiescentUntil = ended.RenewedAt;
         return true;
     }
 
     /// <summary>Leaves quiescence and resumes heartbeats. Does nothing if the leader is awake.</summary>
     public void Wake()
     {
-        if (!IsResting)
+        if (!IsQuiescent)
         {
             return;
         }
 
-        (IsResting, _wokeAt, _quietSince) = (false, state.Now, state.Now);
-        outbox.EndRests();
-        foreach (var follower in followers.Present)
+        (IsQuiescent, _wokeAt, _idleSince) = (false, state.Now, state.Now);
+        outbox.EndQuiescence();
+        foreach (var follower in followers.Members)
         {
-            if (follower.RestToken is null)
+            if (follower.QuiescenceToken is null)
             {
-                followers.SetPace(follower, state.Settings.HeartbeatInterval);
+                followers.SetHeartbeatInterval(follower, state.Settings.HeartbeatInterval);
                 continue;
             }
 
-            (follower.RestToken, follower.RestedUntil) = (null, state.Now);
+            (follower.QuiescenceToken, follower.QuiescentUntil) = (null, state.Now);
             outbox.Tell(follower.Heartbeat, Resume.Instance);
             outbox.Tell(follower.Replicator, Resume.Instance);
         }
@@ -146,12 +146,12 @@ internal sealed class LeaderRest(
     /// <summary>Ends quiescence when leadership ends. The node's next role handles the held requests.</summary>
     public void End()
     {
-        if (IsResting)
+        if (IsQuiescent)
         {
-            outbox.EndRests();
+            outbox.EndQuiescence();
         }
 
-        Release();
+        ReleaseHeld();
     }
 
     /// <summary>Rejects the held requests, except for a shutdown, which completes when the node stops.</summary>
@@ -165,51 +165,51 @@ internal sealed class LeaderRest(
         _held.RemoveAll(static held => held.Request is not Shutdown);
     }
 
-    private void Begin()
+    private void Quiesce()
     {
         // A follower starts an election after the full timeout. If it missed the Quiesce message, the leader must wake before
         // then.
-        var half = state.Settings.HeartbeatTimeout / 2;
+        var halfTimeout = state.Settings.HeartbeatTimeout / 2;
         outbox.Timers.Cancel(NodeTick.Leadership);
-        foreach (var follower in followers.Present)
+        foreach (var follower in followers.Members)
         {
-            if (IsSilent(follower))
+            if (IsUnresponsive(follower))
             {
                 // A server that is down must not keep a thousand groups awake. It still gets heartbeats, because it may not
                 // contact the leader when it returns.
-                followers.SetPace(follower, half);
+                followers.SetHeartbeatInterval(follower, halfTimeout);
                 continue;
             }
 
             var pause = new Pause(outbox.NewToken());
-            follower.RestToken = pause.Token;
-            outbox.BeginRest(pause.Token, follower.Server, patience: half);
+            follower.QuiescenceToken = pause.Token;
+            outbox.BeginQuiescence(pause.Token, follower.Server, timeout: halfTimeout);
             outbox.Tell(follower.Heartbeat, pause);
             outbox.Tell(follower.Replicator, pause);
         }
 
-        (IsResting, _hasRested, _quietSince) = (true, true, state.Now);
-        reports.ShowInMetrics();
+        (IsQuiescent, _hasQuiesced, _idleSince) = (true, true, state.Now);
+        reports.UpdateMetrics();
     }
 
     /// <summary>Returns whether a follower has been unresponsive for long enough to be reported to observers.</summary>
-    private bool IsSilent(FollowerActors follower) =>
-        state.Now - (follower.HeardAt ?? _quietSince) > state.Settings.HeartbeatTimeout
-        && !(state.Now - follower.RestedUntil <= state.Settings.HeartbeatTimeout);
+    private bool IsUnresponsive(FollowerActors follower) =>
+        state.Now - (follower.LastResponseAt ?? _idleSince) > state.Settings.HeartbeatTimeout
+        && !(state.Now - follower.QuiescentUntil <= state.Settings.HeartbeatTimeout);
 
-    private bool NeedsNothing(FollowerActors follower) =>
-        follower is { MayRest: true, Transfer: null, HasLostEntries: false, Server.RegainsVote: false }
-        && followers.IsHeard(follower.Server.Id)
-        && state.Configuration.Counts(follower.Server.Id, follower.Journal)
-        && followers.MatchOf(follower) == state.Log.LastIndex && follower.State?.LastApplied == state.Log.LastIndex;
+    private bool IsReadyToQuiesce(FollowerActors follower) =>
+        follower is { CanQuiesce: true, Transfer: null, HasLostEntries: false, Server.RegainsVote: false }
+        && followers.HasRecentContact(follower.Server.Id)
+        && state.Configuration.MatchesJournal(follower.Server.Id, follower.Journal)
+        && followers.MatchIndexOf(follower) == state.Log.LastIndex && follower.State?.LastApplied == state.Log.LastIndex;
 
-    private bool HasReturned(FollowerActors follower) => follower.RestToken is null && follower.HeardAt >= _quietSince;
+    private bool HasReturned(FollowerActors follower) => follower.QuiescenceToken is null && follower.LastResponseAt >= _idleSince;
 
-    private bool HaveAnsweredSince(TimeSpan wokeAt) =>
+    private bool HaveRespondedSince(TimeSpan wokeAt) =>
         leadership.ConfirmedAt >= wokeAt
-        && followers.Present.All(follower => follower.AnsweredSentAt >= wokeAt || !(follower.RestedUntil >= wokeAt));
+        && followers.Members.All(follower => follower.AcknowledgedSentAt >= wokeAt || !(follower.QuiescentUntil >= wokeAt));
 
-    private void Release()
+    private void ReleaseHeld()
     {
         foreach (var (request, client) in _held)
         {

@@ -21,53 +21,53 @@ internal sealed class LeaderRole
     private readonly NodeState _state;
     private readonly Outbox _outbox;
     private readonly ProposalQueue _proposals;
-    private readonly HandOver _handOver;
-    private readonly MachineState _machine;
-    private readonly Leadership _leadership;
-    private readonly MemberJournals _journals;
-    private readonly CommandVersion _version;
-    private readonly LeaderRequests _requests;
+    private readonly LeadershipTransferTracker _leadershipTransfer;
+    private readonly StateMachineProxy _machine;
+    private readonly LeaderState _leadership;
+    private readonly LostJournalHandler _lostJournals;
+    private readonly CommandVersionGate _version;
+    private readonly LeaderRequestRouter _requests;
     private TimeSpan _lastTick;
-    private bool _hasExcusedTick;
+    private bool _skippedQuorumCheck;
 
     /// <summary>Creates the role for a newly elected leader. The next entry is the first of its term.</summary>
     public LeaderRole(
-        NodeState state, Outbox outbox, ProposalQueue proposals, HandOver handOver, RestoreRequests restores,
-        MachineState machine, KeptSnapshots kept, LocalSnapshots snapshots, Compaction compaction, Observing observing,
+        NodeState state, Outbox outbox, ProposalQueue proposals, LeadershipTransferTracker leadershipTransfer, RestoreRequests restores,
+        StateMachineProxy machine, RetainedSnapshots retained, SnapshotCoordinator snapshots, LogCompactor compaction, ObservationPublisher observations,
         DateTimeOffset wallClock)
     {
-        (_state, _outbox, _proposals, _handOver, _machine) = (state, outbox, proposals, handOver, machine);
-        _leadership = new Leadership(state, wallClock);
+        (_state, _outbox, _proposals, _leadershipTransfer, _machine) = (state, outbox, proposals, leadershipTransfer, machine);
+        _leadership = new LeaderState(state, wallClock);
         _lastTick = state.Now;
         Followers = new Followers(state, outbox, _leadership, machine.Integrity.IsTrusted);
-        Reads = new LeaderReads(state, outbox, _leadership, Followers, handOver, machine);
-        _version = new CommandVersion(state, outbox, machine, Followers);
-        var types = new CommandTypes(state, machine, Followers);
-        Intake = new Intake(state, outbox, machine, _leadership, proposals, types, _version);
-        Changes = new ConfigurationChanges(state, outbox, _leadership, Followers, handOver, Intake, types, machine);
-        _journals = new MemberJournals(state, outbox, Followers, Changes);
-        Succession = new Succession(state, outbox, machine, _leadership, Followers, handOver, proposals);
-        var skips = new SkipRequests(state, outbox, machine, _leadership, Followers, Intake);
-        Checks = new ConsistencyChecks(state, outbox, machine, _leadership, Followers, handOver, Intake, snapshots);
-        _requests = new LeaderRequests(
-            state, outbox, machine, _leadership, handOver, Intake, Reads, restores, skips, Changes, Succession, Checks);
-        Transfers = new SnapshotTransfers(
-            state, outbox, machine, _leadership, Followers, kept, snapshots, compaction, observing);
-        Reports = new FollowerReports(state, machine, _leadership, Followers, observing);
-        Rest = new LeaderRest(state, outbox, machine, _leadership, Followers, handOver, Changes, Reads, Reports, Checks);
+        Reads = new LeaderReads(state, outbox, _leadership, Followers, leadershipTransfer, machine);
+        _version = new CommandVersionGate(state, outbox, machine, Followers);
+        var types = new CommandTypeValidator(state, machine, Followers);
+        Admission = new AdmissionController(state, outbox, machine, _leadership, proposals, types, _version);
+        Changes = new ConfigurationChanges(state, outbox, _leadership, Followers, leadershipTransfer, Admission, types, machine);
+        _lostJournals = new LostJournalHandler(state, outbox, Followers, Changes);
+        TransferInitiator = new LeadershipTransferInitiator(state, outbox, machine, _leadership, Followers, leadershipTransfer, proposals);
+        var skips = new SkipRequests(state, outbox, machine, _leadership, Followers, Admission);
+        Checks = new ConsistencyChecks(state, outbox, machine, _leadership, Followers, leadershipTransfer, Admission, snapshots);
+        _requests = new LeaderRequestRouter(
+            state, outbox, machine, _leadership, leadershipTransfer, Admission, Reads, restores, skips, Changes, TransferInitiator, Checks);
+        SnapshotTransfers = new SnapshotTransfers(
+            state, outbox, machine, _leadership, Followers, retained, snapshots, compaction, observations);
+        Reports = new FollowerMonitor(state, machine, _leadership, Followers, observations);
+        Quiescence = new LeaderQuiescence(state, outbox, machine, _leadership, Followers, leadershipTransfer, Changes, Reads, Reports, Checks);
     }
 
     /// <summary>The followers and their replication state.</summary>
     public Followers Followers { get; }
 
     /// <summary>Admission control for proposals.</summary>
-    public Intake Intake { get; }
+    public AdmissionController Admission { get; }
 
     /// <summary>Selects the target of a leadership transfer and drives the transfer.</summary>
-    public Succession Succession { get; }
+    public LeadershipTransferInitiator TransferInitiator { get; }
 
     /// <summary>The snapshot transfers to followers.</summary>
-    public SnapshotTransfers Transfers { get; }
+    public SnapshotTransfers SnapshotTransfers { get; }
 
     /// <summary>The reads served by the leader.</summary>
     public LeaderReads Reads { get; }
@@ -79,31 +79,31 @@ internal sealed class LeaderRole
     public ConsistencyChecks Checks { get; }
 
     /// <summary>Reports the followers' status to observers and metrics.</summary>
-    public FollowerReports Reports { get; }
+    public FollowerMonitor Reports { get; }
 
     /// <summary>Quiesces the group while it is idle.</summary>
-    public LeaderRest Rest { get; }
+    public LeaderQuiescence Quiescence { get; }
 
     /// <summary>
     /// The term in which this server must step down after the current message; null while it remains the leader.
     /// </summary>
-    public long? ResignsInto { get; private set; }
+    public long? StepDownTerm { get; private set; }
 
     /// <summary>Whether there are entries, a new commit index or a heartbeat round to send to the followers.</summary>
-    public bool HasNews => Followers.HasNews || Reads.IsRoundDue;
+    public bool HasPendingSends => Followers.HasUnpublishedChanges || Reads.IsRoundDue;
 
     /// <summary>Appends the term's no-op entry and starts replication.</summary>
-    /// <param name="readsTakenBefore">The reads that this server accepted as a follower.</param>
-    public void Begin(IReadOnlyList<PendingRead> readsTakenBefore)
+    /// <param name="pendingReads">The reads that this server accepted as a follower.</param>
+    public void Start(IReadOnlyList<PendingRead> pendingReads)
     {
         _outbox.Logger.Info("{Server} became the leader of term {Term}, starting at index {Index}", _state.Name, _state.Term, _leadership.Commitment.StartIndex);
 
         // The leader learns the commit index only by committing an entry of its own term (dissertation 6.4), and cannot wait
         // for a client to send one.
-        _state.Append(Intake.NewEntry(EntryKind.Noop, EncodedPayload.None));
-        WaitForOwnLog(_state.Journal.DurableIndex);
+        _state.Append(Admission.NewEntry(EntryKind.Noop, EncodedPayload.None));
+        LimitCommitToDurable(_state.Journal.DurableIndex);
         Followers.Start();
-        Reads.TakeOver(readsTakenBefore);
+        Reads.TakeOver(pendingReads);
         _leadership.StartTimer(_outbox.Timers);
     }
 
@@ -130,14 +130,14 @@ internal sealed class LeaderRole
                 Checks.OnDue();
                 return true;
             case NodeTick.EnqueueDeadline:
-                Intake.OnDeadline();
+                Admission.OnDeadline();
                 return true;
             case ForwardedRequest forwarded:
                 return Handle(forwarded.Request);
             case IRaftRequest request:
-                return Rest.TryHold(request) || _requests.Handle(request);
-            case RestEnded ended:
-                return Rest.OnEnded(ended);
+                return Quiescence.TryHold(request) || _requests.Handle(request);
+            case QuiescenceExpired ended:
+                return Quiescence.OnEnded(ended);
             case RequestReadIndex asked:
                 Reads.OnRequestReadIndex(asked);
                 return true;
@@ -147,7 +147,7 @@ internal sealed class LeaderRole
     }
 
     /// <summary>Sends the followers the changes that accumulated while the mailbox was drained.</summary>
-    public void SendNews()
+    public void SendPending()
     {
         Followers.Publish();
         Reads.BeginRoundIfDue();
@@ -160,13 +160,13 @@ internal sealed class LeaderRole
     /// Steps down once this leader's own removal or demotion is committed. Until then it leads without counting itself
     /// (dissertation 4.2.2).
     /// </summary>
-    public void ResignIfRemoved()
+    public void StepDownIfRemoved()
     {
         if (_state.Configurations.IsLatestCommitted && !_state.IsVoter)
         {
             _outbox.Logger.Info("{Server} stepped down: it is no longer a voter ({Configuration})", _state.Name, _state.Configuration);
-            Succession.TellBest();
-            ResignsInto ??= _state.Term;
+            TransferInitiator.SendTimeoutNowToBestVoter();
+            StepDownTerm ??= _state.Term;
         }
     }
 
@@ -175,16 +175,16 @@ internal sealed class LeaderRole
     /// </summary>
     public void OnLogDurable(long durableIndex)
     {
-        WaitForOwnLog(durableIndex);
+        LimitCommitToDurable(durableIndex);
         _leadership.Commitment.Match(_state.Self, durableIndex);
     }
 
     /// <summary>Applies reloaded settings, which may change the heartbeat interval.</summary>
     public void OnSettingsChanged()
     {
-        Rest.Wake();
+        Quiescence.Wake();
         _leadership.StartTimer(_outbox.Timers);
-        Followers.SetPace();
+        Followers.SetHeartbeatInterval();
     }
 
     /// <summary>
@@ -198,13 +198,13 @@ internal sealed class LeaderRole
         _outbox.Timers.Cancel(NodeTick.EnqueueDeadline);
         _outbox.Timers.Cancel(NodeTick.Check);
         Followers.StopAll();
-        Rest.End();
+        Quiescence.End();
         foreach (var pending in _proposals.TakeUncommitted())
         {
             _outbox.Tell(pending.Client, new LeadershipLost(pending.Index, term));
         }
 
-        Changes.LoseLeadership();
+        Changes.OnLeadershipLost();
         foreach (var client in _proposals.TakeWaiting())
         {
             _outbox.Tell(client, new NotLeader(default, null));
@@ -217,7 +217,7 @@ internal sealed class LeaderRole
     /// Keeps the commit index within the leader's durable log if the state machine is on disk. If that state ran ahead of the
     /// log, the group could not be recovered from its last leader.
     /// </summary>
-    private void WaitForOwnLog(long durableIndex)
+    private void LimitCommitToDurable(long durableIndex)
     {
         if (_machine.IsDurable)
         {
@@ -234,7 +234,7 @@ internal sealed class LeaderRole
                 OnFollowerProgress(progress);
                 break;
             case FollowerFinished finished:
-                Followers.LetGo(finished.Follower);
+                Followers.ReleaseRemoved(finished.Follower);
                 break;
             case HeartbeatAcknowledged acknowledged:
                 OnHeartbeatAcknowledged(acknowledged);
@@ -243,18 +243,18 @@ internal sealed class LeaderRole
                 Followers.OnReturned(returned);
                 break;
             case SnapshotNeeded needed:
-                Transfers.OnNeeded(needed);
+                SnapshotTransfers.OnSnapshotNeeded(needed);
                 break;
             case TransferProgress progress:
-                Transfers.OnProgress(progress);
+                SnapshotTransfers.OnProgress(progress);
                 break;
             case TransferEnded ended:
-                Transfers.OnEnded(ended);
+                SnapshotTransfers.OnEnded(ended);
                 break;
             case SendState send when Checks.WasOutvoted(send.Link.Follower):
                 // The follower may have missed the check result, and an incremental transfer would leave its diverged rows in
                 // place.
-                _machine.Tell(send with { Wanted = send.Wanted with { Mark = default } });
+                _machine.Tell(send with { Request = send.Request with { Mark = default } });
                 break;
             case SendState:
                 _machine.Tell(report);
@@ -271,8 +271,8 @@ internal sealed class LeaderRole
         {
             follower.Progress = progress;
             follower.HasLostEntries |= progress.HasLostEntries;
-            Transfers.LetGoOfWhatWasHeldFor(follower);
-            _leadership.Commitment.Match(progress.Follower, Followers.MatchOf(follower));
+            SnapshotTransfers.ReleaseRetainedEntries(follower);
+            _leadership.Commitment.Match(progress.Follower, Followers.MatchIndexOf(follower));
         }
     }
 
@@ -280,11 +280,11 @@ internal sealed class LeaderRole
     {
         var header = acknowledged.Header;
         Followers.Find(header.From)?.OnHeartbeatAcknowledged(acknowledged, _state.Now);
-        _state.Metrics.Answered(header.From, acknowledged.SentAt);
-        if (KnownJournals.Counts(_state, _outbox, header))
+        _state.Metrics.RecordRoundTrip(header.From, acknowledged.SentAt);
+        if (JournalIdentityCheck.CountsTowardQuorum(_state, _outbox, header))
         {
-            _leadership.Lease.Contact(header.From, acknowledged.SentAt);
-            Reads.OnRoundAnswered(header.From, acknowledged.Round);
+            _leadership.Lease.RecordContact(header.From, acknowledged.SentAt);
+            Reads.OnRoundAcknowledged(header.From, acknowledged.Round);
         }
     }
 
@@ -294,7 +294,7 @@ internal sealed class LeaderRole
         if (seen.Term > _state.Term && Followers.Find(seen.Follower) is not null)
         {
             _outbox.Logger.Info("{Server} stepped down: {Follower} is in the later term {Term}", _state.Name, seen.Follower, seen.Term);
-            ResignsInto = seen.Term;
+            StepDownTerm = seen.Term;
         }
     }
 
@@ -304,45 +304,45 @@ internal sealed class LeaderRole
 
         // If the tick itself is late, as after a pause, responses may still be in the mailbox, so leave the quorum check to
         // the next tick. Never skip it twice in a row, or a leader on an overloaded machine would never step down.
-        _hasExcusedTick = !_hasExcusedTick && now - _lastTick > 2 * _state.Settings.HeartbeatInterval;
+        _skippedQuorumCheck = !_skippedQuorumCheck && now - _lastTick > 2 * _state.Settings.HeartbeatInterval;
         _lastTick = now;
         if (_state.IsJournalStalled)
         {
             _outbox.Logger.Error(
                 "{Server} stepped down: its journal has not responded for more than {Timeout}; check the disk or the database",
                 _state.Name, _state.Settings.Journal.StallTimeout);
-            ResignsInto = _state.Term;
+            StepDownTerm = _state.Term;
         }
-        else if (!_hasExcusedTick && !Rest.IsWaking && _leadership.QuorumSilence > _state.Settings.LeaderLeaseTimeout)
+        else if (!_skippedQuorumCheck && !Quiescence.IsWaking && _leadership.TimeSinceQuorumContact > _state.Settings.LeaderLeaseTimeout)
         {
             _outbox.Logger.Warning(
                 "{Server} stepped down in term {Term}: no response from a quorum for {Timeout}",
                 _state.Name, _state.Term, _state.Settings.LeaderLeaseTimeout);
-            ResignsInto = _state.Term;
+            StepDownTerm = _state.Term;
         }
         else
         {
-            Reads.GiveUpLate();
-            LookAfterMembers();
-            Succession.OnTick();
+            Reads.FailExpired();
+            MaintainMembership();
+            TransferInitiator.OnTick();
             Checks.OnTick();
             Reports.OnTick();
-            Rest.BeginIfQuiet();
+            Quiescence.QuiesceIfIdle();
         }
     }
 
-    private void LookAfterMembers()
+    private void MaintainMembership()
     {
-        if (!_handOver.IsUnderWay && Changes.WhyNotNow is null)
+        if (!_leadershipTransfer.IsInProgress && Changes.BlockedReason is null)
         {
-            _journals.OnTick();
+            _lostJournals.OnTick();
         }
 
-        if (!_handOver.IsUnderWay && Changes.WhyNotNow is null && _version.Next() is { } next)
+        if (!_leadershipTransfer.IsInProgress && Changes.BlockedReason is null && _version.NextConfiguration() is { } next)
         {
             Changes.Append(next);
         }
 
-        Followers.LetGoOfRemoved();
+        Followers.ReleaseExpiredRemovals();
     }
 }

@@ -9,20 +9,20 @@ namespace Raft.Actors.Node.Leading;
 /// The state shared by the leader's components: the volatile leader state of figure 3.1, and the contact times behind the
 /// leader lease.
 /// </summary>
-internal sealed class Leadership
+internal sealed class LeaderState
 {
     private readonly NodeState _state;
     private readonly LogClock _clock;
-    private bool _hasHeardQuorum;
+    private bool _hasQuorumResponded;
 
     /// <summary>Initializes the state for a new term. The next entry is the first of that term.</summary>
-    public Leadership(NodeState state, DateTimeOffset wallClock)
+    public LeaderState(NodeState state, DateTimeOffset wallClock)
     {
         _state = state;
-        (Term, BeganAt) = (state.Term, state.Now);
+        (Term, StartedAt) = (state.Term, state.Now);
         var log = state.Log;
-        var lastStamp = log.LastIndex > log.BaseIndex ? log[log.LastIndex].Timestamp : 0;
-        _clock = new LogClock(wallClock, lastStamp, state.Now);
+        var lastTimestamp = log.LastIndex > log.BaseIndex ? log[log.LastIndex].Timestamp : 0;
+        _clock = new LogClock(wallClock, lastTimestamp, state.Now);
         Commitment = new Commitment(state.Configuration.Voters, log.LastIndex + 1, state.CommitIndex);
         Lease = new LeaderLease(state.Self, state.Now);
     }
@@ -31,7 +31,7 @@ internal sealed class Leadership
     public long Term { get; }
 
     /// <summary>When this server became the leader.</summary>
-    public TimeSpan BeganAt { get; }
+    public TimeSpan StartedAt { get; }
 
     /// <summary>Tracks each voter's match index and computes the commit index.</summary>
     public Commitment Commitment { get; }
@@ -43,22 +43,22 @@ internal sealed class Leadership
     /// Whether <see cref="TimeoutNow"/> was sent in this term. Voters then grant votes despite a live leader, and messages
     /// can be delayed, so the leader lease is invalid for the remainder of the term.
     /// </summary>
-    public bool HasToldSuccessor { get; private set; }
+    public bool HasSentTimeoutNow { get; private set; }
 
     /// <summary>
     /// Whether a majority has responded in this term, and so has announced the types that it supports. That majority can
     /// apply everything committed from now on. Until then, typed commands wait for admission.
     /// </summary>
-    public bool HasHeardQuorum => _hasHeardQuorum |= ConfirmedAt is not null;
+    public bool HasQuorumResponded => _hasQuorumResponded |= ConfirmedAt is not null;
 
     /// <summary>The latest time at which a majority is known to have followed this leader; null if there is none.</summary>
     public TimeSpan? ConfirmedAt => Lease.ConfirmedAt(_state.Configuration.Voters, _state.Now);
 
     /// <summary>The time since the last contact with a majority.</summary>
-    public TimeSpan QuorumSilence => _state.Now - Lease.QuorumContact(_state.Configuration.Voters, _state.Now);
+    public TimeSpan TimeSinceQuorumContact => _state.Now - Lease.QuorumContact(_state.Configuration.Voters, _state.Now);
 
     /// <summary>The timestamp for an entry that is appended now.</summary>
-    public long Stamp => _clock.Stamp(_state.Now);
+    public long Timestamp => _clock.Stamp(_state.Now);
 
     /// <summary>
     /// Starts the leader's periodic check of its quorum contact, journal and members, which runs at the heartbeat interval.
@@ -67,5 +67,5 @@ internal sealed class Leadership
         timers.StartPeriodicTimer(NodeTick.Leadership, NodeTick.Leadership, _state.Settings.HeartbeatInterval);
 
     /// <summary>Records that <see cref="TimeoutNow"/> was sent, which invalidates the leader lease.</summary>
-    public void TellSuccessor() => HasToldSuccessor = true;
+    public void OnTimeoutNowSent() => HasSentTimeoutNow = true;
 }

@@ -9,7 +9,7 @@ namespace Raft.Actors.Node.Leading;
 /// Demotes a voter that has lost its journal, and promotes it again once it has caught up (docs/architecture.md, Identity).
 /// It makes one configuration change at a time.
 /// </summary>
-internal sealed class MemberJournals(NodeState state, Outbox outbox, Followers followers, ConfigurationChanges changes)
+internal sealed class LostJournalHandler(NodeState state, Outbox outbox, Followers followers, ConfigurationChanges changes)
 {
     /// <summary>Starts the next demotion or promotion, if one is needed.</summary>
     public void OnTick()
@@ -17,25 +17,25 @@ internal sealed class MemberJournals(NodeState state, Outbox outbox, Followers f
         var servers = state.Configuration.Servers;
         if (servers.FirstOrDefault(HasLostJournal) is { } lost)
         {
-            TakeVote(lost);
+            Demote(lost);
         }
-        else if (servers.FirstOrDefault(server => server.RegainsVote && followers.IsHeard(server.Id)) is { } regains)
+        else if (servers.FirstOrDefault(server => server.RegainsVote && followers.HasRecentContact(server.Id)) is { } demoted)
         {
-            changes.BeginCatchUp(new AddVoter(regains.Id, regains.Address), ActorRefs.Nobody);
+            changes.BeginCatchUp(new AddVoter(demoted.Id, demoted.Address), ActorRefs.Nobody);
         }
     }
 
     private bool HasLostJournal(Server server) =>
         server.Suffrage == Suffrage.Voter
         && followers.Find(server.Id) is { Journal: { IsNone: false } journal } follower
-        && followers.IsHeard(server.Id)
-        && (!state.Configuration.Counts(server.Id, journal) || follower.HasLostEntries);
+        && followers.HasRecentContact(server.Id)
+        && (!state.Configuration.MatchesJournal(server.Id, journal) || follower.HasLostEntries);
 
     /// <summary>
     /// Demotes a voter that has lost its journal. Losing acknowledged entries counts as losing the whole journal, even if the
     /// journal identity is unchanged.
     /// </summary>
-    private void TakeVote(Server lost)
+    private void Demote(Server lost)
     {
         var follower = followers.Find(lost.Id)!;
         var journal = follower.Journal;
@@ -51,7 +51,7 @@ internal sealed class MemberJournals(NodeState state, Outbox outbox, Followers f
                     state.Name, lost.Id, lost.Journal, journal);
             }
         }
-        else if (ConfigurationRules.LoseJournal(state.Configuration, lost.Id) is { } next)
+        else if (ConfigurationRules.DemoteAfterJournalLoss(state.Configuration, lost.Id) is { } next)
         {
             outbox.Logger.Warning(
                 "{Server} detected that {Follower} lost all or the tail of its journal {ExpectedJournal}, and now has "

@@ -1,11 +1,11 @@
 namespace Raft.Actors.Node.Leading;
 
 /// <summary>Records the latency of recent commands, from being appended to the leader's log until being applied.</summary>
-internal sealed class Passages
+internal sealed class CommandLatencies
 {
-    private const int Kept = 100;
+    private const int WindowSize = 100;
 
-    private readonly List<TimeSpan> _latest = new(Kept);
+    private readonly List<TimeSpan> _samples = new(WindowSize);
     private int _next;
 
     /// <summary>The latency of the most recent command; zero before the first.</summary>
@@ -16,23 +16,23 @@ internal sealed class Passages
     {
         get
         {
-            TimeSpan[] sorted = [.. _latest.Order()];
+            TimeSpan[] sorted = [.. _samples.Order()];
             return sorted.Length == 0 ? null : new CommandTimes(sorted[sorted.Length / 2], sorted[^1]);
         }
     }
 
     /// <summary>Records the latency of an applied command.</summary>
-    public void Add(TimeSpan passage)
+    public void Add(TimeSpan latency)
     {
-        Last = passage;
-        if (_latest.Count < Kept)
+        Last = latency;
+        if (_samples.Count < WindowSize)
         {
-            _latest.Add(passage);
+            _samples.Add(latency);
         }
         else
         {
-            _latest[_next] = passage;
-            _next = (_next + 1) % Kept;
+            _samples[_next] = latency;
+            _next = (_next + 1) % WindowSize;
         }
     }
 }

@@ -24,31 +24,31 @@ internal sealed record Proposal(EntryKind Kind, EncodedPayload Data, ReadOnlyMem
 /// in count and bytes, so neither a flood of commands nor a slow disk or state machine can exhaust the leader's memory.
 /// </summary>
 /// <remarks>
-/// Capacity is shared fairly. A sender may use at most <see cref="ShareOfFree"/> times the free capacity (Choudhury and
+/// Capacity is shared fairly. A sender may use at most <see cref="FairShareFactor"/> times the free capacity (Choudhury and
 /// Hahne, "Dynamic queue length thresholds for shared-memory packet switches", 1998): a single sender gets eight ninths,
 /// several get equal shares, and some capacity always remains for a new sender.
 /// <para>Waiting proposals are admitted by deficit round robin (Shreedhar and Varghese, "Efficient fair queuing using deficit
 /// round robin", 1995), so senders get equal bytes whatever their command size. The sender at the head reserves the capacity
 /// that it waits for, so small commands cannot starve a large one.</para>
 /// </remarks>
-internal sealed class ProposalQueue(IntakeSettings settings, ServerMetrics? metrics = null)
+internal sealed class ProposalQueue(AdmissionSettings settings, ServerMetrics? metrics = null)
 {
-    private const int ShareOfFree = 8;
+    private const int FairShareFactor = 8;
     private const int BytesPerTurn = 16 * 1024;
 
-    private static readonly TimeSpan ShortestPause = TimeSpan.FromMilliseconds(10);
-    private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan MinRetryAfter = TimeSpan.FromMilliseconds(10);
+    private static readonly TimeSpan MaxRetryAfter = TimeSpan.FromSeconds(5);
 
     private readonly Queue<Accepted> _uncommitted = new();
     private readonly Queue<Accepted> _applying = new();
-    private readonly IntakeUse _inFlight = new();
-    private readonly IntakeUse _inWaiting = new();
+    private readonly AdmissionUsage _inFlight = new();
+    private readonly AdmissionUsage _waitingUsage = new();
 
     // Used only for lookups, never enumerated.
     private readonly Dictionary<ActorPath, ProposalSender> _senders = [];
 
     /// <summary>The senders with waiting proposals, in round-robin order.</summary>
-    private readonly LinkedList<ProposalSender> _turns = new();
+    private readonly LinkedList<ProposalSender> _roundRobin = new();
 
     /// <summary>
     /// Whether freed capacity is reserved for a command that is waiting only because the in-flight limit is reached.
@@ -56,33 +56,33 @@ internal sealed class ProposalQueue(IntakeSettings settings, ServerMetrics? metr
     private bool _isReserved;
 
     /// <summary>The latencies of recent commands.</summary>
-    public Passages Passages { get; } = new();
+    public CommandLatencies Latencies { get; } = new();
 
     /// <summary>The number of commands that are accepted but not yet applied.</summary>
     public int InFlight => _uncommitted.Count + _applying.Count;
 
     /// <summary>The number of commands waiting for admission.</summary>
-    public int WaitingCount => _inWaiting.Count;
+    public int WaitingCount => _waitingUsage.Count;
 
     /// <summary>
     /// Whether a waiting command may have become admissible since <see cref="TryTakeWaiting"/> last found none. This avoids
     /// repeating a search through possibly thousands of senders.
     /// </summary>
-    public bool MayHaveTurn { get; private set; }
+    public bool MayAdmitWaiting { get; private set; }
 
     /// <summary>The earliest deadline of a waiting command; null if none is waiting.</summary>
-    public TimeSpan? NextDeadline => _turns.Count == 0
+    public TimeSpan? NextDeadline => _roundRobin.Count == 0
         ? null
-        : _turns.Min(static sender => sender.Waiting.Min(static waiting => waiting.Deadline));
+        : _roundRobin.Min(static sender => sender.Waiting.Min(static waiting => waiting.Deadline));
 
     /// <summary>
     /// Returns whether a proposal can be admitted now: it fits its sender's share and the limits, and no waiting proposal has
     /// priority.
     /// </summary>
-    public bool HasRoomFor(Proposal proposal)
+    public bool HasCapacityFor(Proposal proposal)
     {
         // Skip the sender lookup while nothing is waiting and the total usage is within a single share.
-        var sender = _turns.Count == 0 && IsWithinShare(_inFlight) ? null : Find(proposal.Client);
+        var sender = _roundRobin.Count == 0 && IsWithinShare(_inFlight) ? null : Find(proposal.Client);
         return !_isReserved && sender is not { Waiting.Count: > 0 } && IsWithinShare(sender?.InFlight) && Fits(proposal);
     }
 
@@ -93,17 +93,17 @@ internal sealed class ProposalQueue(IntakeSettings settings, ServerMetrics? metr
         sender.InFlight.Add(proposal.Size);
         _inFlight.Add(proposal.Size);
         _uncommitted.Enqueue(new Accepted(index, proposal.Client, proposal.Size, sender, now, proposal.TraceParent));
-        ShowPending();
+        UpdatePendingMetric();
     }
 
     /// <summary>
     /// Queues a proposal for admission until its timeout. Returns false if the queue or its sender's share of it is full.
     /// </summary>
-    public bool TryWait(Proposal proposal, TimeSpan now, TimeSpan timeout)
+    public bool TryEnqueue(Proposal proposal, TimeSpan now, TimeSpan timeout)
     {
-        if (!Fits(_inWaiting, proposal, settings.MaxCommandsWaiting, settings.MaxBytesWaiting)
+        if (!Fits(_waitingUsage, proposal, settings.MaxCommandsWaiting, settings.MaxBytesWaiting)
             || !IsWithinShare(
-                Find(proposal.Client)?.InWaiting, _inWaiting, settings.MaxCommandsWaiting, settings.MaxBytesWaiting))
+                Find(proposal.Client)?.WaitingUsage, _waitingUsage, settings.MaxCommandsWaiting, settings.MaxBytesWaiting))
         {
             return false;
         }
@@ -112,14 +112,14 @@ internal sealed class ProposalQueue(IntakeSettings settings, ServerMetrics? metr
         if (sender.Waiting.Count == 0)
         {
             sender.Credit = 0;
-            _turns.AddLast(sender);
+            _roundRobin.AddLast(sender);
         }
 
         sender.Waiting.AddLast(new WaitingProposal(proposal, now, now + timeout));
-        sender.InWaiting.Add(proposal.Size);
-        _inWaiting.Add(proposal.Size);
+        sender.WaitingUsage.Add(proposal.Size);
+        _waitingUsage.Add(proposal.Size);
         _isReserved |= IsWithinShare(sender.InFlight);
-        MayHaveTurn |= IsWithinShare(sender.InFlight);
+        MayAdmitWaiting |= IsWithinShare(sender.InFlight);
         return true;
     }
 
@@ -127,9 +127,9 @@ internal sealed class ProposalQueue(IntakeSettings settings, ServerMetrics? metr
     public bool TryTakeWaiting(out Proposal proposal)
     {
         _isReserved = false;
-        for (var beyondShare = 0; beyondShare < _turns.Count;)
+        for (var beyondShare = 0; beyondShare < _roundRobin.Count;)
         {
-            var sender = _turns.First!.Value;
+            var sender = _roundRobin.First!.Value;
             var head = sender.Waiting.First!.Value.Proposal;
             if (!IsWithinShare(sender.InFlight))
             {
@@ -151,13 +151,13 @@ internal sealed class ProposalQueue(IntakeSettings settings, ServerMetrics? metr
             {
                 sender.Credit -= head.Size;
                 metrics?.Trace("raft.intake", head.TraceParent, sender.Waiting.First!.Value.Since);
-                Leave(sender, sender.Waiting.First!);
+                RemoveWaiting(sender, sender.Waiting.First!);
                 proposal = head;
                 return true;
             }
         }
 
-        (proposal, MayHaveTurn) = (null!, false);
+        (proposal, MayAdmitWaiting) = (null!, false);
         return false;
     }
 
@@ -165,7 +165,7 @@ internal sealed class ProposalQueue(IntakeSettings settings, ServerMetrics? metr
     public IReadOnlyList<(IActorRef Client, TimeSpan Waited)> TakeExpired(TimeSpan now)
     {
         var expired = new List<(IActorRef, TimeSpan)>();
-        foreach (var sender in _turns.ToArray())
+        foreach (var sender in _roundRobin.ToArray())
         {
             for (var node = sender.Waiting.First; node is not null;)
             {
@@ -173,7 +173,7 @@ internal sealed class ProposalQueue(IntakeSettings settings, ServerMetrics? metr
                 if (node.Value.Deadline <= now)
                 {
                     expired.Add((node.Value.Proposal.Client, now - node.Value.Since));
-                    Leave(sender, node);
+                    RemoveWaiting(sender, node);
                 }
 
                 node = next;
@@ -189,14 +189,14 @@ internal sealed class ProposalQueue(IntakeSettings settings, ServerMetrics? metr
     public IReadOnlyList<IActorRef> TakeWaiting()
     {
         var clients = new List<IActorRef>();
-        while (_turns.First is { } turn)
+        while (_roundRobin.First is { } turn)
         {
             clients.Add(turn.Value.Waiting.First!.Value.Proposal.Client);
-            Leave(turn.Value, turn.Value.Waiting.First!);
+            RemoveWaiting(turn.Value, turn.Value.Waiting.First!);
         }
 
         _isReserved = false;
-        metrics?.Refused(new NotLeader(default, null), clients.Count);
+        metrics?.RecordRefused(new NotLeader(default, null), clients.Count);
         return clients;
     }
 
@@ -213,31 +213,31 @@ internal sealed class ProposalQueue(IntakeSettings settings, ServerMetrics? metr
         var replies = ImmutableArray.CreateBuilder<PendingReply>();
         while (_uncommitted.TryPeek(out var accepted) && accepted.Index <= commitIndex)
         {
-            var committedAt = metrics?.Trace("raft.replicate", accepted.Cause, accepted.Since) ?? default;
+            var committedAt = metrics?.Trace("raft.replicate", accepted.TraceParent, accepted.Since) ?? default;
             _applying.Enqueue(_uncommitted.Dequeue() with { CommittedAt = committedAt });
             replies.Add(new PendingReply(accepted.Index, accepted.Client));
         }
 
-        metrics?.Committed(replies.Count, first.Since);
+        metrics?.RecordCommitted(replies.Count, first.Since);
         return replies.DrainToImmutable();
     }
 
     /// <summary>Returns whether a committed command at or below an index still counts as in flight.</summary>
-    public bool HoldsUpTo(long index) => _applying.TryPeek(out var first) && first.Index <= index;
+    public bool HasInFlightUpTo(long index) => _applying.TryPeek(out var first) && first.Index <= index;
 
     /// <summary>
     /// Releases the capacity of the commands up to an index, which the state machine has applied and responded to.
     /// </summary>
-    public void Applied(long index, TimeSpan now = default)
+    public void OnApplied(long index, TimeSpan now = default)
     {
         while (_applying.TryPeek(out var accepted) && accepted.Index <= index)
         {
-            Passages.Add(now - accepted.Since);
-            metrics?.Trace("raft.apply", accepted.Cause, accepted.CommittedAt);
+            Latencies.Add(now - accepted.Since);
+            metrics?.Trace("raft.apply", accepted.TraceParent, accepted.CommittedAt);
             Release(_applying.Dequeue());
         }
 
-        ShowPending();
+        UpdatePendingMetric();
     }
 
     /// <summary>
@@ -251,8 +251,8 @@ internal sealed class ProposalQueue(IntakeSettings settings, ServerMetrics? metr
             Release(accepted);
         }
 
-        metrics?.Lost(taken.Length);
-        ShowPending();
+        metrics?.RecordLost(taken.Length);
+        UpdatePendingMetric();
         return taken;
     }
 
@@ -263,11 +263,11 @@ internal sealed class ProposalQueue(IntakeSettings settings, ServerMetrics? metr
     public TimeSpan RetryAfter(TimeSpan now)
     {
         var oldest = _applying.TryPeek(out var first) || _uncommitted.TryPeek(out first) ? now - first.Since : TimeSpan.Zero;
-        var pause = oldest > Passages.Last ? oldest : Passages.Last;
-        return pause < ShortestPause ? ShortestPause : pause > LongestPause ? LongestPause : pause;
+        var delay = oldest > Latencies.Last ? oldest : Latencies.Last;
+        return delay < MinRetryAfter ? MinRetryAfter : delay > MaxRetryAfter ? MaxRetryAfter : delay;
     }
 
-    private void ShowPending()
+    private void UpdatePendingMetric()
     {
         if (metrics is not null)
         {
@@ -275,47 +275,47 @@ internal sealed class ProposalQueue(IntakeSettings settings, ServerMetrics? metr
         }
     }
 
-    private static bool Fits(IntakeUse use, Proposal proposal, int maxCount, long maxBytes) =>
-        use.Count < maxCount && use.Bytes + proposal.Size <= maxBytes + LogEntry.Overhead;
+    private static bool Fits(AdmissionUsage usage, Proposal proposal, int maxCount, long maxBytes) =>
+        usage.Count < maxCount && usage.Bytes + proposal.Size <= maxBytes + LogEntry.Overhead;
 
-    private static bool IsWithinShare(IntakeUse? own, IntakeUse all, int maxCount, long maxBytes) =>
+    private static bool IsWithinShare(AdmissionUsage? own, AdmissionUsage all, int maxCount, long maxBytes) =>
         own is null or { Count: 0 }
-        || (own.Count < (long)ShareOfFree * (maxCount - all.Count) && own.Bytes / ShareOfFree <= maxBytes - all.Bytes);
+        || (own.Count < (long)FairShareFactor * (maxCount - all.Count) && own.Bytes / FairShareFactor <= maxBytes - all.Bytes);
 
     private bool Fits(Proposal proposal) => Fits(_inFlight, proposal, settings.MaxCommandsInFlight, settings.MaxBytesInFlight);
 
-    private bool IsWithinShare(IntakeUse? own) =>
+    private bool IsWithinShare(AdmissionUsage? own) =>
         IsWithinShare(own, _inFlight, settings.MaxCommandsInFlight, settings.MaxBytesInFlight);
 
     private void EndTurn(ProposalSender sender)
     {
-        _turns.RemoveFirst();
-        _turns.AddLast(sender);
+        _roundRobin.RemoveFirst();
+        _roundRobin.AddLast(sender);
     }
 
-    private void Leave(ProposalSender sender, LinkedListNode<WaitingProposal> waiting)
+    private void RemoveWaiting(ProposalSender sender, LinkedListNode<WaitingProposal> waiting)
     {
         var size = waiting.Value.Proposal.Size;
-        MayHaveTurn = true;
+        MayAdmitWaiting = true;
         sender.Waiting.Remove(waiting);
-        sender.InWaiting.Remove(size);
-        _inWaiting.Remove(size);
+        sender.WaitingUsage.Remove(size);
+        _waitingUsage.Remove(size);
         if (sender.Waiting.Count == 0)
         {
-            _turns.Remove(sender);
-            Forget(sender);
+            _roundRobin.Remove(sender);
+            RemoveIfIdle(sender);
         }
     }
 
     private void Release(Accepted accepted)
     {
-        MayHaveTurn = true;
+        MayAdmitWaiting = true;
         accepted.Sender.InFlight.Remove(accepted.Size);
         _inFlight.Remove(accepted.Size);
-        Forget(accepted.Sender);
+        RemoveIfIdle(accepted.Sender);
     }
 
-    private void Forget(ProposalSender sender)
+    private void RemoveIfIdle(ProposalSender sender)
     {
         if (sender.IsIdle)
         {
@@ -337,7 +337,7 @@ internal sealed class ProposalQueue(IntakeSettings settings, ServerMetrics? metr
     }
 
     private readonly record struct Accepted(
-        long Index, IActorRef Client, int Size, ProposalSender Sender, TimeSpan Since, string? Cause)
+        long Index, IActorRef Client, int Size, ProposalSender Sender, TimeSpan Since, string? TraceParent)
     {
         public TimeSpan CommittedAt { get; init; }
     }

@@ -16,10 +16,10 @@ internal sealed class ProposalSender(ActorPath path)
     public ActorPath Path => path;
 
     /// <summary>The usage of the sender's commands that are accepted but not yet applied.</summary>
-    public IntakeUse InFlight { get; } = new();
+    public AdmissionUsage InFlight { get; } = new();
 
     /// <summary>The usage of the sender's commands that are waiting for admission.</summary>
-    public IntakeUse InWaiting { get; } = new();
+    public AdmissionUsage WaitingUsage { get; } = new();
 
     /// <summary>The sender's waiting commands, in arrival order.</summary>
     public LinkedList<WaitingProposal> Waiting { get; } = new();
@@ -32,18 +32,18 @@ internal sealed class ProposalSender(ActorPath path)
     /// <summary>Returns the path that identifies a client's sender.</summary>
     public static ActorPath Of(IActorRef client)
     {
-        if (client is AnswerRef answers)
+        if (client is ResponseRef responseRef)
         {
-            return answers.Client;
+            return responseRef.Client;
         }
 
         var path = client.Path;
-        if (path is { Parent.Name: "temp" } && path.Name.IndexOf('~', StringComparison.Ordinal) is var place and >= 0)
+        if (path is { Parent.Name: "temp" } && path.Name.IndexOf('~', StringComparison.Ordinal) is var separator and >= 0)
         {
-            return path.Parent / path.Name[place..];
+            return path.Parent / path.Name[separator..];
         }
 
-        while (path.Parent is { } parent && parent.Parent is { } above && (above is not RootActorPath || parent.Name == "temp"))
+        while (path.Parent is { } parent && parent.Parent is { } grandparent && (grandparent is not RootActorPath || parent.Name == "temp"))
         {
             path = parent;
         }
@@ -64,7 +64,7 @@ internal sealed class ProposalSender(ActorPath path)
 }
 
 /// <summary>The count and total size of the proposals charged against a limit.</summary>
-internal sealed class IntakeUse
+internal sealed class AdmissionUsage
 {
     public int Count { get; private set; }
 

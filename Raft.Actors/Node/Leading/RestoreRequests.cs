@@ -14,18 +14,18 @@ namespace Raft.Actors.Node.Leading;
 /// It outlives the leader role, because the state machine may finish validating the content after this server has stepped
 /// down.
 /// </remarks>
-internal sealed class RestoreRequests(NodeState state, Outbox outbox, MachineState machine, HandOver handOver)
+internal sealed class RestoreRequests(NodeState state, Outbox outbox, StateMachineProxy machine, LeadershipTransferTracker leadershipTransfer)
 {
     private readonly List<(long RestoreId, IActorRef Client)> _awaitingCheck = [];
 
     /// <summary>Validates and proposes one step of a restore.</summary>
-    public void Propose(RestoreRequest request, Intake intake, bool hasCommittedInTerm)
+    public void Propose(RestoreRequest request, AdmissionController admission, bool hasCommittedInTerm)
     {
         var (sender, settings) = (outbox.Sender, state.Settings);
         switch (request)
         {
             case BeginRestore when machine.IsDurable:
-                outbox.Tell(sender, new RestoreRefused(StateReplacement.NotOnDisk, Outcome.NotDone));
+                outbox.Tell(sender, new RestoreRefused(StateReplacement.DurableStateUnsupported, Outcome.NotDone));
                 break;
             case BeginRestore { Bytes: <= 0 } or RestoreBlock { Bytes.IsEmpty: true }:
                 outbox.Tell(sender, new InvalidRequest("there is nothing to restore"));
@@ -34,18 +34,18 @@ internal sealed class RestoreRequests(NodeState state, Outbox outbox, MachineSta
                 outbox.Tell(sender, new TooLarge(begin.Bytes, settings.Snapshots.MaxRestoreBytes));
                 break;
             case BeginRestore:
-                ProposeStep(intake, EntryKind.BeginRestore, request, sender);
+                ProposeStep(admission, EntryKind.BeginRestore, request, sender);
                 break;
-            case RestoreBlock block when block.Bytes.Length > settings.Intake.MaxCommandBytes:
-                outbox.Tell(sender, new TooLarge(block.Bytes.Length, settings.Intake.MaxCommandBytes));
+            case RestoreBlock block when block.Bytes.Length > settings.Admission.MaxCommandBytes:
+                outbox.Tell(sender, new TooLarge(block.Bytes.Length, settings.Admission.MaxCommandBytes));
                 break;
             case RestoreBlock:
-                ProposeStep(intake, EntryKind.RestoreBlock, request, sender);
+                ProposeStep(admission, EntryKind.RestoreBlock, request, sender);
                 break;
             case CompleteRestore when !hasCommittedInTerm:
                 outbox.Tell(sender, new Unavailable("the leader has not committed an entry of its term yet"));
                 break;
-            case CompleteRestore when _awaitingCheck.Count >= settings.Intake.MaxReadsWaiting:
+            case CompleteRestore when _awaitingCheck.Count >= settings.Admission.MaxReadsWaiting:
                 outbox.Tell(sender, new Overloaded(_awaitingCheck.Count, Replication.PendingRead.RetryAfter));
                 break;
             case CompleteRestore complete:
@@ -63,25 +63,25 @@ internal sealed class RestoreRequests(NodeState state, Outbox outbox, MachineSta
 
     /// <summary>Completes or rejects a restore after the state machine has validated its content.</summary>
     /// <param name="result">The result of the validation.</param>
-    /// <param name="intake">The leader's admission control; null if this server is no longer the leader.</param>
-    public void OnReplacementChecked(ReplacementChecked result, Intake? intake)
+    /// <param name="admission">The leader's admission control; null if this server is no longer the leader.</param>
+    public void OnReplacementChecked(ReplacementChecked result, AdmissionController? admission)
     {
         var waiting = _awaitingCheck.FindAll(waiting => waiting.RestoreId == result.RestoreId);
         _awaitingCheck.RemoveAll(waiting => waiting.RestoreId == result.RestoreId);
-        var answer = result.Answer
-            ?? (intake is null ? new NotLeader(state.Leader.Id, state.LeaderAddress)
-                : handOver.IsUnderWay ? handOver.RefusalOfNewWork()
+        var response = result.Response
+            ?? (admission is null ? new NotLeader(state.Leader.Id, state.LeaderAddress)
+                : leadershipTransfer.IsInProgress ? leadershipTransfer.RejectionForNewRequests()
                 : null);
         foreach (var (restoreId, client) in waiting)
         {
-            if (answer is not null)
+            if (response is not null)
             {
-                outbox.Tell(client, answer);
+                outbox.Tell(client, response);
             }
             else
             {
-                var complete = new CompleteRestore(restoreId) { IsChecked = result.IsWhole };
-                ProposeStep(intake!, EntryKind.CompleteRestore, complete, client);
+                var complete = new CompleteRestore(restoreId) { IsChecked = result.IsValidated };
+                ProposeStep(admission!, EntryKind.CompleteRestore, complete, client);
             }
         }
     }
@@ -97,6 +97,6 @@ internal sealed class RestoreRequests(NodeState state, Outbox outbox, MachineSta
         _awaitingCheck.Clear();
     }
 
-    private static void ProposeStep(Intake intake, EntryKind kind, RestoreRequest step, IActorRef client) =>
-        intake.Propose(new Proposal(kind, RestoreFormat.Encode(step), default, client), enqueueTimeout: null);
+    private static void ProposeStep(AdmissionController admission, EntryKind kind, RestoreRequest step, IActorRef client) =>
+        admission.Propose(new Proposal(kind, RestoreFormat.Encode(step), default, client), enqueueTimeout: null);
 }

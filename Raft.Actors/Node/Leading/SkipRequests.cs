@@ -11,16 +11,16 @@ namespace Raft.Actors.Node.Leading;
 /// accepts it only if it cannot invalidate a response that a client has received.
 /// </summary>
 internal sealed class SkipRequests(
-    NodeState state, Outbox outbox, MachineState machine, Leadership leadership, Followers followers, Intake intake)
+    NodeState state, Outbox outbox, StateMachineProxy machine, LeaderState leadership, Followers followers, AdmissionController admission)
 {
     /// <summary>Validates a skip request and appends the skip entry.</summary>
-    public void On(SkipEntry request)
+    public void OnRequest(SkipEntry request)
     {
         if (state.Log.Skips.Find(request.Index, request.Term) is { } known && known.At <= state.CommitIndex)
         {
             outbox.Reply(new EntrySkipped(known.Index, known.Term, known.At));
         }
-        else if (WhyNot(request) is { } reason)
+        else if (GetRejection(request) is { } reason)
         {
             outbox.Logger.Warning(
                 "{Server} refused to skip entry {Index} of term {Term} as requested by {Sender}: {Reason}",
@@ -31,9 +31,9 @@ internal sealed class SkipRequests(
         {
             outbox.Logger.Warning(
                 "{Server} proposed to skip entry {Index} of term {Term} by entry {SkipIndex}, as requested by {Sender}: {Fault}",
-                state.Name, request.Index, request.Term, state.Log.LastIndex + 1, outbox.Sender.Path, machine.StoppedAt!.InWords);
+                state.Name, request.Index, request.Term, state.Log.LastIndex + 1, outbox.Sender.Path, machine.StoppedAt!.Description);
             var skip = SkippedEntry.Encode(request.Index, request.Term);
-            intake.Accept(new Proposal(EntryKind.SkipEntry, skip, default, outbox.Sender));
+            admission.Accept(new Proposal(EntryKind.SkipEntry, skip, default, outbox.Sender));
         }
     }
 
@@ -43,7 +43,7 @@ internal sealed class SkipRequests(
     /// has not reached the entry may be about to apply it, unless it is not serving: a voter that waits for a snapshot may
     /// depend on the skip (seed 740002303).
     /// </summary>
-    private string? WhyNot(SkipEntry request)
+    private string? GetRejection(SkipEntry request)
     {
         var log = state.Log;
         return !leadership.Commitment.HasCommittedInTerm
@@ -56,22 +56,22 @@ internal sealed class SkipRequests(
                 ? $"the state machine of leader {state.Self} has not stopped at entry {request.Index}; it has applied the "
                     + $"entries up to {machine.LastApplied}"
             : (fault.Index, fault.LastIndex) != (request.Index, request.Index)
-                ? $"the state machine of leader {state.Self} throws at {fault.Place}"
+                ? $"the state machine of leader {state.Self} throws at {fault.Location}"
             : log[request.Index].Kind is var kind && kind != EntryKind.Command
                 ? $"entry {request.Index} is a {kind}, not a command"
             : log.Skips.Find(request.Index, request.Term) is { } pending ? $"entry {pending.At} already skips it, but is not committed yet"
-            : followers.Present
-                .Select(follower => WhyNotFor(follower, request))
+            : followers.Members
+                .Select(follower => GetFollowerRejection(follower, request))
                 .FirstOrDefault(static reason => reason is not null);
     }
 
-    private string? WhyNotFor(Replication.FollowerActors follower, SkipEntry request)
+    private string? GetFollowerRejection(Replication.FollowerActors follower, SkipEntry request)
     {
         var id = follower.Server.Id;
-        return follower.Abilities is not { } abilities || follower.State is not { } report
+        return follower.Capabilities is not { } capabilities || follower.State is not { } report
                 ? $"server {id} has not announced its capabilities: is it down?"
-            : abilities.HighestEntryKind < (byte)EntryKind.SkipEntry
-                ? $"server {id} (version {abilities.Software}) does not support skip entries: upgrade it first"
+            : capabilities.HighestEntryKind < (byte)EntryKind.SkipEntry
+                ? $"server {id} (version {capabilities.Software}) does not support skip entries: upgrade it first"
             : report.LastApplied >= request.Index
                 ? $"server {id} has applied entry {request.Index}: fix the servers that cannot apply it"
             : state.Configuration.IsVoter(id) && report.StoppedAt != request.Index && follower.NotServing is null

@@ -14,11 +14,11 @@ namespace Raft.Actors.Node.Leading;
 /// entries.
 /// </summary>
 internal sealed class SnapshotTransfers(
-    NodeState state, Outbox outbox, MachineState machine, Leadership leadership, Followers followers, KeptSnapshots kept,
-    LocalSnapshots snapshots, Compaction compaction, Observing observing)
+    NodeState state, Outbox outbox, StateMachineProxy machine, LeaderState leadership, Followers followers, RetainedSnapshots retained,
+    SnapshotCoordinator snapshots, LogCompactor compaction, ObservationPublisher observations)
 {
     /// <summary>Starts sending a snapshot to a follower that needs one, if a suitable snapshot exists.</summary>
-    public void OnNeeded(SnapshotNeeded needed)
+    public void OnSnapshotNeeded(SnapshotNeeded needed)
     {
         if (followers.Find(needed.Follower) is not { Transfer: null } follower)
         {
@@ -26,7 +26,7 @@ internal sealed class SnapshotTransfers(
         }
 
         var isolatedAt = follower.Report?.IsolatedAt;
-        var isTooOld = kept.Newest is null || kept.NewestIndex < isolatedAt;
+        var isTooOld = retained.Newest is null || retained.NewestIndex < isolatedAt;
 
         // A damaged leader verifies what it sends, but a repair from it would probably fail halfway.
         var maySend = !machine.Integrity.IsIsolated && (machine.Integrity.IsTrusted || isolatedAt is null);
@@ -41,13 +41,13 @@ internal sealed class SnapshotTransfers(
             return;
         }
 
-        Begin(follower, kept.Newest!);
+        Begin(follower, retained.Newest!);
     }
 
     /// <summary>Aborts all transfers, because this leader's state is no longer trusted.</summary>
     public void AbortAll()
     {
-        foreach (var follower in followers.Present)
+        foreach (var follower in followers.Members)
         {
             if (follower.Transfer is { } transfer)
             {
@@ -62,12 +62,12 @@ internal sealed class SnapshotTransfers(
     /// Restarts a transfer with the newest snapshot if the follower has received nothing yet. The older snapshot would only
     /// delay the follower, and would stay on disk for as long as the follower is unreachable.
     /// </summary>
-    public void RenewIfOutdated()
+    public void RestartIfOutdated()
     {
-        foreach (var follower in followers.Present)
+        foreach (var follower in followers.Members)
         {
-            if (follower.Transfer is { } transfer && kept.Newest is { } newest && transfer.Snapshot.Index < newest.Index
-                && HasNothingOf(transfer, follower))
+            if (follower.Transfer is { } transfer && retained.Newest is { } newest && transfer.Snapshot.Index < newest.Index
+                && HasNoProgress(transfer, follower))
             {
                 outbox.Logger.Info(
                     "{Server} restarted the transfer to {Follower}, which had received nothing of the snapshot at index "
@@ -112,42 +112,42 @@ internal sealed class SnapshotTransfers(
     /// Releases the entries retained for a follower that has installed a snapshot and is catching up from the log. They are
     /// protected from compaction only until the follower has them.
     /// </summary>
-    public void LetGoOfWhatWasHeldFor(FollowerActors follower)
+    public void ReleaseRetainedEntries(FollowerActors follower)
     {
-        if (follower.GoesOnFrom is { } installed && Math.Max(installed, follower.Progress?.MatchIndex ?? 0) is var has)
+        if (follower.CatchUpFrom is { } installed && Math.Max(installed, follower.Progress?.MatchIndex ?? 0) is var replicatedIndex)
         {
-            follower.GoesOnFrom = has >= compaction.Superfluous ? null : has;
+            follower.CatchUpFrom = replicatedIndex >= compaction.CompactableIndex ? null : replicatedIndex;
         }
     }
 
     private void Begin(FollowerActors follower, StoredSnapshot snapshot)
     {
-        var (store, settings) = (kept.Store, state.Settings);
+        var (store, settings) = (retained.Store, state.Settings);
         var (link, random) = (followers.LinkTo(follower.Server), new Random(state.Random.Next()));
         var props = Props.Create(() => new SnapshotSender(link, snapshot, store, settings, random));
         follower.Transfer = new Transfer(
             outbox.Spawn(props.On(settings.Dispatcher), $"snapshot-{followers.NewName(follower.Server.Id)}"),
             snapshot,
             new SnapshotTransfer(snapshot.Index, 0, snapshot.Content.Bytes));
-        follower.GoesOnFrom = null;
+        follower.CatchUpFrom = null;
     }
 
     /// <summary>
     /// Returns whether a follower has acknowledged none of a snapshot, or has been unreachable for so long that it has
     /// discarded what it received.
     /// </summary>
-    private bool HasNothingOf(Transfer transfer, FollowerActors follower) =>
+    private bool HasNoProgress(Transfer transfer, FollowerActors follower) =>
         transfer.Progress.BytesSent == 0
         || leadership.Lease.LastContact(follower.Server.Id) is not { } contact
-        || state.Now - contact > state.Settings.Replication.TransferSilence;
+        || state.Now - contact > state.Settings.Replication.SnapshotIdleTimeout;
 
     private void OnInstalled(FollowerActors follower, StoredSnapshot snapshot, JournalIdentity journal)
     {
-        follower.GoesOnFrom = snapshot.Index;
+        follower.CatchUpFrom = snapshot.Index;
         outbox.Tell(follower.Replicator, new SnapshotInstalled(snapshot.Index, journal));
         var bytes = snapshot.Content.Bytes;
-        observing.TellSnapshot(SnapshotActivity.Sent, follower.Server.Id, snapshot.Index, bytes, bytes);
-        LetGoOfWhatWasHeldFor(follower);
+        observations.PublishSnapshotProgress(SnapshotActivity.Sent, follower.Server.Id, snapshot.Index, bytes, bytes);
+        ReleaseRetainedEntries(follower);
     }
 
     private void OnFailed(FollowerActors follower, Transfer transfer, TransferEnded ended)
@@ -157,10 +157,10 @@ internal sealed class SnapshotTransfers(
         {
             outbox.Logger.Error(
                 "{Server} failed to read its snapshot at index {Index} and will take a new one", state.Name, snapshot.Index);
-            kept.Remove(snapshot);
+            retained.Remove(snapshot);
         }
 
-        observing.TellSnapshot(
+        observations.PublishSnapshotProgress(
             SnapshotActivity.Failed, ended.Follower, snapshot.Index, transfer.Progress.BytesSent, snapshot.Content.Bytes);
 
         // The follower may need a newer snapshot.

@@ -12,26 +12,26 @@ namespace Raft.Actors.Node.Leading;
 /// at an operator's request, on graceful shutdown, after the leader has demoted or removed itself, and when the leader has no
 /// usable state but another voter does.
 /// </summary>
-internal sealed class Succession(
-    NodeState state, Outbox outbox, MachineState machine, Leadership leadership, Followers followers, HandOver handOver,
+internal sealed class LeadershipTransferInitiator(
+    NodeState state, Outbox outbox, StateMachineProxy machine, LeaderState leadership, Followers followers, LeadershipTransferTracker leadershipTransfer,
     ProposalQueue proposals)
 {
     // A leader that is still serving waits this many election timeouts between attempts, because a transfer blocks commands.
     private const int TimeoutsBetweenAttempts = 10;
 
-    private bool _hasToldSinceTick;
+    private bool _hasSentSinceTick;
     private TimeSpan _nextAttemptAt;
 
     /// <summary>Handles an operator's request to transfer leadership.</summary>
     public void OnTransferRequest(TransferLeadership request)
     {
-        if (handOver.IsUnderWay)
+        if (leadershipTransfer.IsInProgress)
         {
-            outbox.Reply(handOver.RefusalOfNewWork());
+            outbox.Reply(leadershipTransfer.RejectionForNewRequests());
             return;
         }
 
-        var to = request.To.IsNone ? Best() : request.To;
+        var to = request.To.IsNone ? SelectTarget() : request.To;
         var configuration = state.Configuration;
         var reason = to.IsNone ? "no other voter has responded recently"
             : to == state.Self ? $"{to} is already the leader"
@@ -45,20 +45,20 @@ internal sealed class Succession(
             return;
         }
 
-        HandOverTo(to, outbox.Sender);
+        TransferTo(to, outbox.Sender);
     }
 
     /// <summary>
     /// Returns the responsive voter with the highest match index, preferring undamaged ones; none if no other voter is
     /// responsive.
     /// </summary>
-    public ServerId Best() => BestOf(followers.Present.Where(IsUndamaged)) is { IsNone: false } undamaged
+    public ServerId SelectTarget() => SelectTargetFrom(followers.Members.Where(IsUndamaged)) is { IsNone: false } undamaged
         ? undamaged
-        : BestOf(followers.Present);
+        : SelectTargetFrom(followers.Members);
 
     private static bool IsUndamaged(FollowerActors follower) => follower.Report?.IsDamaged != true;
 
-    private ServerId BestOf(IEnumerable<FollowerActors> candidates)
+    private ServerId SelectTargetFrom(IEnumerable<FollowerActors> candidates)
     {
         var now = state.Now;
         return LeadershipTransfer.Choose(candidates
@@ -68,49 +68,49 @@ internal sealed class Succession(
             .Select(follower => (
                 follower.Id,
                 follower.MatchIndex,
-                leadership.Lease.IsHeard(
-                    follower.Id, hasConfirmed: follower.MatchIndex > 0, now, state.Settings.LeaderLeaseTimeout))));
+                leadership.Lease.HasRecentContact(
+                    follower.Id, hasAcknowledged: follower.MatchIndex > 0, now, state.Settings.LeaderLeaseTimeout))));
     }
 
     /// <summary>
     /// Starts a transfer: stops accepting proposals, so that the target can catch up and start an election.
     /// </summary>
-    public void HandOverTo(ServerId to, IActorRef? client)
+    public void TransferTo(ServerId to, IActorRef? client)
     {
         outbox.Logger.Info("{Server} started transferring leadership of term {Term} to {Target}", state.Name, state.Term, to);
-        handOver.Begin(to, client);
+        leadershipTransfer.Begin(to, client);
         foreach (var waiting in proposals.TakeWaiting())
         {
-            outbox.Tell(waiting, handOver.RefusalOfNewWork());
+            outbox.Tell(waiting, leadershipTransfer.RejectionForNewRequests());
         }
 
-        _hasToldSinceTick = false;
+        _hasSentSinceTick = false;
     }
 
     /// <summary>
     /// Sends <see cref="TimeoutNow"/> once the target has the whole log and every entry is committed, so that all accepted
     /// commands get responses. It is resent on each tick, because it may be lost and is idempotent.
     /// </summary>
-    public void TellSuccessorIfReady()
+    public void SendTimeoutNowIfReady()
     {
         var last = state.Log.LastIndex;
-        if (handOver.IsUnderWay && !_hasToldSinceTick && state.CommitIndex == last
-            && followers.Find(handOver.Successor) is { Progress: { } progress } follower && progress.MatchIndex == last)
+        if (leadershipTransfer.IsInProgress && !_hasSentSinceTick && state.CommitIndex == last
+            && followers.Find(leadershipTransfer.Target) is { Progress: { } progress } follower && progress.MatchIndex == last)
         {
-            _hasToldSinceTick = true;
-            handOver.OnSuccessorTold();
-            Tell(follower.Server);
+            _hasSentSinceTick = true;
+            leadershipTransfer.OnTimeoutNowSent();
+            SendTimeoutNow(follower.Server);
         }
     }
 
     /// <summary>
     /// Sends <see cref="TimeoutNow"/> to the best voter when a leader that is no longer a voter steps down.
     /// </summary>
-    public void TellBest()
+    public void SendTimeoutNowToBestVoter()
     {
-        if (state.Configuration.Find(Best()) is { } successor)
+        if (state.Configuration.Find(SelectTarget()) is { } target)
         {
-            Tell(successor);
+            SendTimeoutNow(target);
         }
     }
 
@@ -121,24 +121,24 @@ internal sealed class Succession(
     /// </summary>
     public void OnTick()
     {
-        _hasToldSinceTick = false;
-        if (!machine.Integrity.IsTrusted && !handOver.IsUnderWay && ReplacementOfUntrusted() is { IsNone: false } serving)
+        _hasSentSinceTick = false;
+        if (!machine.Integrity.IsTrusted && !leadershipTransfer.IsInProgress && SelectReplacementIfUntrusted() is { IsNone: false } serving)
         {
             _nextAttemptAt = state.Now + (TimeoutsBetweenAttempts * state.Settings.ElectionTimeout);
-            HandOverTo(serving, null);
+            TransferTo(serving, null);
         }
 
-        if (machine.StoppedAt is not { } fault || handOver.IsUnderWay)
+        if (machine.StoppedAt is not { } fault || leadershipTransfer.IsInProgress)
         {
             return;
         }
 
-        var further = followers.Present.FirstOrDefault(follower =>
+        var ahead = followers.Members.FirstOrDefault(follower =>
             state.Configuration.IsVoter(follower.Server.Id, follower.KnownJournal) && follower.State is { } report
             && (report.LastApplied >= fault.Index || report.StoppedAt > fault.LastIndex));
-        if (further is not null)
+        if (ahead is not null)
         {
-            HandOverTo(further.Server.Id, null);
+            TransferTo(ahead.Server.Id, null);
         }
     }
 
@@ -146,17 +146,17 @@ internal sealed class Succession(
     /// Selects a target among the voters that need no snapshot, which this leader could not send. A leader that is still
     /// serving transfers only to an undamaged voter.
     /// </summary>
-    private ServerId ReplacementOfUntrusted()
+    private ServerId SelectReplacementIfUntrusted()
     {
-        var replicating = followers.Present.Where(static follower => follower.Progress?.State == ProgressState.Replicate);
-        return machine.Integrity.IsIsolated ? BestOf(replicating)
+        var replicating = followers.Members.Where(static follower => follower.Progress?.State == ProgressState.Replicate);
+        return machine.Integrity.IsIsolated ? SelectTargetFrom(replicating)
             : state.Now < _nextAttemptAt ? default
-            : BestOf(replicating.Where(IsUndamaged));
+            : SelectTargetFrom(replicating.Where(IsUndamaged));
     }
 
-    private void Tell(Server successor)
+    private void SendTimeoutNow(Server target)
     {
-        leadership.TellSuccessor();
-        outbox.Tell(successor, new TimeoutNow(state.HeaderTo(successor.Id)));
+        leadership.OnTimeoutNowSent();
+        outbox.Tell(target, new TimeoutNow(state.HeaderTo(target.Id)));
     }
 }

@@ -7,10 +7,10 @@ namespace Raft.Actors.Node.Machine;
 /// Checks that a request's payload can be serialized for other servers. A remote request has already proved this; a local
 /// request must not be accepted here if it would be rejected elsewhere.
 /// </summary>
-internal static class Carriage
+internal static class PayloadValidator
 {
     /// <summary>Returns a failure if the request's command or query cannot be serialized, or null.</summary>
-    public static RaftFailure? WhyNot(NodeState state, PayloadCodec codec, IRaftRequest request)
+    public static RaftFailure? Validate(NodeState state, PayloadCodec codec, IRaftRequest request)
     {
         try
         {
@@ -26,14 +26,14 @@ internal static class Carriage
 
             return null;
         }
-        catch (PayloadException unfit)
+        catch (PayloadException exception)
         {
-            return RefusalOf(state, unfit);
+            return ToFailure(state, exception);
         }
     }
 
     /// <summary>Converts a serialization error to the failure for the client.</summary>
-    public static RaftFailure RefusalOf(NodeState state, PayloadException unfit) => unfit.Size is { } encoded
-        ? new TooLarge(encoded, state.Settings.Intake.MaxCommandBytes)
-        : new InvalidRequest(unfit.Message);
+    public static RaftFailure ToFailure(NodeState state, PayloadException exception) => exception.Size is { } encoded
+        ? new TooLarge(encoded, state.Settings.Admission.MaxCommandBytes)
+        : new InvalidRequest(exception.Message);
 }

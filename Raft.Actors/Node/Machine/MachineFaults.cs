@@ -12,14 +12,14 @@ namespace Raft.Actors.Node.Machine;
 /// replicates and commits, so the group can skip the entry. Once a skip is committed, each server that applied the entry or
 /// stopped at it rebuilds its state without it (<see cref="Log.SkippedEntries"/>).
 /// </summary>
-internal sealed class MachineFaults(
-    NodeState state, Outbox outbox, MachineState machine, LastWords lastWords, FailedEntries? failedBefore)
+internal sealed class StateMachineFaultHandler(
+    NodeState state, Outbox outbox, StateMachineProxy machine, NodeTermination termination, FailedEntries? previousFailure)
 {
     // Whether the last election timeout was skipped in favour of servers that have a state. Reset on leader contact.
-    private bool _hasWaitedLonger;
-    private bool _rebuilds;
+    private bool _hasDeferredElection;
+    private bool _isRebuilding;
 
-    private bool IsAlone => state.Configuration.Voters is [_];
+    private bool IsSoleVoter => state.Configuration.Voters is [_];
 
     /// <summary>
     /// Restarts the node after a first fault, and keeps it up without a state after a repeated one, unless it is already
@@ -27,33 +27,33 @@ internal sealed class MachineFaults(
     /// </summary>
     public void OnFault(StateMachineFault fault)
     {
-        var failed = fault.Entries with { Times = failedBefore?.Holds(fault) == true ? failedBefore.Times + 1 : 1 };
-        if (failed.Times > 1 && !lastWords.IsStopping)
+        var failed = fault.Entries with { Occurrences = previousFailure?.Contains(fault) == true ? previousFailure.Occurrences + 1 : 1 };
+        if (failed.Occurrences > 1 && !termination.IsStopping)
         {
-            StayWithoutState(fault, failed.Times);
+            StayWithoutState(fault, failed.Occurrences);
             return;
         }
 
         outbox.Logger.Error(
-            fault.Cause, "{Server} is restarting with a new state machine: {Fault}", state.Name, fault.InWords);
-        lastWords.Fail(
-            new NodeFailed(fault.InWords, index => new StateMachineFailed(index, fault.Cause.Message, Outcome.Unknown))
+            fault.Cause, "{Server} is restarting with a new state machine: {Fault}", state.Name, fault.Description);
+        termination.Fail(
+            new NodeFailed(fault.Description, index => new StateMachineFailed(index, fault.Cause.Message, Outcome.Unknown))
             {
                 Entries = failed,
             },
-            new Unavailable(fault.InWords));
+            new Unavailable(fault.Description));
     }
 
     /// <summary>Keeps the node running without a state, because another restart would fail in the same way.</summary>
     private void StayWithoutState(StateMachineFault fault, int times)
     {
         machine.StopAt(fault);
-        outbox.Logger.Error(fault.Cause, "{Server} continues without a state: {Reason}", state.Name, machine.StoppedInWords);
-        var shortest = 6 * state.Settings.RestartMaxBackoff;
-        StartRetryTimer(Backoff.Exponential(shortest, 60 * shortest, times - 1, state.Random));
+        outbox.Logger.Error(fault.Cause, "{Server} continues without a state: {Reason}", state.Name, machine.FaultDescription);
+        var minDelay = 6 * state.Settings.RestartMaxBackoff;
+        StartRetryTimer(Backoff.Exponential(minDelay, 60 * minDelay, times - 1, state.Random));
     }
 
-    private void StartRetryTimer(TimeSpan pause) => outbox.Timers.StartSingleTimer(NodeTick.Retry, NodeTick.Retry, pause);
+    private void StartRetryTimer(TimeSpan delay) => outbox.Timers.StartSingleTimer(NodeTick.Retry, NodeTick.Retry, delay);
 
     /// <summary>
     /// Retries the failed entry, because the cause may be transient, such as a full disk. Retries back off exponentially,
@@ -67,53 +67,53 @@ internal sealed class MachineFaults(
             return;
         }
 
-        if (state.Role == RaftRole.Leader && !IsAlone)
+        if (state.Role == RaftRole.Leader && !IsSoleVoter)
         {
             StartRetryTimer(state.Settings.RestartMaxBackoff);
             return;
         }
 
-        RestartAtOnce($"it retries applying {fault.Place}");
+        RestartNode($"it retries applying {fault.Location}");
     }
 
     /// <summary>Restarts the node deliberately. The next incarnation rebuilds its state with a new state machine.</summary>
-    public void RestartAtOnce(string reason)
+    public void RestartNode(string reason)
     {
         var failed = machine.StoppedAt?.Entries;
         outbox.Logger.Info("{Server} is restarting: {Reason}", state.Name, reason);
-        lastWords.Fail(
+        termination.Fail(
             new NodeFailed(reason, index => new StateMachineFailed(index, reason, Outcome.Unknown))
             {
-                Entries = failed is null ? null : failed with { Times = failedBefore!.Times + 1 },
-                IsWanted = true,
+                Entries = failed is null ? null : failed with { Occurrences = previousFailure!.Occurrences + 1 },
+                IsIntentional = true,
             },
             new Unavailable(reason));
     }
 
     /// <summary>Records contact with a leader.</summary>
-    public void HearLeader() => _hasWaitedLonger = false;
+    public void OnLeaderContact() => _hasDeferredElection = false;
 
     /// <summary>
     /// Returns whether to skip this election timeout in favour of servers that have a trusted state. It never skips two in a
     /// row.
     /// </summary>
-    public bool LeavesElectionToOthers()
+    public bool TryDeferElection()
     {
-        _hasWaitedLonger = (machine.StoppedAt is not null || !machine.Integrity.IsTrusted) && !_hasWaitedLonger;
-        return _hasWaitedLonger;
+        _hasDeferredElection = (machine.StoppedAt is not null || !machine.Integrity.IsTrusted) && !_hasDeferredElection;
+        return _hasDeferredElection;
     }
 
     /// <summary>
     /// Handles newly committed skip entries. It responds to their clients directly, because the leader's state machine has
     /// stopped. If the local state includes a skipped entry, the node restarts, and no client gets a result from that state.
     /// </summary>
-    /// <param name="before">The previous commit index.</param>
+    /// <param name="previous">The previous commit index.</param>
     /// <param name="replies">The waiting clients and their entries. Clients that requested a skip are removed.</param>
     /// <returns>Whether the local state is still valid.</returns>
-    public bool OnSkipsCommitted(long before, ref ImmutableArray<PendingReply> replies)
+    public bool OnSkipsCommitted(long previous, ref ImmutableArray<PendingReply> replies)
     {
-        var isWrong = false;
-        foreach (var skip in state.Log.Skips.CommittedBetween(before, state.CommitIndex))
+        var isStateInvalid = false;
+        foreach (var skip in state.Log.Skips.CommittedBetween(previous, state.CommitIndex))
         {
             outbox.Logger.Warning("{Server} skipped entry {Index} of term {Term} because of entry {SkipIndex}", state.Name, skip.Index, skip.Term, skip.At);
             foreach (var pending in replies.Where(pending => pending.Index == skip.At))
@@ -122,27 +122,27 @@ internal sealed class MachineFaults(
             }
 
             replies = replies.RemoveAll(pending => pending.Index == skip.At);
-            if (machine.StoppedAt is null && machine.HandedOut >= skip.Index)
+            if (machine.StoppedAt is null && machine.LastDispatched >= skip.Index)
             {
                 outbox.Logger.Error(
                     "{Server} has applied entry {Index}, which the group skipped: it discards its state and rebuilds it",
                     state.Name, skip.Index);
-                isWrong = true;
+                isStateInvalid = true;
             }
         }
 
-        if (isWrong)
+        if (isStateInvalid)
         {
             foreach (var pending in replies)
             {
-                var answer = new StateMachineFailed(pending.Index, "an earlier entry was skipped", Outcome.Unknown);
-                outbox.Tell(pending.Client, answer);
+                var response = new StateMachineFailed(pending.Index, "an earlier entry was skipped", Outcome.Unknown);
+                outbox.Tell(pending.Client, response);
             }
 
-            RestartAtOnce("its state includes an entry that was skipped");
+            RestartNode("its state includes an entry that was skipped");
         }
 
-        return !isWrong;
+        return !isStateInvalid;
     }
 
     /// <summary>
@@ -151,10 +151,10 @@ internal sealed class MachineFaults(
     /// </summary>
     public void RebuildIfSkipped()
     {
-        if (machine.StoppedAt is { } fault && !_rebuilds && (state.Role != RaftRole.Leader || IsAlone) && IsSkipped(fault))
+        if (machine.StoppedAt is { } fault && !_isRebuilding && (state.Role != RaftRole.Leader || IsSoleVoter) && IsSkipped(fault))
         {
-            _rebuilds = true;
-            state.Journal.WhenDurable(() => RestartAtOnce("it rebuilds its state without a skipped entry"));
+            _isRebuilding = true;
+            state.Journal.WhenDurable(() => RestartNode("it rebuilds its state without a skipped entry"));
         }
     }
 

@@ -14,11 +14,11 @@ namespace Raft.Actors.Node.Machine;
 /// The node's proxy for the state machine actor. It sends entries, queries and snapshots to the actor, and tracks what has
 /// been dispatched, applied and loaded. A server without a state keeps its log and its vote, but cannot serve clients.
 /// </summary>
-internal sealed class MachineState(
+internal sealed class StateMachineProxy(
     NodeState state, Outbox outbox, VersionSupport version, ReplicaIntegrity integrity, PayloadCodec codec)
 {
     private IActorRef _actor = ActorRefs.Nobody;
-    private bool _hasAskedVersion;
+    private bool _hasQueriedVersion;
 
     // A snapshot that is not loaded yet, because the state machine does not support its version.
     private (StoredSnapshot Snapshot, bool LibraryOnly)? _withheld;
@@ -45,13 +45,13 @@ internal sealed class MachineState(
     public long LastApplied { get; private set; }
 
     /// <summary>The manual restore in progress as of <see cref="LastApplied"/>; null if there is none.</summary>
-    public RestoreStatus? RestoreByHand { get; private set; }
+    public RestoreStatus? ManualRestore { get; private set; }
 
     /// <summary>Gives the reason against removing a server, as of <see cref="LastApplied"/>; null if there is no check.</summary>
     public Func<ServerId, string?>? RemovalCheck { get; private set; }
 
     /// <summary>The index of the last entry sent to the state machine, which may not have applied it yet.</summary>
-    public long HandedOut { get; private set; }
+    public long LastDispatched { get; private set; }
 
     /// <summary>The fault at which the state machine threw in two consecutive incarnations; null if there is none.</summary>
     public StateMachineFault? StoppedAt { get; private set; }
@@ -59,34 +59,34 @@ internal sealed class MachineState(
     /// <summary>
     /// The reason why the state machine has stopped, with the remedy. The text is the same in every incarnation.
     /// </summary>
-    public string? StoppedInWords => StoppedAt is { } fault
-        ? fault.InWords + (fault.IsUnreadable
+    public string? FaultDescription => StoppedAt is { } fault
+        ? fault.Description + (fault.IsUnreadable
             ? ". Start this server with the previous release, or with one that can read the entry (docs/state-machines.md, "
                 + "The next release)"
             : ". Fix the state machine, or skip the entry (docs/repair.md, A command that no state machine can apply)")
         : null;
 
     /// <summary>The reason why a leader must reject commands and reads; null if it can accept them.</summary>
-    public string? WhyStopped => StoppedInWords ?? integrity.WhyIsolated;
+    public string? StoppedReason => FaultDescription ?? integrity.IsolationReason;
 
     /// <summary>
     /// The index up to which clients have received responses. A stopped or isolated state machine fails committed commands
     /// instead of applying them.
     /// </summary>
-    public long Answered => StoppedAt is null && integrity.Isolation is null ? LastApplied : state.CommitIndex;
+    public long LastResponded => StoppedAt is null && integrity.Isolation is null ? LastApplied : state.CommitIndex;
 
     /// <summary>
     /// Whether committed entries are withheld from the state machine because a skip of one of them is still undecided.
     /// </summary>
-    public bool IsHeldBack => state.Log.Skips.Limit(state.CommitIndex) < state.CommitIndex;
+    public bool IsBlockedBySkip => state.Log.Skips.GetApplyLimit(state.CommitIndex) < state.CommitIndex;
 
     /// <summary>Whether the state can catch up with the log without a snapshot from the leader.</summary>
-    public bool IsOnItsWay => HasState || Loading is not null || version.IsExceeded;
+    public bool CanCatchUpFromLog => HasState || Loading is not null || version.IsUnsupported;
 
     /// <summary>The reason why the state is missing or stalled indefinitely; null if it follows the log.</summary>
-    public string? WhyNoState =>
-        version.IsExceeded ? version.ExceededInWords
-        : WhyStopped is { } stopped ? stopped
+    public string? UnavailableReason =>
+        version.IsUnsupported ? version.UnsupportedReason
+        : StoppedReason is { } stopped ? stopped
         : HasState ? null
         : Loading is { } snapshot ? $"it is still loading its state from the snapshot at index {snapshot.Index}"
         : IsDurable ? "its on-disk state does not match its log; it waits for the leader's state"
@@ -110,13 +110,13 @@ internal sealed class MachineState(
     public void Tell(object message) => outbox.Tell(_actor, message);
 
     /// <summary>Runs a query after all dispatched entries have been applied.</summary>
-    public void Answer(object query, IActorRef client) => Tell(RunQueries.One(query, client));
+    public void Serve(object query, IActorRef client) => Tell(RunQueries.One(query, client));
 
     /// <summary>
     /// Runs a bounded-staleness read. Returns false, and does nothing, if this server's staleness is unknown or exceeds the
     /// bound.
     /// </summary>
-    public bool TryAnswerBounded(PendingRead read, TimeSpan? staleness)
+    public bool TryServeBounded(PendingRead read, TimeSpan? staleness)
     {
         if (staleness is not { } known || known > read.MaxStaleness)
         {
@@ -133,18 +133,18 @@ internal sealed class MachineState(
     /// </summary>
     /// <param name="confirmed">The confirmed reads.</param>
     /// <param name="staleness">An upper bound on this server's staleness; null if unknown.</param>
-    public void Answer(IReadOnlyList<PendingRead> confirmed, TimeSpan? staleness)
+    public void Serve(IReadOnlyList<PendingRead> confirmed, TimeSpan? staleness)
     {
         var queries = ImmutableArray.CreateBuilder<ClientQuery>(confirmed.Count);
         foreach (var read in confirmed)
         {
             switch (read)
             {
-                case { Asked: { } asked }:
+                case { ReadIndexRequest: { } request }:
                     outbox.Tell(
-                        read.Client, new ReadIndexResponse(state.HeaderTo(asked.Header.From), asked.Sequence, state.CommitIndex));
+                        read.Client, new ReadIndexResponse(state.HeaderTo(request.Header.From), request.Sequence, state.CommitIndex));
                     break;
-                case { AsksForNow: true }:
+                case { IsWatchStart: true }:
                     outbox.Tell(read.Client, new ChangesRead(state.CommitIndex + 1, []));
                     break;
                 case { Query: null }:
@@ -154,7 +154,7 @@ internal sealed class MachineState(
                     queries.Add(new ClientQuery(query, read.Client));
                     break;
                 case { MaxStaleness: { } bound }:
-                    if (!TryAnswerBounded(read, staleness))
+                    if (!TryServeBounded(read, staleness))
                     {
                         outbox.Tell(read.Client, new TooStale(staleness, bound));
                     }
@@ -170,24 +170,24 @@ internal sealed class MachineState(
     }
 
     /// <summary>Records the state machine's progress.</summary>
-    public void Advance(AppliedUpTo applied)
+    public void OnApplied(AppliedUpTo applied)
     {
-        (LastApplied, RestoreByHand, RemovalCheck) = (applied.Index, applied.Restore, applied.RemovalCheck);
+        (LastApplied, ManualRestore, RemovalCheck) = (applied.Index, applied.Restore, applied.RemovalCheck);
         state.Metrics.LastApplied = applied.Index;
-        state.Configurations.Forget(applied.Index);
+        state.Configurations.CompactTo(applied.Index);
     }
 
     /// <summary>
     /// Sends committed entries to the state machine, stopping before an undecided skip or an unsupported command version.
     /// </summary>
     /// <param name="replies">The waiting clients and their entries.</param>
-    public void HandOut(ImmutableArray<PendingReply> replies)
+    public void DispatchCommitted(ImmutableArray<PendingReply> replies)
     {
         if (HasState || Loading is not null)
         {
             var skips = state.Log.Skips;
-            var limit = version.LimitOf(skips.Limit(state.CommitIndex));
-            HandedOut = Math.Max(HandedOut, limit);
+            var limit = version.ApplyLimit(skips.GetApplyLimit(state.CommitIndex));
+            LastDispatched = Math.Max(LastDispatched, limit);
             Tell(new ApplyCommitted(state.Log.View, limit, replies)
             {
                 Skips = skips.Committed(state.CommitIndex),
@@ -240,14 +240,14 @@ internal sealed class MachineState(
             integrity.OnRepaired();
         }
 
-        (Loading, HasState, HandedOut) = (null, true, Math.Max(HandedOut, snapshot.Index));
-        Advance(new AppliedUpTo(Math.Max(LastApplied, snapshot.Index), RestoreByHand));
+        (Loading, HasState, LastDispatched) = (null, true, Math.Max(LastDispatched, snapshot.Index));
+        OnApplied(new AppliedUpTo(Math.Max(LastApplied, snapshot.Index), ManualRestore));
 
         // Dispatch the entries committed during the load, unless a snapshot from the leader is replacing the log and will
         // cover them.
         if (snapshot.Index >= state.Log.BaseIndex)
         {
-            HandOut([]);
+            DispatchCommitted([]);
         }
     }
 
@@ -292,39 +292,39 @@ internal sealed class MachineState(
     }
 
     /// <summary>Records that there is no state, and nothing local to rebuild it from.</summary>
-    public void Lack() => HasState = false;
+    public void MarkStateMissing() => HasState = false;
 
     /// <summary>Queries the state machine's version once, if it is not known to support the group's version.</summary>
-    public void AskVersionIfExceeded()
+    public void QueryVersionIfUnsupported()
     {
-        if (version.IsExceeded && !_hasAskedVersion)
+        if (version.IsUnsupported && !_hasQueriedVersion)
         {
-            Tell(TellVersion.Instance);
+            Tell(GetSupportedVersion.Instance);
         }
 
-        _hasAskedVersion = version.IsExceeded;
+        _hasQueriedVersion = version.IsUnsupported;
     }
 
     /// <summary>
     /// Records the version that the state machine supports, and resumes if it is sufficient. The report can arrive after
     /// recovery, because the state machine is created asynchronously.
     /// </summary>
-    public void LearnVersion(int supported)
+    public void OnVersionReported(int supported)
     {
-        var wasExceeded = version.IsExceeded;
-        version.Learn(supported);
-        if (version.IsExceeded)
+        var wasUnsupported = version.IsUnsupported;
+        version.SetSupportedVersion(supported);
+        if (version.IsUnsupported)
         {
-            outbox.Logger.Error("{Server} cannot apply entries or serve clients: {Reason}", state.Name, version.ExceededInWords);
+            outbox.Logger.Error("{Server} cannot apply entries or serve clients: {Reason}", state.Name, version.UnsupportedReason);
             return;
         }
 
-        if (!wasExceeded)
+        if (!wasUnsupported)
         {
             return;
         }
 
-        _hasAskedVersion = false;
+        _hasQueriedVersion = false;
         if (_withheld is var (snapshot, libraryOnly))
         {
             _withheld = null;
@@ -332,7 +332,7 @@ internal sealed class MachineState(
         }
         else
         {
-            HandOut([]);
+            DispatchCommitted([]);
         }
     }
 

@@ -35,7 +35,7 @@ internal sealed class ReplicaIntegrity(NodeState state, Outbox outbox, Integrity
     public bool? IsHashable { get; set; }
 
     /// <summary>This replica's part in the latest check that it has started; null if there is none.</summary>
-    public OwnCheck? Check { get; private set; }
+    public LocalCheck? Check { get; private set; }
 
     public ConsistencyCheck? LastCheck { get; private set; }
 
@@ -56,10 +56,10 @@ internal sealed class ReplicaIntegrity(NodeState state, Outbox outbox, Integrity
     /// Whether to postpone repair. A suspended replica needs a state only to compact its log, so that it can accept more
     /// entries.
     /// </summary>
-    public bool DefersRepair => History.Suspension is not null && state.Log.Bytes < state.Settings.Snapshots.LogBound / 2;
+    public bool DefersRepair => History.Suspension is not null && state.Log.Bytes < state.Settings.Snapshots.EffectiveMaxLogBytes / 2;
 
     /// <summary>The reason why the replica serves no clients; null if it is not isolated.</summary>
-    public string? WhyIsolated =>
+    public string? IsolationReason =>
         History.Suspension is { } suspension
             ? $"it stays out of service after {state.Settings.Integrity.MaxRepairs} repairs within an hour: {suspension}. "
                 + "Fix the cause, then restart the server (docs/repair.md, Replicas that differ)"
@@ -69,10 +69,10 @@ internal sealed class ReplicaIntegrity(NodeState state, Outbox outbox, Integrity
     public IntegrityStatus Status => new()
     {
         LastCheck = LastCheck,
-        NotChecked = !state.Settings.AreChecksOn ? IntegrityStatus.Unchecked.NotChecked
+        NotChecked = !state.Settings.AreChecksEnabled ? IntegrityStatus.Unchecked.NotChecked
             : IsHashable is false ? "the state machine has no canonical snapshot (docs/state-machines.md)"
             : null,
-        Problem = WhyIsolated
+        Problem = IsolationReason
             ?? (Damage is { } damage ? $"its state is damaged, and no other server has taken over: {damage}" : null)
             ?? StorageDamage
             ?? (LastCheck is { Outcome: CheckOutcome.Outvoted or CheckOutcome.NoMajority } failed ? failed.Summary : null),
@@ -142,7 +142,7 @@ internal sealed class ReplicaIntegrity(NodeState state, Outbox outbox, Integrity
     /// <summary>Marks the state as a copy, because a leader's state is about to replace it or has replaced it.</summary>
     public void OnCopying()
     {
-        History = History with { IsCopy = state.Settings.AreChecksOn };
+        History = History with { IsCopy = state.Settings.AreChecksEnabled };
         (Check, _isChecked, _hasAttemptedRepair, _incarnation, _report) = (null, false, true, null, null);
     }
 
@@ -158,7 +158,7 @@ internal sealed class ReplicaIntegrity(NodeState state, Outbox outbox, Integrity
     private void CountRepair()
     {
         History = History with { Repairs = History.Repairs + 1 };
-        state.Metrics.Repaired();
+        state.Metrics.RecordRepair();
     }
 
     private ReplicaReport NewReport()
@@ -171,7 +171,7 @@ internal sealed class ReplicaIntegrity(NodeState state, Outbox outbox, Integrity
             CheckIndex = check?.Index ?? 0,
             IsHashing = check is { EndedAt: null },
             Hash = check?.Hash,
-            NeedsCheck = !_isChecked && !IsIsolated && state.Settings.AreChecksOn,
+            NeedsCheck = !_isChecked && !IsIsolated && state.Settings.AreChecksEnabled,
             IsCopy = History.IsCopy,
             IsDamaged = Damage is not null,
             IsolatedAt = IsIsolated ? Isolation?.Index ?? 0 : null,
@@ -183,7 +183,7 @@ internal sealed class ReplicaIntegrity(NodeState state, Outbox outbox, Integrity
 /// <param name="Index">The index of the check entry.</param>
 /// <param name="Source">The source chosen by the operator; none in an automatic check.</param>
 /// <param name="StartedAt">When hashing started.</param>
-internal sealed record OwnCheck(long Index, ServerId Source, TimeSpan StartedAt)
+internal sealed record LocalCheck(long Index, ServerId Source, TimeSpan StartedAt)
 {
     /// <summary>When hashing ended; null while it runs.</summary>
     public TimeSpan? EndedAt { get; init; }

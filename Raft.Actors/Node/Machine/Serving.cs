@@ -6,12 +6,12 @@ namespace Raft.Actors.Node.Machine;
 /// <summary>
 /// Determines whether this server can serve clients from its own state. Used by the status, heartbeat responses and reads.
 /// </summary>
-internal sealed class Serving(NodeState state, GroupFounding founding, MachineState machine)
+internal sealed class ServingStatus(NodeState state, GroupBootstrapper bootstrapper, StateMachineProxy machine)
 {
     /// <summary>The most serious reason why the server cannot serve; null if it can.</summary>
-    public string? WhyNot =>
+    public string? NotServingReason =>
         state.Safety.NotServing
-        ?? founding.InWords
-        ?? machine.WhyNoState
-        ?? (machine.IsHeldBack ? "it waits to learn whether an unapplied entry is skipped" : null);
+        ?? bootstrapper.PendingReason
+        ?? machine.UnavailableReason
+        ?? (machine.IsBlockedBySkip ? "it waits to learn whether an unapplied entry is skipped" : null);
 }

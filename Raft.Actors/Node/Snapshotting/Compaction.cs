@@ -12,7 +12,7 @@ namespace Raft.Actors.Node.Snapshotting;
 /// Performs log compaction (dissertation, chapter 5). Entries covered by a snapshot are removed from memory immediately, and
 /// from the journal in the background.
 /// </summary>
-internal sealed class Compaction(NodeState state, Outbox outbox, KeptSnapshots kept, MachineState machine)
+internal sealed class LogCompactor(NodeState state, Outbox outbox, RetainedSnapshots retained, StateMachineProxy machine)
 {
     private readonly CompactionPlanner _planner = new(state.Settings.Snapshots.MaxEventsPerDelete);
     private bool _isDeleting;
@@ -25,7 +25,7 @@ internal sealed class Compaction(NodeState state, Outbox outbox, KeptSnapshots k
     /// The last index that the newest snapshot covers, excluding the trailing entries. Followers may still need some entries
     /// below it.
     /// </summary>
-    public long Superfluous { get; private set; }
+    public long CompactableIndex { get; private set; }
 
     /// <summary>The sequence number up to which the journal has confirmed a deletion since the node started.</summary>
     public long DeletedSequenceNr => _planner.DeletedSequenceNr;
@@ -51,33 +51,33 @@ internal sealed class Compaction(NodeState state, Outbox outbox, KeptSnapshots k
     public void CompactIfDue(ImmutableArray<FollowerActors> followers)
     {
         // A missing state may have to be rebuilt from an older snapshot and the whole log.
-        if (!machine.HasState || kept.Newest is not { } newest)
+        if (!machine.HasState || retained.Newest is not { } newest)
         {
             return;
         }
 
         // A damaged state cannot be sent, so only the log can catch up an intact replica that is behind.
-        if (machine.Integrity.Damage is not null && state.Log.Bytes < state.Settings.Snapshots.LogBound / 2)
+        if (machine.Integrity.Damage is not null && state.Log.Bytes < state.Settings.Snapshots.EffectiveMaxLogBytes / 2)
         {
             return;
         }
 
         if (newest.Number != _snapshotNumber)
         {
-            (_snapshotNumber, Superfluous) = (newest.Number, TrailFrom(newest.Index));
+            (_snapshotNumber, CompactableIndex) = (newest.Number, TrailingBoundary(newest.Index));
         }
-        else if (_compacted >= Superfluous || IsHeldFor(followers))
+        else if (_compacted >= CompactableIndex || IsNeededBy(followers))
         {
             return;
         }
 
-        _compacted = Math.Max(_compacted, LessHeld(Superfluous, followers));
+        _compacted = Math.Max(_compacted, LimitForFollowers(CompactableIndex, followers));
         state.Log.CompactTo(Math.Max(state.Log.BaseIndex, Math.Min(_compacted, machine.LastApplied)));
         CompactJournal();
     }
 
-    private bool IsHeldFor(ImmutableArray<FollowerActors> followers) =>
-        followers.Any(follower => follower.NeedsFrom >= state.Log.BaseIndex && follower.NeedsFrom < Superfluous);
+    private bool IsNeededBy(ImmutableArray<FollowerActors> followers) =>
+        followers.Any(follower => follower.RetainEntriesAfter >= state.Log.BaseIndex && follower.RetainEntriesAfter < CompactableIndex);
 
     /// <summary>
     /// Deletes all events that the newest snapshot covers, if that reaches a sequence number. The trailing entries stay in
@@ -97,15 +97,15 @@ internal sealed class Compaction(NodeState state, Outbox outbox, KeptSnapshots k
     }
 
     /// <summary>Handles a successful journal deletion, and starts the next one if needed.</summary>
-    public void Deleted(DeleteMessagesSuccess deleted)
+    public void OnDeleted(DeleteMessagesSuccess deleted)
     {
         _isDeleting = false;
-        _planner.Deleted(deleted.ToSequenceNr);
+        _planner.OnDeleted(deleted.ToSequenceNr);
         CompactJournal();
     }
 
     /// <summary>Handles a failed journal deletion.</summary>
-    public void NotDeleted(DeleteMessagesFailure failed)
+    public void OnDeleteFailed(DeleteMessagesFailure failed)
     {
         _isDeleting = false;
         outbox.Logger.Warning(
@@ -114,7 +114,7 @@ internal sealed class Compaction(NodeState state, Outbox outbox, KeptSnapshots k
     }
 
     /// <summary>Returns the index after which a snapshot's trailing entries start.</summary>
-    private long TrailFrom(long snapshotIndex)
+    private long TrailingBoundary(long snapshotIndex)
     {
         var lowest = Math.Max(state.Log.BaseIndex, snapshotIndex - state.Settings.Snapshots.TrailingEntries);
         var bytes = 0L;
@@ -128,16 +128,16 @@ internal sealed class Compaction(NodeState state, Outbox outbox, KeptSnapshots k
     }
 
     /// <summary>Lowers a compaction index to retain the entries that followers need; see <see cref="HeldEntries"/>.</summary>
-    private long LessHeld(long index, ImmutableArray<FollowerActors> followers) => HeldEntries.Boundary(
+    private long LimitForFollowers(long index, ImmutableArray<FollowerActors> followers) => HeldEntries.Boundary(
         index,
         state.Log.BaseIndex,
-        followers.Select(static follower => follower.NeedsFrom).OfType<long>(),
+        followers.Select(static follower => follower.RetainEntriesAfter).OfType<long>(),
         state.Settings.Snapshots.ThresholdBytes + state.Settings.Snapshots.TrailingBytes,
         at => state.Log[at].Size);
 
     private void CompactJournal()
     {
-        if (!_isDeleting && _planner.Next(_compacted) is { } sequenceNr)
+        if (!_isDeleting && _planner.NextDeleteTo(_compacted) is { } sequenceNr)
         {
             _isDeleting = true;
             outbox.DeleteJournalTo(sequenceNr);

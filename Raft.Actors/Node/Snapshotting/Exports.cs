@@ -10,7 +10,7 @@ namespace Raft.Actors.Node.Snapshotting;
 /// Serves snapshot exports. Each exported snapshot has its own reader actor, and stays in the store while that reader is
 /// active.
 /// </summary>
-internal sealed class Exports(NodeState state, Outbox outbox, KeptSnapshots kept, MachineState machine)
+internal sealed class SnapshotExporter(NodeState state, Outbox outbox, RetainedSnapshots retained, StateMachineProxy machine)
 {
     private readonly SortedDictionary<long, IActorRef> _readers = [];
     private long _started;
@@ -30,13 +30,13 @@ internal sealed class Exports(NodeState state, Outbox outbox, KeptSnapshots kept
             return;
         }
 
-        if (machine.Integrity.WhyIsolated is { } isolated)
+        if (machine.Integrity.IsolationReason is { } isolated)
         {
             outbox.Reply(new SnapshotNotFound($"this server's snapshots are not trusted: {isolated}"));
             return;
         }
 
-        var snapshot = request.Number == 0 ? kept.Newest : kept.All.FirstOrDefault(known => known.Number == request.Number);
+        var snapshot = request.Number == 0 ? retained.Newest : retained.All.FirstOrDefault(known => known.Number == request.Number);
         var number = snapshot?.Number ?? request.Number;
         if (!_readers.TryGetValue(number, out var reader))
         {
@@ -55,8 +55,8 @@ internal sealed class Exports(NodeState state, Outbox outbox, KeptSnapshots kept
                 return;
             }
 
-            var (store, keys, maxPiece) = (kept.Store, kept.Keys, state.Settings.Replication.MaxBytesPerMessage);
-            var props = Props.Create(() => new SnapshotReader(snapshot, store, keys, maxPiece));
+            var (store, keys, maxChunk) = (retained.Store, retained.Keys, state.Settings.Replication.MaxBytesPerMessage);
+            var props = Props.Create(() => new SnapshotReader(snapshot, store, keys, maxChunk));
             reader = outbox.Spawn(props.On(state.Settings.StateMachineDispatcher), $"export-{number}-{++_started}");
             _readers.Add(number, reader);
         }
@@ -65,5 +65,5 @@ internal sealed class Exports(NodeState state, Outbox outbox, KeptSnapshots kept
     }
 
     /// <summary>Removes a reader that has stopped.</summary>
-    public void End(ReadingEnded ended) => _readers.Remove(ended.Number);
+    public void OnReaderStopped(ReadingEnded ended) => _readers.Remove(ended.Number);
 }

@@ -15,32 +15,32 @@ namespace Raft.Actors.Node.Snapshotting;
 /// (<see cref="OnStored"/>), a single journal event installs the snapshot atomically (<see cref="OnInstalled"/>). Nothing
 /// changes before that event.
 /// </summary>
-internal sealed class Installation(
-    NodeState state, Outbox outbox, MachineState machine, MachineFaults faults, KeptSnapshots kept, LocalSnapshots snapshots,
-    OwnMembership membership, Observing observing)
+internal sealed class SnapshotInstaller(
+    NodeState state, Outbox outbox, StateMachineProxy machine, StateMachineFaultHandler faults, RetainedSnapshots retained, SnapshotCoordinator snapshots,
+    LocalMembership membership, ObservationPublisher observations)
 {
     // The latest chunk of the snapshot being received. The final response is sent to its sender.
-    private (InstallSnapshot Piece, IActorRef Sender, TimeSpan At) _latest;
+    private (InstallSnapshot Chunk, IActorRef Sender, TimeSpan At) _latest;
 
     /// <summary>Handles a snapshot chunk from the current leader.</summary>
     public void OnInstallSnapshot(InstallSnapshot install)
     {
         state.CheckAgainstCommitted(install.Content.Index, install.Content.Term, install.Header.From);
-        if (Holds(install.Content))
+        if (AlreadyCovers(install.Content))
         {
-            ConfirmInstalled(install, outbox.Sender);
+            AcknowledgeInstalled(install, outbox.Sender);
         }
-        else if (WhyNot(install.Content) is not null)
+        else if (GetRejection(install.Content) is not null)
         {
             Refuse(install, outbox.Sender);
         }
-        else if (snapshots.UnderWay is { First: { } first } receiving
+        else if (snapshots.Pending is { FirstChunk: { } first } receiving
             && (first.Header.From, first.Header.Term) == (install.Header.From, install.Header.Term)
             && first.Content == install.Content)
         {
             Receive(receiving, install);
         }
-        else if (snapshots.UnderWay is { IsStored: true } || snapshots.IsPausing)
+        else if (snapshots.Pending is { IsStored: true } || snapshots.IsBackingOff)
         {
             // A stored snapshot is still being recorded in the journal, or the store has just failed. The leader will resend
             // the chunk.
@@ -48,7 +48,7 @@ internal sealed class Installation(
         }
         else if (install.Offset > 0)
         {
-            Answer(outbox.Sender, install, InstallStatus.Receiving, 0);
+            Respond(outbox.Sender, install, InstallStatus.Receiving, 0);
         }
         else
         {
@@ -59,13 +59,13 @@ internal sealed class Installation(
     /// <summary>
     /// Returns whether this server already has, or will reach from its own log, everything that a snapshot covers.
     /// </summary>
-    private bool Holds(SnapshotDescriptor content) =>
-        machine.IsOnItsWay && (content.Index <= state.CommitIndex || state.Log.TermAt(content.Index) == content.Term);
+    private bool AlreadyCovers(SnapshotDescriptor content) =>
+        machine.CanCatchUpFromLog && (content.Index <= state.CommitIndex || state.Log.TermAt(content.Index) == content.Term);
 
-    private string? WhyNot(SnapshotDescriptor content) =>
-        !state.Settings.Snapshots.AreOn ? "this server has no snapshot store"
+    private string? GetRejection(SnapshotDescriptor content) =>
+        !state.Settings.Snapshots.IsEnabled ? "this server has no snapshot store"
         : content.Configuration.Voters.IsEmpty || content.ConfigurationIndex > content.Index ? "its configuration is invalid"
-        : content.Index is < 1 or > EntryRules.HighestIndex ? $"its index {content.Index} is invalid"
+        : content.Index is < 1 or > EntryRules.MaxIndex ? $"its index {content.Index} is invalid"
         : content.Term < 1 || content.Term > state.Term
             ? $"its last entry has term {content.Term}, but the leader's term is {state.Term}"
         : content.Index < state.Log.BaseIndex ? "it is older than the start of the log, which would leave a gap"
@@ -75,27 +75,27 @@ internal sealed class Installation(
     /// <summary>Rejects a snapshot, and logs the reason at a limited rate.</summary>
     public void Refuse(InstallSnapshot install, IActorRef leader)
     {
-        if (WhyNot(install.Content) is { } reason && outbox.ShouldLog(install.Header.From, reason))
+        if (GetRejection(install.Content) is { } reason && outbox.ShouldLog(install.Header.From, reason))
         {
             outbox.Logger.Warning(
                 "{Server} rejected the snapshot at index {Index} from {Leader}: {Reason}",
                 state.Name, install.Content.Index, install.Header.From, reason);
         }
 
-        Answer(leader, install, InstallStatus.Refused, 0);
+        Respond(leader, install, InstallStatus.Refused, 0);
     }
 
     /// <summary>
     /// Acknowledges a snapshot whose entries this server already has, and commits them, once they are durable.
     /// </summary>
-    private void ConfirmInstalled(InstallSnapshot install, IActorRef leader)
+    private void AcknowledgeInstalled(InstallSnapshot install, IActorRef leader)
     {
         state.Journal.WhenDurable(
             () =>
             {
                 if (state.Term == install.Header.Term)
                 {
-                    Answer(leader, install, InstallStatus.Installed, install.Content.Bytes);
+                    Respond(leader, install, InstallStatus.Installed, install.Content.Bytes);
                     state.CommitUpTo(install.Content.Index);
                 }
             },
@@ -110,30 +110,30 @@ internal sealed class Installation(
             state.Name, install.Content.Index, install.Content.Bytes, install.Header.From);
         _latest = (install, outbox.Sender, state.Now);
         var number = snapshots.Begin(install);
-        observing.TellSnapshot(SnapshotActivity.Receiving, install.Header.From, install.Content.Index, 0, install.Content.Bytes);
+        observations.PublishSnapshotProgress(SnapshotActivity.Receiving, install.Header.From, install.Content.Index, 0, install.Content.Bytes);
         var sender = outbox.Sender;
         state.Journal.WhenDurable(() =>
         {
-            if (snapshots.UnderWay?.Number == number)
+            if (snapshots.Pending?.Number == number)
             {
-                outbox.Tell(kept.Keeper, new BeginReceive(number, install, sender));
+                outbox.Tell(retained.Snapshotter, new BeginReceive(number, install, sender));
             }
         });
     }
 
-    private void Receive(SnapshotUnderWay receiving, InstallSnapshot install)
+    private void Receive(PendingSnapshot receiving, InstallSnapshot install)
     {
         _latest = (install, outbox.Sender, state.Now);
         if (!receiving.IsStored)
         {
-            outbox.Tell(kept.Keeper, new ReceivePiece(receiving.Number, install, outbox.Sender));
+            outbox.Tell(retained.Snapshotter, new ReceiveChunk(receiving.Number, install, outbox.Sender));
         }
     }
 
     /// <summary>Abandons the snapshot being received if the term has changed or the leader has stopped sending.</summary>
-    public void AbandonIfLeft()
+    public void AbandonIfStale()
     {
-        if (snapshots.UnderWay is not { First: { } first })
+        if (snapshots.Pending is not { FirstChunk: { } first })
         {
             return;
         }
@@ -142,15 +142,15 @@ internal sealed class Installation(
         {
             snapshots.Abandon("a new term has started");
         }
-        else if (state.Now - _latest.At > state.Settings.Replication.TransferSilence)
+        else if (state.Now - _latest.At > state.Settings.Replication.SnapshotIdleTimeout)
         {
             snapshots.Abandon("the leader stopped sending it");
         }
     }
 
     /// <summary>Returns whether a snapshot is the one being received.</summary>
-    public bool Awaits(StoredSnapshot snapshot) =>
-        snapshots.UnderWay is { IsReceived: true, IsStored: false } underWay && underWay.Number == snapshot.Number;
+    public bool IsReceiving(StoredSnapshot snapshot) =>
+        snapshots.Pending is { IsReceived: true, IsStored: false } pending && pending.Number == snapshot.Number;
 
     /// <summary>
     /// Installs a fully stored snapshot. A checkpoint contains no state, so it is installed only once the on-disk state has
@@ -161,7 +161,7 @@ internal sealed class Installation(
         machine.MarkAsCopy();
         if (Checkpoint.Is(snapshot.Content))
         {
-            machine.Tell(new ReachCheckpoint(snapshot, state.HeaderTo(_latest.Piece.Header.From), _latest.Sender));
+            machine.Tell(new ReachCheckpoint(snapshot, state.HeaderTo(_latest.Chunk.Header.From), _latest.Sender));
         }
         else
         {
@@ -172,13 +172,13 @@ internal sealed class Installation(
     /// <summary>
     /// Handles a chunk of a leader's on-disk state. It is accepted only while that leader's checkpoint is being received.
     /// </summary>
-    public void OnStatePiece(StatePiece piece)
+    public void OnStateChunk(StateChunk chunk)
     {
-        if (snapshots.UnderWay?.First?.Header is { } leader
-            && (leader.From, leader.Term) == (piece.Header.From, piece.Header.Term))
+        if (snapshots.Pending?.FirstChunk?.Header is { } leader
+            && (leader.From, leader.Term) == (chunk.Header.From, chunk.Header.Term))
         {
             _latest.At = state.Now;
-            machine.Tell(piece);
+            machine.Tell(chunk);
         }
     }
 
@@ -190,14 +190,14 @@ internal sealed class Installation(
     {
         var content = snapshot.Content;
         var (message, leader, _) = _latest;
-        var isSuperfluous = Holds(content);
-        if (isSuperfluous || WhyNot(content) is not null)
+        var isRedundant = AlreadyCovers(content);
+        if (isRedundant || GetRejection(content) is not null)
         {
             // The snapshot is no longer of use. Respond immediately, so that the leader does not have to retry.
             snapshots.Discard();
-            if (isSuperfluous)
+            if (isRedundant)
             {
-                ConfirmInstalled(message, leader);
+                AcknowledgeInstalled(message, leader);
             }
             else
             {
@@ -218,22 +218,22 @@ internal sealed class Installation(
         var (message, leader, _) = _latest;
         if (state.Term == message.Header.Term)
         {
-            Answer(leader, message, InstallStatus.Installed, bytes);
+            Respond(leader, message, InstallStatus.Installed, bytes);
         }
 
-        observing.TellSnapshot(SnapshotActivity.Installed, message.Header.From, index, bytes, bytes);
+        observations.PublishSnapshotProgress(SnapshotActivity.Installed, message.Header.From, index, bytes, bytes);
         state.CommitSnapshot(snapshot);
         machine.MarkAsCopy();
-        membership.Learn(snapshot.Content.Configuration);
+        membership.RecordMembership(snapshot.Content.Configuration);
         if (machine.StoppedAt is { } fault)
         {
-            faults.RestartAtOnce($"the leader's snapshot at index {index} is past {fault.Place}");
+            faults.RestartNode($"the leader's snapshot at index {index} is past {fault.Location}");
             return;
         }
 
         machine.Load(snapshot, libraryOnly: false);
     }
 
-    private void Answer(IActorRef leader, InstallSnapshot install, InstallStatus status, long offset) =>
+    private void Respond(IActorRef leader, InstallSnapshot install, InstallStatus status, long offset) =>
         outbox.Tell(leader, new InstallSnapshotResponse(state.HeaderTo(install.Header.From), install.Sequence, status, offset));
 }

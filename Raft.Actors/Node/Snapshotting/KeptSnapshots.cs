@@ -6,13 +6,13 @@ using Raft.Actors.Snapshots;
 namespace Raft.Actors.Node.Snapshotting;
 
 /// <summary>The complete snapshots that this server retains, and the store that holds them.</summary>
-internal sealed class KeptSnapshots(NodeState state, Outbox outbox)
+internal sealed class RetainedSnapshots(NodeState state, Outbox outbox)
 {
     /// <summary>The snapshot store; <c>ActorRefs.Nobody</c> if snapshots are off.</summary>
     public IActorRef Store { get; private set; } = ActorRefs.Nobody;
 
     /// <summary>The actor that writes to the store; <c>ActorRefs.Nobody</c> if snapshots are off.</summary>
-    public IActorRef Keeper { get; private set; } = ActorRefs.Nobody;
+    public IActorRef Snapshotter { get; private set; } = ActorRefs.Nobody;
 
     /// <summary>The usable complete snapshots, newest first.</summary>
     public ImmutableArray<StoredSnapshot> All { get; private set; } = [];
@@ -21,7 +21,7 @@ internal sealed class KeptSnapshots(NodeState state, Outbox outbox)
     /// The snapshots recorded in the journal, including those that this incarnation cannot use. All stay in the store until a
     /// newer one is complete, because the next incarnation looks for them and may be able to read them.
     /// </summary>
-    public ImmutableArray<StoredSnapshot> Named { get; private set; } = [];
+    public ImmutableArray<StoredSnapshot> Recorded { get; private set; } = [];
 
     /// <summary>The newest snapshot; null if there is none.</summary>
     public StoredSnapshot? Newest => All is [var newest, ..] ? newest : null;
@@ -39,8 +39,8 @@ internal sealed class KeptSnapshots(NodeState state, Outbox outbox)
     public void Start(IActorRef store)
     {
         var settings = state.Settings;
-        var props = Props.Create(() => new SnapshotKeeper(settings, store)).On(settings.StateMachineDispatcher);
-        (Store, Keeper) = (store, outbox.Spawn(props, "snapshots"));
+        var props = Props.Create(() => new Snapshotter(settings, store)).On(settings.StateMachineDispatcher);
+        (Store, Snapshotter) = (store, outbox.Spawn(props, "snapshots"));
     }
 
     /// <summary>Replays the allocation of a snapshot number from the journal.</summary>
@@ -57,7 +57,7 @@ internal sealed class KeptSnapshots(NodeState state, Outbox outbox)
     /// Allocates a snapshot number that was never used before. The number is recorded in the journal before the snapshot is
     /// written.
     /// </summary>
-    public long DrawNumber()
+    public long AllocateNumber()
     {
         state.Journal.Add(new SnapshotBegun(++HighestNumber));
         return HighestNumber;
@@ -66,13 +66,13 @@ internal sealed class KeptSnapshots(NodeState state, Outbox outbox)
     /// <summary>Replaces the list of complete snapshots.</summary>
     public void Replace(ImmutableArray<StoredSnapshot> snapshots)
     {
-        All = Named = snapshots;
-        state.Metrics.HasSnapshot(snapshots[0].Content.Bytes);
+        All = Recorded = snapshots;
+        state.Metrics.RecordSnapshot(snapshots[0].Content.Bytes);
     }
 
     /// <summary>Stops using an unreadable snapshot.</summary>
     public void Remove(StoredSnapshot snapshot) => All = All.Remove(snapshot);
 
     /// <summary>Stops using the snapshots that match a predicate, because they cannot be trusted.</summary>
-    public void RemoveAll(Predicate<StoredSnapshot> isWrong) => All = All.RemoveAll(isWrong);
+    public void RemoveAll(Predicate<StoredSnapshot> isUntrusted) => All = All.RemoveAll(isUntrusted);
 }

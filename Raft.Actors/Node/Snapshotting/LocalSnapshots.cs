@@ -11,27 +11,27 @@ namespace Raft.Actors.Node.Snapshotting;
 /// Coordinates this server's snapshots (dissertation, chapter 5). The state machine provides a view, the snapshotter stores
 /// it, and a journal event makes it effective. Only one snapshot is taken or received at a time.
 /// </summary>
-internal sealed class LocalSnapshots(
-    NodeState state, Outbox outbox, MachineState machine, KeptSnapshots kept, Observing observing)
+internal sealed class SnapshotCoordinator(
+    NodeState state, Outbox outbox, StateMachineProxy machine, RetainedSnapshots retained, ObservationPublisher observations)
 {
     private readonly SnapshotPolicy _policy =
         new(state.Settings.Snapshots, state.Settings.RestartMinBackoff, state.Settings.RestartMaxBackoff);
 
-    private readonly List<IActorRef> _awaiting = [];
+    private readonly List<IActorRef> _waitingClients = [];
 
     /// <summary>The snapshot being taken or received; null if there is none.</summary>
-    public SnapshotUnderWay? UnderWay { get; private set; }
+    public PendingSnapshot? Pending { get; private set; }
 
     /// <summary>Whether the backoff after a failed snapshot is still running.</summary>
-    public bool IsPausing => _policy.IsPausing(state.Now);
+    public bool IsBackingOff => _policy.IsBackingOff(state.Now);
 
     /// <summary>Whether only a snapshot from the leader can restore this server's state.</summary>
-    public bool NeedsLeaders => !machine.IsOnItsWay && UnderWay is null && !machine.Integrity.DefersRepair;
+    public bool NeedsLeaderSnapshot => !machine.CanCatchUpFromLog && Pending is null && !machine.Integrity.DefersRepair;
 
     /// <summary>Starts the snapshot policy and its timer after recovery.</summary>
     public void Start()
     {
-        _policy.Begin(kept.NewestIndex, state.Now);
+        _policy.Initialize(retained.NewestIndex, state.Now);
         StartTimer();
     }
 
@@ -62,7 +62,7 @@ internal sealed class LocalSnapshots(
     }
 
     /// <summary>Applies reloaded settings.</summary>
-    public void ChangeSettings()
+    public void OnSettingsChanged()
     {
         _policy.Settings = state.Settings.Snapshots;
         StartTimer();
@@ -70,7 +70,7 @@ internal sealed class LocalSnapshots(
 
     private void StartTimer()
     {
-        if (state.Settings.Snapshots.AreOn)
+        if (state.Settings.Snapshots.IsEnabled)
         {
             outbox.Timers.StartPeriodicTimer(NodeTick.Snapshot, NodeTick.Snapshot, _policy.Tick);
         }
@@ -79,26 +79,26 @@ internal sealed class LocalSnapshots(
     /// <summary>Handles a client's request to take a snapshot.</summary>
     public void OnTakeSnapshot()
     {
-        if (WhyNot() is { } reason)
+        if (GetRejection() is { } reason)
         {
             outbox.Reply(new SnapshotNotTaken(reason));
             return;
         }
 
-        _awaiting.Add(outbox.Sender);
+        _waitingClients.Add(outbox.Sender);
         BeginTaking();
     }
 
     /// <summary>Counts the entries newly committed after an index toward the snapshot threshold.</summary>
-    public void OnCommitted(long before) => _policy.Committed(CommittedBytesAfter(before));
+    public void OnCommitted(long previous) => _policy.OnCommitted(CommittedBytesAfter(previous));
 
     private long CommittedBytesAfter(long index) => state.Log.SizeOf(Math.Max(index, state.Log.BaseIndex) + 1, state.CommitIndex);
 
     /// <summary>Takes a snapshot if one is due.</summary>
     public void TakeIfDue()
     {
-        if (machine.StoppedAt is null && WhyNot() is null
-            && (_policy.IsDue(machine.LastApplied, state.Now) || (state.IsLogFull && !IsPausing)))
+        if (machine.StoppedAt is null && GetRejection() is null
+            && (_policy.IsDue(machine.LastApplied, state.Now) || (state.IsLogFull && !IsBackingOff)))
         {
             BeginTaking();
         }
@@ -109,7 +109,7 @@ internal sealed class LocalSnapshots(
     /// </summary>
     public void TakeEvenIfUpToDate()
     {
-        if (WhyNot() is null or SnapshotNotTaken.UpToDate && machine.LastApplied >= Math.Max(1, kept.NewestIndex) && !IsPausing)
+        if (GetRejection() is null or SnapshotNotTaken.UpToDate && machine.LastApplied >= Math.Max(1, retained.NewestIndex) && !IsBackingOff)
         {
             BeginTaking();
         }
@@ -118,20 +118,20 @@ internal sealed class LocalSnapshots(
     /// <summary>Takes a snapshot if one can be taken now.</summary>
     public void TakeIfPossible()
     {
-        if (WhyNot() is null)
+        if (GetRejection() is null)
         {
             BeginTaking();
         }
     }
 
-    private string? WhyNot() =>
-        !state.Settings.Snapshots.AreOn ? "no snapshot store is configured; set raft.snapshots.plugin"
-        : UnderWay is { IsReceived: true } ? SnapshotNotTaken.Receiving
-        : UnderWay is not null ? SnapshotNotTaken.InProgress
+    private string? GetRejection() =>
+        !state.Settings.Snapshots.IsEnabled ? "no snapshot store is configured; set raft.snapshots.plugin"
+        : Pending is { IsReceived: true } ? SnapshotNotTaken.Receiving
+        : Pending is not null ? SnapshotNotTaken.InProgress
         : !machine.HasState ? "the state machine is still waiting for its state"
-        : machine.StoppedInWords is { } stopped ? stopped
-        : state.Log.Skips.Cover(machine.LastApplied) ? "an entry is being skipped"
-        : machine.LastApplied <= kept.NewestIndex ? SnapshotNotTaken.UpToDate
+        : machine.FaultDescription is { } stopped ? stopped
+        : state.Log.Skips.SpansIndex(machine.LastApplied) ? "an entry is being skipped"
+        : machine.LastApplied <= retained.NewestIndex ? SnapshotNotTaken.UpToDate
         : null;
 
     private void BeginTaking()
@@ -139,9 +139,9 @@ internal sealed class LocalSnapshots(
         var number = Begin(first: null);
         state.Journal.WhenDurable(() =>
         {
-            if (UnderWay?.Number == number)
+            if (Pending?.Number == number)
             {
-                observing.TellSnapshot(SnapshotActivity.Taking, default, 0, 0, 0);
+                observations.PublishSnapshotProgress(SnapshotActivity.Taking, default, 0, 0, 0);
                 machine.Tell(new TakeView(number));
             }
         });
@@ -152,20 +152,20 @@ internal sealed class LocalSnapshots(
     /// <returns>The snapshot's number.</returns>
     public long Begin(InstallSnapshot? first)
     {
-        UnderWay = new SnapshotUnderWay(kept.DrawNumber(), first);
-        return UnderWay.Number;
+        Pending = new PendingSnapshot(retained.AllocateNumber(), first);
+        return Pending.Number;
     }
 
     /// <summary>Sends the state machine's view to the snapshotter to be written.</summary>
     private void OnViewTaken(ViewTaken view)
     {
-        if (UnderWay?.Number != view.Number)
+        if (Pending?.Number != view.Number)
         {
             view.View?.Dispose();
             return;
         }
 
-        if (state.Log.Skips.Cover(view.Index))
+        if (state.Log.Skips.SpansIndex(view.Index))
         {
             view.View?.Dispose();
             OnFailed(view.Number, "an entry is being skipped");
@@ -174,11 +174,11 @@ internal sealed class LocalSnapshots(
 
         var (index, configuration) = state.Configurations.At(view.Index);
         outbox.Logger.Debug("{Server} started writing a snapshot at index {Index}", state.Name, view.Index);
-        outbox.Tell(kept.Keeper, new WriteSnapshot(view, configuration, index));
+        outbox.Tell(retained.Snapshotter, new WriteSnapshot(view, configuration, index));
     }
 
     private bool IsBeingTaken(StoredSnapshot snapshot) =>
-        UnderWay is { IsReceived: false, IsStored: false } underWay && underWay.Number == snapshot.Number;
+        Pending is { IsReceived: false, IsStored: false } pending && pending.Number == snapshot.Number;
 
     private void CompleteIfBeingTaken(StoredSnapshot snapshot)
     {
@@ -194,11 +194,11 @@ internal sealed class LocalSnapshots(
     /// <param name="whenDurable">A callback that runs once the event is durable.</param>
     public void Complete(StoredSnapshot snapshot, bool discardsLog, Action<StoredSnapshot> whenDurable)
     {
-        UnderWay = UnderWay! with { IsStored = true };
+        Pending = Pending! with { IsStored = true };
 
         // Once the log is discarded, it no longer continues from the older snapshots.
         ImmutableArray<StoredSnapshot> snapshots =
-            [snapshot, .. discardsLog ? [] : kept.All.Take(state.Settings.Snapshots.Retain - 1)];
+            [snapshot, .. discardsLog ? [] : retained.All.Take(state.Settings.Snapshots.Retain - 1)];
         var completed = new SnapshotCompleted(snapshots, discardsLog, state.Term, state.VotedFor)
         {
             Journal = state.Identity.Journal,
@@ -209,9 +209,9 @@ internal sealed class LocalSnapshots(
 
         void OnCompleted()
         {
-            UnderWay = null;
-            kept.Replace(snapshots);
-            _policy.Taken(snapshot.Index, CommittedBytesAfter(snapshot.Index), state.Now);
+            Pending = null;
+            retained.Replace(snapshots);
+            _policy.OnSnapshotTaken(snapshot.Index, CommittedBytesAfter(snapshot.Index), state.Now);
             whenDurable(snapshot);
         }
     }
@@ -220,69 +220,69 @@ internal sealed class LocalSnapshots(
     {
         var (index, bytes) = (snapshot.Index, snapshot.Content.Bytes);
         outbox.Logger.Info("{Server} took a snapshot at index {Index} ({Bytes} bytes)", state.Name, index, bytes);
-        observing.TellSnapshot(SnapshotActivity.Taken, default, index, bytes, bytes);
-        AnswerAwaiting(new SnapshotTaken(index, snapshot.Content.Term, bytes));
+        observations.PublishSnapshotProgress(SnapshotActivity.Taken, default, index, bytes, bytes);
+        RespondToWaiting(new SnapshotTaken(index, snapshot.Content.Term, bytes));
     }
 
     /// <summary>Handles a failure to store the pending snapshot.</summary>
     private void OnFailed(long number, string reason)
     {
-        if (UnderWay is not { IsStored: false } underWay || underWay.Number != number)
+        if (Pending is not { IsStored: false } pending || pending.Number != number)
         {
             return;
         }
 
-        outbox.Logger.Warning("{Server} failed to {Operation} a snapshot: {Reason}", state.Name, underWay.IsReceived ? "receive" : "take", reason);
-        GiveUp(underWay);
-        _policy.Failed(state.Now);
-        AnswerAwaiting(new SnapshotNotTaken(reason));
+        outbox.Logger.Warning("{Server} failed to {Operation} a snapshot: {Reason}", state.Name, pending.IsReceived ? "receive" : "take", reason);
+        ClearFailed(pending);
+        _policy.OnSnapshotFailed(state.Now);
+        RespondToWaiting(new SnapshotNotTaken(reason));
     }
 
     /// <summary>Cancels the pending snapshot, unless it is already stored.</summary>
     public void Abandon(string reason)
     {
-        if (UnderWay is { IsStored: false } underWay)
+        if (Pending is { IsStored: false } pending)
         {
-            GiveUp(underWay);
-            outbox.Tell(kept.Keeper, new AbandonSnapshot(underWay.Number));
-            if (underWay.First is { } first && Checkpoint.Is(first.Content))
+            ClearFailed(pending);
+            outbox.Tell(retained.Snapshotter, new AbandonSnapshot(pending.Number));
+            if (pending.FirstChunk is { } first && Checkpoint.Is(first.Content))
             {
-                machine.Tell(new AbandonSnapshot(underWay.Number));
+                machine.Tell(new AbandonSnapshot(pending.Number));
             }
 
-            AnswerAwaiting(new SnapshotNotTaken(reason));
+            RespondToWaiting(new SnapshotNotTaken(reason));
         }
     }
 
     /// <summary>Clears the pending snapshot, and reports its failure to observers.</summary>
-    private void GiveUp(SnapshotUnderWay underWay)
+    private void ClearFailed(PendingSnapshot pending)
     {
-        var first = underWay.First;
-        observing.TellSnapshot(SnapshotActivity.Failed, first?.Header.From ?? default, first?.Content.Index ?? 0, 0, 0);
-        UnderWay = null;
+        var first = pending.FirstChunk;
+        observations.PublishSnapshotProgress(SnapshotActivity.Failed, first?.Header.From ?? default, first?.Content.Index ?? 0, 0, 0);
+        Pending = null;
     }
 
     /// <summary>Discards a received snapshot that is fully stored but no longer of use.</summary>
-    public void Discard() => UnderWay = null;
+    public void Discard() => Pending = null;
 
     /// <summary>Responds to the clients that are waiting for a snapshot.</summary>
-    public void AnswerAwaiting(IRaftReply answer)
+    public void RespondToWaiting(IRaftReply response)
     {
-        foreach (var client in _awaiting)
+        foreach (var client in _waitingClients)
         {
-            outbox.Tell(client, answer);
+            outbox.Tell(client, response);
         }
 
-        _awaiting.Clear();
+        _waitingClients.Clear();
     }
 }
 
 /// <summary>A snapshot that this incarnation of the node is taking or receiving.</summary>
 /// <param name="Number">The snapshot's number.</param>
-/// <param name="First">The first chunk if the snapshot is received from a leader; null if it is taken locally.</param>
+/// <param name="FirstChunk">The first chunk if the snapshot is received from a leader; null if it is taken locally.</param>
 /// <param name="IsStored">Whether it is fully stored, and its journal event is being written.</param>
-internal sealed record SnapshotUnderWay(long Number, InstallSnapshot? First, bool IsStored = false)
+internal sealed record PendingSnapshot(long Number, InstallSnapshot? FirstChunk, bool IsStored = false)
 {
     /// <summary>Whether the snapshot is received from a leader.</summary>
-    public bool IsReceived => First is not null;
+    public bool IsReceived => FirstChunk is not null;
 }

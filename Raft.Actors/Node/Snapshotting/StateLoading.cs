@@ -9,7 +9,7 @@ namespace Raft.Actors.Node.Snapshotting;
 /// <summary>
 /// Selects the snapshot from which the state machine is restored, at startup and after a snapshot fails to load.
 /// </summary>
-internal sealed class StateLoading(NodeState state, Outbox outbox, KeptSnapshots kept, MachineState machine)
+internal sealed class SnapshotLoader(NodeState state, Outbox outbox, RetainedSnapshots retained, StateMachineProxy machine)
 {
     /// <summary>
     /// Loads the newest snapshot that cannot include a skipped entry. It falls back to an older snapshot, or to an empty
@@ -19,25 +19,25 @@ internal sealed class StateLoading(NodeState state, Outbox outbox, KeptSnapshots
     /// <param name="newest">The newest snapshot.</param>
     public void LoadTrusted(StoredSnapshot newest)
     {
-        if (state.Log.Skips.Cover(newest.Index))
+        if (state.Log.Skips.SpansIndex(newest.Index))
         {
             outbox.Logger.Warning(
                 "{Server} ignored its snapshot at index {Index}: it may include an entry that was later "
                     + "skipped", state.Name, newest.Index);
-            kept.RemoveAll(snapshot => snapshot.Index < state.Log.BaseIndex || state.Log.Skips.Cover(snapshot.Index));
+            retained.RemoveAll(snapshot => snapshot.Index < state.Log.BaseIndex || state.Log.Skips.SpansIndex(snapshot.Index));
         }
 
-        if (kept.Newest is { } trusted)
+        if (retained.Newest is { } trusted)
         {
             machine.Load(trusted, libraryOnly: !state.Settings.Snapshots.RestoreOnStart);
         }
         else if (state.Log.BaseIndex == 0)
         {
-            machine.HandOut([]);
+            machine.DispatchCommitted([]);
         }
         else
         {
-            machine.Lack();
+            machine.MarkStateMissing();
         }
     }
 
@@ -54,8 +54,8 @@ internal sealed class StateLoading(NodeState state, Outbox outbox, KeptSnapshots
         }
 
         var failedIndex = failed.Snapshot.Index;
-        kept.Remove(failed.Snapshot);
-        if (kept.All.FirstOrDefault(older => older.Index < failedIndex && older.Index >= state.Log.BaseIndex) is { } older)
+        retained.Remove(failed.Snapshot);
+        if (retained.All.FirstOrDefault(older => older.Index < failedIndex && older.Index >= state.Log.BaseIndex) is { } older)
         {
             outbox.Logger.Error(
                 "{Server} failed to restore its snapshot at index {Index} ({Reason}); it falls back to the snapshot at index "

@@ -12,7 +12,7 @@ namespace Raft.Actors.Node.Snapshotting;
 /// it needs no peer: a new snapshot replaces a damaged one, and lets the journal delete a damaged segment.
 /// </summary>
 internal sealed class StorageRepair(
-    NodeState state, Outbox outbox, MachineState machine, KeptSnapshots kept, LocalSnapshots snapshots, Compaction compaction)
+    NodeState state, Outbox outbox, StateMachineProxy machine, RetainedSnapshots retained, SnapshotCoordinator snapshots, LogCompactor compaction)
 {
     private readonly List<StoredSnapshot> _damagedSnapshots = [];
     private readonly HashSet<string> _damagedSegments = [];
@@ -34,7 +34,7 @@ internal sealed class StorageRepair(
     /// <summary>Schedules the first scrub. Call it after recovery.</summary>
     public void Start()
     {
-        if (state.Settings.Integrity.IsScrubbingOn)
+        if (state.Settings.Integrity.IsScrubbingEnabled)
         {
             Schedule(state.Settings.Integrity.FirstScrubDelay(state.Random));
         }
@@ -47,7 +47,7 @@ internal sealed class StorageRepair(
         switch (message)
         {
             case NodeTick.Scrub:
-                outbox.Tell(_scrubber ??= StartScrubber(), new BeginScrub(kept.All));
+                outbox.Tell(_scrubber ??= StartScrubber(), new BeginScrub(retained.All));
                 return true;
             case ScrubEnded:
                 outbox.Logger.Debug("{Server} scrubbed its snapshots and its journal", state.Name);
@@ -73,13 +73,13 @@ internal sealed class StorageRepair(
         }
 
         // A snapshot that was completing when the damage was found restores the old list, including the damaged snapshots.
-        kept.RemoveAll(_damagedSnapshots.Contains);
-        if (snapshots.UnderWay is not null || !machine.HasState)
+        retained.RemoveAll(_damagedSnapshots.Contains);
+        if (snapshots.Pending is not null || !machine.HasState)
         {
             return;
         }
 
-        if (kept.Newest is not { } newest || newest.Number <= _staleSnapshotNumber)
+        if (retained.Newest is not { } newest || newest.Number <= _staleSnapshotNumber)
         {
             snapshots.TakeEvenIfUpToDate();
         }
@@ -97,7 +97,7 @@ internal sealed class StorageRepair(
 
     private IActorRef StartScrubber()
     {
-        var (settings, store, keys) = (state.Settings, kept.Store, kept.Keys);
+        var (settings, store, keys) = (state.Settings, retained.Store, retained.Keys);
         var props = Props.Create(() => new StorageScrubber(settings, store, keys));
         return outbox.Spawn(props.On(settings.StateMachineDispatcher), "scrubber");
     }
@@ -105,10 +105,10 @@ internal sealed class StorageRepair(
     private void OnSnapshotUnreadable(SnapshotUnreadable unreadable)
     {
         // Only snapshots that are no longer retained are ever deleted, so a retained one that cannot be read is damaged.
-        if (kept.All.Contains(unreadable.Snapshot))
+        if (retained.All.Contains(unreadable.Snapshot))
         {
             _damagedSnapshots.Add(unreadable.Snapshot);
-            _staleSnapshotNumber = kept.HighestNumber;
+            _staleSnapshotNumber = retained.HighestNumber;
             Report($"the snapshot of entry {unreadable.Snapshot.Index} is damaged: {unreadable.Reason}");
         }
     }
@@ -117,7 +117,7 @@ internal sealed class StorageRepair(
     {
         // The journal removes files only during a deletion, so one is needed even if all events of the segment are deleted.
         _deleteTo = Math.Max(_deleteTo, Math.Max(damaged.LastSequenceNr, compaction.DeletedSequenceNr + 1));
-        _staleSnapshotNumber = kept.HighestNumber;
+        _staleSnapshotNumber = retained.HighestNumber;
         if (_damagedSegments.Add(damaged.Path))
         {
             Report($"the journal segment {damaged.Path} is damaged: {damaged.Reason}");
@@ -132,7 +132,7 @@ internal sealed class StorageRepair(
             "{Server} found that {Damage}. {Remedy}. Check the disk",
             state.Name,
             damage,
-            state.Settings.Snapshots.AreOn
+            state.Settings.Snapshots.IsEnabled
                 ? "It is repairing this with a new snapshot; do not restart it before it logs the repair"
                 : "It cannot repair this, because raft.snapshots.plugin = none: remove its data and let it rejoin the group");
     }

@@ -8,11 +8,11 @@ namespace Raft.Actors.Node.Snapshotting;
 /// <summary>
 /// Deletes, through the snapshotter, every snapshot that is not retained, in progress, being sent or being exported.
 /// </summary>
-internal sealed class Sweeping(NodeState state, Outbox outbox, KeptSnapshots kept, LocalSnapshots snapshots, Exports exports)
+internal sealed class SnapshotCleaner(NodeState state, Outbox outbox, RetainedSnapshots retained, SnapshotCoordinator snapshots, SnapshotExporter exports)
 {
     // The state at the last sweep: the highest snapshot number that it covered, and the snapshots that it kept.
     private long _highest;
-    private ImmutableArray<StoredSnapshot> _named;
+    private ImmutableArray<StoredSnapshot> _recorded;
     private long[] _inUse = [];
 
     /// <summary>Sweeps the store if a snapshot has become unused since the last sweep.</summary>
@@ -23,15 +23,15 @@ internal sealed class Sweeping(NodeState state, Outbox outbox, KeptSnapshots kep
         // still succeed (docs/testing.md) and record a snapshot as complete.
         if (state.Journal.HasWritten && IsDue(followers))
         {
-            (_highest, _named, _inUse) = (kept.HighestNumber, kept.Named, [.. InUse(followers)]);
-            outbox.Tell(kept.Keeper, new SweepSnapshots([.. _named.Select(static named => named.Number), .. _inUse], _highest));
+            (_highest, _recorded, _inUse) = (retained.HighestNumber, retained.Recorded, [.. InUse(followers)]);
+            outbox.Tell(retained.Snapshotter, new SweepSnapshots([.. _recorded.Select(static recorded => recorded.Number), .. _inUse], _highest));
         }
     }
 
     private bool IsDue(ImmutableArray<FollowerActors> followers)
     {
-        var highestEnded = kept.HighestNumber - (snapshots.UnderWay is null ? 0 : 1);
-        if (_named != kept.Named || highestEnded > _highest)
+        var highestEnded = retained.HighestNumber - (snapshots.Pending is null ? 0 : 1);
+        if (_recorded != retained.Recorded || highestEnded > _highest)
         {
             return true;
         }
@@ -57,9 +57,9 @@ internal sealed class Sweeping(NodeState state, Outbox outbox, KeptSnapshots kep
             }
         }
 
-        if (snapshots.UnderWay is { } underWay)
+        if (snapshots.Pending is { } pending)
         {
-            yield return underWay.Number;
+            yield return pending.Number;
         }
 
         foreach (var number in exports.Numbers)

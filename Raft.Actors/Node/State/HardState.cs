@@ -21,7 +21,7 @@ internal sealed class HardState
     /// <exception cref="InvalidOperationException">The term decreases, or has a second vote.</exception>
     public void Recover(long term, ServerId votedFor)
     {
-        if (term < Term && Term <= TermLimits.Highest)
+        if (term < Term && Term <= TermLimits.MaxTerm)
         {
             throw new InvalidOperationException($"the journal's term decreases from {Term} to {term}");
         }
@@ -31,13 +31,13 @@ internal sealed class HardState
             throw new InvalidOperationException($"the journal has two votes in term {Term}: for {VotedFor} and for {votedFor}");
         }
 
-        Enter(term, votedFor);
+        Set(term, votedFor);
         DurableTerm = term;
     }
 
     /// <summary>Sets the current term and vote.</summary>
-    public void Enter(long term, ServerId votedFor) => (Term, VotedFor) = (term, votedFor);
+    public void Set(long term, ServerId votedFor) => (Term, VotedFor) = (term, votedFor);
 
     /// <summary>Records that a term is durable.</summary>
-    public void BeDurable(long term) => DurableTerm = term;
+    public void MarkDurable(long term) => DurableTerm = term;
 }

@@ -2,60 +2,60 @@ namespace Raft.Actors.Node.State;
 
 /// <summary>Tracks the current leader, its address and the last contact with it.</summary>
 /// <param name="startedAt">When this incarnation of the node started.</param>
-internal sealed class LeaderSeen(TimeSpan startedAt)
+internal sealed class LeaderTracker(TimeSpan startedAt)
 {
     // The leader of the latest term known to have had one. Unlike Id, it is not cleared when contact is lost.
-    private (long Term, ServerId Leader) _ledBy;
+    private (long Term, ServerId Leader) _lastTermLeader;
 
     /// <summary>The current leader; none if it is unknown.</summary>
     public ServerId Id { get; private set; }
 
     /// <summary>The address that the leader's messages came from; null if it is unknown.</summary>
-    public string? HeardFrom { get; private set; }
+    public string? ObservedAddress { get; private set; }
 
     /// <summary>The time of the last leader contact; null if there was none in this incarnation.</summary>
-    public TimeSpan? HeardAt { get; private set; }
+    public TimeSpan? LastContact { get; private set; }
 
     /// <summary>
     /// Whether the leader is quiescent, so that its process's coalesced heartbeats replace the group's own.
     /// </summary>
-    public bool IsResting { get; set; }
+    public bool IsQuiescent { get; set; }
 
     /// <summary>Sets the current leader.</summary>
     /// <param name="leader">The leader; none if it is unknown.</param>
-    /// <param name="heardFrom">The address that its messages came from; null if it is unknown.</param>
-    public void Change(ServerId leader, string? heardFrom = null) => (Id, HeardFrom, IsResting) = (leader, heardFrom, false);
+    /// <param name="observedAddress">The address that its messages came from; null if it is unknown.</param>
+    public void Set(ServerId leader, string? observedAddress = null) => (Id, ObservedAddress, IsQuiescent) = (leader, observedAddress, false);
 
     /// <summary>Records contact with the leader.</summary>
-    public void Hear(TimeSpan now) => HeardAt = now;
+    public void RecordContact(TimeSpan now) => LastContact = now;
 
     /// <summary>
     /// Returns the time since the last leader contact: zero while quiescent, and null if there was none in this incarnation.
     /// </summary>
-    public TimeSpan? SilenceAt(TimeSpan now) => IsResting ? TimeSpan.Zero : now - HeardAt;
+    public TimeSpan? TimeSinceContact(TimeSpan now) => IsQuiescent ? TimeSpan.Zero : now - LastContact;
 
     /// <summary>Returns whether a leader is known and was in contact within the given time.</summary>
-    public bool IsLive(TimeSpan now, TimeSpan within) => !Id.IsNone && SilenceAt(now) < within;
+    public bool IsLive(TimeSpan now, TimeSpan within) => !Id.IsNone && TimeSinceContact(now) < within;
 
     /// <summary>
     /// Returns whether the node started within the given time, in which case an earlier incarnation may have granted a leader
     /// lease that is still running.
     /// </summary>
-    public bool MayBeForgotten(TimeSpan now, TimeSpan within) => now - startedAt < within;
+    public bool StartedWithin(TimeSpan now, TimeSpan within) => now - startedAt < within;
 
     /// <summary>Records the leader of a term.</summary>
-    public void Lead(long term, ServerId leader) => _ledBy = (term, leader);
+    public void RecordTermLeader(long term, ServerId leader) => _lastTermLeader = (term, leader);
 
     /// <summary>Verifies election safety: a term has at most one leader.</summary>
     /// <exception cref="SafetyBrokenException">
     /// Another server is known to lead this term, so acknowledged state has been lost.
     /// </exception>
-    public void CheckSole(long term, ServerId leader)
+    public void CheckElectionSafety(long term, ServerId leader)
     {
-        if (_ledBy.Term == term && _ledBy.Leader != leader)
+        if (_lastTermLeader.Term == term && _lastTermLeader.Leader != leader)
         {
             throw new SafetyBrokenException(
-                $"server {leader} claims to be the leader of term {term}, but {_ledBy.Leader} is", isOfCommitted: false);
+                $"server {leader} claims to be the leader of term {term}, but {_lastTermLeader.Leader} is", contradictsCommitted: false);
         }
     }
 }

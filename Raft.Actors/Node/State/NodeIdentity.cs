@@ -11,7 +11,7 @@ namespace Raft.Actors.Node.State;
 internal sealed class NodeIdentity(JournalQueue queue, GroupKind kind)
 {
     // Cached, because consecutive messages usually go to the same server.
-    private PeerIdentity? _latest;
+    private PeerIdentity? _cached;
 
     /// <summary>The group's identity; none until this server has entries or has had contact with a leader.</summary>
     public GroupIdentity Group { get; private set; }
@@ -26,7 +26,7 @@ internal sealed class NodeIdentity(JournalQueue queue, GroupKind kind)
     public ulong StateMachine { get; private set; }
 
     public void OnStateMachineCreated(ServerBuild build) =>
-        (Build, StateMachine, _latest) = (build, Abilities.Hash(Encoding.UTF8.GetBytes(build.StateMachine)), null);
+        (Build, StateMachine, _cached) = (build, Capabilities.Hash(Encoding.UTF8.GetBytes(build.StateMachine)), null);
 
     /// <summary>Replays both identities from the journal.</summary>
     /// <exception cref="InvalidOperationException">The journal contained different identities earlier.</exception>
@@ -43,11 +43,11 @@ internal sealed class NodeIdentity(JournalQueue queue, GroupKind kind)
     }
 
     /// <summary>Generates the identity of a new journal, and records it as the first event.</summary>
-    public void BeginJournal(Func<UInt128> draw)
+    public void InitializeJournal(Func<UInt128> generate)
     {
         while (Journal.IsNone)
         {
-            Journal = new JournalIdentity((ulong)draw());
+            Journal = new JournalIdentity((ulong)generate());
         }
 
         queue.Add(new JournalIdentified(Journal, Group));
@@ -68,11 +68,11 @@ internal sealed class NodeIdentity(JournalQueue queue, GroupKind kind)
     /// <summary>
     /// Returns the identities for the header of a message to a server. Pass null for a server that is not a member.
     /// </summary>
-    public PeerIdentity To(Server? receiver)
+    public PeerIdentity ForPeer(Server? receiver)
     {
-        var theirs = receiver?.Journal ?? default;
-        return _latest is { } latest && latest.Group == Group && latest.Receiver == theirs
-            ? latest
-            : _latest = new PeerIdentity(Group, Journal, theirs) { Kind = kind, StateMachine = StateMachine };
+        var receiverJournal = receiver?.Journal ?? default;
+        return _cached is { } cached && cached.Group == Group && cached.Receiver == receiverJournal
+            ? cached
+            : _cached = new PeerIdentity(Group, Journal, receiverJournal) { Kind = kind, StateMachine = StateMachine };
     }
 }

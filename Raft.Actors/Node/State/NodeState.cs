@@ -12,7 +12,7 @@ namespace Raft.Actors.Node.State;
 internal sealed class NodeState
 {
     private readonly Func<TimeSpan> _clock;
-    private long? _committedBefore;
+    private long? _previousCommitIndex;
     private long _snapshotIndex;
 
     /// <summary>Creates the state of a server that has not recovered from its journal yet.</summary>
@@ -21,7 +21,7 @@ internal sealed class NodeState
         (Settings, Metrics, _clock, Random) = (settings, metrics, clock, random);
         Journal = new JournalQueue(settings.Journal.MaxEntriesPerEvent, settings.Journal.MaxBytesPerEvent, metrics);
         Identity = new NodeIdentity(Journal, settings.Kind);
-        Leader = new LeaderSeen(startedAt: Now);
+        Leader = new LeaderTracker(startedAt: Now);
     }
 
     /// <summary>The current settings, which can be reloaded while the node runs.</summary>
@@ -43,7 +43,7 @@ internal sealed class NodeState
     public string Name => Settings.PersistenceId;
 
     /// <summary>
-    /// The current term and vote. Only recovery changes them directly; all other code calls <see cref="EnterTerm"/>.
+    /// The current term and vote. Only recovery changes them directly; all other code calls <see cref="SetTermAndVote"/>.
     /// </summary>
     public HardState HardState { get; } = new();
 
@@ -78,17 +78,17 @@ internal sealed class NodeState
     public RaftRole Role { get; set; } = RaftRole.Recovering;
 
     /// <summary>The leader as known to this server.</summary>
-    public LeaderSeen Leader { get; }
+    public LeaderTracker Leader { get; }
 
     /// <summary>The safety violations that this server has detected.</summary>
-    public Safety Safety { get; } = new();
+    public SafetyStatus Safety { get; } = new();
 
     /// <summary>
     /// The address that the leader's messages come from (as in hashicorp/raft); null if no leader is known. A server that
     /// returns at a new address can become the leader before the configuration has that address.
     /// </summary>
     public string? LeaderAddress =>
-        Configuration.Find(Leader.Id) is { Address: var configured } ? Leader.HeardFrom ?? configured : null;
+        Configuration.Find(Leader.Id) is { Address: var configured } ? Leader.ObservedAddress ?? configured : null;
 
     /// <summary>The leader and its address; null if no leader is known.</summary>
     public Server? KnownLeader => LeaderAddress is { } address ? new Server(Leader.Id, address) : null;
@@ -107,21 +107,21 @@ internal sealed class NodeState
     /// entries are then not accepted. Existing entries are still committed and applied, so that the next snapshot covers
     /// them.
     /// </summary>
-    public bool IsLogFull => IsLogFullBy(1);
+    public bool IsLogFull => HasLogReachedLimitTimes(1);
 
     /// <summary>Returns whether the in-memory log has reached a multiple of its size limit.</summary>
-    public bool IsLogFullBy(int bounds) => Settings.Snapshots.AreOn && Log.Bytes >= bounds * Settings.Snapshots.LogBound;
+    public bool HasLogReachedLimitTimes(int factor) => Settings.Snapshots.IsEnabled && Log.Bytes >= factor * Settings.Snapshots.EffectiveMaxLogBytes;
 
     /// <summary>Creates the header of a message to a server, with the current term unless another is given.</summary>
     public PeerHeader HeaderTo(ServerId to, long? term = null) =>
-        new(ProtocolVersion.Current, Settings.Group, Self, to, term ?? Term) { Identity = Identity.To(Configuration.Find(to)) };
+        new(ProtocolVersion.Current, Settings.Group, Self, to, term ?? Term) { Identity = Identity.ForPeer(Configuration.Find(to)) };
 
     /// <summary>Sets the term and vote, and queues them for the journal before any message is sent in that term.</summary>
-    public void EnterTerm(long term, ServerId votedFor)
+    public void SetTermAndVote(long term, ServerId votedFor)
     {
-        HardState.Enter(term, votedFor);
+        HardState.Set(term, votedFor);
         Journal.Add(new HardStateChanged(term, votedFor));
-        Journal.WhenDurable(() => HardState.BeDurable(term));
+        Journal.WhenDurable(() => HardState.MarkDurable(term));
     }
 
     /// <summary>Appends an entry. A configuration entry takes effect immediately (dissertation 4.1).</summary>
@@ -145,7 +145,7 @@ internal sealed class NodeState
             throw new SafetyBrokenException(
                 $"a leader of term {Term} tried to replace entry {fromIndex}, but entries up to {committed} are committed on "
                     + $"this server",
-                isOfCommitted: true);
+                contradictsCommitted: true);
         }
 
         Log.TruncateFrom(fromIndex);
@@ -175,7 +175,7 @@ internal sealed class NodeState
         // The entries of an installed snapshot count as committed only once the event that replaced the log is durable.
         if (index > CommitIndex && index > Log.BaseIndex)
         {
-            _committedBefore ??= CommitIndex;
+            _previousCommitIndex ??= CommitIndex;
             CommitIndex = index;
         }
     }
@@ -183,10 +183,10 @@ internal sealed class NodeState
     /// <summary>
     /// Returns whether <see cref="CommitUpTo"/> has advanced the commit index since the last call, and its previous value.
     /// </summary>
-    public bool TryTakeCommitted(out long before)
+    public bool TryTakeCommitted(out long previousCommitIndex)
     {
-        (var taken, _committedBefore) = (_committedBefore, null);
-        before = taken ?? CommitIndex;
+        (var taken, _previousCommitIndex) = (_previousCommitIndex, null);
+        previousCommitIndex = taken ?? CommitIndex;
         return taken is not null;
     }
 
@@ -204,7 +204,7 @@ internal sealed class NodeState
             throw new SafetyBrokenException(
                 $"leader {leader} of term {Term} has entry {index} with term {term}, but entry {index} with term {committed} "
                 + $"is committed on this server",
-                isOfCommitted: true);
+                contradictsCommitted: true);
         }
     }
 }

@@ -3,12 +3,12 @@ namespace Raft.Actors.Node.State;
 /// <summary>
 /// The violations of Raft's safety properties that this server has detected. They stop it from serving clients.
 /// </summary>
-internal sealed class Safety
+internal sealed class SafetyStatus
 {
     /// <summary>
     /// The violation that excludes this server from its group until an operator readmits it; null if there is none.
     /// </summary>
-    public string? Broken { get; private set; }
+    public string? Violation { get; private set; }
 
     /// <summary>
     /// A suspected violation: an unauthenticated message from the current leader contradicted a committed entry. Null if
@@ -18,7 +18,7 @@ internal sealed class Safety
 
     /// <summary>A description of the violation for clients and operators; null if there is none.</summary>
     public string? NotServing =>
-        Broken is { } broken
+        Violation is { } broken
             ? $"it is excluded from its group because the group's safety is broken: {broken}. It stays excluded until an "
                 + $"operator readmits it (Raft.Host readmit)"
         : Contradiction is { } contradiction
@@ -27,16 +27,16 @@ internal sealed class Safety
         : null;
 
     /// <summary>Records a safety violation.</summary>
-    public void Break(string reason) => Broken = reason;
+    public void RecordViolation(string reason) => Violation = reason;
 
     /// <summary>Clears the violation after an operator has readmitted the server.</summary>
-    public void Restore() => Broken = null;
+    public void ClearViolation() => Violation = null;
 
     /// <summary>Records that an unauthenticated message from the leader contradicted a committed entry.</summary>
-    public void Doubt(string contradiction) => Contradiction = contradiction;
+    public void RecordContradiction(string contradiction) => Contradiction = contradiction;
 
     /// <summary>
     /// Clears a suspected violation, because the leader agrees with the committed entries or the leader has changed.
     /// </summary>
-    public void Trust() => Contradiction = null;
+    public void ClearContradiction() => Contradiction = null;
 }

@@ -5,9 +5,9 @@ namespace Raft.Actors.Node.State;
 /// gets no response.
 /// </summary>
 /// <param name="message">A description of the violation.</param>
-/// <param name="isOfCommitted">Whether a committed entry is contradicted.</param>
-internal sealed class SafetyBrokenException(string message, bool isOfCommitted) : Exception(message)
+/// <param name="contradictsCommitted">Whether a committed entry is contradicted.</param>
+internal sealed class SafetyBrokenException(string message, bool contradictsCommitted) : Exception(message)
 {
     /// <summary>Whether a committed entry is contradicted.</summary>
-    public bool IsOfCommitted => isOfCommitted;
+    public bool AffectsCommitted => contradictsCommitted;
 }

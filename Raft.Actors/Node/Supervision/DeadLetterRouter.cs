@@ -35,9 +35,9 @@ internal sealed class DeadLetterRouter : MinimalActorRef, IExtension
     /// <inheritdoc />
     protected override void TellInternal(object message, IActorRef sender)
     {
-        for (var above = ((DeadLetter)message).Recipient.Path; above is ChildActorPath; above = above.Parent)
+        for (var path = ((DeadLetter)message).Recipient.Path; path is ChildActorPath; path = path.Parent)
         {
-            if (_supervisors.TryGetValue(above.Parent, out var supervisor))
+            if (_supervisors.TryGetValue(path.Parent, out var supervisor))
             {
                 supervisor.Tell(message, sender);
                 return;

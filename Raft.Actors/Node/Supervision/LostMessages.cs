@@ -10,47 +10,47 @@ namespace Raft.Actors.Node.Supervision;
 /// abruptly when a write fails, and Akka turns the queued messages into dead letters.
 /// </summary>
 /// <param name="node">The node's path.</param>
-internal sealed class LostMessages(ActorPath node)
+internal sealed class DeadLetterResponder(ActorPath node)
 {
     /// <summary>Fails the clients that wait for a dead letter, and disposes any snapshot view that it carries.</summary>
-    /// <param name="lost">The dead letter. It is ignored unless it was addressed to the node or one of its children.</param>
+    /// <param name="deadLetter">The dead letter. It is ignored unless it was addressed to the node or one of its children.</param>
     /// <param name="notDone">The response for a request that was never started.</param>
-    /// <param name="openOutcome">Creates the response for a committed entry.</param>
+    /// <param name="unknownOutcome">Creates the response for a committed entry.</param>
     /// <param name="self">The sender of the responses.</param>
-    public void Answer(DeadLetter lost, RaftFailure notDone, Func<long, RaftFailure> openOutcome, IActorRef self)
+    public void Respond(DeadLetter deadLetter, RaftFailure notDone, Func<long, RaftFailure> unknownOutcome, IActorRef self)
     {
-        switch (lost.Message)
+        switch (deadLetter.Message)
         {
             case Shutdown:
                 break;
-            case IRaftRequest or ForwardedRequest when IsOfNode(lost.Recipient):
-                lost.Sender.Tell(notDone, self);
+            case IRaftRequest or ForwardedRequest when IsNodeOrChild(deadLetter.Recipient):
+                deadLetter.Sender.Tell(notDone, self);
                 break;
-            case ViewTaken view when IsOfNode(lost.Recipient):
+            case ViewTaken view when IsNodeOrChild(deadLetter.Recipient):
                 view.View?.Dispose();
                 break;
-            case WriteSnapshot write when IsOfNode(lost.Recipient):
+            case WriteSnapshot write when IsNodeOrChild(deadLetter.Recipient):
                 write.View.View?.Dispose();
                 break;
-            case RunQueries asked when IsOfNode(lost.Recipient):
-                foreach (var query in asked.Queries)
+            case RunQueries batch when IsNodeOrChild(deadLetter.Recipient):
+                foreach (var query in batch.Queries)
                 {
                     query.Client.Tell(notDone, self);
                 }
 
                 break;
-            case DiskWork { IsQuery: true } work when node.Equals(lost.Recipient.Path.Parent.Parent):
+            case DiskWork { IsQuery: true } work when node.Equals(deadLetter.Recipient.Path.Parent.Parent):
                 work.Receiver.Tell(notDone, self);
                 break;
-            case ApplyCommitted committed when IsOfNode(lost.Recipient):
+            case ApplyCommitted committed when IsNodeOrChild(deadLetter.Recipient):
                 foreach (var pending in committed.Replies)
                 {
-                    pending.Client.Tell(openOutcome(pending.Index), self);
+                    pending.Client.Tell(unknownOutcome(pending.Index), self);
                 }
 
                 break;
         }
     }
 
-    private bool IsOfNode(IActorRef recipient) => recipient.Path.Equals(node) || recipient.Path.Parent.Equals(node);
+    private bool IsNodeOrChild(IActorRef recipient) => recipient.Path.Equals(node) || recipient.Path.Parent.Equals(node);
 }

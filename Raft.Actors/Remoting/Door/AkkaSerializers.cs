@@ -4,7 +4,7 @@ namespace Raft.Actors.Remoting.Door;
 internal static class AkkaSerializers
 {
     /// <summary>The ID of the serializer for null.</summary>
-    public const int Nothing = 0;
+    public const int Null = 0;
 
     /// <summary>The ID of Akka.Cluster's serializer.</summary>
     public const int Cluster = 5;

@@ -30,17 +30,17 @@ internal static class ClusterTraffic
 
     /// <summary>Returns whether cluster members send messages with this manifest.</summary>
     /// <param name="manifest">The manifest, at most <see cref="PayloadRules.MaxManifestBytes"/> bytes long.</param>
-    public static bool Sends(ReadOnlySpan<byte> manifest)
+    public static bool IsClusterManifest(ReadOnlySpan<byte> manifest)
     {
         Span<char> name = stackalloc char[PayloadRules.MaxManifestBytes];
-        for (var place = 0; place < manifest.Length; place++)
+        for (var i = 0; i < manifest.Length; i++)
         {
-            name[place] = (char)manifest[place];
+            name[i] = (char)manifest[i];
         }
 
         return Manifests.GetAlternateLookup<ReadOnlySpan<char>>().Contains(name[..manifest.Length]);
     }
 
     /// <summary>Returns whether cluster members send messages to this actor path.</summary>
-    public static bool GoesTo(ReadOnlySpan<char> path) => Paths.GetAlternateLookup<ReadOnlySpan<char>>().Contains(path);
+    public static bool IsClusterPath(ReadOnlySpan<char> path) => Paths.GetAlternateLookup<ReadOnlySpan<char>>().Contains(path);
 }

@@ -10,27 +10,27 @@ namespace Raft.Actors.Remoting.Door;
 /// these rules allow.
 /// </summary>
 /// <param name="settings">The messages to allow in addition to the group's own.</param>
-/// <param name="holders">The rules for a peer's certificate; null if identities are not checked.</param>
-internal sealed class DoorRules(DoorSettings settings, HolderRules? holders = null)
+/// <param name="identityRules">The rules for a peer's certificate; null if identities are not checked.</param>
+internal sealed class FrameRules(InboundFilterSettings settings, IdentityRules? identityRules = null)
 {
     private const ulong NoSequence = ulong.MaxValue;
 
-    private readonly PayloadRules _payloads = new(settings, holders);
+    private readonly PayloadRules _payloads = new(settings, identityRules);
 
     // The path prefix of this system's actors. It is empty until the transport listens, which is before any peer connects.
     private volatile byte[] _self = [];
 
     /// <summary>Allows only messages addressed to this system's actors from now on.</summary>
     /// <param name="self">The transport's public address.</param>
-    public void ListensAt(Address self) => _self = Encoding.UTF8.GetBytes($"akka.{self}/");
+    public void SetLocalAddress(Address self) => _self = Encoding.UTF8.GetBytes($"akka.{self}/");
 
     /// <summary>Checks a frame and returns the reason for rejecting it, or null if it is allowed.</summary>
     /// <param name="frame">The frame.</param>
     /// <param name="peer">The identity in the peer's certificate; null if identities are not checked.</param>
-    public Refusal? Check(ReadOnlySpan<byte> frame, CertificateHolder? peer = null) => Check(frame, peer, out _);
+    public FrameRejection? Check(ReadOnlySpan<byte> frame, CertificateIdentity? peer = null) => Check(frame, peer, out _);
 
     /// <summary>Checks a frame and, if it is eligible for the fast path, also returns its parts.</summary>
-    public Refusal? Check(ReadOnlySpan<byte> frame, CertificateHolder? peer, out PeerFrame parts)
+    public FrameRejection? Check(ReadOnlySpan<byte> frame, CertificateIdentity? peer, out PeerFrame parts)
     {
         parts = default;
         var reader = new ProtobufReader(frame);
@@ -41,74 +41,74 @@ internal sealed class DoorRules(DoorSettings settings, HolderRules? holders = nu
             switch (reader.Field)
             {
                 case 1:
-                    payload = reader.Once();
+                    payload = reader.ReadBytes();
                     hasPayload = true;
                     break;
                 case 2:
                     // An Akka.Remote control frame (handshake, connection heartbeat or disassociation), which carries no
                     // message.
-                    instruction = reader.Once();
+                    instruction = reader.ReadBytes();
                     hasInstruction = true;
                     break;
             }
         }
 
-        return reader.IsMalformed || hasPayload == hasInstruction ? new Refusal(RefusalKind.Malformed)
+        return reader.IsMalformed || hasPayload == hasInstruction ? new FrameRejection(FrameRejectionKind.Malformed)
             : hasPayload ? CheckContainer(payload, peer, out parts)
-            : !InstructionRules.TryRead(instruction, out var host, out var port) ? new Refusal(RefusalKind.Malformed)
-            : peer is null || host.IsEmpty ? null : holders?.CheckHandshake(peer, host, port);
+            : !ControlFrameRules.TryRead(instruction, out var host, out var port) ? new FrameRejection(FrameRejectionKind.Malformed)
+            : peer is null || host.IsEmpty ? null : identityRules?.CheckHandshake(peer, host, port);
     }
 
-    private Refusal? CheckContainer(ReadOnlySpan<byte> container, CertificateHolder? peer, out PeerFrame parts)
+    private FrameRejection? CheckContainer(ReadOnlySpan<byte> container, CertificateIdentity? peer, out PeerFrame parts)
     {
         parts = default;
         var reader = new ProtobufReader(container);
-        ReadOnlySpan<byte> envelope = default, receipt = default;
-        var (hasEnvelope, hasReceipt) = (false, false);
+        ReadOnlySpan<byte> envelope = default, ack = default;
+        var (hasEnvelope, hasAck) = (false, false);
         while (reader.Next())
         {
             switch (reader.Field)
             {
                 case 1:
-                    receipt = reader.Once();
-                    hasReceipt = true;
+                    ack = reader.ReadBytes();
+                    hasAck = true;
                     break;
                 case 2:
-                    envelope = reader.Once();
+                    envelope = reader.ReadBytes();
                     hasEnvelope = true;
                     break;
             }
         }
 
-        return reader.IsMalformed ? new Refusal(RefusalKind.Malformed)
-            : hasReceipt && !settings.LetsWatchesIn && !IsOfNothing(receipt) ? new Refusal(RefusalKind.SystemMessage)
-            : hasEnvelope ? CheckEnvelope(envelope, hasReceipt, peer, out parts) : null;
+        return reader.IsMalformed ? new FrameRejection(FrameRejectionKind.Malformed)
+            : hasAck && !settings.AllowsSystemMessages && !IsEmptyAck(ack) ? new FrameRejection(FrameRejectionKind.SystemMessage)
+            : hasEnvelope ? CheckEnvelope(envelope, hasAck, peer, out parts) : null;
     }
 
     /// <summary>
     /// Returns whether an acknowledgement is empty: it neither acknowledges a sequence number nor reports a missing one.
     /// Akka.Remote sends one on the second connection between two systems, alone or together with a message.
     /// </summary>
-    private static bool IsOfNothing(ReadOnlySpan<byte> receipt)
+    private static bool IsEmptyAck(ReadOnlySpan<byte> ack)
     {
-        var reader = new ProtobufReader(receipt);
-        var (received, misses) = (0UL, false);
+        var reader = new ProtobufReader(ack);
+        var (received, hasNacks) = (0UL, false);
         while (reader.Next())
         {
             if (reader.Field == 1)
             {
-                received = reader.Fixed64Once();
+                received = reader.ReadFixed64();
             }
             else
             {
-                misses = true;
+                hasNacks = true;
             }
         }
 
-        return !reader.IsMalformed && !misses && received == NoSequence;
+        return !reader.IsMalformed && !hasNacks && received == NoSequence;
     }
 
-    private Refusal? CheckEnvelope(ReadOnlySpan<byte> envelope, bool hasReceipt, CertificateHolder? peer, out PeerFrame parts)
+    private FrameRejection? CheckEnvelope(ReadOnlySpan<byte> envelope, bool hasAck, CertificateIdentity? peer, out PeerFrame parts)
     {
         parts = default;
         var reader = new ProtobufReader(envelope);
@@ -119,32 +119,32 @@ internal sealed class DoorRules(DoorSettings settings, HolderRules? holders = nu
             switch (reader.Field)
             {
                 case 1:
-                    recipient = reader.Once();
+                    recipient = reader.ReadBytes();
                     hasRecipient = true;
                     break;
                 case 2:
-                    payload = reader.Once();
+                    payload = reader.ReadBytes();
                     hasPayload = true;
                     break;
                 case 4:
-                    sender = reader.Once();
+                    sender = reader.ReadBytes();
                     break;
                 case 5:
-                    sequence = reader.Fixed64Once();
+                    sequence = reader.ReadFixed64();
                     break;
             }
         }
 
         if (reader.IsMalformed || !hasRecipient || !hasPayload)
         {
-            return new Refusal(RefusalKind.Malformed);
+            return new FrameRejection(FrameRejectionKind.Malformed);
         }
 
         // Only system messages have sequence numbers. Akka.Remote allocates memory for every number that is missing before
         // the received one.
-        if (sequence != NoSequence && !settings.LetsWatchesIn)
+        if (sequence != NoSequence && !settings.AllowsSystemMessages)
         {
-            return new Refusal(RefusalKind.SystemMessage);
+            return new FrameRejection(FrameRejectionKind.SystemMessage);
         }
 
         ReadOnlySpan<byte> from = default;
@@ -154,7 +154,7 @@ internal sealed class DoorRules(DoorSettings settings, HolderRules? holders = nu
             ?? _payloads.Check(payload, peer, out found);
 
         // Frames with sequence numbers or acknowledgements must be processed by Akka.Remote.
-        if (sequence == NoSequence && !hasReceipt && !to.IsEmpty && !found.Message.IsEmpty)
+        if (sequence == NoSequence && !hasAck && !to.IsEmpty && !found.Message.IsEmpty)
         {
             parts = found with { Recipient = to, Sender = from };
         }
@@ -166,11 +166,11 @@ internal sealed class DoorRules(DoorSettings settings, HolderRules? holders = nu
     /// Checks that the recipient belongs to this system. Akka.NET logs an error for every message addressed to another
     /// system.
     /// </summary>
-    private Refusal? CheckRecipient(ReadOnlySpan<byte> actor, out ReadOnlySpan<byte> path) =>
+    private FrameRejection? CheckRecipient(ReadOnlySpan<byte> actor, out ReadOnlySpan<byte> path) =>
         CheckPath(actor, out path)
-        ?? (path.StartsWith(_self) ? null : new Refusal(RefusalKind.Elsewhere, Text: Refusal.Clean(path)));
+        ?? (path.StartsWith(_self) ? null : new FrameRejection(FrameRejectionKind.WrongSystem, Text: FrameRejection.Sanitize(path)));
 
-    private static Refusal? CheckPath(ReadOnlySpan<byte> actor, out ReadOnlySpan<byte> path)
+    private static FrameRejection? CheckPath(ReadOnlySpan<byte> actor, out ReadOnlySpan<byte> path)
     {
         var reader = new ProtobufReader(actor);
         path = default;
@@ -178,11 +178,11 @@ internal sealed class DoorRules(DoorSettings settings, HolderRules? holders = nu
         {
             if (reader.Field == 1)
             {
-                path = reader.Once();
+                path = reader.ReadBytes();
             }
         }
 
-        return reader.IsMalformed ? new Refusal(RefusalKind.Malformed)
-            : path.Length > PayloadRules.MaxPathBytes ? new Refusal(RefusalKind.TooLong, Text: Refusal.Clean(path)) : null;
+        return reader.IsMalformed ? new FrameRejection(FrameRejectionKind.Malformed)
+            : path.Length > PayloadRules.MaxPathBytes ? new FrameRejection(FrameRejectionKind.TooLong, Text: FrameRejection.Sanitize(path)) : null;
     }
 }

@@ -6,7 +6,7 @@ using Raft.Actors.Settings;
 namespace Raft.Actors.Remoting.Door;
 
 /// <summary>The <c>raft.inbound-filter</c> settings.</summary>
-internal sealed record DoorSettings
+internal sealed record InboundFilterSettings
 {
     /// <summary>Whether the inbound filter is enabled.</summary>
     public bool Enabled { get; init; } = true;
@@ -15,29 +15,29 @@ internal sealed record DoorSettings
     public FrozenSet<int> Serializers { get; init; } = [];
 
     /// <summary>Whether system messages are allowed, which remote death watch requires.</summary>
-    public bool LetsWatchesIn => Serializers.Contains(AkkaSerializers.SystemMessages);
+    public bool AllowsSystemMessages => Serializers.Contains(AkkaSerializers.SystemMessages);
 
     /// <summary>Whether the system is an Akka.Cluster member, and must therefore accept cluster messages.</summary>
     public bool InCluster { get; init; }
 
     /// <summary>Reads an actor system's settings.</summary>
     /// <exception cref="RaftConfigurationException">A setting is malformed; the message names it.</exception>
-    public static DoorSettings Create(ActorSystem system) => Create(system.Settings.Config, system.Settings.HasCluster);
+    public static InboundFilterSettings Create(ActorSystem system) => Create(system.Settings.Config, system.Settings.HasCluster);
 
     /// <summary>Reads the settings from a configuration.</summary>
     /// <exception cref="RaftConfigurationException">A setting is malformed; the message names it.</exception>
-    public static DoorSettings Create(Config config, bool inCluster)
+    public static InboundFilterSettings Create(Config config, bool inCluster)
     {
-        var door = config.WithFallback(RaftSettings.DefaultConfig()).GetConfig("raft.door");
-        return new DoorSettings
+        var section = config.WithFallback(RaftSettings.DefaultConfig()).GetConfig("raft.door");
+        return new InboundFilterSettings
         {
-            Enabled = door.GetBoolean("enabled", true),
-            Serializers = door.GetStringList("serializers", []).Select(Number).ToFrozenSet(),
+            Enabled = section.GetBoolean("enabled", true),
+            Serializers = section.GetStringList("serializers", []).Select(ParseSerializerId).ToFrozenSet(),
             InCluster = inCluster,
         };
     }
 
-    private static int Number(string text) =>
+    private static int ParseSerializerId(string text) =>
         int.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number)
             ? number
             : throw new RaftConfigurationException(

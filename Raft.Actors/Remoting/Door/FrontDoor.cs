@@ -9,27 +9,27 @@ using Raft.Actors.Remoting.Sockets;
 namespace Raft.Actors.Remoting.Door;
 
 /// <summary>
-/// Sits between a transport and Akka.Remote on every connection, and drops the inbound frames that <see cref="DoorRules"/>
+/// Sits between a transport and Akka.Remote on every connection, and drops the inbound frames that <see cref="FrameRules"/>
 /// rejects.
 /// </summary>
-internal sealed class FrontDoor
+internal sealed class InboundFilter
 {
-    private readonly DoorRules _rules;
-    private readonly HolderRules _holders;
-    private readonly LineLimit<RefusalKind> _limit = new(TimeProvider.System);
+    private readonly FrameRules _rules;
+    private readonly IdentityRules _identityRules;
+    private readonly KeyedLogRateLimiter<FrameRejectionKind> _logLimit = new(TimeProvider.System);
     private readonly ExtendedActorSystem _system;
     private readonly ILoggingAdapter _log;
 
     /// <summary>Creates the filter.</summary>
     /// <param name="system">The actor system to protect.</param>
     /// <param name="settings">The messages to allow.</param>
-    /// <param name="holders">The rules for senders' certificates.</param>
+    /// <param name="identityRules">The rules for senders' certificates.</param>
     /// <param name="maxFrame">The transport's maximum frame size in bytes.</param>
-    public FrontDoor(ActorSystem system, DoorSettings settings, HolderRules holders, long maxFrame)
+    public InboundFilter(ActorSystem system, InboundFilterSettings settings, IdentityRules identityRules, long maxFrame)
     {
-        (_system, _holders, MaxFrame) = ((ExtendedActorSystem)system, holders, maxFrame);
-        Shortcuts = Shortcuts.Of(system);
-        _rules = new DoorRules(settings, holders);
+        (_system, _identityRules, MaxFrame) = ((ExtendedActorSystem)system, identityRules, maxFrame);
+        FastPath = FastPathConnections.Of(system);
+        _rules = new FrameRules(settings, identityRules);
         _log = Logging.GetLogger(system, "door");
     }
 
@@ -40,62 +40,62 @@ internal sealed class FrontDoor
     public Address Self { get; private set; } = Address.AllSystems;
 
     /// <summary>The connections on which messages may bypass Akka.Remote's actors.</summary>
-    public Shortcuts Shortcuts { get; }
+    public FastPathConnections FastPath { get; }
 
     /// <summary>
     /// Returns whether a frame carries a message, rather than an Akka.Remote control instruction such as the handshake.
     /// </summary>
-    public static bool HoldsMessage(ReadOnlySpan<byte> frame) => frame is [(1 << 3) | 2, ..];
+    public static bool ContainsMessage(ReadOnlySpan<byte> frame) => frame is [(1 << 3) | 2, ..];
 
     /// <summary>Converts a transport address to the corresponding actor system address.</summary>
-    public static Address AddressOfActors(Address transport) => transport.WithProtocol($"akka.{transport.Protocol}");
+    public static Address ToActorSystemAddress(Address transport) => transport.WithProtocol($"akka.{transport.Protocol}");
 
     /// <summary>Records the transport's public address.</summary>
-    public void ListensAt(Address self)
+    public void SetLocalAddress(Address self)
     {
-        Self = AddressOfActors(self);
-        _rules.ListensAt(self);
+        Self = ToActorSystemAddress(self);
+        _rules.SetLocalAddress(self);
     }
 
     /// <summary>Creates the reader for the peer messages of one connection.</summary>
-    public ShortcutReader NewReader() => new(_system, Shortcuts);
+    public FastPathReader CreateReader() => new(_system, FastPath);
 
     /// <summary>Wraps Akka.Remote's association listener so that inbound connections are filtered.</summary>
-    public IAssociationEventListener Before(IAssociationEventListener listener) => new Entrance(this, listener);
+    public IAssociationEventListener WrapListener(IAssociationEventListener listener) => new FilteringListener(this, listener);
 
     /// <summary>Wraps an outbound connection so that the frames received on it are filtered.</summary>
-    public AssociationHandle On(AssociationHandle connection) => new GuardedConnection(this, connection, isOutgoing: true);
+    public AssociationHandle WrapConnection(AssociationHandle connection) => new FilteredConnection(this, connection, isOutgoing: true);
 
     /// <summary>Returns the identity in a connection's peer certificate; null if identities are not checked.</summary>
-    public CertificateHolder? PeerOf(AssociationHandle connection) => _holders.Mode == IdentityMode.Off
+    public CertificateIdentity? GetPeerIdentity(AssociationHandle connection) => _identityRules.Mode == IdentityMode.Off
         ? null
-        : (connection as SocketConnection)?.Peer as CertificateHolder ?? CertificateHolder.Nobody;
+        : (connection as SocketConnection)?.Peer as CertificateIdentity ?? CertificateIdentity.Anonymous;
 
     /// <summary>Returns whether a frame is allowed. A rejected frame is dropped, and the connection stays open.</summary>
-    public bool LetsIn(ReadOnlySpan<byte> frame, Address from, CertificateHolder? peer, out PeerFrame parts)
+    public bool Allows(ReadOnlySpan<byte> frame, Address from, CertificateIdentity? peer, out PeerFrame parts)
     {
         if (_rules.Check(frame, peer, out parts) is not { } refusal)
         {
             return true;
         }
 
-        var isOnlyLogged = refusal.IsOfIdentity && _holders.Mode == IdentityMode.Log;
-        if (_limit.IsTold(refusal.Kind, out var inSilence))
+        var isOnlyLogged = refusal.IsIdentityViolation && _identityRules.Mode == IdentityMode.Log;
+        if (_logLimit.ShouldLog(refusal.Kind, out var suppressed))
         {
             _log.Warning(
                 isOnlyLogged
                     ? "accepted a message from {0} that raft.tls.identities = on would reject: {1}{2}"
                     : "rejected a message from {0}: {1}{2}",
-                from, refusal.Reason, LinePace.Others(inSilence));
+                from, refusal.Reason, LogRateLimiter.FormatSuppressed(suppressed));
         }
 
         return isOnlyLogged;
     }
 
-    private sealed class Entrance(FrontDoor door, IAssociationEventListener listener) : IAssociationEventListener
+    private sealed class FilteringListener(InboundFilter filter, IAssociationEventListener listener) : IAssociationEventListener
     {
         public void Notify(IAssociationEvent ev) =>
             listener.Notify(ev is InboundAssociation inbound ? new InboundAssociation(
-                new GuardedConnection(door, inbound.Association, isOutgoing: false)) : ev);
+                new FilteredConnection(filter, inbound.Association, isOutgoing: false)) : ev);
     }
 }

@@ -9,27 +9,27 @@ namespace Raft.Actors.Remoting.Door;
 
 /// <summary>
 /// A connection whose inbound frames pass the inbound filter. Once Akka.Remote's handshake is complete, peer messages can
-/// bypass its actors (see <see cref="Shortcuts"/>).
+/// bypass its actors (see <see cref="FastPathConnections"/>).
 /// </summary>
-internal sealed class GuardedConnection : AssociationHandle, IShortcut
+internal sealed class FilteredConnection : AssociationHandle, IFastPathConnection
 {
     private readonly AssociationHandle _connection;
-    private readonly FrontDoor _door;
-    private readonly CertificateHolder? _peer;
+    private readonly InboundFilter _filter;
+    private readonly CertificateIdentity? _peer;
     private readonly bool _isOutgoing;
-    private volatile bool _hasAnswered;
+    private volatile bool _hasResponded;
     private volatile bool _isOpen;
     private volatile bool _isClosed;
 
     /// <summary>Wraps a connection. Nothing must have been read from it yet.</summary>
-    public GuardedConnection(FrontDoor door, AssociationHandle connection, bool isOutgoing)
+    public FilteredConnection(InboundFilter filter, AssociationHandle connection, bool isOutgoing)
         : base(connection.LocalAddress, connection.RemoteAddress)
     {
-        (_door, _connection, _isOutgoing) = (door, connection, isOutgoing);
-        _peer = door.PeerOf(connection);
-        System = FrontDoor.AddressOfActors(connection.RemoteAddress);
+        (_filter, _connection, _isOutgoing) = (filter, connection, isOutgoing);
+        _peer = filter.GetPeerIdentity(connection);
+        System = InboundFilter.ToActorSystemAddress(connection.RemoteAddress);
         _ = ReadHandlerSource.Task.ContinueWith(
-            reader => connection.ReadHandlerSource.TrySetResult(new GuardedReader(this, reader.Result)),
+            reader => connection.ReadHandlerSource.TrySetResult(new FilteredReader(this, reader.Result)),
             CancellationToken.None,
             TaskContinuationOptions.OnlyOnRanToCompletion | TaskContinuationOptions.ExecuteSynchronously,
             TaskScheduler.Default);
@@ -39,7 +39,7 @@ internal sealed class GuardedConnection : AssociationHandle, IShortcut
     public Address System { get; }
 
     /// <inheritdoc />
-    public Address Self => _door.Self;
+    public Address Self => _filter.Self;
 
     /// <inheritdoc />
     public bool IsOpen => _isOpen;
@@ -51,10 +51,10 @@ internal sealed class GuardedConnection : AssociationHandle, IShortcut
         // inbound connection, it responds to the handshake once it is ready to receive messages.
         if (_isOutgoing)
         {
-            if (!_isOpen && !_isClosed && FrontDoor.HoldsMessage(payload.Span))
+            if (!_isOpen && !_isClosed && InboundFilter.ContainsMessage(payload.Span))
             {
                 _isOpen = true;
-                _door.Shortcuts.Opened(this);
+                _filter.FastPath.Register(this);
                 if (_isClosed)
                 {
                     // The connection closed concurrently. Left registered, it would hide the next connection from senders
@@ -65,7 +65,7 @@ internal sealed class GuardedConnection : AssociationHandle, IShortcut
         }
         else
         {
-            _hasAnswered = true;
+            _hasResponded = true;
         }
 
         return _connection.Write(payload);
@@ -73,7 +73,7 @@ internal sealed class GuardedConnection : AssociationHandle, IShortcut
 
     /// <inheritdoc />
     public bool Send(ReadOnlySpan<byte> head, ReadOnlySpan<byte> message) =>
-        _isOpen && head.Length + message.Length <= _door.MaxFrame && (_connection is SocketConnection sockets
+        _isOpen && head.Length + message.Length <= _filter.MaxFrame && (_connection is SocketConnection sockets
             ? sockets.Write(head, message)
             : _connection.Write(UnsafeByteOperations.UnsafeWrap((byte[])[.. head, .. message])));
 
@@ -91,26 +91,26 @@ internal sealed class GuardedConnection : AssociationHandle, IShortcut
         _isOpen = false;
         if (_isOutgoing)
         {
-            _door.Shortcuts.Closed(this);
+            _filter.FastPath.Unregister(this);
         }
     }
 
-    private sealed class GuardedReader(GuardedConnection connection, IHandleEventListener reader) : IBatchListener
+    private sealed class FilteredReader(FilteredConnection connection, IHandleEventListener reader) : IBatchListener
     {
         // The size of a few short entries. A larger batch suggests that more data is in transit, so this thread should keep
         // reading.
-        private const int FewBytes = 2048;
+        private const int SmallBatchBytes = 2048;
 
-        private readonly ShortcutReader _shortcut = connection._door.NewReader();
+        private readonly FastPathReader _fastPath = connection._filter.CreateReader();
         private int _batchBytes;
 
         /// <summary>
         /// Delivers all frames of one read together, so that the node handles them in one turn and persists their entries in
         /// one write.
         /// </summary>
-        public bool NotifyOfAll(Action notifyOfEach, Action? replaceThread) => WorkChain.Run(
-            static batch => batch.Reader.Deliver(batch.notifyOfEach, batch.replaceThread),
-            (Reader: this, notifyOfEach, replaceThread));
+        public bool NotifyBatch(Action notifyEach, Action? replaceThread) => WorkChain.Run(
+            static batch => batch.Reader.Deliver(batch.notifyEach, batch.replaceThread),
+            (Reader: this, notifyEach, replaceThread));
 
         public void Notify(IHandleEvent ev)
         {
@@ -122,18 +122,18 @@ internal sealed class GuardedConnection : AssociationHandle, IShortcut
             }
 
             _batchBytes += frame.Payload.Length;
-            if (connection._door.LetsIn(frame.Payload.Span, connection.RemoteAddress, connection._peer, out var parts)
-                && !(connection._hasAnswered && _shortcut.Deliver(frame.Payload.Memory, parts)))
+            if (connection._filter.Allows(frame.Payload.Span, connection.RemoteAddress, connection._peer, out var parts)
+                && !(connection._hasResponded && _fastPath.Deliver(frame.Payload.Memory, parts)))
             {
-                WorkChain.Run(static letter => letter.Reader.Notify(letter.Event), (Reader: reader, Event: ev));
+                WorkChain.Run(static delivery => delivery.Reader.Notify(delivery.Event), (Reader: reader, Event: ev));
             }
         }
 
-        private void Deliver(Action notifyOfEach, Action? replaceThread)
+        private void Deliver(Action notifyEach, Action? replaceThread)
         {
             _batchBytes = 0;
-            notifyOfEach();
-            if (replaceThread is not null && _batchBytes <= FewBytes)
+            notifyEach();
+            if (replaceThread is not null && _batchBytes <= SmallBatchBytes)
             {
                 WorkChain.Lend(replaceThread);
             }

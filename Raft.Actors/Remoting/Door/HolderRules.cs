@@ -9,7 +9,7 @@ namespace Raft.Actors.Remoting.Door;
 /// </summary>
 /// <param name="settings">The certificate settings for servers and clients.</param>
 /// <param name="checksHosts">Whether certificates must match host names (<c>ssl.validate-certificate-hostname</c>).</param>
-internal sealed class HolderRules(IdentitySettings settings, bool checksHosts)
+internal sealed class IdentityRules(IdentitySettings settings, bool checksHosts)
 {
     /// <summary>Whether violations of these rules are ignored, logged or rejected.</summary>
     public IdentityMode Mode => settings.Mode;
@@ -22,13 +22,13 @@ internal sealed class HolderRules(IdentitySettings settings, bool checksHosts)
     /// <param name="serializer">The ID of the message's serializer.</param>
     /// <param name="manifest">The message's manifest.</param>
     /// <param name="message">The serialized message.</param>
-    public Refusal? CheckMessage(
-        CertificateHolder holder, int serializer, ReadOnlySpan<byte> manifest, ReadOnlySpan<byte> message) =>
+    public FrameRejection? CheckMessage(
+        CertificateIdentity holder, int serializer, ReadOnlySpan<byte> manifest, ReadOnlySpan<byte> message) =>
         Mode == IdentityMode.Off ? null : serializer switch
         {
-            RaftMessageSerializer.FixedIdentifier => CheckOwn(holder, manifest, message),
-            AkkaSerializers.Cluster when holder.Servers.IsEmpty && !settings.ClientsInCluster => new Refusal(
-                RefusalKind.NoServer, serializer, $"Akka.Cluster message '{Refusal.Clean(manifest)}'", holder.ToString()),
+            RaftMessageSerializer.FixedIdentifier => CheckRaftMessage(holder, manifest, message),
+            AkkaSerializers.Cluster when holder.Servers.IsEmpty && !settings.ClientsInCluster => new FrameRejection(
+                FrameRejectionKind.NotAServer, serializer, $"Akka.Cluster message '{FrameRejection.Sanitize(manifest)}'", holder.ToString()),
             _ => null,
         };
 
@@ -39,45 +39,45 @@ internal sealed class HolderRules(IdentitySettings settings, bool checksHosts)
     /// <param name="holder">The identity in the peer's certificate.</param>
     /// <param name="name">The claimed host.</param>
     /// <param name="port">The claimed port.</param>
-    public Refusal? CheckHandshake(CertificateHolder holder, ReadOnlySpan<byte> name, int port)
+    public FrameRejection? CheckHandshake(CertificateIdentity holder, ReadOnlySpan<byte> name, int port)
     {
         if (Mode == IdentityMode.Off)
         {
             return null;
         }
 
-        var host = Refusal.Clean(name);
-        var objection = settings.ObjectionTo(holder, host, port)
-            ?? (checksHosts && !holder.IsFor(host) ? $"is {holder}, and is not valid for the claimed host '{host}'" : null);
-        return objection is null ? null : new Refusal(RefusalKind.Address, Text: objection);
+        var host = FrameRejection.Sanitize(name);
+        var violation = settings.GetViolation(holder, host, port)
+            ?? (checksHosts && !holder.MatchesHost(host) ? $"is {holder}, and is not valid for the claimed host '{host}'" : null);
+        return violation is null ? null : new FrameRejection(FrameRejectionKind.Address, Text: violation);
     }
 
-    private static Refusal? CheckOwn(CertificateHolder holder, ReadOnlySpan<byte> manifest, ReadOnlySpan<byte> message)
+    private static FrameRejection? CheckRaftMessage(CertificateIdentity holder, ReadOnlySpan<byte> manifest, ReadOnlySpan<byte> message)
     {
         try
         {
-            switch (Speakers.Of(manifest))
+            switch (SenderRules.Of(manifest))
             {
-                case Speaker.HeadersServer:
-                    Speakers.ReadHeader(message, out var group, out var from);
-                    return holder.Is(group, from) ? null : Impersonation(
-                        holder, manifest, $"'{Refusal.Clean(from)}' of group '{Refusal.Clean(group)}'");
-                case Speaker.FirstFieldsServer:
-                    var server = Speakers.ReadFirstField(message);
-                    return holder.Is(server) ? null : Impersonation(holder, manifest, $"'{Refusal.Clean(server)}'");
-                case Speaker.AnyServer when holder.Servers.IsEmpty:
-                    return new Refusal(
-                        RefusalKind.NoServer, Text: $"response '{Refusal.Clean(manifest)}'", Holder: holder.ToString());
+                case AllowedSender.ServerInHeader:
+                    SenderRules.ReadHeader(message, out var group, out var from);
+                    return holder.IdentifiesServer(group, from) ? null : Impersonation(
+                        holder, manifest, $"'{FrameRejection.Sanitize(from)}' of group '{FrameRejection.Sanitize(group)}'");
+                case AllowedSender.ServerInFirstField:
+                    var server = SenderRules.ReadFirstField(message);
+                    return holder.IdentifiesServer(server) ? null : Impersonation(holder, manifest, $"'{FrameRejection.Sanitize(server)}'");
+                case AllowedSender.AnyServer when holder.Servers.IsEmpty:
+                    return new FrameRejection(
+                        FrameRejectionKind.NotAServer, Text: $"response '{FrameRejection.Sanitize(manifest)}'", Holder: holder.ToString());
                 default:
                     return null;
             }
         }
         catch (MalformedMessageException)
         {
-            return new Refusal(RefusalKind.Malformed);
+            return new FrameRejection(FrameRejectionKind.Malformed);
         }
     }
 
-    private static Refusal Impersonation(CertificateHolder holder, ReadOnlySpan<byte> manifest, string claimed) =>
-        new(RefusalKind.Impersonation, Text: $"'{Refusal.Clean(manifest)}' claiming to be from server {claimed}", Holder: holder.ToString());
+    private static FrameRejection Impersonation(CertificateIdentity holder, ReadOnlySpan<byte> manifest, string claimed) =>
+        new(FrameRejectionKind.Impersonation, Text: $"'{FrameRejection.Sanitize(manifest)}' claiming to be from server {claimed}", Holder: holder.ToString());
 }

@@ -6,7 +6,7 @@ namespace Raft.Actors.Remoting.Door;
 /// Validates Akka.Remote's control frames: handshake, connection heartbeat and disassociation. Akka.NET would log a stack
 /// trace for each one that it cannot parse.
 /// </summary>
-internal static class InstructionRules
+internal static class ControlFrameRules
 {
     private const int Associate = 1;
     private const int Disassociate = 2;
@@ -33,10 +33,10 @@ internal static class InstructionRules
             switch (reader.Field)
             {
                 case 1:
-                    command = reader.Int32Once();
+                    command = reader.ReadInt32();
                     break;
                 case 2:
-                    handshake = reader.Once();
+                    handshake = reader.ReadBytes();
                     break;
             }
         }
@@ -58,10 +58,10 @@ internal static class InstructionRules
             switch (reader.Field)
             {
                 case 1:
-                    origin = reader.Once();
+                    origin = reader.ReadBytes();
                     break;
                 case 2:
-                    _ = reader.Fixed64Once();
+                    _ = reader.ReadFixed64();
                     break;
             }
         }
@@ -81,12 +81,12 @@ internal static class InstructionRules
             switch (reader.Field)
             {
                 case 1 or 2 or 4:
-                    var name = reader.Once();
-                    names += name is { Length: > 0 and <= MaxNameBytes } && IsPlain(name) ? 1 : 0;
+                    var name = reader.ReadBytes();
+                    names += name is { Length: > 0 and <= MaxNameBytes } && IsPrintable(name) ? 1 : 0;
                     host = reader.Field == 2 ? name : host;
                     break;
                 case 3:
-                    port = reader.Int32Once();
+                    port = reader.ReadInt32();
                     break;
             }
         }
@@ -94,6 +94,6 @@ internal static class InstructionRules
         return !reader.IsMalformed && names == 3 && port is > 0 and <= ushort.MaxValue;
     }
 
-    private static bool IsPlain(ReadOnlySpan<byte> name) =>
+    private static bool IsPrintable(ReadOnlySpan<byte> name) =>
         !name.ContainsAnyInRange((byte)0, (byte)' ') && !name.Contains((byte)0x7F);
 }

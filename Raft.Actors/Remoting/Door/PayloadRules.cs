@@ -8,8 +8,8 @@ namespace Raft.Actors.Remoting.Door;
 /// Allows or rejects messages by serializer ID, manifest and actor selection path. Nested messages are checked too.
 /// </summary>
 /// <param name="settings">The messages to allow in addition to the group's own.</param>
-/// <param name="holders">The rules for a peer's certificate; null if identities are not checked.</param>
-internal sealed class PayloadRules(DoorSettings settings, HolderRules? holders = null)
+/// <param name="identityRules">The rules for a peer's certificate; null if identities are not checked.</param>
+internal sealed class PayloadRules(InboundFilterSettings settings, IdentityRules? identityRules = null)
 {
     /// <summary>
     /// The maximum length of an actor path. The library's own paths are under 400 bytes, and Akka.NET allocates an object per
@@ -27,7 +27,7 @@ internal sealed class PayloadRules(DoorSettings settings, HolderRules? holders =
     private const int ChildName = 2;
 
     /// <summary>The position of a payload within a frame.</summary>
-    private enum Place
+    private enum PayloadPosition
     {
         /// <summary>The top-level message.</summary>
         Message,
@@ -43,10 +43,10 @@ internal sealed class PayloadRules(DoorSettings settings, HolderRules? holders =
     /// <param name="payload">The message as Akka.Remote wraps it: bytes, serializer ID and manifest.</param>
     /// <param name="peer">The identity in the peer's certificate; null if identities are not checked.</param>
     /// <param name="parts">The manifest and bytes, if the payload is itself a peer message.</param>
-    public Refusal? Check(ReadOnlySpan<byte> payload, CertificateHolder? peer, out PeerFrame parts) =>
-        Check(payload, Place.Message, peer, out parts);
+    public FrameRejection? Check(ReadOnlySpan<byte> payload, CertificateIdentity? peer, out PeerFrame parts) =>
+        Check(payload, PayloadPosition.Message, peer, out parts);
 
-    private Refusal? Check(ReadOnlySpan<byte> payload, Place place, CertificateHolder? peer, out PeerFrame parts)
+    private FrameRejection? Check(ReadOnlySpan<byte> payload, PayloadPosition position, CertificateIdentity? peer, out PeerFrame parts)
     {
         parts = default;
         var reader = new ProtobufReader(payload);
@@ -57,35 +57,35 @@ internal sealed class PayloadRules(DoorSettings settings, HolderRules? holders =
             switch (reader.Field)
             {
                 case 1:
-                    message = reader.Once();
+                    message = reader.ReadBytes();
                     break;
                 case 2:
-                    serializer = reader.Int32Once();
+                    serializer = reader.ReadInt32();
                     break;
                 case 3:
-                    manifest = reader.Once();
+                    manifest = reader.ReadBytes();
                     break;
             }
         }
 
         if (reader.IsMalformed)
         {
-            return new Refusal(RefusalKind.Malformed);
+            return new FrameRejection(FrameRejectionKind.Malformed);
         }
 
         if (manifest.Length > MaxManifestBytes)
         {
-            return new Refusal(RefusalKind.TooLong, serializer, Refusal.Clean(manifest));
+            return new FrameRejection(FrameRejectionKind.TooLong, serializer, FrameRejection.Sanitize(manifest));
         }
 
-        if (serializer == RaftMessageSerializer.FixedIdentifier && MessageTable.IsOfPeers(manifest))
+        if (serializer == RaftMessageSerializer.FixedIdentifier && MessageTable.IsPeerManifest(manifest))
         {
             parts = new PeerFrame { Manifest = manifest, Message = message };
         }
 
         // A selection's inner message is checked even if all selections are allowed. The selection itself must have no
         // manifest, which Akka.NET would resolve as a type name.
-        if (serializer == AkkaSerializers.Selection && place == Place.Message && manifest.IsEmpty)
+        if (serializer == AkkaSerializers.Selection && position == PayloadPosition.Message && manifest.IsEmpty)
         {
             return CheckSelection(message, peer);
         }
@@ -95,29 +95,29 @@ internal sealed class PayloadRules(DoorSettings settings, HolderRules? holders =
             return CheckPeer(peer, serializer, manifest, message);
         }
 
-        var (isKnown, isLetIn) = (serializer, place) switch
+        var (isKnown, isAllowed) = (serializer, position) switch
         {
-            (AkkaSerializers.Nothing, Place.Correlation) => (true, manifest.IsEmpty),
-            (AkkaSerializers.Primitive, Place.Correlation) => (true, true),
-            (_, Place.Correlation) => (false, false),
-            (RaftMessageSerializer.FixedIdentifier, _) => (true, MessageTable.IsSent(manifest)),
-            (AkkaSerializers.Cluster, _) => (settings.InCluster, settings.InCluster && ClusterTraffic.Sends(manifest)),
+            (AkkaSerializers.Null, PayloadPosition.Correlation) => (true, manifest.IsEmpty),
+            (AkkaSerializers.Primitive, PayloadPosition.Correlation) => (true, true),
+            (_, PayloadPosition.Correlation) => (false, false),
+            (RaftMessageSerializer.FixedIdentifier, _) => (true, MessageTable.IsWireManifest(manifest)),
+            (AkkaSerializers.Cluster, _) => (settings.InCluster, settings.InCluster && ClusterTraffic.IsClusterManifest(manifest)),
             (AkkaSerializers.Miscellaneous, _) => (true, CheckMiscellaneous(message, manifest)),
             _ => (false, false),
         };
-        var kind = isKnown ? RefusalKind.Message : RefusalKind.Serializer;
-        return isLetIn
+        var kind = isKnown ? FrameRejectionKind.Message : FrameRejectionKind.Serializer;
+        return isAllowed
             ? CheckPeer(peer, serializer, manifest, message)
-            : new Refusal(kind, serializer, Refusal.Clean(manifest));
+            : new FrameRejection(kind, serializer, FrameRejection.Sanitize(manifest));
     }
 
     /// <summary>
     /// Checks the sender's identity. This check must run last, because <c>identities = log</c> only logs its rejections and
     /// accepts the message.
     /// </summary>
-    private Refusal? CheckPeer(
-        CertificateHolder? peer, int serializer, ReadOnlySpan<byte> manifest, ReadOnlySpan<byte> message) =>
-        peer is null ? null : holders?.CheckMessage(peer, serializer, manifest, message);
+    private FrameRejection? CheckPeer(
+        CertificateIdentity? peer, int serializer, ReadOnlySpan<byte> manifest, ReadOnlySpan<byte> message) =>
+        peer is null ? null : identityRules?.CheckMessage(peer, serializer, manifest, message);
 
     /// <summary>
     /// Allows Identify and its response, and the remote watcher's heartbeats if system messages are allowed.
@@ -126,7 +126,7 @@ internal sealed class PayloadRules(DoorSettings settings, HolderRules? holders =
     {
         if (!manifest.SequenceEqual("ID"u8) && !manifest.SequenceEqual("AID"u8))
         {
-            return settings.LetsWatchesIn && (manifest.SequenceEqual("RWHB"u8) || manifest.SequenceEqual("RWHR"u8));
+            return settings.AllowsSystemMessages && (manifest.SequenceEqual("RWHB"u8) || manifest.SequenceEqual("RWHR"u8));
         }
 
         var reader = new ProtobufReader(message);
@@ -136,20 +136,20 @@ internal sealed class PayloadRules(DoorSettings settings, HolderRules? holders =
             switch (reader.Field)
             {
                 case 1:
-                    correlation = reader.Once();
+                    correlation = reader.ReadBytes();
                     break;
                 case 2:
-                    path = reader.Once();
+                    path = reader.ReadBytes();
                     break;
             }
         }
 
         return !reader.IsMalformed
             && path.Length <= MaxPathBytes
-            && Check(correlation, Place.Correlation, peer: null, out _) is null;
+            && Check(correlation, PayloadPosition.Correlation, peer: null, out _) is null;
     }
 
-    private Refusal? CheckSelection(ReadOnlySpan<byte> message, CertificateHolder? peer)
+    private FrameRejection? CheckSelection(ReadOnlySpan<byte> message, CertificateIdentity? peer)
     {
         var reader = new ProtobufReader(message);
         ReadOnlySpan<byte> payload = default;
@@ -160,21 +160,21 @@ internal sealed class PayloadRules(DoorSettings settings, HolderRules? holders =
             switch (reader.Field)
             {
                 case 1:
-                    payload = reader.Once();
+                    payload = reader.ReadBytes();
                     hasPayload = true;
                     break;
                 case 2:
-                    var name = ChildNameOf(reader.Repeated());
+                    var name = ChildNameOf(reader.ReadRepeatedBytes());
                     if (++count > MaxPathElements || name.Length + 1 > path.Length - length)
                     {
-                        return new Refusal(RefusalKind.TooLong, AkkaSerializers.Selection, Refusal.Clean(name));
+                        return new FrameRejection(FrameRejectionKind.TooLong, AkkaSerializers.Selection, FrameRejection.Sanitize(name));
                     }
 
                     isPlain &= name is not ([] or [(byte)'.', ..]);
                     path[length++] = '/';
-                    foreach (var letter in name)
+                    foreach (var character in name)
                     {
-                        path[length++] = letter is > 0x20 and < 0x7F and not (byte)'/' ? (char)letter : '?';
+                        path[length++] = character is > 0x20 and < 0x7F and not (byte)'/' ? (char)character : '?';
                     }
 
                     break;
@@ -183,14 +183,14 @@ internal sealed class PayloadRules(DoorSettings settings, HolderRules? holders =
 
         if (reader.IsMalformed || !hasPayload)
         {
-            return new Refusal(RefusalKind.Malformed);
+            return new FrameRejection(FrameRejectionKind.Malformed);
         }
 
         var selected = path[..length];
-        return settings.Serializers.Contains(AkkaSerializers.Selection) || (isPlain && IsKnown(selected))
-            ? Check(payload, Place.Selected, peer, out _)
-            : new Refusal(
-                RefusalKind.Selection,
+        return settings.Serializers.Contains(AkkaSerializers.Selection) || (isPlain && IsAllowedPath(selected))
+            ? Check(payload, PayloadPosition.Selected, peer, out _)
+            : new FrameRejection(
+                FrameRejectionKind.Selection,
                 AkkaSerializers.Selection,
                 selected.Length <= 80 ? selected.ToString() : $"{selected[..80]}…");
     }
@@ -198,8 +198,8 @@ internal sealed class PayloadRules(DoorSettings settings, HolderRules? holders =
     /// <summary>
     /// Returns whether a path belongs to a Raft supervisor, its descendants or discovery, or is used by Akka.Cluster.
     /// </summary>
-    private bool IsKnown(ReadOnlySpan<char> path) => path.StartsWith("/user/raft-", StringComparison.Ordinal)
-        || (settings.InCluster && ClusterTraffic.GoesTo(path));
+    private bool IsAllowedPath(ReadOnlySpan<char> path) => path.StartsWith("/user/raft-", StringComparison.Ordinal)
+        || (settings.InCluster && ClusterTraffic.IsClusterPath(path));
 
     /// <summary>
     /// Returns the child name of a selection element; empty for a parent element or a pattern, which could be expensive to
@@ -215,10 +215,10 @@ internal sealed class PayloadRules(DoorSettings settings, HolderRules? holders =
             switch (reader.Field)
             {
                 case 1:
-                    type = reader.Int32Once();
+                    type = reader.ReadInt32();
                     break;
                 case 2:
-                    name = reader.Once();
+                    name = reader.ReadBytes();
                     break;
             }
         }

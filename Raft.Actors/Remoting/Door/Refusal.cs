@@ -1,7 +1,7 @@
 namespace Raft.Actors.Remoting.Door;
 
 /// <summary>The reasons for which the inbound filter rejects a frame.</summary>
-internal enum RefusalKind
+internal enum FrameRejectionKind
 {
     /// <summary>The bytes are not a valid Akka.Remote frame.</summary>
     Malformed,
@@ -19,7 +19,7 @@ internal enum RefusalKind
     Selection,
 
     /// <summary>The recipient belongs to another actor system.</summary>
-    Elsewhere,
+    WrongSystem,
 
     /// <summary>A path or manifest exceeds the length limit.</summary>
     TooLong,
@@ -28,7 +28,7 @@ internal enum RefusalKind
     Impersonation,
 
     /// <summary>A message that only servers may send, from a peer without a server certificate.</summary>
-    NoServer,
+    NotAServer,
 
     /// <summary>A handshake whose address does not match the certificate.</summary>
     Address,
@@ -39,42 +39,42 @@ internal enum RefusalKind
 /// <param name="Serializer">The ID of the message's serializer; 0 if not applicable.</param>
 /// <param name="Text">The manifest or path, sanitized and truncated for logging.</param>
 /// <param name="Holder">The identity in the peer's certificate, if it caused the rejection.</param>
-internal readonly record struct Refusal(RefusalKind Kind, int Serializer = 0, string Text = "", string Holder = "")
+internal readonly record struct FrameRejection(FrameRejectionKind Kind, int Serializer = 0, string Text = "", string Holder = "")
 {
     private const int MaxText = 80;
 
     /// <summary>Whether the rejection is due to the peer's identity rather than the message.</summary>
-    public bool IsOfIdentity => Kind is RefusalKind.Impersonation or RefusalKind.NoServer or RefusalKind.Address;
+    public bool IsIdentityViolation => Kind is FrameRejectionKind.Impersonation or FrameRejectionKind.NotAServer or FrameRejectionKind.Address;
 
     /// <summary>The explanation to log for an operator.</summary>
     public string Reason => Kind switch
     {
-        RefusalKind.Malformed => "it is not a valid Akka.Remote frame",
-        RefusalKind.SystemMessage => $"it is a system message, such as a watch; {Opening(AkkaSerializers.SystemMessages)}",
-        RefusalKind.Selection => $"it targets an actor selection ('{Text}') outside the group; {Opening(Serializer)}",
-        RefusalKind.Elsewhere => $"it is addressed to another actor system ('{Text}'): the sender uses a different address for this system",
-        RefusalKind.TooLong => $"it contains a path or manifest that is too long ('{Text}')",
-        RefusalKind.Impersonation => $"it is a message {Text}, but the sender's certificate is {Holder}",
-        RefusalKind.NoServer => $"it is the {Text}, which only servers may send, but the sender's certificate is {Holder}",
-        RefusalKind.Address => $"it is a handshake, and the sender's certificate {Text}",
-        RefusalKind.Message => $"serializer {Serializer} is allowed, but its message '{Text}' is not; {Opening(Serializer)}",
-        _ => $"serializer {Serializer} (message '{Text}') is not allowed; {Opening(Serializer)}",
+        FrameRejectionKind.Malformed => "it is not a valid Akka.Remote frame",
+        FrameRejectionKind.SystemMessage => $"it is a system message, such as a watch; {AllowHint(AkkaSerializers.SystemMessages)}",
+        FrameRejectionKind.Selection => $"it targets an actor selection ('{Text}') outside the group; {AllowHint(Serializer)}",
+        FrameRejectionKind.WrongSystem => $"it is addressed to another actor system ('{Text}'): the sender uses a different address for this system",
+        FrameRejectionKind.TooLong => $"it contains a path or manifest that is too long ('{Text}')",
+        FrameRejectionKind.Impersonation => $"it is a message {Text}, but the sender's certificate is {Holder}",
+        FrameRejectionKind.NotAServer => $"it is the {Text}, which only servers may send, but the sender's certificate is {Holder}",
+        FrameRejectionKind.Address => $"it is a handshake, and the sender's certificate {Text}",
+        FrameRejectionKind.Message => $"serializer {Serializer} is allowed, but its message '{Text}' is not; {AllowHint(Serializer)}",
+        _ => $"serializer {Serializer} (message '{Text}') is not allowed; {AllowHint(Serializer)}",
     };
 
     /// <summary>Sanitizes untrusted bytes for logging: replaces non-printable characters and truncates the result.</summary>
-    public static string Clean(ReadOnlySpan<byte> text)
+    public static string Sanitize(ReadOnlySpan<byte> text)
     {
         var shown = text.Length <= MaxText ? text : text[..MaxText];
         Span<char> clean = stackalloc char[shown.Length];
-        for (var place = 0; place < shown.Length; place++)
+        for (var i = 0; i < shown.Length; i++)
         {
-            clean[place] = shown[place] is >= 0x20 and < 0x7F ? (char)shown[place] : '?';
+            clean[i] = shown[i] is >= 0x20 and < 0x7F ? (char)shown[i] : '?';
         }
 
         return text.Length <= MaxText ? new string(clean) : $"{clean}…";
     }
 
-    private static string Opening(int serializer) =>
+    private static string AllowHint(int serializer) =>
         $"if your application needs it, add {serializer} to raft.inbound-filter.serializers (docs/protect.md, The inbound "
             + $"filter)";
 }

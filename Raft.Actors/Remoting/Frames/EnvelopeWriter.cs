@@ -28,21 +28,21 @@ internal static class EnvelopeWriter
     /// <summary>Encodes the envelope's sender field.</summary>
     /// <param name="sender">A local or remote actor.</param>
     /// <param name="self">The address of this system.</param>
-    public static byte[] SenderField(IActorRef sender, Address self) => sender.IsNobody() ? [] : FieldOf(
+    public static byte[] EncodeSenderField(IActorRef sender, Address self) => sender.IsNobody() ? [] : EncodeActorField(
         Sender,
         sender.Path.Address.HasGlobalScope
             ? sender.Path.ToSerializationFormat()
             : sender.Path.ToSerializationFormatWithAddress(self));
 
     /// <summary>Encodes an envelope field that contains an actor path.</summary>
-    public static byte[] FieldOf(byte number, string path)
+    public static byte[] EncodeActorField(byte number, string path)
     {
         var text = Encoding.UTF8.GetBytes(path);
-        var actor = 1 + SizeOf(text.Length) + text.Length;
-        var field = new byte[1 + SizeOf(actor) + actor];
-        var at = Begin(field, 0, (byte)((number << 3) | 2), actor);
-        at = Begin(field, at, MessageTag, text.Length);
-        text.CopyTo(field, at);
+        var actor = 1 + VarintSize(text.Length) + text.Length;
+        var field = new byte[1 + VarintSize(actor) + actor];
+        var offset = WriteTag(field, 0, (byte)((number << 3) | 2), actor);
+        offset = WriteTag(field, offset, MessageTag, text.Length);
+        text.CopyTo(field, offset);
         return field;
     }
 
@@ -51,46 +51,46 @@ internal static class EnvelopeWriter
     /// <param name="length">The message's length in bytes.</param>
     /// <param name="recipient">The encoded recipient field.</param>
     /// <param name="sender">The encoded sender field; empty if there is no sender.</param>
-    public static byte[] Head(string manifest, int length, ReadOnlySpan<byte> recipient, ReadOnlySpan<byte> sender)
+    public static byte[] EncodePrefix(string manifest, int length, ReadOnlySpan<byte> recipient, ReadOnlySpan<byte> sender)
     {
-        var payload = 1 + SizeOf(RaftMessageSerializer.FixedIdentifier) + FieldSize(manifest.Length) + FieldSize(length);
+        var payload = 1 + VarintSize(RaftMessageSerializer.FixedIdentifier) + FieldSize(manifest.Length) + FieldSize(length);
         var envelope = recipient.Length + sender.Length + SequenceSize + FieldSize(payload);
         var container = FieldSize(envelope);
 
         var frame = new byte[FieldSize(container) - length];
-        var at = Begin(frame, 0, ContainerTag, container);
-        at = Begin(frame, at, EnvelopeTag, envelope);
-        recipient.CopyTo(frame.AsSpan(at));
-        at += recipient.Length;
-        sender.CopyTo(frame.AsSpan(at));
-        at += sender.Length;
+        var offset = WriteTag(frame, 0, ContainerTag, container);
+        offset = WriteTag(frame, offset, EnvelopeTag, envelope);
+        recipient.CopyTo(frame.AsSpan(offset));
+        offset += recipient.Length;
+        sender.CopyTo(frame.AsSpan(offset));
+        offset += sender.Length;
 
         // No sequence number: only system messages have one.
-        frame[at] = SequenceTag;
-        BinaryPrimitives.WriteUInt64LittleEndian(frame.AsSpan(at + 1), ulong.MaxValue);
-        at = Begin(frame, at + SequenceSize, PayloadTag, payload);
-        at = Begin(frame, at, SerializerTag, RaftMessageSerializer.FixedIdentifier);
-        at = Begin(frame, at, ManifestTag, manifest.Length);
-        at += Encoding.ASCII.GetBytes(manifest, frame.AsSpan(at));
-        Begin(frame, at, MessageTag, length);
+        frame[offset] = SequenceTag;
+        BinaryPrimitives.WriteUInt64LittleEndian(frame.AsSpan(offset + 1), ulong.MaxValue);
+        offset = WriteTag(frame, offset + SequenceSize, PayloadTag, payload);
+        offset = WriteTag(frame, offset, SerializerTag, RaftMessageSerializer.FixedIdentifier);
+        offset = WriteTag(frame, offset, ManifestTag, manifest.Length);
+        offset += Encoding.ASCII.GetBytes(manifest, frame.AsSpan(offset));
+        WriteTag(frame, offset, MessageTag, length);
         return frame;
     }
 
     /// <summary>Writes a tag followed by a varint, and returns the next write offset.</summary>
-    private static int Begin(byte[] frame, int at, byte tag, int number)
+    private static int WriteTag(byte[] frame, int offset, byte tag, int number)
     {
-        frame[at++] = tag;
+        frame[offset++] = tag;
         for (; number >= 0x80; number >>= 7)
         {
-            frame[at++] = (byte)(number | 0x80);
+            frame[offset++] = (byte)(number | 0x80);
         }
 
-        frame[at++] = (byte)number;
-        return at;
+        frame[offset++] = (byte)number;
+        return offset;
     }
 
-    private static int FieldSize(int length) => 1 + SizeOf(length) + length;
+    private static int FieldSize(int length) => 1 + VarintSize(length) + length;
 
     /// <summary>Returns the length of a number's varint encoding in bytes.</summary>
-    private static int SizeOf(int number) => (BitOperations.Log2((uint)number | 1) / 7) + 1;
+    private static int VarintSize(int number) => (BitOperations.Log2((uint)number | 1) / 7) + 1;
 }

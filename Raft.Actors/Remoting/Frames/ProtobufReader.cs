@@ -14,7 +14,7 @@ internal ref struct ProtobufReader(ReadOnlySpan<byte> message)
     private const int BytesType = 2;
     private const int Fixed32Type = 5;
 
-    private ReadOnlySpan<byte> _rest = message;
+    private ReadOnlySpan<byte> _remaining = message;
     private uint _seen;
 
     /// <summary>The current field's number.</summary>
@@ -34,7 +34,7 @@ internal ref struct ProtobufReader(ReadOnlySpan<byte> message)
     /// <summary>Advances to the next field. Returns false at the end, or if the message is malformed.</summary>
     public bool Next()
     {
-        if (IsMalformed || _rest.IsEmpty)
+        if (IsMalformed || _remaining.IsEmpty)
         {
             return false;
         }
@@ -48,10 +48,10 @@ internal ref struct ProtobufReader(ReadOnlySpan<byte> message)
         Bytes = default;
         return WireType switch
         {
-            VarintType => TryVarint(out var number) ? Take(number) : Fail(),
-            Fixed64Type when _rest.Length >= 8 => Take(BinaryPrimitives.ReadUInt64LittleEndian(TakeBytes(8))),
-            Fixed32Type when _rest.Length >= 4 => Take(BinaryPrimitives.ReadUInt32LittleEndian(TakeBytes(4))),
-            BytesType => TryVarint(out var length) && length <= (ulong)_rest.Length ? Take(TakeBytes((int)length)) : Fail(),
+            VarintType => TryVarint(out var number) ? SetValue(number) : Fail(),
+            Fixed64Type when _remaining.Length >= 8 => SetValue(BinaryPrimitives.ReadUInt64LittleEndian(Consume(8))),
+            Fixed32Type when _remaining.Length >= 4 => SetValue(BinaryPrimitives.ReadUInt32LittleEndian(Consume(4))),
+            BytesType => TryVarint(out var length) && length <= (ulong)_remaining.Length ? SetValue(Consume((int)length)) : Fail(),
             _ => Fail(),
         };
     }
@@ -59,7 +59,7 @@ internal ref struct ProtobufReader(ReadOnlySpan<byte> message)
     /// <summary>
     /// Reads a singular length-delimited field. A wrong wire type or a duplicate marks the message as malformed.
     /// </summary>
-    public ReadOnlySpan<byte> Once()
+    public ReadOnlySpan<byte> ReadBytes()
     {
         Require(BytesType);
         RequireFirst();
@@ -67,14 +67,14 @@ internal ref struct ProtobufReader(ReadOnlySpan<byte> message)
     }
 
     /// <summary>Reads a repeated length-delimited field. A wrong wire type marks the message as malformed.</summary>
-    public ReadOnlySpan<byte> Repeated()
+    public ReadOnlySpan<byte> ReadRepeatedBytes()
     {
         Require(BytesType);
         return Bytes;
     }
 
     /// <summary>Reads a singular int32 field. A wrong wire type or a duplicate marks the message as malformed.</summary>
-    public int Int32Once()
+    public int ReadInt32()
     {
         Require(VarintType);
         RequireFirst();
@@ -88,7 +88,7 @@ internal ref struct ProtobufReader(ReadOnlySpan<byte> message)
     }
 
     /// <summary>Reads a singular fixed64 field. A wrong wire type or a duplicate marks the message as malformed.</summary>
-    public ulong Fixed64Once()
+    public ulong ReadFixed64()
     {
         Require(Fixed64Type);
         RequireFirst();
@@ -118,40 +118,40 @@ internal ref struct ProtobufReader(ReadOnlySpan<byte> message)
     private bool Fail()
     {
         IsMalformed = true;
-        _rest = default;
+        _remaining = default;
         return false;
     }
 
-    private bool Take(ulong number)
+    private bool SetValue(ulong number)
     {
         Number = number;
         return true;
     }
 
-    private bool Take(ReadOnlySpan<byte> bytes)
+    private bool SetValue(ReadOnlySpan<byte> bytes)
     {
         Bytes = bytes;
         return true;
     }
 
-    private ReadOnlySpan<byte> TakeBytes(int count)
+    private ReadOnlySpan<byte> Consume(int count)
     {
-        var bytes = _rest[..count];
-        _rest = _rest[count..];
+        var bytes = _remaining[..count];
+        _remaining = _remaining[count..];
         return bytes;
     }
 
     private bool TryVarint(out ulong value)
     {
         value = 0;
-        for (var place = 0; place < 10 && place < _rest.Length; place++)
+        for (var i = 0; i < 10 && i < _remaining.Length; i++)
         {
-            var next = _rest[place];
-            value |= (ulong)(next & 0x7F) << (7 * place);
+            var next = _remaining[i];
+            value |= (ulong)(next & 0x7F) << (7 * i);
             if (next < 0x80)
             {
-                _rest = _rest[(place + 1)..];
-                return place < 9 || next <= 1;
+                _remaining = _remaining[(i + 1)..];
+                return i < 9 || next <= 1;
             }
         }
 

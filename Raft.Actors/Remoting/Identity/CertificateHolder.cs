@@ -8,24 +8,24 @@ namespace Raft.Actors.Remoting.Identity;
 /// The servers and clients that a certificate identifies. The certificate chain has already been validated and is not checked
 /// here.
 /// </summary>
-internal sealed class CertificateHolder
+internal sealed class CertificateIdentity
 {
-    private const string AlternativeNames = "2.5.29.17";
+    private const string SubjectAlternativeNameOid = "2.5.29.17";
 
     private readonly X509Certificate2? _certificate;
 
-    private CertificateHolder(
-        X509Certificate2? certificate, ImmutableArray<HolderName> servers, ImmutableArray<HolderName> clients) =>
+    private CertificateIdentity(
+        X509Certificate2? certificate, ImmutableArray<PrincipalName> servers, ImmutableArray<PrincipalName> clients) =>
         (_certificate, Servers, Clients) = (certificate, servers, clients);
 
     /// <summary>The identity of a peer that presented no certificate.</summary>
-    public static CertificateHolder Nobody { get; } = new(null, [], []);
+    public static CertificateIdentity Anonymous { get; } = new(null, [], []);
 
     /// <summary>The servers that the certificate identifies; usually one.</summary>
-    public ImmutableArray<HolderName> Servers { get; }
+    public ImmutableArray<PrincipalName> Servers { get; }
 
     /// <summary>The clients that the certificate identifies.</summary>
-    public ImmutableArray<HolderName> Clients { get; }
+    public ImmutableArray<PrincipalName> Clients { get; }
 
     /// <summary>Whether the certificate identifies any server or client.</summary>
     public bool HasName => !Servers.IsEmpty || !Clients.IsEmpty;
@@ -33,17 +33,17 @@ internal sealed class CertificateHolder
     /// <summary>Extracts the identities from a certificate.</summary>
     /// <param name="certificate">The peer's certificate.</param>
     /// <param name="listed">The certificates that are mapped to servers by configuration rather than by a URI.</param>
-    public static CertificateHolder Of(X509Certificate2 certificate, ImmutableArray<ListedCertificate> listed)
+    public static CertificateIdentity Of(X509Certificate2 certificate, ImmutableArray<ListedCertificate> listed)
     {
         // Copy the certificate, because the original is disposed with the connection.
         var copy = X509CertificateLoader.LoadCertificate(certificate.RawDataMemory.Span);
-        var uris = UrisOf(copy);
-        var (servers, clients) = (ImmutableArray.CreateBuilder<HolderName>(), ImmutableArray.CreateBuilder<HolderName>());
+        var uris = ReadUris(copy);
+        var (servers, clients) = (ImmutableArray.CreateBuilder<PrincipalName>(), ImmutableArray.CreateBuilder<PrincipalName>());
         foreach (var uri in uris)
         {
             if (CertificateUri.TryParse(uri, out var group, out var name, out var isServer))
             {
-                (isServer ? servers : clients).Add(new HolderName(group, name));
+                (isServer ? servers : clients).Add(new PrincipalName(group, name));
             }
         }
 
@@ -51,7 +51,7 @@ internal sealed class CertificateHolder
         {
             HashSet<string> names =
             [
-                ListedCertificate.OfThumbprint(copy.GetCertHashString(HashAlgorithmName.SHA256)),
+                ListedCertificate.FormatThumbprint(copy.GetCertHashString(HashAlgorithmName.SHA256)),
                 .. uris,
                 .. copy.Extensions.OfType<X509SubjectAlternativeNameExtension>()
                     .SelectMany(static names => names.EnumerateDnsNames()),
@@ -60,15 +60,15 @@ internal sealed class CertificateHolder
             servers.AddRange(listed.Where(one => names.Contains(one.Name)).Select(static one => one.Server).Distinct());
         }
 
-        return new CertificateHolder(copy, [.. servers.Distinct()], clients.ToImmutable());
+        return new CertificateIdentity(copy, [.. servers.Distinct()], clients.ToImmutable());
     }
 
     /// <summary>Returns whether the certificate identifies the given server of the given group.</summary>
-    public bool Is(ReadOnlySpan<byte> group, ReadOnlySpan<byte> server)
+    public bool IdentifiesServer(ReadOnlySpan<byte> group, ReadOnlySpan<byte> server)
     {
         foreach (var own in Servers)
         {
-            if (own.Is(group, server))
+            if (own.Matches(group, server))
             {
                 return true;
             }
@@ -78,11 +78,11 @@ internal sealed class CertificateHolder
     }
 
     /// <summary>Returns whether the certificate identifies a server with this ID in any group.</summary>
-    public bool Is(ReadOnlySpan<byte> server)
+    public bool IdentifiesServer(ReadOnlySpan<byte> server)
     {
         foreach (var own in Servers)
         {
-            if (own.Is(server))
+            if (own.Matches(server))
             {
                 return true;
             }
@@ -92,7 +92,7 @@ internal sealed class CertificateHolder
     }
 
     /// <summary>Returns whether the certificate is valid for a host name or IP address.</summary>
-    public bool IsFor(string host)
+    public bool MatchesHost(string host)
     {
         var bare = host.Trim('[', ']');
         try
@@ -116,11 +116,11 @@ internal sealed class CertificateHolder
     };
 
     /// <summary>Parses the URIs in the subject alternative names, for which .NET has no API.</summary>
-    private static ImmutableArray<string> UrisOf(X509Certificate2 certificate)
+    private static ImmutableArray<string> ReadUris(X509Certificate2 certificate)
     {
         var uris = ImmutableArray.CreateBuilder<string>();
         var uri = new Asn1Tag(TagClass.ContextSpecific, 6);
-        foreach (var extension in certificate.Extensions.Where(static extension => extension.Oid?.Value == AlternativeNames))
+        foreach (var extension in certificate.Extensions.Where(static extension => extension.Oid?.Value == SubjectAlternativeNameOid))
         {
             try
             {

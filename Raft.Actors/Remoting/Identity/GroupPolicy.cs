@@ -7,7 +7,7 @@ namespace Raft.Actors.Remoting.Identity;
 /// Enforces <c>raft.tls</c> on peer certificates: they must be issued by the group's own CA and carry an identity.
 /// </summary>
 /// <param name="identity">The <c>raft.tls</c> settings.</param>
-internal sealed class GroupPolicy(IdentitySettings identity) : IPeerPolicy
+internal sealed class GroupCertificatePolicy(IdentitySettings identity) : IPeerPolicy
 {
     /// <inheritdoc />
     public ImmutableArray<string> AuthorityFiles => identity.AuthorityFiles;
@@ -21,15 +21,15 @@ internal sealed class GroupPolicy(IdentitySettings identity) : IPeerPolicy
     /// <inheritdoc />
     public PeerVerdict Judge(X509Certificate2 certificate, Address? target)
     {
-        var holder = CertificateHolder.Of(certificate, identity.Listed);
-        var objection = identity.ObjectionTo(holder)
-            ?? (target is null ? null : identity.ObjectionTo(holder, target.Host!, target.Port!.Value));
-        if (objection is null)
+        var holder = CertificateIdentity.Of(certificate, identity.ListedCertificates);
+        var violation = identity.GetViolation(holder)
+            ?? (target is null ? null : identity.GetViolation(holder, target.Host!, target.Port!.Value));
+        if (violation is null)
         {
             return new PeerVerdict(holder);
         }
 
-        var text = $"its certificate ({certificate.Subject}) {objection}";
+        var text = $"its certificate ({certificate.Subject}) {violation}";
         return identity.Mode == IdentityMode.On
             ? new PeerVerdict(holder, Refusal: text)
             : new PeerVerdict(holder, Remark: $"which raft.tls.identities = on would reject: {text}");

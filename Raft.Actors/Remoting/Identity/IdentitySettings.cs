@@ -37,7 +37,7 @@ internal sealed record IdentitySettings
     public required bool ClientsInCluster { get; init; }
 
     /// <summary>The certificates that are explicitly mapped to servers (<c>raft.tls.servers</c>).</summary>
-    public required ImmutableArray<ListedCertificate> Listed { get; init; }
+    public required ImmutableArray<ListedCertificate> ListedCertificates { get; init; }
 
     /// <summary>The servers and addresses in <c>raft.servers</c>, for all groups of this process.</summary>
     public required ImmutableArray<KnownServer> Servers { get; init; }
@@ -48,7 +48,7 @@ internal sealed record IdentitySettings
     {
         var raft = config.WithFallback(RaftSettings.DefaultConfig()).GetConfig("raft");
         var groups = GroupSections.Names(config);
-        var files = Texts(raft.GetValue("tls.authority"));
+        var files = ReadStrings(raft.GetValue("tls.authority"));
         var mode = raft.GetString("tls.identities") switch
         {
             "auto" => files.IsEmpty ? IdentityMode.Off : IdentityMode.On,
@@ -75,14 +75,14 @@ internal sealed record IdentitySettings
                 var other => throw new RaftConfigurationException($"{Section}.clients = '{other}': use named or any"),
             },
             ClientsInCluster = raft.GetBoolean("tls.clients-in-cluster", false),
-            Listed = Certificates(raft, groups),
+            ListedCertificates = ReadListedCertificates(raft, groups),
             Servers = mode == IdentityMode.Off ? [] :
-                [.. groups.SelectMany(group => GroupSections.Read(config, group, own => Addresses(own, group)))],
+                [.. groups.SelectMany(group => GroupSections.Read(config, group, own => ReadKnownServers(own, group)))],
         };
     }
 
     /// <summary>Returns the reason why a certificate is unacceptable, or null if it is acceptable.</summary>
-    public string? ObjectionTo(CertificateHolder holder) => ClientsNeedNames && !holder.HasName
+    public string? GetViolation(CertificateIdentity holder) => ClientsNeedNames && !holder.HasName
         ? "identifies neither a server nor a client (docs/protect.md, Certificates); set raft.tls.clients = any to accept it "
             + "as a client certificate"
         : null;
@@ -92,42 +92,42 @@ internal sealed record IdentitySettings
     /// the initial members, so an unlisted server may have replaced a listed one at its address. A client or another listed
     /// server cannot have.
     /// </summary>
-    public string? ObjectionTo(CertificateHolder holder, string host, long port)
+    public string? GetViolation(CertificateIdentity holder, string host, long port)
     {
         // A process that hosts several groups has one server per group at the same address.
-        var there = Servers.Where(server =>
+        var serversAtAddress = Servers.Where(server =>
             server.Port == port && server.Host.Equals(host, StringComparison.OrdinalIgnoreCase)).ToArray();
-        return there.Length == 0
-            || there.Any(server => holder.Servers.Contains(server.Name))
+        return serversAtAddress.Length == 0
+            || serversAtAddress.Any(server => holder.Servers.Contains(server.Name))
             || (!holder.Servers.IsEmpty && !holder.Servers.Any(own => Servers.Any(server => server.Name == own)))
                 ? null
-                : $"is {holder}, but raft.servers lists {host}:{port} as the address of server {there[0].Name}";
+                : $"is {holder}, but raft.servers lists {host}:{port} as the address of server {serversAtAddress[0].Name}";
     }
 
-    private static ImmutableArray<KnownServer> Addresses(Config config, string group) =>
+    private static ImmutableArray<KnownServer> ReadKnownServers(Config config, string group) =>
     [
         .. RaftSettingsReader.ServersOf(config).Servers.Select(server =>
         {
             var address = Address.Parse(server.Address);
-            return new KnownServer(new HolderName(group, server.Id.Value), address.Host!, address.Port!.Value);
+            return new KnownServer(new PrincipalName(group, server.Id.Value), address.Host!, address.Port!.Value);
         }),
     ];
 
-    private static ImmutableArray<ListedCertificate> Certificates(Config raft, ImmutableArray<string> groups)
+    private static ImmutableArray<ListedCertificate> ReadListedCertificates(Config raft, ImmutableArray<string> groups)
     {
         var listed = ImmutableArray.CreateBuilder<ListedCertificate>();
         var section = raft.GetValue("tls.servers");
         foreach (var (key, value) in section is not null && section.IsObject() ? section.GetObject().Items : [])
         {
-            HolderName[] names = key.Split('/') switch
+            PrincipalName[] names = key.Split('/') switch
             {
-                [var server] when ServerId.IsValid(server) => [.. groups.Select(group => new HolderName(group, server))],
+                [var server] when ServerId.IsValid(server) => [.. groups.Select(group => new PrincipalName(group, server))],
                 [var group, var server] when ServerId.IsValid(group) && ServerId.IsValid(server) =>
-                    [new HolderName(group, server)],
+                    [new PrincipalName(group, server)],
                 _ => throw new RaftConfigurationException(
                     $"{Section}.servers: '{key}' is not a valid server; use its ID, as in n1, or \"GROUP/n1\""),
             };
-            var certificates = Texts(value);
+            var certificates = ReadStrings(value);
             if (certificates.IsEmpty)
             {
                 throw new RaftConfigurationException(
@@ -138,17 +138,17 @@ internal sealed record IdentitySettings
             listed.AddRange(
                 from name in names
                 from text in certificates
-                select new ListedCertificate(name, ListedCertificate.Normal(text)));
+                select new ListedCertificate(name, ListedCertificate.Normalize(text)));
         }
 
         return listed.ToImmutable();
     }
 
     /// <summary>Reads a setting that is either a string or a list of strings.</summary>
-    private static ImmutableArray<string> Texts(Hocon.HoconValue? value) => value is null ? []
+    private static ImmutableArray<string> ReadStrings(Hocon.HoconValue? value) => value is null ? []
         : [.. (value.IsArray() ? value.GetStringList() : [value.GetString()])
             .Where(static text => !string.IsNullOrWhiteSpace(text))];
 }
 
 /// <summary>A server and its address from <c>raft.servers</c>.</summary>
-internal sealed record KnownServer(HolderName Name, string Host, long Port);
+internal sealed record KnownServer(PrincipalName Name, string Host, long Port);

@@ -10,8 +10,8 @@ namespace Raft.Actors.Remoting.Shortcut;
 /// </param>
 internal sealed class ActorCache(Func<string, IActorRef> resolve, Func<int> groups)
 {
-    private const int Least = 1000;
-    private const int PerGroup = 4;
+    private const int BaseCapacity = 1000;
+    private const int CapacityPerGroup = 4;
 
     private readonly Dictionary<byte[], IActorRef> _actors = new(BytesComparer.Instance);
 
@@ -19,12 +19,12 @@ internal sealed class ActorCache(Func<string, IActorRef> resolve, Func<int> grou
     public IActorRef Find(ReadOnlySpan<byte> path)
     {
         var actors = _actors.GetAlternateLookup<ReadOnlySpan<byte>>();
-        if (actors.TryGetValue(path, out var known) && !IsGone(known))
+        if (actors.TryGetValue(path, out var known) && !IsTerminated(known))
         {
             return known;
         }
 
-        if (_actors.Count >= Least + (PerGroup * groups()))
+        if (_actors.Count >= BaseCapacity + (CapacityPerGroup * groups()))
         {
             _actors.Clear();
         }
@@ -33,7 +33,7 @@ internal sealed class ActorCache(Func<string, IActorRef> resolve, Func<int> grou
     }
 
     // A path without a UID can later refer to a different actor, after its group was stopped and restarted.
-    private static bool IsGone(IActorRef actor) =>
+    private static bool IsTerminated(IActorRef actor) =>
 #pragma warning disable CS0618 // Nobody can watch from here, and the answer may be late: then the message is a dead letter.
         actor is IInternalActorRef { IsLocal: true, IsTerminated: true };
 #pragma warning restore CS0618

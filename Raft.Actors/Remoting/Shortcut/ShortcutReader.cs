@@ -8,20 +8,20 @@ namespace Raft.Actors.Remoting.Shortcut;
 /// Deserializes peer messages from frames that passed the inbound filter, and delivers them directly to their recipients. Not
 /// thread-safe.
 /// </summary>
-internal sealed class ShortcutReader
+internal sealed class FastPathReader
 {
     private readonly ExtendedActorSystem _system;
     private readonly ActorCache _recipients;
     private readonly ActorCache _senders;
     private RaftMessageSerializer? _serializer;
 
-    public ShortcutReader(ExtendedActorSystem system, Shortcuts shortcuts)
+    public FastPathReader(ExtendedActorSystem system, FastPathConnections connections)
     {
         _system = system;
-        _recipients = new ActorCache(system.Provider.ResolveActorRef, () => shortcuts.Groups);
+        _recipients = new ActorCache(system.Provider.ResolveActorRef, () => connections.GroupCount);
         _senders = new ActorCache(
-            path => new ShortcutRef(system.Provider.ResolveActorRef(path), shortcuts, _serializer!.Codec),
-            () => shortcuts.Groups);
+            path => new FastPathActorRef(system.Provider.ResolveActorRef(path), connections, _serializer!.Codec),
+            () => connections.GroupCount);
     }
 
     /// <summary>
@@ -36,14 +36,14 @@ internal sealed class ShortcutReader
         }
 
         // The message and its log entries reference the frame's buffer from now on; nothing is copied.
-        var read = _serializer!.FromBinary(frame.Slice(offset, parts.Message.Length), MessageTable.TextOf(parts.Manifest));
+        var message = _serializer!.FromBinary(frame.Slice(offset, parts.Message.Length), MessageTable.DecodeManifest(parts.Manifest));
         var sender = parts.Sender.IsEmpty ? ActorRefs.NoSender : _senders.Find(parts.Sender);
-        var letter = new Letter(_recipients.Find(parts.Recipient), read, sender);
-        WorkChain.Run(static letter => letter.Recipient.Tell(letter.Message, letter.Sender), letter);
+        var delivery = new Delivery(_recipients.Find(parts.Recipient), message, sender);
+        WorkChain.Run(static delivery => delivery.Recipient.Tell(delivery.Message, delivery.Sender), delivery);
         return true;
     }
 
-    private readonly record struct Letter(IActorRef Recipient, object Message, IActorRef? Sender);
+    private readonly record struct Delivery(IActorRef Recipient, object Message, IActorRef? Sender);
 
     // The serializer is not registered until RaftExtension has been created.
     private bool HasSerializer() =>

@@ -7,11 +7,11 @@ namespace Raft.Actors.Remoting.Shortcut;
 /// A reference to a remote actor that writes peer messages directly to an open connection. It falls back to Akka.Remote's
 /// reference for other messages, and while no connection is open.
 /// </summary>
-internal sealed class ShortcutRef(IActorRef remote, Shortcuts shortcuts, PayloadCodec codec) : ActorRefBase
+internal sealed class FastPathActorRef(IActorRef remote, FastPathConnections connections, PayloadCodec codec) : ActorRefBase
 {
-    private readonly byte[] _recipient = EnvelopeWriter.FieldOf(EnvelopeWriter.Recipient, remote.Path.ToSerializationFormat());
-    private volatile IShortcut? _connection;
-    private volatile KnownSender? _sender;
+    private readonly byte[] _recipient = EnvelopeWriter.EncodeActorField(EnvelopeWriter.Recipient, remote.Path.ToSerializationFormat());
+    private volatile IFastPathConnection? _connection;
+    private volatile CachedSender? _sender;
 
     /// <inheritdoc />
     public override ActorPath Path => remote.Path;
@@ -25,35 +25,35 @@ internal sealed class ShortcutRef(IActorRef remote, Shortcuts shortcuts, Payload
         }
     }
 
-    private IShortcut? Connection()
+    private IFastPathConnection? Connection()
     {
         if (_connection is not { IsOpen: true })
         {
             // Drop the closed connection, which may still hold megabytes of unsent data.
-            _connection = shortcuts.To(remote.Path.Address);
+            _connection = connections.Find(remote.Path.Address);
             _sender = null;
         }
 
         return _connection;
     }
 
-    private bool TrySend(IShortcut connection, object message, IActorRef sender)
+    private bool TrySend(IFastPathConnection connection, object message, IActorRef sender)
     {
         // The sender rarely changes, so its encoded field is cached.
         if (_sender is not { } known || !ReferenceEquals(known.Actor, sender) || !ReferenceEquals(known.Connection, connection))
         {
-            _sender = known = new KnownSender(sender, connection, EnvelopeWriter.SenderField(sender, connection.Self));
+            _sender = known = new CachedSender(sender, connection, EnvelopeWriter.EncodeSenderField(sender, connection.Self));
         }
 
         var format = MessageTable.ByType[message.GetType()];
         var writer = new WireWriter(format.SizeHint(message));
         format.Write(ref writer, message, codec);
         var bytes = writer.ToPooled();
-        var head = EnvelopeWriter.Head(format.Manifest, bytes.Length, _recipient, known.Field);
-        var isTaken = connection.Send(head, bytes.Memory.Span);
+        var head = EnvelopeWriter.EncodePrefix(format.Manifest, bytes.Length, _recipient, known.Field);
+        var isAccepted = connection.Send(head, bytes.Memory.Span);
         bytes.Return();
-        return isTaken;
+        return isAccepted;
     }
 
-    private sealed record KnownSender(IActorRef Actor, IShortcut Connection, byte[] Field);
+    private sealed record CachedSender(IActorRef Actor, IFastPathConnection Connection, byte[] Field);
 }

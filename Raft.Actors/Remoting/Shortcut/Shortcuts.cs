@@ -7,44 +7,44 @@ namespace Raft.Actors.Remoting.Shortcut;
 /// and closes them. Through its actors, a message crosses three threads on each side and is copied five times; on the fast
 /// path, the sender writes it directly and the reader enqueues it in the node's mailbox. The wire format is the same.
 /// </summary>
-internal sealed class Shortcuts : IExtension
+internal sealed class FastPathConnections : IExtension
 {
-    private readonly ConcurrentDictionary<Address, IShortcut> _open = new();
+    private readonly ConcurrentDictionary<Address, IFastPathConnection> _open = new();
     private readonly ConcurrentDictionary<string, bool> _groups = new(StringComparer.Ordinal);
 
     /// <summary>The number of groups that have used the fast path.</summary>
-    public int Groups => _groups.Count;
+    public int GroupCount => _groups.Count;
 
     /// <summary>Returns the instance for an actor system.</summary>
-    public static Shortcuts Of(ActorSystem system) => system.WithExtension<Shortcuts, Provider>();
+    public static FastPathConnections Of(ActorSystem system) => system.WithExtension<FastPathConnections, Provider>();
 
     /// <summary>Returns the instance for an actor system, and registers a group as its user.</summary>
-    public static Shortcuts Of(ActorSystem system, string group)
+    public static FastPathConnections Of(ActorSystem system, string group)
     {
-        var shortcuts = Of(system);
-        shortcuts._groups[group] = true;
-        return shortcuts;
+        var connections = Of(system);
+        connections._groups[group] = true;
+        return connections;
     }
 
     /// <summary>Returns the open connection to a remote actor system, or null if there is none.</summary>
     /// <param name="system">The address of the remote actor system.</param>
-    public IShortcut? To(Address system) => _open.GetValueOrDefault(system);
+    public IFastPathConnection? Find(Address system) => _open.GetValueOrDefault(system);
 
     /// <summary>Registers a connection on which Akka.Remote has started sending messages.</summary>
-    public void Opened(IShortcut connection) => _open[connection.System] = connection;
+    public void Register(IFastPathConnection connection) => _open[connection.System] = connection;
 
     /// <summary>Unregisters a closed connection, unless another connection to the same system has replaced it.</summary>
-    public void Closed(IShortcut connection) =>
-        _open.TryRemove(new KeyValuePair<Address, IShortcut>(connection.System, connection));
+    public void Unregister(IFastPathConnection connection) =>
+        _open.TryRemove(new KeyValuePair<Address, IFastPathConnection>(connection.System, connection));
 
-    private sealed class Provider : ExtensionIdProvider<Shortcuts>
+    private sealed class Provider : ExtensionIdProvider<FastPathConnections>
     {
-        public override Shortcuts CreateExtension(ExtendedActorSystem system) => new();
+        public override FastPathConnections CreateExtension(ExtendedActorSystem system) => new();
     }
 }
 
 /// <summary>A connection over which Akka.Remote sends messages to another actor system.</summary>
-internal interface IShortcut
+internal interface IFastPathConnection
 {
     /// <summary>The address of the remote actor system.</summary>
     Address System { get; }

@@ -37,7 +37,7 @@ internal sealed class BurstSender
     }
 
     /// <summary>Stops the thread once the queue is drained. Later sends run on the thread pool.</summary>
-    public void End()
+    public void Stop()
     {
         lock (_waiting)
         {

@@ -9,7 +9,7 @@ namespace Raft.Actors.Remoting.Sockets;
 internal sealed class FrameBuffer(int maxFrame, bool littleEndian)
 {
     /// <summary>The size of the length prefix in bytes.</summary>
-    public const int Header = 4;
+    public const int HeaderSize = 4;
 
     /// <summary>
     /// Frames of at least this size are read into a dedicated array, which becomes the payload without copying.
@@ -17,23 +17,23 @@ internal sealed class FrameBuffer(int maxFrame, bool littleEndian)
     public const int LargeFrame = 16 * 1024;
 
     // The buffer starts small, so a mostly idle connection uses little memory.
-    private const int FirstSize = 4 * 1024;
+    private const int InitialSize = 4 * 1024;
     private const int FullSize = 64 * 1024;
-    private const int LeastRoom = 1024;
+    private const int MinFreeSpace = 1024;
 
     // Beyond this size, a large frame's array grows as bytes arrive, so a peer cannot force an allocation just by announcing
     // a length. Once the peer has sent frames of some size, that much is allocated up front, because growing an array doubles
     // the allocations.
-    private const int FirstOfLarge = 128 * 1024;
+    private const int InitialLargeFrameSize = 128 * 1024;
 
     private volatile int _maxFrame = maxFrame;
-    private byte[] _bytes = new byte[FirstSize];
+    private byte[] _bytes = new byte[InitialSize];
     private int _start;
     private int _end;
     private byte[]? _large;
     private int _largeLength;
     private int _largeEnd;
-    private int _longestTaken;
+    private int _largestReceived;
 
     /// <summary>The maximum frame length in bytes. It may be set from any thread.</summary>
     public int MaxFrame
@@ -43,19 +43,19 @@ internal sealed class FrameBuffer(int maxFrame, bool littleEndian)
     }
 
     /// <summary>The buffer for the next read; never empty.</summary>
-    public Memory<byte> Room
+    public Memory<byte> FreeSpace
     {
         get
         {
-            MakeRoom();
+            EnsureFreeSpace();
             return _large is { } large
                 ? large.AsMemory(_largeEnd, Math.Min(large.Length, _largeLength) - _largeEnd)
                 : _bytes.AsMemory(_end);
         }
     }
 
-    /// <summary>Advances past the bytes that were read into <see cref="Room"/>.</summary>
-    public void Read(int count)
+    /// <summary>Advances past the bytes that were read into <see cref="FreeSpace"/>.</summary>
+    public void Advance(int count)
     {
         if (_large is null)
         {
@@ -80,29 +80,29 @@ internal sealed class FrameBuffer(int maxFrame, bool littleEndian)
             }
 
             payload = UnsafeByteOperations.UnsafeWrap(large.AsMemory(0, _largeLength));
-            (_large, _longestTaken) = (null, Math.Max(_longestTaken, _largeLength));
+            (_large, _largestReceived) = (null, Math.Max(_largestReceived, _largeLength));
             return true;
         }
 
-        var there = _end - _start - Header;
-        if (there < 0)
+        var available = _end - _start - HeaderSize;
+        if (available < 0)
         {
             return false;
         }
 
         var length = NextLength();
-        if (there < length)
+        if (available < length)
         {
             if (length >= LargeFrame)
             {
-                BeginLarge(length, there);
+                BeginLarge(length, available);
             }
 
             return false;
         }
 
-        payload = ByteString.CopyFrom(_bytes.AsSpan(_start + Header, length));
-        _start += Header + length;
+        payload = ByteString.CopyFrom(_bytes.AsSpan(_start + HeaderSize, length));
+        _start += HeaderSize + length;
         return true;
     }
 
@@ -121,7 +121,7 @@ internal sealed class FrameBuffer(int maxFrame, bool littleEndian)
 
     private int NextLength()
     {
-        var header = _bytes.AsSpan(_start, Header);
+        var header = _bytes.AsSpan(_start, HeaderSize);
         var length = littleEndian ? BinaryPrimitives.ReadInt32LittleEndian(header) : BinaryPrimitives.ReadInt32BigEndian(header);
         return length >= 0 && length <= MaxFrame
             ? length
@@ -130,15 +130,15 @@ internal sealed class FrameBuffer(int maxFrame, bool littleEndian)
                     + $"handshake)");
     }
 
-    private void BeginLarge(int length, int there)
+    private void BeginLarge(int length, int available)
     {
-        _large = GC.AllocateUninitializedArray<byte>(Math.Min(length, Math.Max(FirstOfLarge, _longestTaken)));
-        (_largeLength, _largeEnd) = (length, there);
-        _bytes.AsSpan(_start + Header, there).CopyTo(_large);
+        _large = GC.AllocateUninitializedArray<byte>(Math.Min(length, Math.Max(InitialLargeFrameSize, _largestReceived)));
+        (_largeLength, _largeEnd) = (length, available);
+        _bytes.AsSpan(_start + HeaderSize, available).CopyTo(_large);
         (_start, _end) = (0, 0);
     }
 
-    private void MakeRoom()
+    private void EnsureFreeSpace()
     {
         if (_large is { } large)
         {
@@ -151,17 +151,17 @@ internal sealed class FrameBuffer(int maxFrame, bool littleEndian)
             return;
         }
 
-        var waiting = _end - _start;
-        if (waiting > 0 && _bytes.Length - _end >= LeastRoom)
+        var buffered = _end - _start;
+        if (buffered > 0 && _bytes.Length - _end >= MinFreeSpace)
         {
             return;
         }
 
         // The buffered bytes are the start of a frame below the large-frame threshold, so the whole frame fits into a
         // full-size buffer.
-        var isSmall = _end == _bytes.Length || waiting > FirstSize / 2;
+        var isSmall = _end == _bytes.Length || buffered > InitialSize / 2;
         var bytes = isSmall && _bytes.Length < FullSize ? new byte[FullSize] : _bytes;
-        _bytes.AsSpan(_start, waiting).CopyTo(bytes);
-        (_bytes, _start, _end) = (bytes, 0, waiting);
+        _bytes.AsSpan(_start, buffered).CopyTo(bytes);
+        (_bytes, _start, _end) = (bytes, 0, buffered);
     }
 }

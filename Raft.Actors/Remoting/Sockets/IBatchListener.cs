@@ -8,16 +8,16 @@ namespace Raft.Actors.Remoting.Sockets;
 public interface IBatchListener : IHandleEventListener
 {
     /// <summary>Processes the frames that one socket read completed.</summary>
-    /// <param name="notifyOfEach">
+    /// <param name="notifyEach">
     /// Calls <see cref="IHandleEventListener.Notify"/> for each frame. Invoke it exactly once before returning.
     /// </param>
     /// <param name="replaceThread">
     /// Moves reading of the connection to another thread, so that the current thread may block. It may be invoked once, from
-    /// any thread, after <paramref name="notifyOfEach"/> has returned. It is <see langword="null"/> on a thread pool thread.
+    /// any thread, after <paramref name="notifyEach"/> has returned. It is <see langword="null"/> on a thread pool thread.
     /// </param>
     /// <returns>
     /// <see langword="true"/> if the current thread should keep reading; <see langword="false"/> if
     /// <paramref name="replaceThread"/> is invoked.
     /// </returns>
-    bool NotifyOfAll(Action notifyOfEach, Action? replaceThread);
+    bool NotifyBatch(Action notifyEach, Action? replaceThread);
 }

@@ -6,14 +6,14 @@ namespace Raft.Actors.Remoting.Sockets;
 /// Tracks inbound connections to which Akka.Remote has not yet responded, including those in a TLS handshake. When the limit
 /// is reached, the oldest is evicted, so idle or misbehaving peers cannot lock others out.
 /// </summary>
-internal sealed class Newcomers
+internal sealed class PendingConnections
 {
     /// <summary>The maximum number of pending connections.</summary>
-    public const int Most = 1000;
+    public const int MaxCount = 1000;
 
     private readonly Lock _gate = new();
     private readonly LinkedList<Socket> _order = [];
-    private readonly Dictionary<Socket, LinkedListNode<Socket>> _places =
+    private readonly Dictionary<Socket, LinkedListNode<Socket>> _nodes =
         new(ReferenceEqualityComparer.Instance);
 
     /// <summary>Adds a connection. Returns the connection that was evicted to make room, or null.</summary>
@@ -21,8 +21,8 @@ internal sealed class Newcomers
     {
         lock (_gate)
         {
-            _places[connection] = _order.AddLast(connection);
-            if (_order.Count <= Most)
+            _nodes[connection] = _order.AddLast(connection);
+            if (_order.Count <= MaxCount)
             {
                 return null;
             }
@@ -44,9 +44,9 @@ internal sealed class Newcomers
 
     private void Drop(Socket connection)
     {
-        if (_places.Remove(connection, out var place))
+        if (_nodes.Remove(connection, out var node))
         {
-            _order.Remove(place);
+            _order.Remove(node);
         }
     }
 }

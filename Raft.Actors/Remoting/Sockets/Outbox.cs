@@ -3,13 +3,13 @@ using System.Buffers;
 namespace Raft.Actors.Remoting.Sockets;
 
 /// <summary>The result of posting a payload to an <see cref="Outbox"/>.</summary>
-internal enum Posting
+internal enum PostResult
 {
     /// <summary>The payload was rejected, because the queue is full or the connection is closing.</summary>
     Refused,
 
     /// <summary>The payload was queued, and the thread that is currently sending will send it.</summary>
-    Taken,
+    Queued,
 
     /// <summary>
     /// The payload was queued and no thread is sending. The caller must send until <see cref="Outbox.TryTake"/> returns
@@ -31,35 +31,35 @@ internal sealed class Outbox(long maxBytes, bool littleEndian)
     private readonly Lock _gate = new();
     private readonly Queue<ArraySegment<byte>> _full = new();
     private ArraySegment<byte> _filling;
-    private ArraySegment<byte> _leaving;
+    private ArraySegment<byte> _inFlight;
     private long _bytes;
     private bool _isClosed;
     private bool _isSending;
 
     /// <summary>Whether the outbox is closed and all its frames have been sent.</summary>
-    public bool IsOver { get; private set; }
+    public bool IsDrained { get; private set; }
 
     /// <summary>Enqueues a copy of a payload that is given in two parts.</summary>
-    public Posting Post(ReadOnlySpan<byte> head, ReadOnlySpan<byte> rest)
+    public PostResult Post(ReadOnlySpan<byte> head, ReadOnlySpan<byte> tail)
     {
         lock (_gate)
         {
             if (_isClosed || _bytes > maxBytes)
             {
-                return Posting.Refused;
+                return PostResult.Refused;
             }
 
-            var frame = Reserve(FrameBuffer.Header + head.Length + rest.Length);
-            FrameBuffer.WriteHeader(frame, head.Length + rest.Length, littleEndian);
-            head.CopyTo(frame[FrameBuffer.Header..]);
-            rest.CopyTo(frame[(FrameBuffer.Header + head.Length)..]);
+            var frame = Reserve(FrameBuffer.HeaderSize + head.Length + tail.Length);
+            FrameBuffer.WriteHeader(frame, head.Length + tail.Length, littleEndian);
+            head.CopyTo(frame[FrameBuffer.HeaderSize..]);
+            tail.CopyTo(frame[(FrameBuffer.HeaderSize + head.Length)..]);
             if (_isSending)
             {
-                return Posting.Taken;
+                return PostResult.Queued;
             }
 
             _isSending = true;
-            return Posting.SendNow;
+            return PostResult.SendNow;
         }
     }
 
@@ -76,35 +76,35 @@ internal sealed class Outbox(long maxBytes, bool littleEndian)
             }
 
             _isClosed = true;
-            IsOver = !_isSending;
-            return IsOver;
+            IsDrained = !_isSending;
+            return IsDrained;
         }
     }
 
     /// <summary>
     /// Dequeues the next batch of frames, which is valid until the next call. Returns false if the queue is empty; the next
-    /// post then returns <see cref="Posting.SendNow"/>.
+    /// post then returns <see cref="PostResult.SendNow"/>.
     /// </summary>
     public bool TryTake(out ReadOnlyMemory<byte> bytes)
     {
         lock (_gate)
         {
-            if (_leaving.Array is { } sent)
+            if (_inFlight.Array is { } sent)
             {
-                _bytes -= _leaving.Count;
+                _bytes -= _inFlight.Count;
                 ArrayPool<byte>.Shared.Return(sent);
             }
 
-            if (!_full.TryDequeue(out _leaving))
+            if (!_full.TryDequeue(out _inFlight))
             {
-                (_leaving, _filling) = (_filling, default);
+                (_inFlight, _filling) = (_filling, default);
             }
 
-            bytes = _leaving;
+            bytes = _inFlight;
             if (bytes.IsEmpty)
             {
                 // Once the outbox is closed and drained, it stays marked as sending so that no thread starts sending again.
-                IsOver = _isClosed;
+                IsDrained = _isClosed;
                 _isSending = _isClosed;
             }
 

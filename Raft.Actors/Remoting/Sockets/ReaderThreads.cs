@@ -5,14 +5,14 @@ namespace Raft.Actors.Remoting.Sockets;
 /// per inbound connection is well used, and the kernel wakes it directly when data arrives. Other connections are read on the
 /// thread pool, where each arrival wakes the event loop and then a worker, which spins for a while before it sleeps again.
 /// </summary>
-/// <param name="most">The maximum number of threads.</param>
-internal sealed class ReaderThreads(int most)
+/// <param name="maxThreads">The maximum number of threads.</param>
+internal sealed class ReaderThreads(int maxThreads)
 {
     /// <summary>The idle time after which a connection releases its thread.</summary>
-    public static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    public static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(30);
 
     /// <summary>How long a connection may keep its thread without completing Akka.Remote's handshake.</summary>
-    public static readonly TimeSpan PatienceWithStrangers = TimeSpan.FromSeconds(1);
+    public static readonly TimeSpan HandshakeTimeout = TimeSpan.FromSeconds(1);
 
     private int _count;
 
@@ -24,7 +24,7 @@ internal sealed class ReaderThreads(int most)
     /// </param>
     public bool TryStart(string name, Action work, bool isReplacement)
     {
-        if (Interlocked.Increment(ref _count) > most && !isReplacement)
+        if (Interlocked.Increment(ref _count) > maxThreads && !isReplacement)
         {
             Interlocked.Decrement(ref _count);
             return false;

@@ -7,12 +7,12 @@ namespace Raft.Actors.Remoting.Sockets;
 // The read side of a connection: chooses the reading thread and delivers frames to the listener.
 public sealed partial class SocketConnection
 {
-    private void Read(IHandleEventListener listener, bool isReplacement = false)
+    private void StartReading(IHandleEventListener listener, bool isReplacement = false)
     {
         Interlocked.Exchange(ref _listener, listener);
-        if (_end is not null)
+        if (_disassociated is not null)
         {
-            TellOfEnd();
+            NotifyDisassociated();
             return;
         }
 
@@ -33,9 +33,9 @@ public sealed partial class SocketConnection
     /// Notifies the listener of the disassociation exactly once. Registering the listener and closing the connection may
     /// race.
     /// </summary>
-    private void TellOfEnd()
+    private void NotifyDisassociated()
     {
-        if (_end is { } end && _listener is { } listener && Interlocked.Exchange(ref _isTold, 1) == 0)
+        if (_disassociated is { } end && _listener is { } listener && Interlocked.Exchange(ref _isListenerNotified, 1) == 0)
         {
             listener.Notify(end);
         }
@@ -45,18 +45,18 @@ public sealed partial class SocketConnection
     {
         try
         {
-            var began = Stopwatch.GetTimestamp();
-            var replaceThread = () => Read(listener, isReplacement: true);
-            while (IsThreadWorthwhile(began))
+            var startedAt = Stopwatch.GetTimestamp();
+            var replaceThread = () => StartReading(listener, isReplacement: true);
+            while (WaitForData(startedAt))
             {
-                var read = _stream.Read(_frames.Room.Span);
+                var read = _stream.Read(_frames.FreeSpace.Span);
                 if (read == 0)
                 {
                     OnEndOfStream();
                     return;
                 }
 
-                if (!Take(read, listener, replaceThread))
+                if (!OnBytesRead(read, listener, replaceThread))
                 {
                     return;
                 }
@@ -74,32 +74,32 @@ public sealed partial class SocketConnection
     /// Waits for data. Returns false if the thread should be released, because the connection is idle or the peer did not
     /// complete the handshake in time.
     /// </summary>
-    private bool IsThreadWorthwhile(long began)
+    private bool WaitForData(long startedAt)
     {
-        while (!_hasAnswered)
+        while (!_hasResponded)
         {
-            var left = ReaderThreads.PatienceWithStrangers - Stopwatch.GetElapsedTime(began);
-            if (left <= TimeSpan.Zero)
+            var remaining = ReaderThreads.HandshakeTimeout - Stopwatch.GetElapsedTime(startedAt);
+            if (remaining <= TimeSpan.Zero)
             {
                 return false;
             }
 
-            if (_socket.Poll(left, SelectMode.SelectRead))
+            if (_socket.Poll(remaining, SelectMode.SelectRead))
             {
                 return true;
             }
         }
 
-        return _socket.Poll(ReaderThreads.Patience, SelectMode.SelectRead);
+        return _socket.Poll(ReaderThreads.IdleTimeout, SelectMode.SelectRead);
     }
 
     private async Task ReadAsync(IHandleEventListener listener)
     {
         try
         {
-            while (await _stream.ReadAsync(_frames.Room).ConfigureAwait(false) is var read and > 0)
+            while (await _stream.ReadAsync(_frames.FreeSpace).ConfigureAwait(false) is var read and > 0)
             {
-                Take(read, listener, replaceThread: null);
+                OnBytesRead(read, listener, replaceThread: null);
             }
 
             OnEndOfStream();
@@ -113,25 +113,25 @@ public sealed partial class SocketConnection
     /// <summary>
     /// Delivers all complete frames to the listener. Returns false if another thread has taken over reading.
     /// </summary>
-    private bool Take(int read, IHandleEventListener listener, Action? replaceThread)
+    private bool OnBytesRead(int read, IHandleEventListener listener, Action? replaceThread)
     {
-        if (!_hasHeard)
+        if (!_hasReceived)
         {
-            _hasHeard = true;
-            _transport.Works(this);
+            _hasReceived = true;
+            _transport.OnFirstRead(this);
         }
 
-        _frames.Read(read);
+        _frames.Advance(read);
         if (listener is IBatchListener batch)
         {
-            return batch.NotifyOfAll(_notifyOfFrames ??= () => NotifyOfFrames(batch), replaceThread);
+            return batch.NotifyBatch(_deliverFrames ??= () => DeliverFrames(batch), replaceThread);
         }
 
-        NotifyOfFrames(listener);
+        DeliverFrames(listener);
         return true;
     }
 
-    private void NotifyOfFrames(IHandleEventListener listener)
+    private void DeliverFrames(IHandleEventListener listener)
     {
         while (_frames.TryTake(out var payload))
         {
@@ -146,7 +146,7 @@ public sealed partial class SocketConnection
 
     private void OnEndOfStream()
     {
-        Explain(failure: null);
+        ReportUnexpectedClose(failure: null);
         Abort(DisassociateInfo.Unknown);
     }
 }

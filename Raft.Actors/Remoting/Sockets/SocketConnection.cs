@@ -15,14 +15,14 @@ public sealed partial class SocketConnection : AssociationHandle, IThreadPoolWor
 {
     // A write this soon after the previous send is usually part of a burst. It is offloaded to another thread and batched
     // with the writes that follow, which is faster than one system call each.
-    private static readonly long Burst = Stopwatch.Frequency / 50_000;
+    private static readonly long BurstWindow = Stopwatch.Frequency / 50_000;
 
     // Until this side responds, only Akka.Remote's short handshake is expected. This bounds the memory that an unknown peer
     // can hold.
-    private const int MaxGreeting = 16 * 1024;
+    private const int MaxHandshakeFrame = 16 * 1024;
 
     // After this many batches, sending is offloaded so that the writing actor gets its thread back.
-    private const int MaxBatchesOfWriter = 16;
+    private const int MaxInlineBatches = 16;
 
     private readonly SocketTransport _transport;
     private readonly SocketSettings _settings;
@@ -33,13 +33,13 @@ public sealed partial class SocketConnection : AssociationHandle, IThreadPoolWor
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private long _lastSent;
     private int _isHalfClosed;
-    private int _isTold;
+    private int _isListenerNotified;
     private volatile bool _isClosing;
-    private volatile bool _hasHeard;
-    private volatile bool _hasAnswered;
-    private volatile Disassociated? _end;
+    private volatile bool _hasReceived;
+    private volatile bool _hasResponded;
+    private volatile Disassociated? _disassociated;
     private volatile IHandleEventListener? _listener;
-    private Action? _notifyOfFrames;
+    private Action? _deliverFrames;
 
     internal SocketConnection(
         SocketTransport transport, Socket socket, Stream stream, Address local, Address remote, bool isOutgoing)
@@ -48,9 +48,9 @@ public sealed partial class SocketConnection : AssociationHandle, IThreadPoolWor
         IsOutgoing = isOutgoing;
         (_transport, _settings, _socket, _stream) = (transport, transport.Settings, socket, stream);
         _outbox = new Outbox(_settings.MaxQueuedBytes, _settings.LittleEndian);
-        _frames = new FrameBuffer(isOutgoing ? _settings.MaxFrame : MaxGreeting, _settings.LittleEndian);
+        _frames = new FrameBuffer(isOutgoing ? _settings.MaxFrame : MaxHandshakeFrame, _settings.LittleEndian);
         ReadHandlerSource.Task.ContinueWith(
-            listener => Read(listener.Result),
+            listener => StartReading(listener.Result),
             CancellationToken.None,
             TaskContinuationOptions.OnlyOnRanToCompletion,
             TaskScheduler.Default);
@@ -66,7 +66,7 @@ public sealed partial class SocketConnection : AssociationHandle, IThreadPoolWor
     internal bool IsOutgoing { get; }
 
     /// <summary>Whether any data has been received from the peer.</summary>
-    internal bool HasHeard => _hasHeard;
+    internal bool HasReceived => _hasReceived;
 
     /// <summary>The underlying socket.</summary>
     internal Socket Socket => _socket;
@@ -88,22 +88,22 @@ public sealed partial class SocketConnection : AssociationHandle, IThreadPoolWor
 
     /// <summary>Queues a payload that is given in two parts. Both are copied, so the caller may reuse its buffers.</summary>
     /// <param name="head">The first part of the payload.</param>
-    /// <param name="rest">The second part of the payload.</param>
+    /// <param name="tail">The second part of the payload.</param>
     /// <returns><see langword="false"/> if the send queue is full or the connection is closing.</returns>
-    public bool Write(ReadOnlySpan<byte> head, ReadOnlySpan<byte> rest)
+    public bool Write(ReadOnlySpan<byte> head, ReadOnlySpan<byte> tail)
     {
-        if (!_hasAnswered)
+        if (!_hasResponded)
         {
             // Akka.Remote responds only to a valid handshake. Raise the frame limit before the peer can see the response.
-            _hasAnswered = true;
+            _hasResponded = true;
             _frames.MaxFrame = _settings.MaxFrame;
-            _transport.Answers(this);
+            _transport.OnFirstWrite(this);
         }
 
-        var posting = _outbox.Post(head, rest);
-        if (posting == Posting.SendNow)
+        var result = _outbox.Post(head, tail);
+        if (result == PostResult.SendNow)
         {
-            if (Stopwatch.GetTimestamp() - Volatile.Read(ref _lastSent) < Burst)
+            if (Stopwatch.GetTimestamp() - Volatile.Read(ref _lastSent) < BurstWindow)
             {
                 _transport.Bursts.Add(this);
             }
@@ -113,7 +113,7 @@ public sealed partial class SocketConnection : AssociationHandle, IThreadPoolWor
             }
         }
 
-        return posting != Posting.Refused;
+        return result != PostResult.Refused;
     }
 
     /// <summary>Closes the connection gracefully, after sending the queued frames.</summary>
@@ -133,14 +133,14 @@ public sealed partial class SocketConnection : AssociationHandle, IThreadPoolWor
 
         if (!Ended.IsCompleted)
         {
-            _ = AbortInTimeAsync();
+            _ = AbortAfterTimeoutAsync();
         }
     }
 
     /// <summary>Closes the connection immediately.</summary>
-    internal void Abort(DisassociateInfo why)
+    internal void Abort(DisassociateInfo reason)
     {
-        if (Interlocked.CompareExchange(ref _end, new Disassociated(why), null) is not null)
+        if (Interlocked.CompareExchange(ref _disassociated, new Disassociated(reason), null) is not null)
         {
             return;
         }
@@ -148,12 +148,12 @@ public sealed partial class SocketConnection : AssociationHandle, IThreadPoolWor
         _isClosing = true;
         _outbox.Close();
         _socket.Dispose();
-        _transport.Forget(this);
+        _transport.Untrack(this);
         _ended.TrySetResult();
-        TellOfEnd();
+        NotifyDisassociated();
     }
 
-    private async Task AbortInTimeAsync()
+    private async Task AbortAfterTimeoutAsync()
     {
         await Task.WhenAny(Ended, Task.Delay(_settings.FlushWait)).ConfigureAwait(false);
         Abort(DisassociateInfo.Unknown);
@@ -166,7 +166,7 @@ public sealed partial class SocketConnection : AssociationHandle, IThreadPoolWor
             for (var batches = 1; _outbox.TryTake(out var bytes); batches++)
             {
                 await _stream.WriteAsync(bytes).ConfigureAwait(false);
-                if (batches == MaxBatchesOfWriter)
+                if (batches == MaxInlineBatches)
                 {
                     _transport.Bursts.Add(this);
                     return;
@@ -174,9 +174,9 @@ public sealed partial class SocketConnection : AssociationHandle, IThreadPoolWor
             }
 
             Volatile.Write(ref _lastSent, Stopwatch.GetTimestamp());
-            if (_outbox.IsOver)
+            if (_outbox.IsDrained)
             {
-                await EndAsync().ConfigureAwait(false);
+                await HalfCloseAsync().ConfigureAwait(false);
             }
         }
         catch (Exception failure)
@@ -189,7 +189,7 @@ public sealed partial class SocketConnection : AssociationHandle, IThreadPoolWor
     /// Half-closes the connection and waits for the peer to close. After a full close, the OS would respond to further data
     /// with a reset, which could make the peer lose the last frame: Akka's disassociation reason.
     /// </summary>
-    private async Task EndAsync()
+    private async Task HalfCloseAsync()
     {
         // Both the last sender and the closing thread may see that the outbox is drained.
         if (Interlocked.Exchange(ref _isHalfClosed, 1) != 0)
@@ -211,14 +211,14 @@ public sealed partial class SocketConnection : AssociationHandle, IThreadPoolWor
 
     private void OnFailure(Exception failure)
     {
-        if (ConnectionTrouble.IsOfConnection(failure))
+        if (ConnectionErrors.IsConnectionError(failure))
         {
-            Explain(failure);
-            Abort(ConnectionTrouble.IsReset(failure) ? DisassociateInfo.Shutdown : DisassociateInfo.Unknown);
+            ReportUnexpectedClose(failure);
+            Abort(ConnectionErrors.IsReset(failure) ? DisassociateInfo.Shutdown : DisassociateInfo.Unknown);
         }
         else
         {
-            _transport.Report(failure, RemoteAddress);
+            _transport.LogUnexpectedFailure(failure, RemoteAddress);
             Abort(DisassociateInfo.Unknown);
         }
     }
@@ -227,11 +227,11 @@ public sealed partial class SocketConnection : AssociationHandle, IThreadPoolWor
     /// Reports a close or failure that this side did not initiate. Must be called before the abort, which marks the
     /// connection as closing.
     /// </summary>
-    private void Explain(Exception? failure)
+    private void ReportUnexpectedClose(Exception? failure)
     {
         if (!_isClosing)
         {
-            _transport.Broke(this, failure);
+            _transport.OnUnexpectedClose(this, failure);
         }
     }
 }

@@ -10,8 +10,8 @@ internal sealed class SocketFactory(SocketSettings settings)
     /// <summary>Formats a host for an Akka address, with IPv6 addresses in brackets.</summary>
     /// <param name="ip">The socket's IP address.</param>
     /// <param name="host">The host name to use instead; null or empty to use the IP address.</param>
-    public static string HostOf(IPAddress ip, string? host) =>
-        string.IsNullOrEmpty(host) ? Text(ip) : IPAddress.TryParse(host, out var number) ? Text(number) : host;
+    public static string FormatHost(IPAddress ip, string? host) =>
+        string.IsNullOrEmpty(host) ? FormatAddress(ip) : IPAddress.TryParse(host, out var number) ? FormatAddress(number) : host;
 
     /// <summary>
     /// Creates an unbound server socket. By default, .NET lets it bind a port whose old connections still linger in the
@@ -19,7 +19,7 @@ internal sealed class SocketFactory(SocketSettings settings)
     /// would also share the port with another listening process (SO_REUSEPORT), and the kernel would distribute connections
     /// between the two.
     /// </summary>
-    public Socket MakeServer(IPEndPoint endpoint)
+    public Socket CreateServer(IPEndPoint endpoint)
     {
         var server = new Socket(endpoint.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
         try
@@ -38,9 +38,9 @@ internal sealed class SocketFactory(SocketSettings settings)
     /// <returns>The connected socket, which the caller must dispose.</returns>
     /// <exception cref="SocketException">The connection failed, or the host name could not be resolved.</exception>
     /// <exception cref="OperationCanceledException">The attempt timed out.</exception>
-    public async Task<Socket> ConnectAsync(string host, int port, CancellationToken patience)
+    public async Task<Socket> ConnectAsync(string host, int port, CancellationToken cancellationToken)
     {
-        var endpoint = await ResolveAsync(host, port, patience).ConfigureAwait(false);
+        var endpoint = await ResolveAsync(host, port, cancellationToken).ConfigureAwait(false);
         if (endpoint.Address.Equals(IPAddress.Any) || endpoint.Address.Equals(IPAddress.IPv6Any))
         {
             endpoint.Address = endpoint.AddressFamily == AddressFamily.InterNetworkV6
@@ -53,7 +53,7 @@ internal sealed class SocketFactory(SocketSettings settings)
         {
             SetBuffers(socket);
             Configure(socket);
-            await socket.ConnectAsync(endpoint, patience).ConfigureAwait(false);
+            await socket.ConnectAsync(endpoint, cancellationToken).ConfigureAwait(false);
             return socket;
         }
         catch
@@ -65,7 +65,7 @@ internal sealed class SocketFactory(SocketSettings settings)
 
     /// <summary>Resolves a host name to an endpoint.</summary>
     /// <exception cref="SocketException">The host has no address in the configured address family.</exception>
-    public async Task<IPEndPoint> ResolveAsync(string host, int port, CancellationToken patience)
+    public async Task<IPEndPoint> ResolveAsync(string host, int port, CancellationToken cancellationToken)
     {
         if (IPAddress.TryParse(host, out var ip))
         {
@@ -73,15 +73,15 @@ internal sealed class SocketFactory(SocketSettings settings)
         }
 
         var family = settings.PreferIPv6 ? AddressFamily.InterNetworkV6 : AddressFamily.InterNetwork;
-        var found = await Dns.GetHostAddressesAsync(host, family, patience).ConfigureAwait(false);
-        return new IPEndPoint(Best(found) ?? throw new SocketException((int)SocketError.HostNotFound), port);
+        var found = await Dns.GetHostAddressesAsync(host, family, cancellationToken).ConfigureAwait(false);
+        return new IPEndPoint(SelectAddress(found) ?? throw new SocketException((int)SocketError.HostNotFound), port);
     }
 
     /// <summary>
     /// Selects an address as Akka does: the first one that is not link-local, otherwise the first; null if there are none.
     /// </summary>
-    public static IPAddress? Best(IReadOnlyCollection<IPAddress> found) =>
-        found.FirstOrDefault(static address => !IsOfLink(address)) ?? found.FirstOrDefault();
+    public static IPAddress? SelectAddress(IReadOnlyCollection<IPAddress> found) =>
+        found.FirstOrDefault(static address => !IsLinkLocal(address)) ?? found.FirstOrDefault();
 
     /// <summary>Applies the no-delay and keep-alive options to a connection.</summary>
     public void Configure(Socket socket)
@@ -104,10 +104,10 @@ internal sealed class SocketFactory(SocketSettings settings)
         }
     }
 
-    private static bool IsOfLink(IPAddress address) =>
+    private static bool IsLinkLocal(IPAddress address) =>
         address.IsIPv6LinkLocal
         || (address.AddressFamily == AddressFamily.InterNetwork && address.GetAddressBytes() is [169, 254, ..]);
 
-    private static string Text(IPAddress ip) =>
+    private static string FormatAddress(IPAddress ip) =>
         ip.AddressFamily == AddressFamily.InterNetworkV6 ? $"[{ip}]" : ip.ToString();
 }

@@ -56,13 +56,13 @@ internal sealed record SocketSettings
     /// <exception cref="ConfigurationException">A setting is invalid; the message names it.</exception>
     public static SocketSettings Create(ActorSystem system, Config config)
     {
-        var hostname = Text(config, "hostname", IPAddress.Any.ToString());
+        var hostname = GetStringOrDefault(config, "hostname", IPAddress.Any.ToString());
         var publicPort = config.GetInt("public-port", 0);
-        var maxFrame = Positive(config, "maximum-frame-size") ?? DefaultFrame;
+        var maxFrame = GetPositiveSize(config, "maximum-frame-size") ?? DefaultFrame;
         return new SocketSettings
         {
             Hostname = hostname,
-            PublicHostname = Text(config, "public-hostname", hostname),
+            PublicHostname = GetStringOrDefault(config, "public-hostname", hostname),
             Port = config.GetInt("port", 2552),
             PublicPort = publicPort > 0 ? publicPort : null,
             MaxFrame = maxFrame >= SmallestFrame
@@ -70,9 +70,9 @@ internal sealed record SocketSettings
                 : throw new ConfigurationException(
                     $"{TlsSettings.Tcp}.maximum-frame-size = {maxFrame}: must be at least {SmallestFrame}"),
             LittleEndian = config.GetString("byte-order", "little-endian") != "big-endian",
-            MaxQueuedBytes = Math.Max(4L * maxFrame, Positive(config, "write-buffer-high-water-mark") ?? DefaultQueue),
-            SendBuffer = Positive(config, "send-buffer-size"),
-            ReceiveBuffer = Positive(config, "receive-buffer-size"),
+            MaxQueuedBytes = Math.Max(4L * maxFrame, GetPositiveSize(config, "write-buffer-high-water-mark") ?? DefaultQueue),
+            SendBuffer = GetPositiveSize(config, "send-buffer-size"),
+            ReceiveBuffer = GetPositiveSize(config, "receive-buffer-size"),
             ConnectTimeout = config.GetTimeSpan("connection-timeout", TimeSpan.FromSeconds(15)),
             FlushWait = system.Settings.Config.GetTimeSpan("akka.remote.flush-wait-on-shutdown", TimeSpan.FromSeconds(2)),
             Backlog = config.GetInt("backlog", 4096),
@@ -84,9 +84,9 @@ internal sealed record SocketSettings
         };
     }
 
-    private static string Text(Config config, string key, string fallback) =>
+    private static string GetStringOrDefault(Config config, string key, string fallback) =>
         config.GetString(key, string.Empty) is { } text && !string.IsNullOrWhiteSpace(text) ? text : fallback;
 
-    private static int? Positive(Config config, string key) =>
+    private static int? GetPositiveSize(Config config, string key) =>
         config.GetByteSize(key, null) is { } bytes && bytes > 0 ? (int)bytes : null;
 }

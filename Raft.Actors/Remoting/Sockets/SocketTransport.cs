@@ -33,8 +33,8 @@ public sealed class SocketTransport : Transport
         new(TaskCreationOptions.RunContinuationsAsynchronously);
     // Compared by reference, because association handles with the same addresses are equal.
     private readonly ConcurrentDictionary<SocketConnection, bool> _connections = new(ReferenceEqualityComparer.Instance);
-    private readonly Newcomers _newcomers = new();
-    private readonly LineLimit<(string Peer, string Reason)> _warnings = new(TimeProvider.System);
+    private readonly PendingConnections _pending = new();
+    private readonly KeyedLogRateLimiter<(string Peer, string Reason)> _warnings = new(TimeProvider.System);
     private readonly TlsLayer? _tls;
     private readonly ILoggingAdapter _log;
     private readonly SocketFactory _sockets;
@@ -104,7 +104,7 @@ public sealed class SocketTransport : Transport
     public static X509Certificate2Collection ReadAuthorities(IPeerPolicy policy)
     {
         ArgumentNullException.ThrowIfNull(policy);
-        return Authorities.Read(policy.AuthoritySetting, policy.AuthorityFiles);
+        return TrustedAuthorities.Read(policy.AuthoritySetting, policy.AuthorityFiles);
     }
 
     /// <inheritdoc />
@@ -117,7 +117,7 @@ public sealed class SocketTransport : Transport
         {
             var endpoint = await _sockets.ResolveAsync(Settings.Hostname, Settings.Port, CancellationToken.None)
                 .ConfigureAwait(false);
-            var server = _server = _sockets.MakeServer(endpoint);
+            var server = _server = _sockets.CreateServer(endpoint);
             server.Bind(endpoint);
             server.Listen(Settings.Backlog);
 
@@ -149,19 +149,19 @@ public sealed class SocketTransport : Transport
             throw new RemoteTransportException("the transport is not listening", null);
         }
 
-        using var patience = new CancellationTokenSource(Settings.ConnectTimeout);
+        using var timeout = new CancellationTokenSource(Settings.ConnectTimeout);
         Socket socket;
         try
         {
-            socket = await _sockets.ConnectAsync(remoteAddress.Host, remoteAddress.Port!.Value, patience.Token)
+            socket = await _sockets.ConnectAsync(remoteAddress.Host, remoteAddress.Port!.Value, timeout.Token)
                 .ConfigureAwait(false);
         }
-        catch (Exception failure) when (ConnectionTrouble.IsOfConnection(failure))
+        catch (Exception failure) when (ConnectionErrors.IsConnectionError(failure))
         {
             // Without an inner exception, Akka.Remote treats the address as unreachable, which is correct here.
             throw new InvalidAssociationException(failure is OperationCanceledException
-                ? $"failed to connect to {NameOf(remoteAddress)} within {Settings.ConnectTimeout.TotalSeconds:0.#} s"
-                : $"{failure.Message} {NameOf(remoteAddress)}");
+                ? $"failed to connect to {FormatAddress(remoteAddress)} within {Settings.ConnectTimeout.TotalSeconds:0.#} s"
+                : $"{failure.Message} {FormatAddress(remoteAddress)}");
         }
 
         var stream = new NetworkStream(socket, ownsSocket: true);
@@ -170,19 +170,19 @@ public sealed class SocketTransport : Transport
             return Open(socket, stream, remoteAddress, check: null, isOutgoing: true);
         }
 
-        var check = _tls.Check(remoteAddress, remoteAddress.ToString());
+        var check = _tls.CreateCheck(remoteAddress, remoteAddress.ToString());
         try
         {
-            var secure = await _tls.AsClientAsync(stream, remoteAddress.Host, check, patience.Token).ConfigureAwait(false);
-            Remark(remoteAddress.ToString(), $"a TLS connection to {NameOf(remoteAddress)}", check);
+            var secure = await _tls.AuthenticateAsClientAsync(stream, remoteAddress.Host, check, timeout.Token).ConfigureAwait(false);
+            LogPolicyWarning(remoteAddress.ToString(), $"a TLS connection to {FormatAddress(remoteAddress)}", check);
             return Open(socket, secure, remoteAddress, check, isOutgoing: true);
         }
-        catch (Exception failure) when (ConnectionTrouble.IsOfConnection(failure))
+        catch (Exception failure) when (ConnectionErrors.IsConnectionError(failure))
         {
             socket.Dispose();
-            var trouble = ConnectionTrouble.OfHandshake(failure, check.Refusal, Settings.ConnectTimeout);
-            var reason = $"failed to establish TLS with {NameOf(remoteAddress)}: {trouble}";
-            Tell(remoteAddress.ToString(), reason);
+            var error = ConnectionErrors.DescribeHandshakeFailure(failure, check.Refusal, Settings.ConnectTimeout);
+            var reason = $"failed to establish TLS with {FormatAddress(remoteAddress)}: {error}";
+            LogWarning(remoteAddress.ToString(), reason);
             throw new InvalidAssociationException(reason);
         }
     }
@@ -193,7 +193,7 @@ public sealed class SocketTransport : Transport
         _isShutDown = true;
         _server?.Dispose();
         _tls?.Dispose();
-        Bursts.End();
+        Bursts.Stop();
         var connections = _connections.Keys.ToArray();
         foreach (var connection in connections)
         {
@@ -211,27 +211,27 @@ public sealed class SocketTransport : Transport
     }
 
     /// <summary>Stops tracking a closed connection.</summary>
-    internal void Forget(SocketConnection connection)
+    internal void Untrack(SocketConnection connection)
     {
         _connections.TryRemove(connection, out _);
-        _newcomers.Remove(connection.Socket);
+        _pending.Remove(connection.Socket);
     }
 
     /// <summary>
     /// Called on Akka.Remote's first write to a connection, which shows that it has accepted the peer's handshake.
     /// </summary>
-    internal void Answers(SocketConnection connection) => _newcomers.Remove(connection.Socket);
+    internal void OnFirstWrite(SocketConnection connection) => _pending.Remove(connection.Socket);
 
     /// <summary>
     /// Called when a connection first receives data. With TLS 1.3, the client's handshake completes before the server has
     /// validated the client's certificate, so only received data proves that both sides accepted.
     /// </summary>
-    internal void Works(SocketConnection connection)
+    internal void OnFirstRead(SocketConnection connection)
     {
         var remote = connection.RemoteAddress;
-        if (_warnings.Forget(warning => warning.Peer == remote.ToString()))
+        if (_warnings.Reset(warning => warning.Peer == remote.ToString()))
         {
-            _log.Info("{Connection} with {Peer} was restored", _tls is null ? "the connection" : "TLS", NameOf(remote));
+            _log.Info("{Connection} with {Peer} was restored", _tls is null ? "the connection" : "TLS", FormatAddress(remote));
         }
     }
 
@@ -239,16 +239,16 @@ public sealed class SocketTransport : Transport
     /// Called when a connection fails, or the peer closes it (without a failure). With TLS 1.3, a client learns only here
     /// that its certificate was rejected: through an alert or, from .NET on Linux, through a close before any data.
     /// </summary>
-    internal void Broke(SocketConnection connection, Exception? failure)
+    internal void OnUnexpectedClose(SocketConnection connection, Exception? failure)
     {
         var remote = connection.RemoteAddress;
-        var wasRefused = _tls is { Settings.Mutual: true } && connection is { IsOutgoing: true, HasHeard: false };
-        if (wasRefused || (failure is not null && ConnectionTrouble.IsAlert(failure)))
+        var wasRefused = _tls is { Settings.Mutual: true } && connection is { IsOutgoing: true, HasReceived: false };
+        if (wasRefused || (failure is not null && ConnectionErrors.IsAlert(failure)))
         {
-            var how = failure is null ? "right after the TLS handshake" : ConnectionTrouble.Innermost(failure);
-            Tell(
+            var detail = failure is null ? "right after the TLS handshake" : ConnectionErrors.InnermostMessage(failure);
+            LogWarning(
                 remote.ToString(),
-                $"{NameOf(remote)} closed the connection ({how}): it may have rejected this server's certificate; see its log "
+                $"{FormatAddress(remote)} closed the connection ({detail}): it may have rejected this server's certificate; see its log "
                     + $"for the reason");
         }
         else if (failure is InvalidDataException)
@@ -256,13 +256,13 @@ public sealed class SocketTransport : Transport
             // A peer that sends invalid frames may keep reconnecting with different ports and lengths, so neither is part of
             // the rate limit key.
             var peer = connection.IsOutgoing ? remote.ToString() : $"from {remote.Host}";
-            Tell(peer, $"closed the connection with {NameOf(remote)}: {failure.Message}", kind: "invalid frame");
+            LogWarning(peer, $"closed the connection with {FormatAddress(remote)}: {failure.Message}", kind: "invalid frame");
         }
     }
 
     /// <summary>Logs an unexpected exception on a connection.</summary>
-    internal void Report(Exception failure, Address remote) =>
-        _log.Error(failure, "the connection with {Peer} failed", NameOf(remote));
+    internal void LogUnexpectedFailure(Exception failure, Address remote) =>
+        _log.Error(failure, "the connection with {Peer} failed", FormatAddress(remote));
 
     private async Task AcceptAsync(Socket server, IAssociationEventListener listener)
     {
@@ -270,7 +270,7 @@ public sealed class SocketTransport : Transport
         {
             try
             {
-                _ = WelcomeAsync(await server.AcceptAsync().ConfigureAwait(false), listener);
+                _ = HandleInboundAsync(await server.AcceptAsync().ConfigureAwait(false), listener);
             }
             catch (Exception) when (_isShutDown)
             {
@@ -279,41 +279,41 @@ public sealed class SocketTransport : Transport
             catch (SocketException failure)
             {
                 // The process is out of file descriptors, or the peer has already disconnected.
-                Tell("accept", $"failed to accept a connection: {failure.Message}");
+                LogWarning("accept", $"failed to accept a connection: {failure.Message}");
                 await Task.Delay(PauseAfterFailedAccept).ConfigureAwait(false);
             }
         }
     }
 
-    private async Task WelcomeAsync(Socket socket, IAssociationEventListener listener)
+    private async Task HandleInboundAsync(Socket socket, IAssociationEventListener listener)
     {
-        PeerCheck? check = null;
+        PeerCertificateCheck? check = null;
         var peer = "somebody";
         try
         {
-            _newcomers.Add(socket)?.Dispose();
+            _pending.Add(socket)?.Dispose();
             var remote = (IPEndPoint)socket.RemoteEndPoint!;
             peer = remote.Address.ToString();
             _sockets.Configure(socket);
             Stream stream = new NetworkStream(socket, ownsSocket: true);
             if (_tls is not null)
             {
-                check = _tls.Check(target: null, remote.ToString());
-                using var patience = new CancellationTokenSource(Settings.ConnectTimeout);
-                stream = await _tls.AsServerAsync(stream, check, patience.Token).ConfigureAwait(false);
-                Remark($"from {peer}", $"a connection from {peer}", check);
+                check = _tls.CreateCheck(target: null, remote.ToString());
+                using var timeout = new CancellationTokenSource(Settings.ConnectTimeout);
+                stream = await _tls.AuthenticateAsServerAsync(stream, check, timeout.Token).ConfigureAwait(false);
+                LogPolicyWarning($"from {peer}", $"a connection from {peer}", check);
             }
 
             listener.Notify(new InboundAssociation(
                 Open(socket, stream, AddressOf(remote, null, null), check, isOutgoing: false)));
         }
-        catch (Exception failure) when (ConnectionTrouble.IsOfConnection(failure))
+        catch (Exception failure) when (ConnectionErrors.IsConnectionError(failure))
         {
             Drop(socket);
             if (_tls is not null)
             {
-                var trouble = ConnectionTrouble.OfHandshake(failure, check?.Refusal, Settings.ConnectTimeout);
-                Tell($"from {peer}", $"rejected a connection from {peer}: {trouble}");
+                var error = ConnectionErrors.DescribeHandshakeFailure(failure, check?.Refusal, Settings.ConnectTimeout);
+                LogWarning($"from {peer}", $"rejected a connection from {peer}: {error}");
             }
         }
         catch (Exception failure)
@@ -325,27 +325,27 @@ public sealed class SocketTransport : Transport
 
     private void Drop(Socket socket)
     {
-        _newcomers.Remove(socket);
+        _pending.Remove(socket);
         socket.Dispose();
     }
 
-    private void Tell(string peer, string text, string? kind = null)
+    private void LogWarning(string peer, string text, string? kind = null)
     {
-        if (!_isShutDown && _warnings.IsTold((peer, kind ?? text), out _))
+        if (!_isShutDown && _warnings.ShouldLog((peer, kind ?? text), out _))
         {
             _log.Warning(text);
         }
     }
 
-    private void Remark(string peer, string what, PeerCheck check)
+    private void LogPolicyWarning(string peer, string description, PeerCertificateCheck check)
     {
         if (check.Verdict.Remark is { } remark)
         {
-            Tell(peer, $"accepted {what}, {remark}");
+            LogWarning(peer, $"accepted {description}, {remark}");
         }
     }
 
-    private SocketConnection Open(Socket socket, Stream stream, Address remote, PeerCheck? check, bool isOutgoing)
+    private SocketConnection Open(Socket socket, Stream stream, Address remote, PeerCertificateCheck? check, bool isOutgoing)
     {
         var local = AddressOf((IPEndPoint)socket.LocalEndPoint!, Settings.Hostname, null);
         var connection = new SocketConnection(this, socket, stream, local, remote, isOutgoing) { Peer = check?.Verdict.Peer };
@@ -353,15 +353,15 @@ public sealed class SocketTransport : Transport
         if (_isShutDown || connection.Ended.IsCompleted)
         {
             connection.Abort(DisassociateInfo.Shutdown);
-            Forget(connection);
+            Untrack(connection);
         }
 
         return connection;
     }
 
     // Formats the address as applications write it, with the protocol prefix that Akka.Remote adds.
-    private static string NameOf(Address remote) => $"akka.{remote}";
+    private static string FormatAddress(Address remote) => $"akka.{remote}";
 
     private Address AddressOf(IPEndPoint endpoint, string? host, int? port) =>
-        new(SchemeIdentifier, System.Name, SocketFactory.HostOf(endpoint.Address, host), port ?? endpoint.Port);
+        new(SchemeIdentifier, System.Name, SocketFactory.FormatHost(endpoint.Address, host), port ?? endpoint.Port);
 }

@@ -12,25 +12,25 @@ internal sealed class ChunkFiles(string directory, string persistenceId) : ISnap
     private readonly string _folder = Path.Combine(directory, Folder);
 
     /// <summary>Returns whether a server's directory has the subdirectory for chunk files.</summary>
-    public static bool AreIn(string directory) => Directory.Exists(Path.Combine(directory, Folder));
+    public static bool ExistIn(string directory) => Directory.Exists(Path.Combine(directory, Folder));
 
     /// <inheritdoc />
     public string SetUp(string pluginId, bool sharesThreads) => $$"""
-        class = "{{PluginText.NameOf(typeof(ChunkStore))}}"
-        {{(sharesThreads ? PluginText.SharedThreads("snapshot") : PluginText.OwnThread(pluginId, "chained = off"))}}
+        class = "{{PluginHocon.NameOf(typeof(ChunkStore))}}"
+        {{(sharesThreads ? PluginHocon.SharedThreads("snapshot") : PluginHocon.DedicatedThread(pluginId, "chained = off"))}}
         directory = {{HoconText.Quote(_folder)}}
         persistence-id = "{{SnapshotKeys.PersistenceIdOf(persistenceId)}}"
         """;
 
     /// <inheritdoc />
-    public void Check() => NewFile.RefuseLink(_folder);
+    public void Check() => AtomicFile.RefuseLink(_folder);
 
     /// <inheritdoc />
-    public void Begin()
+    public void PrepareForWriting()
     {
         Directory.CreateDirectory(_folder);
         DurableDirectory.Sync(directory);
-        new ChunkFolder(_folder).ClearUp();
+        new ChunkFolder(_folder).DeleteTemporaryFiles();
     }
 
     public void Dispose()

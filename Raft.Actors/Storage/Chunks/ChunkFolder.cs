@@ -17,18 +17,18 @@ internal readonly record struct StoredObject(int Serializer, string Manifest, Re
 /// </summary>
 internal sealed class ChunkFolder(string path)
 {
-    private const string Ending = ".chunk";
-    private const int HeadHint = 64;
+    private const string Extension = ".chunk";
+    private const int HeaderSizeHint = 64;
 
     /// <summary>Stores a chunk durably, replacing any chunk with the same sequence number.</summary>
     /// <exception cref="IOException">The write failed, and the chunk may not be durable.</exception>
     public void Save(long sequenceNr, StoredObject stored)
     {
-        var head = new WireWriter(HeadHint);
-        head.Signed(stored.Serializer);
-        head.Text(stored.Manifest);
-        head.Index(stored.Bytes.Length);
-        var start = head.ToArray();
+        var header = new WireWriter(HeaderSizeHint);
+        header.Signed(stored.Serializer);
+        header.Text(stored.Manifest);
+        header.Index(stored.Bytes.Length);
+        var start = header.ToArray();
         var content = new byte[sizeof(uint) + start.Length + stored.Bytes.Length];
         start.CopyTo(content, sizeof(uint));
         stored.Bytes.Span.CopyTo(content.AsSpan(sizeof(uint) + start.Length));
@@ -41,7 +41,7 @@ internal sealed class ChunkFolder(string path)
             DurableDirectory.Sync(Path.GetDirectoryName(path)!);
         }
 
-        NewFile.Replace(FileOf(sequenceNr), _ => content, isDurable: true);
+        AtomicFile.Replace(FileOf(sequenceNr), _ => content, isDurable: true);
     }
 
     /// <summary>Returns the highest stored sequence number at or below the given one, or null if there is none.</summary>
@@ -78,7 +78,7 @@ internal sealed class ChunkFolder(string path)
     }
 
     /// <summary>Deletes temporary files left by a crash.</summary>
-    public void ClearUp()
+    public void DeleteTemporaryFiles()
     {
         foreach (var file in Directory.GetFiles(path, "*.new"))
         {
@@ -89,7 +89,7 @@ internal sealed class ChunkFolder(string path)
     /// <summary>Enumerates the sequence numbers of all stored chunks.</summary>
     public IEnumerable<long> SequenceNrs()
     {
-        foreach (var file in Directory.EnumerateFiles(path, "*" + Ending))
+        foreach (var file in Directory.EnumerateFiles(path, "*" + Extension))
         {
             var name = Path.GetFileNameWithoutExtension(file.AsSpan());
             if (long.TryParse(name, NumberStyles.None, CultureInfo.InvariantCulture, out var sequenceNr))
@@ -100,5 +100,5 @@ internal sealed class ChunkFolder(string path)
     }
 
     private string FileOf(long sequenceNr) =>
-        Path.Combine(path, sequenceNr.ToString("D19", CultureInfo.InvariantCulture) + Ending);
+        Path.Combine(path, sequenceNr.ToString("D19", CultureInfo.InvariantCulture) + Extension);
 }

@@ -25,22 +25,22 @@ internal sealed class ChunkStore : UntypedActor
         switch (message)
         {
             case SaveSnapshot save:
-                Answer(
+                Respond(
                     () =>
                     {
                         CheckOwner(save.Metadata.PersistenceId);
-                        _folder.Save(save.Metadata.SequenceNr, Written(save.Snapshot));
+                        _folder.Save(save.Metadata.SequenceNr, Serialize(save.Snapshot));
                         return new SaveSnapshotSuccess(save.Metadata);
                     },
                     cause => new SaveSnapshotFailure(save.Metadata, cause));
                 break;
             case LoadSnapshot load:
-                Answer(
+                Respond(
                     () => new LoadSnapshotResult(Load(load), load.ToSequenceNr),
                     static cause => new LoadSnapshotFailed(cause));
                 break;
             case DeleteSnapshot delete:
-                Answer(
+                Respond(
                     () =>
                     {
                         CheckOwner(delete.Metadata.PersistenceId);
@@ -55,20 +55,20 @@ internal sealed class ChunkStore : UntypedActor
         }
     }
 
-    private void Answer(Func<object> work, Func<Exception, object> failure)
+    private void Respond(Func<object> work, Func<Exception, object> failure)
     {
-        object answer;
+        object response;
         try
         {
-            answer = work();
+            response = work();
         }
         catch (Exception cause)
         {
             // The requester decides how to handle the failure.
-            answer = failure(cause);
+            response = failure(cause);
         }
 
-        Sender.Tell(answer, Self);
+        Sender.Tell(response, Self);
     }
 
     private SelectedSnapshot? Load(LoadSnapshot load)
@@ -85,7 +85,7 @@ internal sealed class ChunkStore : UntypedActor
             Context.System.Serialization.Deserialize(stored.Bytes.ToArray(), stored.Serializer, stored.Manifest));
     }
 
-    private static StoredObject Written(object snapshot)
+    private static StoredObject Serialize(object snapshot)
     {
         var serializer = Context.System.Serialization.FindSerializerFor(snapshot);
         var manifest = Akka.Serialization.Serialization.ManifestFor(serializer, snapshot);

@@ -19,20 +19,20 @@ internal sealed class ConfirmedMark : IDisposable
     /// <summary>The file's name.</summary>
     public const string FileName = "confirmed";
 
-    private const int PlaceBytes = 512;
-    private const int Places = 2;
+    private const int SlotBytes = 512;
+    private const int SlotCount = 2;
 
     private readonly string _path;
     private readonly string _persistenceId;
     private readonly SafeFileHandle _file;
     private long _last;
-    private int _place;
+    private int _nextSlot;
 
     private ConfirmedMark(string path, string persistenceId, long last)
     {
         (_path, _persistenceId, _last) = (path, persistenceId, last);
-        var place = Encode(last);
-        NewFile.Replace(path, _ => [.. place, .. place], isDurable: true);
+        var slot = Encode(last);
+        AtomicFile.Replace(path, _ => [.. slot, .. slot], isDurable: true);
         _file = File.OpenHandle(path, FileMode.Open, FileAccess.Write, FileShare.ReadWrite | FileShare.Delete);
     }
 
@@ -45,53 +45,53 @@ internal sealed class ConfirmedMark : IDisposable
             return 0;
         }
 
-        var bytes = new byte[PlaceBytes * Places];
+        var bytes = new byte[SlotBytes * SlotCount];
         using var file = new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
         var length = file.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false);
-        return Enumerable.Range(0, Places)
-            .Where(place => (place + 1) * PlaceBytes <= length)
-            .Max(place => Decode(bytes.AsSpan(place * PlaceBytes, PlaceBytes), persistenceId)) ?? 0;
+        return Enumerable.Range(0, SlotCount)
+            .Where(slot => (slot + 1) * SlotBytes <= length)
+            .Max(slot => Decode(bytes.AsSpan(slot * SlotBytes, SlotBytes), persistenceId)) ?? 0;
     }
 
     /// <summary>Durably creates the file with the last sequence number that is known to be acknowledged.</summary>
-    public static ConfirmedMark Begin(string directory, string persistenceId, long last) =>
+    public static ConfirmedMark Create(string directory, string persistenceId, long last) =>
         new(Path.Combine(directory, FileName), persistenceId, last);
 
     /// <summary>Records that the events up to a sequence number are acknowledged. Does not fsync.</summary>
-    public void Note(long last)
+    public void Record(long last)
     {
         if (last > _last)
         {
-            RandomAccess.Write(_file, Encode(last), _place * PlaceBytes);
-            _place = (_place + 1) % Places;
+            RandomAccess.Write(_file, Encode(last), _nextSlot * SlotBytes);
+            _nextSlot = (_nextSlot + 1) % SlotCount;
             _last = last;
         }
     }
 
     /// <summary>Records that the events up to a sequence number are acknowledged, and syncs the file.</summary>
-    public void Seal(long last)
+    public void RecordAndSync(long last)
     {
-        Note(last);
+        Record(last);
         DurableFile.Sync(_file, _path);
     }
 
     public void Dispose() => _file.Dispose();
 
     /// <summary>Returns the error message for a journal that ends before the recorded sequence number.</summary>
-    public static string Lost(string place, long last, long confirmed) =>
-        $"{place} ends with event {last}, but this server acknowledged event {confirmed} (according to the file "
+    public static string DataLossMessage(string location, long last, long confirmed) =>
+        $"{location} ends with event {last}, but this server acknowledged event {confirmed} (according to the file "
         + $"'{FileName}'): acknowledged events are lost";
 
     private byte[] Encode(long last)
     {
-        var bytes = new byte[PlaceBytes];
+        var bytes = new byte[SlotBytes];
         Encoding.ASCII.GetBytes(Text(last, _persistenceId)).CopyTo(bytes, 0);
         return bytes;
     }
 
-    private static long? Decode(ReadOnlySpan<byte> place, string persistenceId)
+    private static long? Decode(ReadOnlySpan<byte> slot, string persistenceId)
     {
-        var text = Encoding.ASCII.GetString(place).TrimEnd('\0');
+        var text = Encoding.ASCII.GetString(slot).TrimEnd('\0');
         return text.Split(' ', 2) is [var number, _]
             && long.TryParse(number, NumberStyles.None, CultureInfo.InvariantCulture, out var last)
             && text == Text(last, persistenceId)
@@ -102,8 +102,8 @@ internal sealed class ConfirmedMark : IDisposable
     // The checksum covers the persistence id, so that another server's file is ignored.
     private static string Text(long last, string persistenceId)
     {
-        var owned = string.Create(CultureInfo.InvariantCulture, $"{last} {persistenceId}");
-        var checksum = Crc32C.Of(Encoding.UTF8.GetBytes(owned));
+        var checksumInput = string.Create(CultureInfo.InvariantCulture, $"{last} {persistenceId}");
+        var checksum = Crc32C.Of(Encoding.UTF8.GetBytes(checksumInput));
         return string.Create(CultureInfo.InvariantCulture, $"{last} events are confirmed, checksum {checksum:X8}\n");
     }
 }

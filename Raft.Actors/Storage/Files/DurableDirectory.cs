@@ -24,7 +24,7 @@ internal static class DurableDirectory
         Directory.CreateDirectory(path);
 
         // Our own directories are synced even if they existed: the power may have failed during an earlier start.
-        var parents = missing.Select(made => Path.GetDirectoryName(made)!).Append(root).Append(Path.Combine(root, group));
+        var parents = missing.Select(created => Path.GetDirectoryName(created)!).Append(root).Append(Path.Combine(root, group));
         foreach (var parent in parents.Distinct())
         {
             Sync(parent);

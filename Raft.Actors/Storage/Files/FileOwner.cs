@@ -14,7 +14,7 @@ namespace Raft.Actors.Storage.Files;
 internal readonly record struct FileOwner(uint? User, uint Group, UnixFileMode Mode)
 {
     private const int CurrentDirectory = -100; // AT_FDCWD
-    private const int NotThroughLinks = 0x100; // AT_SYMLINK_NOFOLLOW
+    private const int NoFollowLinks = 0x100; // AT_SYMLINK_NOFOLLOW
     private const UnixFileMode ReadAndWrite = (UnixFileMode)0b110_110_110;
     private const uint OwnerAndMode = 0x1A; // STATX_MODE | STATX_UID | STATX_GID
 
@@ -29,7 +29,7 @@ internal readonly record struct FileOwner(uint? User, uint Group, UnixFileMode M
         try
         {
             return OperatingSystem.IsLinux() && statx(
-                CurrentDirectory, Terminated(path), NotThroughLinks, OwnerAndMode, out var status) == 0
+                CurrentDirectory, NullTerminated(path), NoFollowLinks, OwnerAndMode, out var status) == 0
                 ? new FileOwner(status.User, status.Group, (UnixFileMode)(status.Mode & 0xFFF))
                 : new FileOwner(null, 0, File.GetUnixFileMode(path));
         }
@@ -45,21 +45,21 @@ internal readonly record struct FileOwner(uint? User, uint Group, UnixFileMode M
     /// created by any other user is left unchanged.
     /// </summary>
     /// <exception cref="IOException">The file system rejected the change.</exception>
-    public void GiveTo(string path)
+    public void ApplyTo(string path)
     {
-        if (OperatingSystem.IsWindows() || Of(path) is not { } now || now == this)
+        if (OperatingSystem.IsWindows() || Of(path) is not { } current || current == this)
         {
             return;
         }
 
-        if (User is { } user && (now.User, now.Group) != (User, Group))
+        if (User is { } user && (current.User, current.Group) != (User, Group))
         {
             if (!Environment.IsPrivilegedProcess)
             {
                 return;
             }
 
-            if (lchown(Terminated(path), user, Group) != 0)
+            if (lchown(NullTerminated(path), user, Group) != 0)
             {
                 var error = new Win32Exception(Marshal.GetLastPInvokeError());
                 throw new IOException(
@@ -75,7 +75,7 @@ internal readonly record struct FileOwner(uint? User, uint Group, UnixFileMode M
         }
     }
 
-    private static byte[] Terminated(string path) => Encoding.UTF8.GetBytes(path + '\0');
+    private static byte[] NullTerminated(string path) => Encoding.UTF8.GetBytes(path + '\0');
 
     [DllImport("libc", SetLastError = true)]
     [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]

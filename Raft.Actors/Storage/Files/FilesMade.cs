@@ -6,20 +6,20 @@ namespace Raft.Actors.Storage.Files;
 /// </summary>
 /// <param name="directory">The server's directory. Its current content is recorded on construction.</param>
 /// <param name="owner">The owner of the journal, or null on Windows.</param>
-internal sealed class FilesMade(string directory, FileOwner? owner)
+internal sealed class CreatedFileTracker(string directory, FileOwner? owner)
 {
-    private readonly HashSet<string> _before = [.. In(directory)];
+    private readonly HashSet<string> _before = [.. ListEntries(directory)];
 
     /// <summary>Applies the owner to every file and directory created since construction.</summary>
     /// <exception cref="IOException">The file system rejected the change.</exception>
-    public void GiveAway()
+    public void ApplyOwner()
     {
-        foreach (var made in In(directory).Where(path => !_before.Contains(path)))
+        foreach (var created in ListEntries(directory).Where(path => !_before.Contains(path)))
         {
-            owner?.GiveTo(made);
+            owner?.ApplyTo(created);
         }
     }
 
-    private static IEnumerable<string> In(string directory) =>
+    private static IEnumerable<string> ListEntries(string directory) =>
         Directory.EnumerateFileSystemEntries(directory, "*", SearchOption.AllDirectories);
 }

@@ -4,7 +4,7 @@ namespace Raft.Actors.Storage.Files;
 internal interface IJournalFiles : IDisposable
 {
     /// <summary>The journal's path, for messages.</summary>
-    string Place { get; }
+    string Location { get; }
 
     /// <summary>Sets up an Akka.Persistence plugin for the journal.</summary>
     /// <param name="pluginId">The path of the plugin's configuration section.</param>
@@ -15,10 +15,10 @@ internal interface IJournalFiles : IDisposable
     string SetUp(string pluginId, bool sharesThreads);
 
     /// <summary>Returns a description of damage to the journal as a whole, or null if none was found.</summary>
-    string? Damage();
+    string? FindDamage();
 
     /// <summary>Prepares the journal for writing by a server.</summary>
-    void Begin();
+    void PrepareForWriting();
 
     /// <summary>Returns the highest sequence number, including deleted events, or 0 if no event was ever written.</summary>
     long LastSequenceNr();

@@ -14,5 +14,5 @@ internal interface ISnapshotFiles : IDisposable
 
     /// <summary>Prepares the snapshot store for writing by a server.</summary>
     /// <exception cref="RaftConfigurationException">The store is not writable.</exception>
-    void Begin();
+    void PrepareForWriting();
 }

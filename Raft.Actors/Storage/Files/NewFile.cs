@@ -6,7 +6,7 @@ namespace Raft.Actors.Storage.Files;
 /// Writes a file atomically, by writing a temporary file and renaming it. A symbolic link under either name is replaced
 /// rather than followed, so its target is not modified.
 /// </summary>
-internal static class NewFile
+internal static class AtomicFile
 {
     /// <summary>Atomically creates or replaces a file.</summary>
     /// <param name="path">The file's path. The temporary file has <c>.new</c> appended.</param>
@@ -27,22 +27,22 @@ internal static class NewFile
             options.UnixCreateMode = mode;
         }
 
-        var next = path + ".new";
+        var tempPath = path + ".new";
 
         // A crash may have left a temporary file. If it is a symbolic link, this deletes only the link.
-        File.Delete(next);
-        using (var file = new FileStream(next, options))
+        File.Delete(tempPath);
+        using (var file = new FileStream(tempPath, options))
         {
-            file.Write(content(next));
-            FileOwner.Of(path)?.GiveTo(next);
+            file.Write(content(tempPath));
+            FileOwner.Of(path)?.ApplyTo(tempPath);
             file.Flush();
             if (isDurable)
             {
-                DurableFile.Sync(file.SafeFileHandle, next);
+                DurableFile.Sync(file.SafeFileHandle, tempPath);
             }
         }
 
-        File.Move(next, path, overwrite: true);
+        File.Move(tempPath, path, overwrite: true);
         if (isDurable)
         {
             DurableDirectory.Sync(Path.GetDirectoryName(Path.GetFullPath(path))!);

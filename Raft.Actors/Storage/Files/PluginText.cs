@@ -3,7 +3,7 @@ using Raft.Actors.Dispatch;
 namespace Raft.Actors.Storage.Files;
 
 /// <summary>Builds HOCON fragments for plugin configuration.</summary>
-internal static class PluginText
+internal static class PluginHocon
 {
     /// <summary>Returns the assembly-qualified name by which Akka.NET loads a type.</summary>
     public static string NameOf(Type type) => $"{type.FullName}, {type.Assembly.GetName().Name}";
@@ -11,7 +11,7 @@ internal static class PluginText
     /// <summary>
     /// Returns HOCON that runs a plugin on a dedicated thread, with the given <c>dedicated-threads</c> settings.
     /// </summary>
-    public static string OwnThread(string pluginId, string settings) => $$"""
+    public static string DedicatedThread(string pluginId, string settings) => $$"""
         plugin-dispatcher = "{{pluginId}}.dispatcher"
         dispatcher {
           type = Dispatcher

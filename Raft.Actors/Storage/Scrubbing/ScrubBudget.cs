@@ -13,19 +13,19 @@ internal sealed class ScrubBudget
     private static readonly ConditionalWeakTable<ActorSystem, ScrubBudget> BySystem = [];
 
     // The time at which all reads so far would have finished if they ran sequentially at the rate limit.
-    private long _bookedUntil;
+    private long _reservedUntil;
 
     public static ScrubBudget Of(ActorSystem system) => BySystem.GetOrCreateValue(system);
 
     /// <summary>Charges a read against the budget, and returns how long the caller must wait before its next read.</summary>
-    public TimeSpan Book(long bytes, long bytesPerSecond, TimeSpan now)
+    public TimeSpan Reserve(long bytes, long bytesPerSecond, TimeSpan now)
     {
         var cost = (long)Math.Ceiling((double)Math.Max(bytes, MinBytes) * TimeSpan.TicksPerSecond / bytesPerSecond);
         while (true)
         {
-            var booked = Volatile.Read(ref _bookedUntil);
-            var next = Math.Max(booked, now.Ticks) + cost;
-            if (Interlocked.CompareExchange(ref _bookedUntil, next, booked) == booked)
+            var reserved = Volatile.Read(ref _reservedUntil);
+            var next = Math.Max(reserved, now.Ticks) + cost;
+            if (Interlocked.CompareExchange(ref _reservedUntil, next, reserved) == reserved)
             {
                 return TimeSpan.FromTicks(next - now.Ticks);
             }

@@ -123,7 +123,7 @@ internal sealed class StorageScrubber(RaftSettings settings, IActorRef store, Sn
 
     private void Continue(long bytesRead)
     {
-        var pause = _budget.Book(bytesRead, settings.Integrity.ScrubBytesPerSecond, Context.System.Scheduler.MonotonicClock);
+        var pause = _budget.Reserve(bytesRead, settings.Integrity.ScrubBytesPerSecond, Context.System.Scheduler.MonotonicClock);
 
         // Cap the delay: timers have a maximum.
         Timers.StartSingleTimer(NextStep.Instance, NextStep.Instance, pause < MaxPause ? pause : MaxPause);
@@ -150,7 +150,7 @@ internal sealed class StorageScrubber(RaftSettings settings, IActorRef store, Sn
     {
         try
         {
-            var bytes = _chunks!.Take(loaded).Length;
+            var bytes = _chunks!.Accept(loaded).Length;
             if (_chunks.IsAtEnd)
             {
                 EndSnapshot(bytes);
@@ -221,8 +221,8 @@ internal sealed class StorageScrubber(RaftSettings settings, IActorRef store, Sn
         Continue(bytesRead: 0);
     }
 
-    private void LogSkipped(string what, Exception error) => _logger.Warning(
-        "{Server} failed to scrub {File}: {Reason}. The next pass tries again", settings.PersistenceId, what, error.Message);
+    private void LogSkipped(string description, Exception error) => _logger.Warning(
+        "{Server} failed to scrub {File}: {Reason}. The next pass tries again", settings.PersistenceId, description, error.Message);
 
     private sealed record NextStep
     {

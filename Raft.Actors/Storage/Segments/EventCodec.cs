@@ -7,7 +7,7 @@ namespace Raft.Actors.Storage.Segments;
 /// <summary>Encodes and decodes a record's body: the serializer id, manifest, writer GUID and serialized event.</summary>
 internal sealed class EventCodec(ExtendedActorSystem system)
 {
-    private const int HeadHint = 128;
+    private const int MetadataSizeHint = 128;
 
     /// <summary>
     /// Encodes an event. After the write, call <see cref="PooledBytes.Return"/> on the result's pooled buffer.
@@ -15,11 +15,11 @@ internal sealed class EventCodec(ExtendedActorSystem system)
     public EventBody Encode(IPersistentRepresentation persistent)
     {
         var serializer = system.Serialization.FindSerializerFor(persistent.Payload);
-        if (serializer is RaftMessageSerializer own)
+        if (serializer is RaftMessageSerializer raftSerializer)
         {
-            var bytes = own.ToPooled(persistent.Payload);
+            var bytes = raftSerializer.ToPooled(persistent.Payload);
             var writer = persistent.WriterGuid ?? string.Empty;
-            return Body(own.Identifier, own.Manifest(persistent.Payload), writer, bytes.Memory) with { Pooled = bytes };
+            return Body(raftSerializer.Identifier, raftSerializer.Manifest(persistent.Payload), writer, bytes.Memory) with { Pooled = bytes };
         }
 
         var payload = Akka.Serialization.Serialization.WithTransport(system, () => serializer.ToBinary(persistent.Payload));
@@ -56,11 +56,11 @@ internal sealed class EventCodec(ExtendedActorSystem system)
 
     private static EventBody Body(int serializer, string manifest, string writer, ReadOnlyMemory<byte> payload)
     {
-        var head = new WireWriter(HeadHint);
-        head.Signed(serializer);
-        head.Text(manifest);
-        head.Text(writer);
-        head.Index(payload.Length);
-        return new EventBody(head.ToArray(), payload);
+        var metadata = new WireWriter(MetadataSizeHint);
+        metadata.Signed(serializer);
+        metadata.Text(manifest);
+        metadata.Text(writer);
+        metadata.Index(payload.Length);
+        return new EventBody(metadata.ToArray(), payload);
     }
 }

@@ -19,9 +19,9 @@ internal enum RecordKind : byte
 /// </summary>
 /// <param name="Kind">The kind of record.</param>
 /// <param name="Length">The body's length in bytes.</param>
-/// <param name="Place">The number of records that precede this one in the same write.</param>
+/// <param name="PositionInBatch">The number of records that precede this one in the same write.</param>
 /// <param name="SequenceNr">The Akka.Persistence sequence number.</param>
-internal readonly record struct RecordHeader(RecordKind Kind, int Length, int Place, long SequenceNr)
+internal readonly record struct RecordHeader(RecordKind Kind, int Length, int PositionInBatch, long SequenceNr)
 {
     public const int Size = 24;
 
@@ -32,12 +32,12 @@ internal readonly record struct RecordHeader(RecordKind Kind, int Length, int Pl
 
     /// <summary>Writes the header and checksum into a record buffer that already contains the body.</summary>
     /// <param name="record">The buffer for the header and body.</param>
-    public void Seal(Span<byte> record)
+    public void WriteTo(Span<byte> record)
     {
         BinaryPrimitives.WriteInt32LittleEndian(record, Length);
         record[8] = (byte)Kind;
         record[9..12].Clear();
-        BinaryPrimitives.WriteInt32LittleEndian(record[12..], Place);
+        BinaryPrimitives.WriteInt32LittleEndian(record[12..], PositionInBatch);
         BinaryPrimitives.WriteInt64LittleEndian(record[16..], SequenceNr);
         BinaryPrimitives.WriteUInt32LittleEndian(record[4..], Checksum(record));
     }
@@ -57,7 +57,7 @@ internal readonly record struct RecordHeader(RecordKind Kind, int Length, int Pl
             BinaryPrimitives.ReadInt32LittleEndian(bytes),
             BinaryPrimitives.ReadInt32LittleEndian(bytes[12..]),
             BinaryPrimitives.ReadInt64LittleEndian(bytes[16..]));
-        return header is { Kind: RecordKind.Event or RecordKind.Deletion, Length: >= 0, Place: >= 0, SequenceNr: >= 0 };
+        return header is { Kind: RecordKind.Event or RecordKind.Deletion, Length: >= 0, PositionInBatch: >= 0, SequenceNr: >= 0 };
     }
 
     /// <summary>Returns whether a record's checksum is valid.</summary>

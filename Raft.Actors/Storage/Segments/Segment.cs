@@ -16,12 +16,12 @@ internal sealed class Segment : IDisposable
     private static readonly byte[] Zeros = new byte[GrowBy];
 
     private readonly SafeFileHandle _file;
-    private readonly List<SegmentMark> _marks;
+    private readonly List<SegmentIndexEntry> _index;
     private long _allocatedTo;
 
     private Segment(string path, long ordinal, SafeFileHandle file, SegmentHeader header, SegmentScan scan)
     {
-        (Path, Ordinal, _file, Header, _marks) = (path, ordinal, file, header, scan.Marks);
+        (Path, Ordinal, _file, Header, _index) = (path, ordinal, file, header, scan.Index);
         (LastSequenceNr, DeletedTo, End) = (scan.LastSequenceNr, scan.DeletedTo, scan.End);
         _allocatedTo = RandomAccess.GetLength(file);
     }
@@ -93,13 +93,13 @@ internal sealed class Segment : IDisposable
         }
 
         var scan = SegmentScan.Of(bytes, header, from);
-        if (scan.Tail == SegmentTail.Followed || (isLast && scan.Tail == SegmentTail.Damaged))
+        if (scan.Tail == SegmentTail.FollowedByLaterWrite || (isLast && scan.Tail == SegmentTail.Damaged))
         {
-            var what = scan.Tail == SegmentTail.Followed
+            var detail = scan.Tail == SegmentTail.FollowedByLaterWrite
                 ? "contains later events"
                 : "the damage is not a torn write";
             throw new InvalidDataException(
-                $"{path} is damaged at byte {scan.End}, after event {scan.LastSequenceNr}, and {what}: restore the file, or "
+                $"{path} is damaged at byte {scan.End}, after event {scan.LastSequenceNr}, and {detail}: restore the file, or "
                 + $"remove this server's data and let it rejoin");
         }
 
@@ -132,7 +132,7 @@ internal sealed class Segment : IDisposable
     /// <param name="offsets">The offset of each event within <paramref name="records"/>.</param>
     /// <param name="lastSequenceNr">The sequence number of the last event after this write.</param>
     /// <param name="deletedTo">The sequence number up to which events are deleted after this write.</param>
-    public void Append(ReadOnlySpan<byte> records, ReadOnlySpan<SegmentMark> offsets, long lastSequenceNr, long deletedTo)
+    public void Append(ReadOnlySpan<byte> records, ReadOnlySpan<SegmentIndexEntry> offsets, long lastSequenceNr, long deletedTo)
     {
         RandomAccess.Write(_file, records, End);
         var end = End + records.Length;
@@ -151,7 +151,7 @@ internal sealed class Segment : IDisposable
         DurableFile.Sync(_file, Path);
         foreach (var (sequenceNr, offset) in offsets)
         {
-            SegmentMark.Add(_marks, sequenceNr, End + offset);
+            SegmentIndexEntry.Add(_index, sequenceNr, End + offset);
         }
 
         End += records.Length;
@@ -162,7 +162,7 @@ internal sealed class Segment : IDisposable
     /// Truncates the file after the last record, so that the remains of a torn write cannot be mistaken for a record after
     /// later appends.
     /// </summary>
-    public void CutTail()
+    public void TruncateTail()
     {
         if (End < _allocatedTo)
         {
@@ -173,10 +173,10 @@ internal sealed class Segment : IDisposable
     }
 
     /// <summary>Ignores the events from a sequence number on, because a later segment supersedes them.</summary>
-    public void CutFrom(long sequenceNr)
+    public void DiscardFrom(long sequenceNr)
     {
         LastSequenceNr = Math.Min(LastSequenceNr, sequenceNr - 1);
-        _marks.RemoveAll(mark => mark.SequenceNr >= sequenceNr);
+        _index.RemoveAll(mark => mark.SequenceNr >= sequenceNr);
     }
 
     /// <summary>Lazily reads the events from a sequence number on, one record at a time.</summary>
@@ -188,16 +188,16 @@ internal sealed class Segment : IDisposable
             yield break;
         }
 
-        var at = _marks[0].Offset;
-        foreach (var mark in _marks)
+        var position = _index[0].Offset;
+        foreach (var mark in _index)
         {
-            at = mark.SequenceNr <= from ? mark.Offset : at;
+            position = mark.SequenceNr <= from ? mark.Offset : position;
         }
 
         for (var sequenceNr = long.MinValue; sequenceNr < LastSequenceNr;)
         {
-            var (header, body) = ReadRecord(at);
-            at += header.TotalLength;
+            var (header, body) = ReadRecord(position);
+            position += header.TotalLength;
             if (header.Kind == RecordKind.Event)
             {
                 sequenceNr = header.SequenceNr;
@@ -227,14 +227,14 @@ internal sealed class Segment : IDisposable
 
     public void Dispose() => _file.Dispose();
 
-    private (RecordHeader Header, ReadOnlyMemory<byte> Body) ReadRecord(long at)
+    private (RecordHeader Header, ReadOnlyMemory<byte> Body) ReadRecord(long position)
     {
         Span<byte> fixedPart = stackalloc byte[RecordHeader.Size];
-        ReadExactly(fixedPart, at);
-        if (RecordHeader.TryRead(fixedPart, out var header) && header.Length <= End - at - RecordHeader.Size)
+        ReadExactly(fixedPart, position);
+        if (RecordHeader.TryRead(fixedPart, out var header) && header.Length <= End - position - RecordHeader.Size)
         {
             var record = new byte[header.TotalLength];
-            ReadExactly(record, at);
+            ReadExactly(record, position);
             if (RecordHeader.IsIntact(record))
             {
                 return (header, record.AsMemory(RecordHeader.Size));
@@ -242,14 +242,14 @@ internal sealed class Segment : IDisposable
         }
 
         throw new InvalidDataException(
-            $"{Path} is damaged at byte {at}: restore the file, or remove this server's data and let it rejoin");
+            $"{Path} is damaged at byte {position}: restore the file, or remove this server's data and let it rejoin");
     }
 
-    private void ReadExactly(Span<byte> buffer, long at)
+    private void ReadExactly(Span<byte> buffer, long position)
     {
-        if (RandomAccess.Read(_file, buffer, at) != buffer.Length)
+        if (RandomAccess.Read(_file, buffer, position) != buffer.Length)
         {
-            throw new InvalidDataException($"{Path} ends before byte {at + buffer.Length}");
+            throw new InvalidDataException($"{Path} ends before byte {position + buffer.Length}");
         }
     }
 }

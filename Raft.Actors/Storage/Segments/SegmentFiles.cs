@@ -15,22 +15,22 @@ internal sealed class SegmentFiles(string directory, string persistenceId, long 
     private const string Chained = "chained = on, borrow-below = 1ms";
 
     /// <inheritdoc />
-    public string Place => directory;
+    public string Location => directory;
 
     /// <inheritdoc />
     public string SetUp(string pluginId, bool sharesThreads) => $$"""
-        class = "{{PluginText.NameOf(typeof(SegmentJournal))}}"
-        {{(sharesThreads ? PluginText.SharedThreads("journal") : PluginText.OwnThread(pluginId, Chained))}}
+        class = "{{PluginHocon.NameOf(typeof(SegmentJournal))}}"
+        {{(sharesThreads ? PluginHocon.SharedThreads("journal") : PluginHocon.DedicatedThread(pluginId, Chained))}}
         directory = {{HoconText.Quote(directory)}}
         persistence-id = "{{persistenceId}}"
         segment-size = {{segmentSize}}B
         """;
 
     /// <summary>Always returns null: segments are fully verified whenever they are opened.</summary>
-    public string? Damage() => null;
+    public string? FindDamage() => null;
 
     /// <inheritdoc />
-    public void Begin()
+    public void PrepareForWriting()
     {
     }
 
@@ -54,7 +54,7 @@ internal sealed class SegmentFiles(string directory, string persistenceId, long 
     /// <inheritdoc />
     public void Write(long deletedTo, IEnumerable<JournalRow> rows)
     {
-        using var log = SegmentedLog.Begin(directory, persistenceId, segmentSize, deletedTo);
+        using var log = SegmentedLog.Create(directory, persistenceId, segmentSize, deletedTo);
         var (bodies, bytes) = (new List<EventBody>(), 0L);
         foreach (var row in rows)
         {

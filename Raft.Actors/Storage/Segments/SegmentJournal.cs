@@ -46,7 +46,7 @@ internal sealed class SegmentJournal : WriteJournalBase, IWithTimers
         var log = SegmentedLog.Open(_directory, _persistenceId, _segmentSize, ConfirmedMark.Read(_directory, _persistenceId));
         try
         {
-            _mark = ConfirmedMark.Begin(_directory, _persistenceId, log.LastSequenceNr);
+            _mark = ConfirmedMark.Create(_directory, _persistenceId, log.LastSequenceNr);
             return log;
         }
         catch
@@ -69,7 +69,7 @@ internal sealed class SegmentJournal : WriteJournalBase, IWithTimers
         SegmentJournals.Of(Context.System).TryRemove(KeyValuePair.Create(_persistenceId, Self));
         if (_log is { } log)
         {
-            Mark(mark => mark.Seal(log.LastSequenceNr));
+            UpdateMark(mark => mark.RecordAndSync(log.LastSequenceNr));
             _mark?.Dispose();
             log.Dispose();
         }
@@ -99,7 +99,7 @@ internal sealed class SegmentJournal : WriteJournalBase, IWithTimers
                 return true;
             case MarkIsDue:
                 _isMarkDue = false;
-                Mark(mark => mark.Note(Log.LastSequenceNr));
+                UpdateMark(mark => mark.Record(Log.LastSequenceNr));
                 return true;
             default:
                 return false;
@@ -119,7 +119,7 @@ internal sealed class SegmentJournal : WriteJournalBase, IWithTimers
         catch (Exception unfit)
         {
             // An event cannot be serialized, so reject the whole batch. Nothing was written.
-            Answer(
+            Respond(
                 write,
                 persistent => new WriteMessageRejected(persistent, unfit, write.ActorInstanceId),
                 WriteMessagesSuccessful.Instance);
@@ -136,7 +136,7 @@ internal sealed class SegmentJournal : WriteJournalBase, IWithTimers
         }
         catch (Exception failed)
         {
-            Answer(
+            Respond(
                 write,
                 persistent => new WriteMessageFailure(persistent, failed, write.ActorInstanceId),
                 new WriteMessagesFailed(failed, persistents.Length));
@@ -150,7 +150,7 @@ internal sealed class SegmentJournal : WriteJournalBase, IWithTimers
             }
         }
 
-        Answer(write, persistent => new WriteMessageSuccess(persistent, write.ActorInstanceId), WriteMessagesSuccessful.Instance);
+        Respond(write, persistent => new WriteMessageSuccess(persistent, write.ActorInstanceId), WriteMessagesSuccessful.Instance);
         if (!_isMarkDue)
         {
             _isMarkDue = true;
@@ -162,7 +162,7 @@ internal sealed class SegmentJournal : WriteJournalBase, IWithTimers
     /// Updates the <see cref="ConfirmedMark"/>. A failure is only logged: the events remain durable, and only later detection
     /// of data loss is weakened.
     /// </summary>
-    private void Mark(Action<ConfirmedMark> write)
+    private void UpdateMark(Action<ConfirmedMark> write)
     {
         try
         {
@@ -177,7 +177,7 @@ internal sealed class SegmentJournal : WriteJournalBase, IWithTimers
         }
     }
 
-    private void Answer(WriteMessages write, Func<IPersistentRepresentation, object> answer, object summary)
+    private void Respond(WriteMessages write, Func<IPersistentRepresentation, object> createResponse, object summary)
     {
         write.PersistentActor.Tell(summary, Self);
         foreach (var envelope in write.Messages)
@@ -190,7 +190,7 @@ internal sealed class SegmentJournal : WriteJournalBase, IWithTimers
 
             foreach (var persistent in (IImmutableList<IPersistentRepresentation>)atomic.Payload)
             {
-                write.PersistentActor.Tell(answer(persistent), persistent.Sender);
+                write.PersistentActor.Tell(createResponse(persistent), persistent.Sender);
             }
         }
     }
@@ -200,10 +200,10 @@ internal sealed class SegmentJournal : WriteJournalBase, IWithTimers
         try
         {
             CheckPersistenceId(replay.PersistenceId);
-            var left = replay.Max;
+            var remaining = replay.Max;
             foreach (var (sequenceNr, body) in Log.Read(replay.FromSequenceNr, replay.ToSequenceNr))
             {
-                if (left-- <= 0)
+                if (remaining-- <= 0)
                 {
                     break;
                 }
@@ -224,20 +224,20 @@ internal sealed class SegmentJournal : WriteJournalBase, IWithTimers
 
     private void Delete(DeleteMessagesTo delete)
     {
-        object answer;
+        object response;
         try
         {
             CheckPersistenceId(delete.PersistenceId);
             Log.DeleteTo(delete.ToSequenceNr);
-            answer = new DeleteMessagesSuccess(Math.Min(delete.ToSequenceNr, Log.LastSequenceNr));
+            response = new DeleteMessagesSuccess(Math.Min(delete.ToSequenceNr, Log.LastSequenceNr));
         }
         catch (Exception failed)
         {
             _logger.Warning(failed, "{Server} failed to delete journal events up to {SequenceNr}", _persistenceId, delete.ToSequenceNr);
-            answer = new DeleteMessagesFailure(failed, delete.ToSequenceNr);
+            response = new DeleteMessagesFailure(failed, delete.ToSequenceNr);
         }
 
-        delete.PersistentActor.Tell(answer, ActorRefs.NoSender);
+        delete.PersistentActor.Tell(response, ActorRefs.NoSender);
     }
 
     private void CheckPersistenceId(string persistenceId)

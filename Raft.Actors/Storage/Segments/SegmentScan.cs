@@ -6,12 +6,12 @@ namespace Raft.Actors.Storage.Segments;
 /// </param>
 /// <param name="DeletedTo">The sequence number up to which events are deleted.</param>
 /// <param name="End">The offset after the last valid record.</param>
-/// <param name="Marks">A sparse, ordered index of event offsets, which lets a reader seek.</param>
+/// <param name="Index">A sparse, ordered index of event offsets, which lets a reader seek.</param>
 /// <param name="Tail">The classification of the bytes after the last valid record.</param>
-internal sealed record SegmentScan(long LastSequenceNr, long DeletedTo, long End, List<SegmentMark> Marks, SegmentTail Tail)
+internal sealed record SegmentScan(long LastSequenceNr, long DeletedTo, long End, List<SegmentIndexEntry> Index, SegmentTail Tail)
 {
     /// <summary>The approximate distance between entries of the sparse index, in bytes.</summary>
-    public const int MarkEvery = 64 * 1024;
+    public const int IndexIntervalBytes = 64 * 1024;
 
     /// <summary>Scans a whole segment.</summary>
     /// <param name="bytes">The file's content.</param>
@@ -19,9 +19,9 @@ internal sealed record SegmentScan(long LastSequenceNr, long DeletedTo, long End
     /// <param name="from">The offset of the first record.</param>
     public static SegmentScan Of(ReadOnlySpan<byte> bytes, SegmentHeader header, int from)
     {
-        var (last, deletedTo, at) = (header.FirstSequenceNr - 1, header.DeletedTo, from);
-        var marks = new List<SegmentMark>();
-        while (TryReadIntact(bytes[at..], out var record)
+        var (last, deletedTo, position) = (header.FirstSequenceNr - 1, header.DeletedTo, from);
+        var index = new List<SegmentIndexEntry>();
+        while (TryReadIntact(bytes[position..], out var record)
             && (record.Kind == RecordKind.Deletion || record.SequenceNr == last + 1))
         {
             if (record.Kind == RecordKind.Deletion)
@@ -31,16 +31,16 @@ internal sealed record SegmentScan(long LastSequenceNr, long DeletedTo, long End
             else
             {
                 last = record.SequenceNr;
-                SegmentMark.Add(marks, last, at);
+                SegmentIndexEntry.Add(index, last, position);
             }
 
-            at += record.TotalLength;
+            position += record.TotalLength;
         }
 
-        var tail = IsFollowedByLaterWrite(bytes[at..], last) ? SegmentTail.Followed
-            : TornWrite.CanBe(bytes, at, last) ? SegmentTail.Free
+        var tail = IsFollowedByLaterWrite(bytes[position..], last) ? SegmentTail.FollowedByLaterWrite
+            : TornWrite.IsPossible(bytes, position, last) ? SegmentTail.Free
             : SegmentTail.Damaged;
-        return new SegmentScan(last, deletedTo, at, marks, tail);
+        return new SegmentScan(last, deletedTo, position, index, tail);
     }
 
     /// <summary>
@@ -50,14 +50,14 @@ internal sealed record SegmentScan(long LastSequenceNr, long DeletedTo, long End
     private static bool IsFollowedByLaterWrite(ReadOnlySpan<byte> bytes, long last)
     {
         // Every event is at least as long as its header, so a higher sequence number is just a byte pattern inside a body.
-        var most = last + 1 + (bytes.Length / RecordHeader.Size);
-        for (var at = 1; at + RecordHeader.Size <= bytes.Length; at++)
+        var maxSequenceNr = last + 1 + (bytes.Length / RecordHeader.Size);
+        for (var position = 1; position + RecordHeader.Size <= bytes.Length; position++)
         {
-            if (bytes[at + 8] == (byte)RecordKind.Event
-                && RecordHeader.TryRead(bytes[at..], out var record)
-                && record.SequenceNr - record.Place > last + 1
-                && record.SequenceNr <= most
-                && TryReadIntact(bytes[at..], out _))
+            if (bytes[position + 8] == (byte)RecordKind.Event
+                && RecordHeader.TryRead(bytes[position..], out var record)
+                && record.SequenceNr - record.PositionInBatch > last + 1
+                && record.SequenceNr <= maxSequenceNr
+                && TryReadIntact(bytes[position..], out _))
             {
                 return true;
             }
@@ -82,20 +82,20 @@ internal enum SegmentTail : byte
     Damaged = 1,
 
     /// <summary>A corrupt record that is followed by a later write, which proves that the record had been durable.</summary>
-    Followed = 2,
+    FollowedByLaterWrite = 2,
 }
 
 /// <summary>An entry of a segment's sparse index: an event's sequence number and file offset.</summary>
-internal readonly record struct SegmentMark(long SequenceNr, long Offset)
+internal readonly record struct SegmentIndexEntry(long SequenceNr, long Offset)
 {
     /// <summary>
-    /// Adds an index entry, unless the previous entry is closer than <see cref="SegmentScan.MarkEvery"/> bytes.
+    /// Adds an index entry, unless the previous entry is closer than <see cref="SegmentScan.IndexIntervalBytes"/> bytes.
     /// </summary>
-    public static void Add(List<SegmentMark> marks, long sequenceNr, long offset)
+    public static void Add(List<SegmentIndexEntry> index, long sequenceNr, long offset)
     {
-        if (marks.Count == 0 || offset - marks[^1].Offset >= SegmentScan.MarkEvery)
+        if (index.Count == 0 || offset - index[^1].Offset >= SegmentScan.IndexIntervalBytes)
         {
-            marks.Add(new SegmentMark(sequenceNr, offset));
+            index.Add(new SegmentIndexEntry(sequenceNr, offset));
         }
     }
 }

@@ -21,7 +21,7 @@ internal sealed class SegmentedLog : IDisposable
     private readonly long _segmentSize;
     private readonly List<Segment> _segments = [];
     private readonly ArrayBufferWriter<byte> _buffer = new();
-    private readonly List<SegmentMark> _offsets = [];
+    private readonly List<SegmentIndexEntry> _offsets = [];
     private bool _isReadOnly;
     private bool _mustRoll;
 
@@ -68,7 +68,7 @@ internal sealed class SegmentedLog : IDisposable
     /// <param name="persistenceId">The persistence id that owns the events.</param>
     /// <param name="segmentSize">The size in bytes at which a new segment is started.</param>
     /// <param name="deletedTo">The sequence number of the last deleted event, or 0 if there is none.</param>
-    public static SegmentedLog Begin(string directory, string persistenceId, long segmentSize, long deletedTo)
+    public static SegmentedLog Create(string directory, string persistenceId, long segmentSize, long deletedTo)
     {
         var log = new SegmentedLog(directory, persistenceId, segmentSize) { LastSequenceNr = deletedTo, DeletedTo = deletedTo };
         log.Roll();
@@ -83,10 +83,10 @@ internal sealed class SegmentedLog : IDisposable
             var unfinished = files.Count > 0 && Segment.IsUnfinished(files[^1], log._persistenceId) ? files[^1] : null;
             files.Remove(unfinished!);
             files.ForEach(file => log.Add(file, isLast: file == files[^1]));
-            log.CheckIsWhole(confirmed);
+            log.CheckNoEventsMissing(confirmed);
             if (!log._isReadOnly)
             {
-                log.ClearUp(unfinished);
+                log.CleanUpAfterCrash(unfinished);
             }
 
             return log;
@@ -122,7 +122,7 @@ internal sealed class SegmentedLog : IDisposable
         _offsets.Clear();
         for (var i = 0; i < bodies.Count; i++)
         {
-            _offsets.Add(new SegmentMark(firstSequenceNr + i, _buffer.WrittenCount));
+            _offsets.Add(new SegmentIndexEntry(firstSequenceNr + i, _buffer.WrittenCount));
             Buffer(new RecordHeader(RecordKind.Event, bodies[i].Length, i, firstSequenceNr + i), bodies[i]);
         }
 
@@ -146,15 +146,15 @@ internal sealed class SegmentedLog : IDisposable
         Buffer(new RecordHeader(RecordKind.Deletion, 0, 0, sequenceNr), default);
         Write(LastSequenceNr, sequenceNr);
 
-        var isAnyGone = false;
+        var hasDeletedFile = false;
         while (_segments.Count > 1 && _segments[0].LastSequenceNr <= DeletedTo)
         {
             _segments[0].Delete();
             _segments.RemoveAt(0);
-            isAnyGone = true;
+            hasDeletedFile = true;
         }
 
-        if (isAnyGone)
+        if (hasDeletedFile)
         {
             DurableDirectory.Sync(_directory);
         }
@@ -193,7 +193,7 @@ internal sealed class SegmentedLog : IDisposable
 
     public void Dispose() => _segments.ForEach(static segment => segment.Dispose());
 
-    private void CheckIsWhole(long confirmed)
+    private void CheckNoEventsMissing(long confirmed)
     {
         if (_segments is [var first, ..] && first.Header.FirstSequenceNr > DeletedTo + 1)
         {
@@ -205,12 +205,12 @@ internal sealed class SegmentedLog : IDisposable
         if (LastSequenceNr < confirmed)
         {
             throw new InvalidDataException(
-                ConfirmedMark.Lost(_segments.Count == 0 ? _directory : _segments[^1].Path, LastSequenceNr, confirmed)
+                ConfirmedMark.DataLossMessage(_segments.Count == 0 ? _directory : _segments[^1].Path, LastSequenceNr, confirmed)
                 + ": restore the journal, or remove this server's data and let it rejoin");
         }
     }
 
-    private void ClearUp(string? unfinished)
+    private void CleanUpAfterCrash(string? unfinished)
     {
         if (unfinished is not null)
         {
@@ -219,7 +219,7 @@ internal sealed class SegmentedLog : IDisposable
 
         if (_segments.Count > 0)
         {
-            _segments[^1].CutTail();
+            _segments[^1].TruncateTail();
         }
     }
 
@@ -253,7 +253,7 @@ internal sealed class SegmentedLog : IDisposable
                 + $"is damaged; restore it, or remove this server's data and let it rejoin");
         }
 
-        _segments.ForEach(earlier => earlier.CutFrom(earlier == segment ? long.MaxValue : first));
+        _segments.ForEach(earlier => earlier.DiscardFrom(earlier == segment ? long.MaxValue : first));
         LastSequenceNr = segment.LastSequenceNr;
         DeletedTo = Math.Max(DeletedTo, segment.DeletedTo);
     }
@@ -261,9 +261,9 @@ internal sealed class SegmentedLog : IDisposable
     private void Buffer(RecordHeader header, EventBody body)
     {
         var record = _buffer.GetSpan(header.TotalLength)[..header.TotalLength];
-        body.Head.Span.CopyTo(record[RecordHeader.Size..]);
-        body.Event.Span.CopyTo(record[(RecordHeader.Size + body.Head.Length)..]);
-        header.Seal(record);
+        body.Metadata.Span.CopyTo(record[RecordHeader.Size..]);
+        body.Event.Span.CopyTo(record[(RecordHeader.Size + body.Metadata.Length)..]);
+        header.WriteTo(record);
         _buffer.Advance(header.TotalLength);
     }
 

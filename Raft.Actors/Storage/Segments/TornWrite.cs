@@ -11,35 +11,35 @@ namespace Raft.Actors.Storage.Segments;
 internal static class TornWrite
 {
     /// <summary>The disk's atomic write unit, in bytes.</summary>
-    public const int Sector = 512;
+    public const int SectorBytes = 512;
 
     /// <summary>Returns whether the bytes after a segment's last intact record could be a torn write.</summary>
     /// <param name="file">The whole content of the segment.</param>
     /// <param name="end">The offset after the last intact record.</param>
     /// <param name="last">The sequence number of the last intact event.</param>
-    public static bool CanBe(ReadOnlySpan<byte> file, int end, long last)
+    public static bool IsPossible(ReadOnlySpan<byte> file, int end, long last)
     {
-        var rest = file[end..];
-        var used = rest.LastIndexOfAnyExcept((byte)0) + 1;
-        var firstSector = Math.Min(Sector - (end % Sector), rest.Length);
-        if (used == 0 || IsZero(rest[..firstSector]))
+        var tail = file[end..];
+        var used = tail.LastIndexOfAnyExcept((byte)0) + 1;
+        var firstSector = Math.Min(SectorBytes - (end % SectorBytes), tail.Length);
+        if (used == 0 || IsZero(tail[..firstSector]))
         {
             return true;
         }
 
-        if (rest.Length < RecordHeader.Size
-            || (firstSector < RecordHeader.Size && IsZero(rest[firstSector..Math.Min(firstSector + Sector, rest.Length)])))
+        if (tail.Length < RecordHeader.Size
+            || (firstSector < RecordHeader.Size && IsZero(tail[firstSector..Math.Min(firstSector + SectorBytes, tail.Length)])))
         {
             return true;
         }
 
-        return RecordHeader.TryRead(rest, out var header)
+        return RecordHeader.TryRead(tail, out var header)
             && (header.Kind == RecordKind.Event ? header.SequenceNr == last + 1 : header.SequenceNr <= last)
-            && !IsWholeBesideItsLength(rest[..Math.Min(used + Sector, rest.Length)])
-            && LacksASector(file, end, header.TotalLength);
+            && !IsIntactExceptForLength(tail[..Math.Min(used + SectorBytes, tail.Length)])
+            && HasMissingSector(file, end, header.TotalLength);
     }
 
-    private static bool LacksASector(ReadOnlySpan<byte> file, int end, long length)
+    private static bool HasMissingSector(ReadOnlySpan<byte> file, int end, long length)
     {
         if (end + length > file.Length)
         {
@@ -48,7 +48,7 @@ internal static class TornWrite
 
         for (var at = end; at < end + length;)
         {
-            var next = (int)Math.Min((at / Sector * (long)Sector) + Sector, end + length);
+            var next = (int)Math.Min((at / SectorBytes * (long)SectorBytes) + SectorBytes, end + length);
             if (IsZero(file[at..next]))
             {
                 return true;
@@ -62,18 +62,18 @@ internal static class TornWrite
 
     // The checksum excludes the length field. If it matches for some length, the record was written completely and only its
     // length is corrupt.
-    private static bool IsWholeBesideItsLength(ReadOnlySpan<byte> rest)
+    private static bool IsIntactExceptForLength(ReadOnlySpan<byte> tail)
     {
-        var wanted = BinaryPrimitives.ReadUInt32LittleEndian(rest[4..]);
-        var checksum = Crc32C.Of(rest[8..RecordHeader.Size]);
-        for (var length = RecordHeader.Size; checksum != wanted; length++)
+        var expected = BinaryPrimitives.ReadUInt32LittleEndian(tail[4..]);
+        var checksum = Crc32C.Of(tail[8..RecordHeader.Size]);
+        for (var length = RecordHeader.Size; checksum != expected; length++)
         {
-            if (length == rest.Length)
+            if (length == tail.Length)
             {
                 return false;
             }
 
-            checksum = Crc32C.Continue(checksum, rest.Slice(length, 1));
+            checksum = Crc32C.Continue(checksum, tail.Slice(length, 1));
         }
 
         return true;

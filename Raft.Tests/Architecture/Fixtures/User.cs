@@ -26,5 +26,5 @@ internal sealed class User : UsedAsBase, IUsedAsInterface
     public static bool Constrains<T>(T? value)
         where T : IComparable<UsedAsConstraint> => value is null;
 
-    public static bool Makes(Type type) => type == typeof(Dictionary<string, UsedAsElement>);
+    public static bool UsesElement(Type type) => type == typeof(Dictionary<string, UsedAsElement>);
 }

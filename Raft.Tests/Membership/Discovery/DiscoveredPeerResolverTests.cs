@@ -17,40 +17,40 @@ public sealed class DiscoveredPeerResolverTests : Akka.TestKit.Xunit2.TestKit
     public DiscoveredPeerResolverTests()
     {
         _servers = new[] { Before, After }.ToDictionary(static server => server.Address, _ => CreateTestProbe());
-        _resolver = new DiscoveredPeerResolver(new Peers(_servers));
+        _resolver = new DiscoveredPeerResolver(new ProbeResolver(_servers));
     }
 
     [Fact]
-    public async Task A_reference_follows_what_is_seen_for_as_long_as_it_is_seen()
+    public async Task Peer_reference_uses_the_discovered_address_only_while_it_is_discovered()
     {
         var peer = _resolver.Resolve(Before);
-        await ArrivesAsync(peer, Before);
-        _resolver.Update([Seen(After)], new Configuration([Before]));
-        await ArrivesAsync(peer, After);
+        await AssertDeliveredToAsync(peer, Before);
+        _resolver.Update([Discovered(After)], new Configuration([Before]));
+        await AssertDeliveredToAsync(peer, After);
         _resolver.Update([], new Configuration([Before]));
-        await ArrivesAsync(peer, Before);
+        await AssertDeliveredToAsync(peer, Before);
     }
 
     /// <summary>The server was discovered seconds ago at its old address, and has since restarted at a new one.</summary>
     [Fact]
-    public async Task A_new_address_in_the_configuration_counts_more_than_what_was_seen_before()
+    public async Task New_address_in_the_configuration_overrides_an_earlier_discovery()
     {
-        _resolver.Update([Seen(Before)], new Configuration([Before]));
-        await ArrivesAsync(_resolver.Resolve(After), After);
+        _resolver.Update([Discovered(Before)], new Configuration([Before]));
+        await AssertDeliveredToAsync(_resolver.Resolve(After), After);
     }
 
     [Fact]
-    public async Task A_namesake_of_another_group_is_not_a_member_that_has_moved()
+    public async Task Server_with_the_same_id_in_another_group_is_not_treated_as_a_moved_member()
     {
         var own = new Configuration([Before], new GroupIdentity(1));
-        var stranger = Seen(After) with { Configuration = new Configuration([After], new GroupIdentity(2)) };
-        _resolver.Update([stranger], own);
-        await ArrivesAsync(_resolver.Resolve(Before), Before);
+        var foreign = Discovered(After) with { Configuration = new Configuration([After], new GroupIdentity(2)) };
+        _resolver.Update([foreign], own);
+        await AssertDeliveredToAsync(_resolver.Resolve(Before), Before);
 
-        Assert.Null(Plan(stranger));
-        Assert.NotNull(Plan(stranger with { Configuration = own }));
+        Assert.Null(Plan(foreign));
+        Assert.NotNull(Plan(foreign with { Configuration = own }));
 
-        MembershipRequest? Plan(SeenServer seen) => DiscoveryPlanner.Next(
+        MembershipRequest? Plan(DiscoveredServer seen) => DiscoveryPlanner.PlanNextChange(
             new DiscoveryPolicy(JoinPolicy.None, TimeSpan.Zero, null, 1),
             new ServerId("n2"),
             new ConfigurationInfo(1, own, IsCommitted: true),
@@ -59,16 +59,16 @@ public sealed class DiscoveredPeerResolverTests : Akka.TestKit.Xunit2.TestKit
             TimeSpan.Zero);
     }
 
-    private static SeenServer Seen(Server server) =>
+    private static DiscoveredServer Discovered(Server server) =>
         new(server.Id, server.Address, TimeSpan.FromSeconds(3), IsEmpty: false, new Configuration([Before]));
 
-    private async Task ArrivesAsync(IActorRef peer, Server at)
+    private async Task AssertDeliveredToAsync(IActorRef peer, Server at)
     {
         peer.Tell(at);
         await _servers[at.Address].ExpectMsgAsync(at);
     }
 
-    private sealed class Peers(Dictionary<string, TestProbe> servers) : IPeerResolver
+    private sealed class ProbeResolver(Dictionary<string, TestProbe> servers) : IPeerResolver
     {
         public IActorRef Resolve(Server server) => servers[server.Address];
     }

@@ -11,10 +11,10 @@ public sealed class DiscoveryActorTests : Akka.TestKit.Xunit2.TestKit
     private const string First = "akka.tcp://raft@127.0.0.1:1";
     private const string Second = "akka.tcp://raft@127.0.0.1:2";
 
-    private static readonly TimeSpan Quiet = TimeSpan.FromMilliseconds(600);
+    private static readonly TimeSpan QuietPeriod = TimeSpan.FromMilliseconds(600);
 
     [Fact]
-    public async Task A_server_that_was_added_is_not_added_again_by_the_configuration_of_before()
+    public async Task Stale_configuration_does_not_cause_a_server_to_be_added_twice()
     {
         var before = new Configuration([new Server(new ServerId("n1"), First, Suffrage.Voter)]);
         var node = CreateTestProbe();
@@ -42,15 +42,15 @@ public sealed class DiscoveryActorTests : Akka.TestKit.Xunit2.TestKit
             return AutoPilot.KeepRunning;
         }));
         var discovery = Start(node.Ref, expect: 0);
-        IsSeen(discovery, expect: 0);
+        AnnounceSecondServer(discovery, expect: 0);
         var change = await node.FishForMessageAsync<MembershipRequest>(static _ => true);
         var after = new Configuration([.. before.Servers, new Server(change.Server, Second, Suffrage.Voter)]);
         discovery.Tell(new ConfigurationChanged(2, after));
-        await NeverAskedAsync<MembershipRequest>(node);
+        await ExpectNoRequestAsync<MembershipRequest>(node);
     }
 
     [Fact]
-    public async Task A_pledge_that_comes_twice_does_not_begin_the_group_twice()
+    public async Task Duplicate_bootstrap_vote_does_not_bootstrap_the_group_twice()
     {
         var node = CreateTestProbe();
         node.SetAutoPilot(new DelegateAutoPilot((sender, message) =>
@@ -63,18 +63,18 @@ public sealed class DiscoveryActorTests : Akka.TestKit.Xunit2.TestKit
             return AutoPilot.KeepRunning;
         }));
         var discovery = Start(node.Ref, expect: 2);
-        IsSeen(discovery, expect: 2);
-        await node.FishForMessageAsync<PledgeBootstrap>(static _ => true);
-        discovery.Tell(new BootstrapPledged(new ServerId("n1"), new ServerId("n1")));
-        discovery.Tell(new BootstrapPledged(new ServerId("n2"), new ServerId("n1")));
+        AnnounceSecondServer(discovery, expect: 2);
+        await node.FishForMessageAsync<DiscoveryVoteRequest>(static _ => true);
+        discovery.Tell(new DiscoveryVoteGranted(new ServerId("n1"), new ServerId("n1")));
+        discovery.Tell(new DiscoveryVoteGranted(new ServerId("n2"), new ServerId("n1")));
         await node.FishForMessageAsync<Bootstrap>(static _ => true);
-        discovery.Tell(new BootstrapPledged(new ServerId("n2"), new ServerId("n1")));
-        await NeverAskedAsync<Bootstrap>(node);
+        discovery.Tell(new DiscoveryVoteGranted(new ServerId("n2"), new ServerId("n1")));
+        await ExpectNoRequestAsync<Bootstrap>(node);
     }
 
-    private static async Task NeverAskedAsync<T>(TestProbe node)
+    private static async Task ExpectNoRequestAsync<T>(TestProbe node)
     {
-        var end = DateTime.UtcNow + Quiet;
+        var end = DateTime.UtcNow + QuietPeriod;
         while (end - DateTime.UtcNow is var left && left > TimeSpan.Zero)
         {
             Assert.False(await node.ReceiveOneAsync(left) is T, $"{typeof(T).Name} was sent again");
@@ -82,7 +82,7 @@ public sealed class DiscoveryActorTests : Akka.TestKit.Xunit2.TestKit
     }
 
     /// <summary>Repeatedly announces the other server to the discovery actor, as an empty server.</summary>
-    private void IsSeen(IActorRef discovery, int expect) => Sys.Scheduler.ScheduleTellRepeatedly(
+    private void AnnounceSecondServer(IActorRef discovery, int expect) => Sys.Scheduler.ScheduleTellRepeatedly(
         TimeSpan.Zero, TimeSpan.FromMilliseconds(50), discovery,
         new ServerDescription(new ServerId("n2"), Second, expect, IsEmpty: true, Configuration.Empty), ActorRefs.NoSender);
 

@@ -13,7 +13,7 @@ namespace Raft.Tests.Membership.Discovery;
 /// </summary>
 public sealed class DiscoveryTests : IAsyncLifetime, IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(90);
 
     private readonly TemporaryDirectory _directory = new();
     private readonly SortedDictionary<int, (ActorSystem System, IActorRef Raft, RaftStorage Storage)> _servers = [];
@@ -26,7 +26,7 @@ public sealed class DiscoveryTests : IAsyncLifetime, IDisposable
 
     [Fact]
     [Trait("Category", LongTest.Category)]
-    public async Task Three_form_a_group_a_fourth_joins_and_one_comes_back_elsewhere()
+    public async Task Three_servers_bootstrap_a_fourth_joins_and_one_restarts_at_a_new_address()
     {
         Start(1);
         Start(2);
@@ -53,14 +53,14 @@ public sealed class DiscoveryTests : IAsyncLifetime, IDisposable
             foreach (var server in _servers.Values)
             {
                 Assert.Equal(
-                    21L, ((ReadResult)await server.Raft.Ask<object>(new Read("sum", ReadConsistency.Stale), Patience)).Result);
+                    21L, ((ReadResult)await server.Raft.Ask<object>(new Read("sum", ReadConsistency.Stale), WaitTimeout)).Result);
             }
         });
     }
 
     [Fact]
     [Trait("Category", LongTest.Category)]
-    public async Task A_group_whose_servers_all_come_back_elsewhere_finds_itself_again()
+    public async Task Group_recovers_after_all_servers_restart_at_new_addresses()
     {
         Start(1);
         Start(2);
@@ -80,7 +80,7 @@ public sealed class DiscoveryTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
-    public async Task Without_a_cluster_discovery_is_refused()
+    public async Task Discovery_is_refused_without_Akka_Cluster()
     {
         using var system = ActorSystem.Create("raft", "akka.stdout-loglevel = OFF");
         var settings = new RaftSettings
@@ -139,7 +139,7 @@ public sealed class DiscoveryTests : IAsyncLifetime, IDisposable
         storage.Dispose();
     }
 
-    private Task<RaftStatus> StatusOf(int number) => _servers[number].Raft.Ask<RaftStatus>(new GetStatus(), Patience);
+    private Task<RaftStatus> StatusOf(int number) => _servers[number].Raft.Ask<RaftStatus>(new GetStatus(), WaitTimeout);
 
     /// <summary>Waits until all servers agree on the leader and have these voters, each at its current address.</summary>
     private Task Converged(string voters) => Eventually(async () =>
@@ -147,7 +147,7 @@ public sealed class DiscoveryTests : IAsyncLifetime, IDisposable
         var leaders = new HashSet<ServerId>();
         foreach (var (number, server) in _servers)
         {
-            var status = Assert.IsType<RaftStatus>(await server.Raft.Ask<object>(new GetStatus(), Patience));
+            var status = Assert.IsType<RaftStatus>(await server.Raft.Ask<object>(new GetStatus(), WaitTimeout));
             Assert.Equal(
                 voters,
                 string.Join(' ', status.Configuration.Voters.Select(static id => id.Value).Order(StringComparer.Ordinal)));
@@ -163,25 +163,25 @@ public sealed class DiscoveryTests : IAsyncLifetime, IDisposable
 
     private Task Apply(long amount) => Eventually(async () =>
     {
-        var answers = await Task.WhenAll(
-            _servers.Values.Select(static server => server.Raft.Ask<object>(new VerifyLeader(), Patience)));
+        var responses = await Task.WhenAll(
+            _servers.Values.Select(static server => server.Raft.Ask<object>(new VerifyLeader(), WaitTimeout)));
         var leader = _servers.Values.ElementAt(
-            Array.FindIndex(answers, static answer => answer is LeaderVerified) is >= 0 and var place
-                ? place
+            Array.FindIndex(responses, static response => response is LeaderVerified) is >= 0 and var position
+                ? position
                 : throw new Xunit.Sdk.XunitException("no leader"));
-        Assert.IsType<Applied>(await leader.Raft.Ask<object>(new Apply(BitConverter.GetBytes(amount)), Patience));
+        Assert.IsType<Applied>(await leader.Raft.Ask<object>(new Apply(BitConverter.GetBytes(amount)), WaitTimeout));
     });
 
     private static async Task Eventually(Func<Task> assertion)
     {
-        for (var patience = Task.Delay(Patience); ;)
+        for (var deadline = Task.Delay(WaitTimeout); ;)
         {
             try
             {
                 await assertion();
                 return;
             }
-            catch (Exception failure) when (failure is Xunit.Sdk.XunitException && !patience.IsCompleted)
+            catch (Exception failure) when (failure is Xunit.Sdk.XunitException && !deadline.IsCompleted)
             {
                 await Task.Delay(TimeSpan.FromMilliseconds(100));
             }

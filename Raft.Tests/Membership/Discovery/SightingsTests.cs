@@ -2,7 +2,7 @@ using Raft.Actors.Membership.Discovery;
 
 namespace Raft.Tests.Membership.Discovery;
 
-public sealed class SightingsTests
+public sealed class DiscoveredServersTests
 {
     private const string OldAddress = "akka.tcp://raft@127.0.0.1:1";
     private const string NewAddress = "akka.tcp://raft@127.0.0.1:2";
@@ -14,16 +14,16 @@ public sealed class SightingsTests
     [InlineData(OldAddress, NewAddress, OldAddress, false)]
     [InlineData(OldAddress, NewAddress, NewAddress, true)]
     [InlineData(OldAddress, OldAddress, NewAddress, true)]
-    public void Where_a_server_was_seen_is_forgotten_when_it_is_given_another_address(
+    public void Discovered_address_is_dropped_when_the_configuration_assigns_another_one(
         string before, string after, string seenAt, bool isKept)
     {
-        var sightings = new Sightings(TimeSpan.FromSeconds(9));
+        var discovered = new DiscoveredServers(TimeSpan.FromSeconds(9));
         var view = new ClusterView(seenAt, [new ClusterMember(seenAt, IsReachable: true)]);
-        sightings.Add(new ServerDescription(Id, seenAt, 0, IsEmpty: false, At(before)), view, TimeSpan.Zero);
-        Assert.Single(sightings.Seen(TimeSpan.Zero));
-        sightings.OnConfigurationChanged(At(before), At(after));
-        Assert.Equal(isKept ? 1 : 0, sightings.Seen(TimeSpan.Zero).Length);
+        discovered.Add(new ServerDescription(Id, seenAt, 0, IsEmpty: false, ConfigurationAt(before)), view, TimeSpan.Zero);
+        Assert.Single(discovered.GetVisible(TimeSpan.Zero));
+        discovered.OnConfigurationChanged(ConfigurationAt(before), ConfigurationAt(after));
+        Assert.Equal(isKept ? 1 : 0, discovered.GetVisible(TimeSpan.Zero).Length);
     }
 
-    private static Configuration At(string address) => new([new Server(Id, address, Suffrage.Voter)]);
+    private static Configuration ConfigurationAt(string address) => new([new Server(Id, address, Suffrage.Voter)]);
 }

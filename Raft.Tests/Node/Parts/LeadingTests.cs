@@ -11,74 +11,74 @@ using static Raft.Tests.Infrastructure.LogBuilder;
 namespace Raft.Tests.Node.Parts;
 
 /// <summary>Tests the components of a leader that has committed entry 2, the first entry of its term.</summary>
-public sealed class LeadingTests
+public sealed class LeaderComponentTests
 {
-    private readonly Bench _bench = new();
-    private readonly ProposalQueue _proposals = new(new IntakeSettings { MaxCommandsInFlight = 1 });
-    private readonly HandOver _handOver;
+    private readonly NodeComponentFixture _fixture = new();
+    private readonly ProposalQueue _proposals = new(new AdmissionSettings { MaxCommandsInFlight = 1 });
+    private readonly LeadershipTransferTracker _transfer;
     private readonly RestoreRequests _restores;
     private readonly LeaderRole _leader;
 
-    public LeadingTests()
+    public LeaderComponentTests()
     {
         State.Role = RaftRole.Leader;
-        _handOver = new HandOver(State, Outbox);
-        _restores = new RestoreRequests(State, Outbox, _bench.Machine, _handOver);
+        _transfer = new LeadershipTransferTracker(State, Outbox);
+        _restores = new RestoreRequests(State, Outbox, _fixture.Machine, _transfer);
         _leader = new LeaderRole(
-            State, Outbox, _proposals, _handOver, _restores, _bench.Machine, _bench.Kept, _bench.Snapshots, _bench.Compaction,
-            _bench.Observing, DateTimeOffset.UnixEpoch);
-        _leader.Begin([]);
-        Hear(Server2);
-        Hear(Server3);
+            State, Outbox, _proposals, _transfer, _restores, _fixture.Machine, _fixture.Retained, _fixture.Snapshots, _fixture.Compactor,
+            _fixture.Observations, DateTimeOffset.UnixEpoch);
+        _leader.Start([]);
+        AcknowledgeHeartbeat(Server2);
+        AcknowledgeHeartbeat(Server3);
         CommitAll();
     }
 
-    private NodeState State => _bench.State;
+    private NodeState State => _fixture.State;
 
-    private ListOutbox Outbox => _bench.Outbox;
+    private RecordingOutbox Outbox => _fixture.Outbox;
 
-    private Abilities Own => _bench.Machine.Version.Abilities;
+    private Capabilities OwnCapabilities => _fixture.Machine.Version.Capabilities;
 
     private static Apply Command => new(new byte[1]) { EnqueueTimeout = TimeSpan.FromSeconds(1) };
 
     [Fact]
-    public void An_entry_is_sent_before_the_leaders_write_and_counts_there_only_after_it()
+    public void Leader_replicates_before_its_own_flush_but_counts_itself_only_after_it()
     {
         _leader.Handle(Command);
-        _leader.SendNews();
-        Assert.Equal((3, false), (Outbox.One<LogAdvanced>("replicator-n2").Log.LastIndex, _leader.HasNews));
-        Confirm(Server2);
+        _leader.SendPending();
+        Assert.Equal((3, false), (Outbox.TakeSingle<LogAdvanced>("replicator-n2").Log.LastIndex, _leader.HasPendingSends));
+        AcknowledgeEntries(Server2);
         _leader.CommitIfDue();
         Assert.Equal(2, State.CommitIndex);
         _leader.OnLogDurable(3);
         _leader.CommitIfDue();
-        Assert.Equal((3, true), (State.CommitIndex, _leader.HasNews));
+        Assert.Equal((3, true), (State.CommitIndex, _leader.HasPendingSends));
     }
 
     [Fact]
-    public void A_command_waits_until_the_one_before_is_applied()
+    public void Command_over_the_in_flight_limit_waits_until_the_previous_one_is_applied()
     {
         _leader.Handle(Command);
         _leader.Handle(Command);
         _proposals.Commit(3);
-        _leader.Intake.AcceptWaiting();
+        _leader.Admission.AcceptWaiting();
         Assert.Equal(3, State.Log.LastIndex);
-        _proposals.Applied(3);
-        _leader.Intake.AcceptWaiting();
+        _proposals.OnApplied(3);
+        _leader.Admission.AcceptWaiting();
         Assert.Equal(4, State.Log.LastIndex);
     }
 
     [Fact]
-    public void Without_a_quorum_it_resigns_and_tells_each_client_the_truth()
+    public void Leader_without_a_quorum_steps_down_and_reports_each_commands_outcome()
     {
         _leader.Handle(Command);
         _leader.Handle(Command);
-        _bench.Now += TimeSpan.FromMinutes(1);
+        _fixture.Now += TimeSpan.FromMinutes(1);
         _leader.Handle(NodeTick.Leadership);
-        Assert.Null(_leader.ResignsInto);
+        Assert.Null(_leader.StepDownTerm);
         Assert.Equal(2, Outbox.Take<HeartbeatFailed>().Length);
         _leader.Handle(NodeTick.Leadership);
-        Assert.Equal(2, _leader.ResignsInto);
+        Assert.Equal(2, _leader.StepDownTerm);
 
         _leader.End();
         Assert.Equal([Outcome.Unknown, Outcome.NotDone], Outbox.Take<RaftFailure>().Select(static failure => failure.Outcome));
@@ -86,186 +86,186 @@ public sealed class LeadingTests
     }
 
     [Fact]
-    public void A_read_is_confirmed_only_by_a_round_that_began_after_it()
+    public void Read_is_confirmed_only_by_a_heartbeat_round_started_after_it()
     {
         _leader.Handle(new VerifyLeader());
-        _leader.SendNews();
+        _leader.SendPending();
         _leader.Handle(new Read(new byte[1]));
-        Hear(Server2, round: 1);
-        _leader.Reads.AnswerConfirmed();
-        Outbox.One<LeaderVerified>();
+        AcknowledgeHeartbeat(Server2, round: 1);
+        _leader.Reads.ServeConfirmed();
+        Outbox.TakeSingle<LeaderVerified>();
         Assert.Empty(Outbox.Take<RunQueries>());
 
-        _leader.SendNews();
-        Hear(Server3, round: 2);
-        _leader.Reads.AnswerConfirmed();
-        Outbox.One<RunQueries>();
+        _leader.SendPending();
+        AcknowledgeHeartbeat(Server3, round: 2);
+        _leader.Reads.ServeConfirmed();
+        Outbox.TakeSingle<RunQueries>();
     }
 
     [Fact]
-    public void A_query_that_could_not_travel_is_refused_here_too()
+    public void Unserializable_query_is_rejected_even_from_a_local_sender()
     {
         _leader.Handle(new Read(new Version()));
-        Outbox.One<InvalidRequest>();
+        Outbox.TakeSingle<InvalidRequest>();
         Assert.Equal(0, _leader.Reads.Count);
     }
 
     [Fact]
-    public void The_times_of_commands_are_those_of_the_latest_hundred()
+    public void Command_latency_statistics_cover_the_latest_hundred_commands()
     {
         for (var time = 200; time > 0; time--)
         {
-            _proposals.Passages.Add(Milliseconds(time));
+            _proposals.Latencies.Add(Milliseconds(time));
         }
 
-        Assert.Equal(new CommandTimes(Milliseconds(51), Milliseconds(100)), _proposals.Passages.Times);
+        Assert.Equal(new CommandTimes(Milliseconds(51), Milliseconds(100)), _proposals.Latencies.Times);
     }
 
     [Fact]
-    public void A_new_voter_answers_first_then_catches_up_and_then_votes()
+    public void New_voter_is_probed_then_catches_up_as_a_nonvoter_and_is_then_promoted()
     {
         var added = new ServerId("n4");
         _leader.Handle(new AddVoter(added, "akka.tcp://raft@n4:1"));
         Assert.False(State.Configuration.Contains(added));
-        Outbox.From = Outbox.Started[^1];
-        _leader.Handle(new ServerProbed(2, HasAnswered: true));
+        Outbox.SenderName = Outbox.Started[^1];
+        _leader.Handle(new ServerProbed(2, HasResponded: true));
         CommitAll();
-        Hear(added);
-        _leader.Changes.PromoteIfClose();
+        AcknowledgeHeartbeat(added);
+        _leader.Changes.PromoteIfCaughtUp();
         Assert.Equal(Suffrage.Nonvoter, State.Configuration.Find(added)!.Suffrage);
 
-        Confirm(added);
-        _leader.Changes.PromoteIfClose();
+        AcknowledgeEntries(added);
+        _leader.Changes.PromoteIfCaughtUp();
         Assert.Empty(Outbox.Take<ConfigurationChanged>());
         CommitAll();
-        Assert.True(Outbox.One<ConfigurationChanged>("sender").Configuration.IsVoter(added));
+        Assert.True(Outbox.TakeSingle<ConfigurationChanged>("sender").Configuration.IsVoter(added));
     }
 
     [Fact]
-    public void A_leader_that_removes_itself_resigns_once_that_is_committed()
+    public void Leader_that_removes_itself_steps_down_once_the_change_is_committed()
     {
         _leader.Handle(new RemoveServer(Server1));
-        _leader.ResignIfRemoved();
-        Assert.Null(_leader.ResignsInto);
+        _leader.StepDownIfRemoved();
+        Assert.Null(_leader.StepDownTerm);
         CommitAll();
-        _leader.ResignIfRemoved();
-        Assert.Equal(2, _leader.ResignsInto);
-        Outbox.One<TimeoutNow>();
+        _leader.StepDownIfRemoved();
+        Assert.Equal(2, _leader.StepDownTerm);
+        Outbox.TakeSingle<TimeoutNow>();
     }
 
     [Fact]
-    public void A_successor_is_told_when_all_is_committed_and_again_at_each_tick()
+    public void TimeoutNow_is_sent_once_all_entries_are_committed_and_resent_on_each_tick()
     {
         _leader.Handle(Command);
         _leader.Handle(new TransferLeadership(Server2));
         _leader.Handle(Command);
-        Outbox.One<LeadershipTransferInProgress>();
-        Assert.Equal(0, TimesTold());
+        Outbox.TakeSingle<LeadershipTransferInProgress>();
+        Assert.Equal(0, CountTimeoutNow());
         CommitAll();
-        Assert.Equal((1, 0), (TimesTold(), TimesTold()));
+        Assert.Equal((1, 0), (CountTimeoutNow(), CountTimeoutNow()));
         _leader.Handle(NodeTick.Leadership);
-        Assert.Equal(1, TimesTold());
-        _handOver.OnTimeout();
-        Assert.Equal(Outcome.Unknown, Outbox.One<LeadershipTransferFailed>().Outcome);
+        Assert.Equal(1, CountTimeoutNow());
+        _transfer.OnTimeout();
+        Assert.Equal(Outcome.Unknown, Outbox.TakeSingle<LeadershipTransferFailed>().Outcome);
 
-        int TimesTold()
+        int CountTimeoutNow()
         {
-            _leader.Succession.TellSuccessorIfReady();
+            _leader.TransferInitiator.SendTimeoutNowIfReady();
             return Outbox.Take<TimeoutNow>("n2").Length;
         }
     }
 
     [Fact]
-    public void A_hand_over_of_an_earlier_term_is_answered_when_another_begins()
+    public void Leadership_transfer_from_an_earlier_term_fails_when_a_new_one_starts()
     {
-        _handOver.Begin(Server2, Outbox.Address("first"));
-        State.EnterTerm(3, Server1);
-        _handOver.Begin(Server3, Outbox.Address("second"));
-        Outbox.One<LeadershipTransferFailed>("first");
+        _transfer.Begin(Server2, Outbox.Address("first"));
+        State.SetTermAndVote(3, Server1);
+        _transfer.Begin(Server3, Outbox.Address("second"));
+        Outbox.TakeSingle<LeadershipTransferFailed>("first");
     }
 
     [Fact]
-    public void A_voter_with_another_journal_loses_its_vote()
+    public void Voter_with_a_changed_journal_identity_is_demoted()
     {
-        _leader.Handle(new HeartbeatAcknowledged(_bench.From(Server3, new(9)), 2, 0, _bench.Now, Own, null, null));
+        _leader.Handle(new HeartbeatAcknowledged(_fixture.HeaderFrom(Server3, new(9)), 2, 0, _fixture.Now, OwnCapabilities, null, null));
         _leader.Handle(NodeTick.Leadership);
         Assert.True(State.Configuration.Find(Server3) is { Suffrage: Suffrage.Nonvoter, RegainsVote: true });
     }
 
     [Fact]
-    public void The_version_rises_when_the_last_member_supports_it()
+    public void State_machine_version_is_raised_once_all_members_support_it()
     {
-        _bench.Machine.LearnVersion(1);
-        Hear(Server2);
+        _fixture.Machine.OnVersionReported(1);
+        AcknowledgeHeartbeat(Server2);
         _leader.Handle(NodeTick.Leadership);
         _leader.Handle(Command with { MinimumVersion = 1 });
-        Assert.Matches("n3 supports 0", Outbox.One<Unavailable>().Message);
-        Hear(Server3);
+        Assert.Matches("n3 supports 0", Outbox.TakeSingle<Unavailable>().Message);
+        AcknowledgeHeartbeat(Server3);
         _leader.Handle(NodeTick.Leadership);
         Assert.Equal(1, State.Configuration.StateMachineVersion);
     }
 
     [Fact]
-    public void A_long_log_is_compared_with_a_servers_types_in_parts_with_pauses()
+    public void Long_log_is_checked_against_a_servers_supported_types_in_throttled_batches()
     {
         State.Append(Entry(3, 2, bytes: 16 * 1024 * 1024));
         State.Append(Entry(4, 2));
-        var types = new CommandTypes(State, _bench.Machine, _leader.Followers);
+        var types = new CommandTypeValidator(State, _fixture.Machine, _leader.Followers);
         var change = new PendingChange(new DemoteVoter(Server2), ActorRefs.Nobody);
-        Assert.Matches("3 of 4", types.WhyNotAllRead(Own, change));
-        Assert.Matches("3 of 4", types.WhyNotAllRead(Own, change));
-        _bench.Now += State.Settings.HeartbeatInterval;
-        Assert.Null(types.WhyNotAllRead(Own, change));
+        Assert.Matches("3 of 4", types.CheckLogTypes(OwnCapabilities, change));
+        Assert.Matches("3 of 4", types.CheckLogTypes(OwnCapabilities, change));
+        _fixture.Now += State.Settings.HeartbeatInterval;
+        Assert.Null(types.CheckLogTypes(OwnCapabilities, change));
     }
 
     [Fact]
-    public void An_entry_is_skipped_only_where_every_voter_has_stopped_at_it()
+    public void Entry_can_be_skipped_only_if_every_voter_has_stopped_at_it()
     {
         _leader.Handle(Command);
         CommitAll();
-        _bench.Machine.StopAt(Bench.FaultAt(3));
-        Hear(Server2, stoppedAt: 3);
+        _fixture.Machine.StopAt(NodeComponentFixture.FaultAt(3));
+        AcknowledgeHeartbeat(Server2, stoppedAt: 3);
         _leader.Handle(new SkipEntry(3, 2));
-        Assert.Matches("n3", Outbox.One<SkipRefused>().Reason);
-        Hear(Server3, stoppedAt: 3);
+        Assert.Matches("n3", Outbox.TakeSingle<SkipRefused>().Reason);
+        AcknowledgeHeartbeat(Server3, stoppedAt: 3);
         _leader.Handle(new SkipEntry(3, 2));
         Assert.Equal(EntryKind.SkipEntry, State.Log[4].Kind);
     }
 
     [Fact]
-    public void Copies_of_a_restores_last_step_share_one_check_that_may_outlive_the_leadership()
+    public void Duplicate_CompleteRestore_requests_share_one_check_that_may_outlive_the_leader()
     {
         _leader.Handle(new CompleteRestore(7));
         _leader.Handle(new CompleteRestore(7));
-        Outbox.One<CheckReplacement>();
-        _restores.OnReplacementChecked(new ReplacementChecked(7, null, IsWhole: true), intake: null);
+        Outbox.TakeSingle<CheckReplacement>();
+        _restores.OnReplacementChecked(new ReplacementChecked(7, null, IsValidated: true), admission: null);
         Assert.Equal((2, 2), (Outbox.Take<NotLeader>().Length, State.Log.LastIndex));
     }
 
     [Fact]
-    public void Only_a_follower_that_has_nothing_of_a_snapshot_gets_the_newer_one()
+    public void Snapshot_transfer_switches_to_a_newer_snapshot_only_if_it_has_made_no_progress()
     {
-        _bench.TakeSnapshotAt(3);
+        _fixture.TakeSnapshotAt(3);
         _leader.Handle(new SnapshotNeeded(Server2, 2));
         _leader.Handle(new SnapshotNeeded(Server3, 2));
         _leader.Handle(new TransferProgress(Server3, 2, new SnapshotTransfer(3, 5, 10)));
-        _bench.TakeSnapshotAt(4);
-        _leader.Transfers.RenewIfOutdated();
+        _fixture.TakeSnapshotAt(4);
+        _leader.SnapshotTransfers.RestartIfOutdated();
         Assert.Equal([4, 3], _leader.Reports.Statuses().Select(static follower => follower.Transfer!.Index));
     }
 
-    private void Hear(ServerId server, long round = 0, long stoppedAt = 0) =>
-        _leader.Handle(new HeartbeatAcknowledged(_bench.From(server), 2, round, _bench.Now, Own, null, new(2, stoppedAt)));
+    private void AcknowledgeHeartbeat(ServerId server, long round = 0, long stoppedAt = 0) =>
+        _leader.Handle(new HeartbeatAcknowledged(_fixture.HeaderFrom(server), 2, round, _fixture.Now, OwnCapabilities, null, new(2, stoppedAt)));
 
-    private void Confirm(ServerId server) => _leader.Handle(new FollowerProgress(
-        server, 2, ProgressState.Probe, State.Log.LastIndex, State.Log.LastIndex + 1, Bench.JournalOf(server), false));
+    private void AcknowledgeEntries(ServerId server) => _leader.Handle(new FollowerProgress(
+        server, 2, ProgressState.Probe, State.Log.LastIndex, State.Log.LastIndex + 1, NodeComponentFixture.JournalOf(server), false));
 
     private void CommitAll()
     {
-        _bench.Write();
+        _fixture.FlushJournal();
         _leader.OnLogDurable(State.Journal.DurableIndex);
-        Confirm(Server2);
-        Confirm(Server3);
+        AcknowledgeEntries(Server2);
+        AcknowledgeEntries(Server3);
         _leader.CommitIfDue();
         foreach (var (index, configuration) in State.Configurations.Commit(State.CommitIndex))
         {

@@ -5,13 +5,13 @@ using Raft.Actors.Node.State;
 namespace Raft.Tests.Node.Parts;
 
 /// <summary>An outbox without actors that records what the node's components send, start, stop and log.</summary>
-internal sealed class ListOutbox(NodeState state) : Outbox(state), ITimerScheduler
+internal sealed class RecordingOutbox(NodeState state) : Outbox(state), ITimerScheduler
 {
     private readonly List<(string To, object Message)> _sent = [];
     private readonly Dictionary<string, IActorRef> _addresses = [];
     private readonly HashSet<object> _timers = [];
-    private readonly Lines _log = new();
-    private int _secrets;
+    private readonly RecordingLogAdapter _log = new();
+    private int _lastToken;
 
     public List<string> Started { get; } = [];
 
@@ -22,15 +22,15 @@ internal sealed class ListOutbox(NodeState state) : Outbox(state), ITimerSchedul
     public long DeletedTo { get; private set; }
 
     /// <summary>The name of the sender of the message that is being handled.</summary>
-    public string From { get; set; } = "sender";
+    public string SenderName { get; set; } = "sender";
 
     public override IActorRef Self => Address("node");
 
-    public override IActorRef Sender => Address(From);
+    public override IActorRef Sender => Address(SenderName);
 
     public override IActorRef Supervisor => Address("supervisor");
 
-    public override IActorRef? Pulse => Address("pulse");
+    public override IActorRef? CoalescedHeartbeat => Address("pulse");
 
     public override ILoggingAdapter Logger => _log;
 
@@ -43,21 +43,21 @@ internal sealed class ListOutbox(NodeState state) : Outbox(state), ITimerSchedul
     /// </summary>
     public T[] Take<T>(string to = "")
     {
-        var taken = _sent.FindAll(Fits);
-        _sent.RemoveAll(Fits);
+        var taken = _sent.FindAll(Matches);
+        _sent.RemoveAll(Matches);
         return [.. taken.Select(static sent => (T)sent.Message)];
 
-        bool Fits((string To, object Message) sent) => sent.Message is T && sent.To.StartsWith(to, StringComparison.Ordinal);
+        bool Matches((string To, object Message) sent) => sent.Message is T && sent.To.StartsWith(to, StringComparison.Ordinal);
     }
 
     /// <summary>Removes and returns the single message of a type, and fails unless there is exactly one.</summary>
-    public T One<T>(string to = "") => Assert.Single(Take<T>(to));
+    public T TakeSingle<T>(string to = "") => Assert.Single(Take<T>(to));
 
-    public IActorRef Address(string name) => _addresses.GetValueOrDefault(name) ?? (_addresses[name] = new Receiver(name, _sent));
+    public IActorRef Address(string name) => _addresses.GetValueOrDefault(name) ?? (_addresses[name] = new RecordingActorRef(name, _sent));
 
     public override IActorRef Resolve(Server server) => Address(server.Id.Value);
 
-    public override ulong NewToken() => (ulong)++_secrets;
+    public override ulong NewToken() => (ulong)++_lastToken;
 
     public override IActorRef Spawn(Props props, string name)
     {
@@ -88,7 +88,7 @@ internal sealed class ListOutbox(NodeState state) : Outbox(state), ITimerSchedul
 
     public void CancelAll() => _timers.Clear();
 
-    private sealed class Receiver(string name, List<(string, object)> sent) : MinimalActorRef
+    private sealed class RecordingActorRef(string name, List<(string, object)> sent) : MinimalActorRef
     {
         public override ActorPath Path { get; } = new RootActorPath(new Address("akka", "parts")) / "user" / name;
 
@@ -97,7 +97,7 @@ internal sealed class ListOutbox(NodeState state) : Outbox(state), ITimerSchedul
         protected override void TellInternal(object message, IActorRef sender) => sent.Add((Path.Name, message));
     }
 
-    private sealed class Lines() : LoggingAdapterBase(DefaultLogMessageFormatter.Instance)
+    private sealed class RecordingLogAdapter() : LoggingAdapterBase(DefaultLogMessageFormatter.Instance)
     {
         public List<string> All { get; } = [];
 

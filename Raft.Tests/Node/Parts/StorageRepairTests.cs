@@ -8,109 +8,109 @@ namespace Raft.Tests.Node.Parts;
 
 public sealed class StorageRepairTests
 {
-    private readonly Bench _bench = new();
+    private readonly NodeComponentFixture _fixture = new();
     private readonly StorageRepair _repair;
 
     public StorageRepairTests()
     {
-        _repair = RepairOf(_bench);
+        _repair = CreateRepair(_fixture);
         _repair.Handle(NodeTick.Scrub);
     }
 
     [Theory]
     [InlineData("0s", false)]
     [InlineData("1h", true)]
-    public void First_pass_is_scheduled_only_if_scrubbing_is_on(string interval, bool isScheduled)
+    public void First_scrub_is_scheduled_only_if_scrubbing_is_enabled(string interval, bool isScheduled)
     {
-        var bench = new Bench($"integrity.scrub-interval = {interval}");
+        var fixture = new NodeComponentFixture($"integrity.scrub-interval = {interval}");
 
-        RepairOf(bench).Start();
+        CreateRepair(fixture).Start();
 
-        Assert.Equal(isScheduled, bench.Outbox.IsTimerActive(NodeTick.Scrub));
+        Assert.Equal(isScheduled, fixture.Outbox.IsTimerActive(NodeTick.Scrub));
     }
 
     [Fact]
-    public void Unreadable_snapshot_that_is_no_longer_kept_is_no_finding()
+    public void Unreadable_snapshot_that_is_no_longer_retained_is_not_reported()
     {
-        var swept = _bench.TakeSnapshotAt(3);
-        _bench.TakeSnapshotAt(4);
-        _bench.TakeSnapshotAt(5);
+        var deleted = _fixture.TakeSnapshotAt(3);
+        _fixture.TakeSnapshotAt(4);
+        _fixture.TakeSnapshotAt(5);
 
-        _repair.Handle(new SnapshotUnreadable(swept, "missing"));
+        _repair.Handle(new SnapshotUnreadable(deleted, "missing"));
 
         Assert.Equal((null, 0), (_repair.Damage, _repair.Findings));
     }
 
     [Fact]
-    public void Damaged_snapshot_that_a_concurrent_snapshot_names_is_still_dropped()
+    public void Damaged_snapshot_is_dropped_even_if_a_concurrent_snapshot_references_it()
     {
-        var damaged = _bench.TakeSnapshotAt(3);
-        _bench.ApplyUpTo(5);
-        _bench.Snapshots.TakeIfPossible();
-        _bench.Snapshots.Handle(new SnapshotStored(Bench.Snapshot(_bench.Kept.HighestNumber, 5)));
+        var damaged = _fixture.TakeSnapshotAt(3);
+        _fixture.ApplyUpTo(5);
+        _fixture.Snapshots.TakeIfPossible();
+        _fixture.Snapshots.Handle(new SnapshotStored(NodeComponentFixture.Snapshot(_fixture.Retained.HighestNumber, 5)));
         _repair.Handle(new SnapshotUnreadable(damaged, "checksum"));
         _repair.RepairIfDue();
-        _bench.Write();
+        _fixture.FlushJournal();
 
         _repair.RepairIfDue();
-        Assert.DoesNotContain(damaged, _bench.Kept.All);
+        Assert.DoesNotContain(damaged, _fixture.Retained.All);
         Assert.Equal(("the snapshot of entry 3 is damaged: checksum", 1), (_repair.Damage, _repair.Findings));
         CompleteSnapshot();
 
         Assert.Null(_repair.Damage);
-        Assert.DoesNotContain(damaged, _bench.Kept.Named);
-        Assert.Equal(damaged, _bench.Outbox.One<DeleteDamagedSnapshot>().Snapshot);
+        Assert.DoesNotContain(damaged, _fixture.Retained.Recorded);
+        Assert.Equal(damaged, _fixture.Outbox.TakeSingle<DeleteDamagedSnapshot>().Snapshot);
     }
 
     [Fact]
     public void Segment_with_entries_beyond_the_snapshot_is_deleted_only_after_they_are_applied()
     {
-        _bench.ApplyUpTo(5);
-        _bench.AppendUpTo(7);
+        _fixture.ApplyUpTo(5);
+        _fixture.AppendUpTo(7);
         _repair.Handle(new SegmentDamaged("segment", LastSequenceNr: 2, "checksum"));
         _repair.RepairIfDue();
         CompleteSnapshot();
-        Assert.Equal((0, null), (_bench.Outbox.DeletedTo, _bench.Snapshots.UnderWay));
+        Assert.Equal((0, null), (_fixture.Outbox.DeletedTo, _fixture.Snapshots.Pending));
 
-        _bench.ApplyUpTo(7);
+        _fixture.ApplyUpTo(7);
         _repair.RepairIfDue();
         CompleteSnapshot();
-        Assert.InRange(_bench.Outbox.DeletedTo, 2, long.MaxValue);
+        Assert.InRange(_fixture.Outbox.DeletedTo, 2, long.MaxValue);
         Assert.NotNull(_repair.Damage);
 
-        _bench.Compaction.Deleted(new DeleteMessagesSuccess(_bench.Outbox.DeletedTo));
+        _fixture.Compactor.OnDeleted(new DeleteMessagesSuccess(_fixture.Outbox.DeletedTo));
         _repair.RepairIfDue();
         Assert.Null(_repair.Damage);
     }
 
     [Fact]
-    public void Failed_deletion_is_repeated_only_when_the_next_pass_reports_the_segment()
+    public void Failed_deletion_is_retried_only_when_the_next_scrub_reports_the_segment()
     {
-        _bench.ApplyUpTo(5);
+        _fixture.ApplyUpTo(5);
         var damaged = new SegmentDamaged("segment", LastSequenceNr: 2, "checksum");
         _repair.Handle(damaged);
         _repair.RepairIfDue();
         CompleteSnapshot();
 
-        _bench.Compaction.NotDeleted(new DeleteMessagesFailure(new IOException("read-only"), _bench.Outbox.DeletedTo));
+        _fixture.Compactor.OnDeleteFailed(new DeleteMessagesFailure(new IOException("read-only"), _fixture.Outbox.DeletedTo));
         _repair.RepairIfDue();
-        Assert.False(_bench.Compaction.IsDeleting);
+        Assert.False(_fixture.Compactor.IsDeleting);
 
         _repair.Handle(damaged);
         _repair.RepairIfDue();
         CompleteSnapshot();
-        Assert.Equal((true, 1), (_bench.Compaction.IsDeleting, _repair.Findings));
+        Assert.Equal((true, 1), (_fixture.Compactor.IsDeleting, _repair.Findings));
     }
 
-    private static StorageRepair RepairOf(Bench bench) =>
-        new(bench.State, bench.Outbox, bench.Machine, bench.Kept, bench.Snapshots, bench.Compaction);
+    private static StorageRepair CreateRepair(NodeComponentFixture fixture) =>
+        new(fixture.State, fixture.Outbox, fixture.Machine, fixture.Retained, fixture.Snapshots, fixture.Compactor);
 
     private void CompleteSnapshot()
     {
-        _bench.Write();
-        var snapshot = Bench.Snapshot(_bench.Snapshots.UnderWay!.Number, _bench.Machine.LastApplied);
-        _bench.Snapshots.Handle(new SnapshotStored(snapshot));
-        _bench.Write();
+        _fixture.FlushJournal();
+        var snapshot = NodeComponentFixture.Snapshot(_fixture.Snapshots.Pending!.Number, _fixture.Machine.LastApplied);
+        _fixture.Snapshots.Handle(new SnapshotStored(snapshot));
+        _fixture.FlushJournal();
         _repair.RepairIfDue();
     }
 }

@@ -7,62 +7,62 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Node.Supervision;
 
-public sealed class LostMessagesTests : Akka.TestKit.Xunit2.TestKit
+public sealed class DeadLetterResponderTests : Akka.TestKit.Xunit2.TestKit
 {
     private static readonly RaftFailure NotDone = new Unavailable("down");
 
     private readonly IActorRef _node;
     private readonly IActorRef _child;
-    private readonly LostMessages _lost;
+    private readonly DeadLetterResponder _responder;
 
-    public LostMessagesTests()
+    public DeadLetterResponderTests()
     {
         _node = Sys.ActorOf(Props.Create(static () => new Parent()), "node");
-        _child = new Named(_node.Path / "state-machine");
-        _lost = new LostMessages(_node.Path);
+        _child = new PathOnlyActorRef(_node.Path / "state-machine");
+        _responder = new DeadLetterResponder(_node.Path);
     }
 
     [Fact]
-    public void Who_asked_is_told_that_nothing_was_done()
+    public void Sender_of_an_undelivered_request_receives_a_NotDone_failure()
     {
-        Lose(new Read("query"), _node);
+        HandleDeadLetter(new Read("query"), _node);
         Assert.Equal(NotDone, ExpectMsg<RaftFailure>());
 
-        Lose(RunQueries.One("query", TestActor), _child);
+        HandleDeadLetter(RunQueries.One("query", TestActor), _child);
         Assert.Equal(NotDone, ExpectMsg<RaftFailure>());
     }
 
     [Fact]
-    public void Who_waits_for_an_entry_is_told_what_is_known_of_it()
+    public void Clients_waiting_for_undelivered_committed_entries_receive_an_unknown_outcome()
     {
         var log = LogBuilder.LogOf(1, 1, 1).View;
 
-        Lose(new ApplyCommitted(log, 3, [new PendingReply(2, TestActor), new PendingReply(3, TestActor)]), _child);
+        HandleDeadLetter(new ApplyCommitted(log, 3, [new PendingReply(2, TestActor), new PendingReply(3, TestActor)]), _child);
 
         Assert.Equal(new StorageFailed("2", Outcome.Unknown), ExpectMsg<StorageFailed>());
         Assert.Equal(new StorageFailed("3", Outcome.Unknown), ExpectMsg<StorageFailed>());
     }
 
     [Fact]
-    public void A_view_that_nobody_will_read_is_let_go()
+    public void Undelivered_snapshot_view_is_disposed()
     {
-        using var view = new View();
+        using var view = new DisposalCountingSnapshot();
 
-        Lose(new ViewTaken(1, 1, 1, [], [], view), _node);
+        HandleDeadLetter(new ViewTaken(1, 1, 1, [], [], view), _node);
 
         Assert.Equal(1, view.Disposals);
     }
 
     [Fact]
-    public void What_was_lost_elsewhere_or_asks_for_the_end_is_left_alone()
+    public void Dead_letters_of_other_actors_and_Shutdown_are_ignored()
     {
-        using var view = new View();
-        var elsewhere = new Named(_node.Path.Parent / "other");
+        using var view = new DisposalCountingSnapshot();
+        var elsewhere = new PathOnlyActorRef(_node.Path.Parent / "other");
 
-        Lose(new Read("query"), elsewhere);
-        Lose(RunQueries.One("query", TestActor), elsewhere);
-        Lose(new ViewTaken(1, 1, 1, [], [], view), elsewhere);
-        Lose(new Shutdown(), _node);
+        HandleDeadLetter(new Read("query"), elsewhere);
+        HandleDeadLetter(RunQueries.One("query", TestActor), elsewhere);
+        HandleDeadLetter(new ViewTaken(1, 1, 1, [], [], view), elsewhere);
+        HandleDeadLetter(new Shutdown(), _node);
 
         // A response to any of these messages would have arrived before this marker.
         TestActor.Tell("the end");
@@ -70,7 +70,7 @@ public sealed class LostMessagesTests : Akka.TestKit.Xunit2.TestKit
         Assert.Equal(0, view.Disposals);
     }
 
-    private void Lose(object message, IActorRef recipient) => _lost.Answer(
+    private void HandleDeadLetter(object message, IActorRef recipient) => _responder.Respond(
         new DeadLetter(message, TestActor, recipient),
         NotDone,
         static index => new StorageFailed($"{index}", Outcome.Unknown),
@@ -81,14 +81,14 @@ public sealed class LostMessagesTests : Akka.TestKit.Xunit2.TestKit
         protected override void OnReceive(object message) => Unhandled(message);
     }
 
-    private sealed class Named(ActorPath path) : MinimalActorRef
+    private sealed class PathOnlyActorRef(ActorPath path) : MinimalActorRef
     {
         public override ActorPath Path { get; } = path;
 
         public override IActorRefProvider Provider => throw new NotSupportedException();
     }
 
-    private sealed class View : IStateMachineSnapshot
+    private sealed class DisposalCountingSnapshot : IStateMachineSnapshot
     {
         public int Disposals { get; private set; }
 

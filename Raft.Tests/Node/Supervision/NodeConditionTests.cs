@@ -5,7 +5,7 @@ using Raft.Actors.Settings;
 
 namespace Raft.Tests.Node.Supervision;
 
-public sealed class NodeConditionTests
+public sealed class NodeHealthTests
 {
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
 
@@ -17,111 +17,111 @@ public sealed class NodeConditionTests
         RestartMaxBackoff = 10 * Second,
     };
 
-    private readonly NodeCondition _condition = new();
+    private readonly NodeHealth _health = new();
     private readonly Random _random = new(1);
 
     [Fact]
-    public void The_pause_grows_with_each_short_life()
+    public void Restart_backoff_grows_with_each_short_lived_incarnation()
     {
-        Assert.InRange(PauseAfterLife(Second), 0.8 * Second, Second);
-        Assert.InRange(PauseAfterLife(Second), 1.6 * Second, 2 * Second);
-        Assert.InRange(PauseAfterLife(10 * Second), 3.2 * Second, 4 * Second);
+        Assert.InRange(BackoffAfterUptime(Second), 0.8 * Second, Second);
+        Assert.InRange(BackoffAfterUptime(Second), 1.6 * Second, 2 * Second);
+        Assert.InRange(BackoffAfterUptime(10 * Second), 3.2 * Second, 4 * Second);
     }
 
     [Fact]
-    public void After_a_long_life_it_is_short_again()
+    public void Restart_backoff_resets_after_a_long_uptime()
     {
-        PauseAfterLife(Second);
-        PauseAfterLife(Second);
+        BackoffAfterUptime(Second);
+        BackoffAfterUptime(Second);
 
-        Assert.InRange(PauseAfterLife(10.1 * Second), 0.8 * Second, Second);
+        Assert.InRange(BackoffAfterUptime(10.1 * Second), 0.8 * Second, Second);
     }
 
     [Fact]
-    public void After_a_life_that_ended_by_its_own_decision_it_is_short_again()
+    public void Restart_backoff_resets_after_a_deliberate_restart()
     {
-        PauseAfterLife(Second);
-        PauseAfterLife(Second);
+        BackoffAfterUptime(Second);
+        BackoffAfterUptime(Second);
 
-        Assert.InRange(PauseAfterLife(Second, Failure("deliberate restart") with { IsWanted = true }), 0.8 * Second, Second);
-        Assert.InRange(PauseAfterLife(Second), 1.6 * Second, 2 * Second);
+        Assert.InRange(BackoffAfterUptime(Second, Failure("deliberate restart") with { IsIntentional = true }), 0.8 * Second, Second);
+        Assert.InRange(BackoffAfterUptime(Second), 1.6 * Second, 2 * Second);
     }
 
     [Fact]
-    public void It_serves_from_recovery_to_failure()
+    public void Node_is_available_from_recovery_until_it_fails_or_stops()
     {
-        Assert.False(_condition.HasRecovered);
-        Assert.Equal(new Unavailable("it is recovering from its journal"), _condition.NotDone);
+        Assert.False(_health.HasRecovered);
+        Assert.Equal(new Unavailable("it is recovering from its journal"), _health.NotDone);
 
-        _condition.Recovered();
-        Assert.True(_condition.HasRecovered);
+        _health.OnRecovered();
+        Assert.True(_health.HasRecovered);
 
-        _condition.Failed(Failure("disk full"));
-        Assert.False(_condition.HasRecovered);
-        Assert.Equal(new Unavailable("disk full"), _condition.NotDone);
+        _health.OnFailed(Failure("disk full"));
+        Assert.False(_health.HasRecovered);
+        Assert.Equal(new Unavailable("disk full"), _health.NotDone);
 
-        _condition.Recovered();
-        _condition.Stopped();
-        Assert.False(_condition.HasRecovered);
+        _health.OnRecovered();
+        _health.OnStopped();
+        Assert.False(_health.HasRecovered);
     }
 
     [Fact]
-    public void What_was_open_is_told_as_the_node_said_until_the_next_life()
+    public void Pending_requests_get_the_nodes_reported_failure_until_it_restarts()
     {
-        Assert.Equal(new ShuttingDown(Outcome.Unknown), _condition.OpenOutcome(7));
+        Assert.Equal(new ShuttingDown(Outcome.Unknown), _health.UnknownOutcome(7));
 
-        _condition.Failed(Failure("disk full"));
-        Assert.Equal(new StorageFailed("disk full at 7", Outcome.Unknown), _condition.OpenOutcome(7));
+        _health.OnFailed(Failure("disk full"));
+        Assert.Equal(new StorageFailed("disk full at 7", Outcome.Unknown), _health.UnknownOutcome(7));
 
-        _condition.Started(Second);
-        Assert.Equal(new ShuttingDown(Outcome.Unknown), _condition.OpenOutcome(7));
+        _health.OnStarted(Second);
+        Assert.Equal(new ShuttingDown(Outcome.Unknown), _health.UnknownOutcome(7));
     }
 
     [Fact]
-    public void Where_a_state_machine_threw_is_remembered_through_other_failures()
+    public void Entries_at_which_the_state_machine_threw_are_remembered_across_other_failures()
     {
         var entries = new FailedEntries(3, 5, 1);
-        _condition.Failed(Failure("it threw") with { Entries = entries });
+        _health.OnFailed(Failure("it threw") with { Entries = entries });
 
-        _condition.Started(Second);
-        _condition.Failed(Failure("disk full"));
+        _health.OnStarted(Second);
+        _health.OnFailed(Failure("disk full"));
 
-        Assert.Same(entries, _condition.FailedBefore);
+        Assert.Same(entries, _health.PreviousFailure);
     }
 
     [Fact]
-    public void The_reason_is_what_the_state_machine_said_where_it_could_not_be_made()
+    public void Failure_reason_includes_the_inner_message_of_an_initialization_exception()
     {
-        _condition.Threw(new InvalidOperationException("no entry 3"));
-        Assert.Equal("no entry 3", _condition.Reason);
+        _health.OnException(new InvalidOperationException("no entry 3"));
+        Assert.Equal("no entry 3", _health.Reason);
 
-        _condition.Threw(new ActorInitializationException(null, "not made", new InvalidOperationException("no such file")));
-        Assert.Equal("not made: no such file", _condition.Reason);
+        _health.OnException(new ActorInitializationException(null, "not made", new InvalidOperationException("no such file")));
+        Assert.Equal("not made: no such file", _health.Reason);
     }
 
     [Fact]
-    public void When_only_a_restart_of_the_process_helps_it_says_so()
+    public void Permanent_failure_reports_that_a_process_restart_is_required()
     {
-        _condition.Recovered();
+        _health.OnRecovered();
 
-        _condition.EndForGood("no journal");
+        _health.MarkPermanentlyDown("no journal");
 
-        Assert.True(_condition.IsDownForGood);
-        Assert.False(_condition.HasRecovered);
-        Assert.Equal(new Unavailable("no journal") { OnlyRestartHelps = true }, _condition.NotDone);
+        Assert.True(_health.IsPermanentlyDown);
+        Assert.False(_health.HasRecovered);
+        Assert.Equal(new Unavailable("no journal") { OnlyRestartHelps = true }, _health.NotDone);
     }
 
     private static NodeFailed Failure(string reason) =>
         new(reason, index => new StorageFailed($"{reason} at {index}", Outcome.Unknown));
 
-    private TimeSpan PauseAfterLife(TimeSpan length, NodeFailed? failure = null)
+    private TimeSpan BackoffAfterUptime(TimeSpan uptime, NodeFailed? failure = null)
     {
-        _condition.Started(Second);
+        _health.OnStarted(Second);
         if (failure is not null)
         {
-            _condition.Failed(failure);
+            _health.OnFailed(failure);
         }
 
-        return _condition.PauseBeforeRestart(Second + length, Settings, _random);
+        return _health.NextRestartDelay(Second + uptime, Settings, _random);
     }
 }

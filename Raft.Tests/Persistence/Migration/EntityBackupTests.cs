@@ -11,9 +11,9 @@ namespace Raft.Tests.Persistence.Migration;
 public sealed class EntityBackupTests
 {
     [Fact]
-    public async Task The_directory_of_a_larger_group_gives_no_backup()
+    public async Task Backup_is_refused_for_a_state_directory_that_is_ahead_of_the_group()
     {
-        await using LoneServer old = new(), fresh = new();
+        await using SingleEntityServer old = new(), fresh = new();
         await Task.WhenAll(old.ApplyAsync(Append("a", 0, 9)), fresh.ApplyAsync(Append("b", 0, 1)));
         var file = fresh.Directory["backup.db"];
 
@@ -23,9 +23,9 @@ public sealed class EntityBackupTests
     }
 
     [Fact]
-    public async Task Outvoted_state_gives_no_backup()
+    public async Task Backup_of_an_outvoted_state_is_refused()
     {
-        await using LoneServer server = new();
+        await using SingleEntityServer server = new();
         await server.ApplyAsync(Append("a", 0, 1));
         var outvoted = ReplicaMarks.None with { Outvoted = new StateIsolated("it differed", 3) };
         new ReplicaFiles(Path.GetDirectoryName(server.StateDirectory)!).WriteMarks(outvoted);
@@ -35,22 +35,22 @@ public sealed class EntityBackupTests
     }
 
     [Fact]
-    public async Task The_state_of_an_interrupted_restore_is_no_backup()
+    public async Task State_of_an_interrupted_restore_is_rejected_as_a_backup()
     {
-        await using LoneServer half = new();
-        await half.ApplyAsync(new RestoreItems(Guid.NewGuid(), 0, [new RestoredEntity("a", 0, 0)], [], [], -1));
+        await using SingleEntityServer interrupted = new();
+        await interrupted.ApplyAsync(new RestoreItems(Guid.NewGuid(), 0, [new RestoredEntity("a", 0, 0)], [], [], -1));
 
         // A query that runs on a background thread forces the server to commit its state.
         await Assert.ThrowsAsync<RaftPersistenceException>(
-            () => half.System.Groups.All[0].ReadAsync<EntityPage>(new ReadEntities(0, 1024)));
+            () => interrupted.System.Groups.All[0].ReadAsync<EntityPage>(new ReadEntities(0, 1024)));
 
-        Assert.Throws<InvalidDataException>(() => new BackupFile(Path.Combine(half.StateDirectory, "entities.db")));
+        Assert.Throws<InvalidDataException>(() => new BackupFile(Path.Combine(interrupted.StateDirectory, "entities.db")));
     }
 
     [Fact]
-    public async Task A_backup_has_all_that_was_acknowledged_and_fills_only_a_new_group()
+    public async Task Backup_contains_all_acknowledged_events_and_restores_only_into_a_new_group()
     {
-        await using LoneServer old = new(), fresh = new();
+        await using SingleEntityServer old = new(), fresh = new();
         var (file, damaged) = (old.Directory["backup.db"], old.Directory["damaged.db"]);
         await old.ApplyAsync(new ImportEvents("imported", 0, [], 9));
         await old.ApplyAsync(Append("a", 0, 100));

@@ -27,7 +27,7 @@ public sealed class ImportedOffsetTests : IAsyncLifetime, IDisposable
     [InlineData(0)]
     [InlineData(2)]
     [Trait("Category", LongTest.Category)]
-    public async Task Offsets_of_the_source_are_refused_also_after_a_second_copy(int partitions)
+    public async Task Source_offsets_are_rejected_even_after_a_second_copy(int partitions)
     {
         var groups = await StartAsync(partitions, partitions, partitions);
         await WriteOrdersAsync(groups[0], 5);
@@ -37,15 +37,15 @@ public sealed class ImportedOffsetTests : IAsyncLifetime, IDisposable
             await JournalImport.CopyAsync(source[0], target[0]);
 
             var (application, queries) = (target.Application, target.Application.Queries);
-            var foreign = (await source.Application.AllAsync(source.Application.Queries.CurrentAllEvents(Offset.NoOffset())))[2];
+            var foreign = (await source.Application.ToListAsync(source.Application.Queries.CurrentAllEvents(Offset.NoOffset())))[2];
             await Assert.AllAsync(
                 [
                     queries.CurrentAllEvents(foreign.Offset), queries.AllEvents(foreign.Offset).Take(1),
                     queries.CurrentEventsByTag(Tag, foreign.Offset), queries.EventsByTag(Tag, foreign.Offset).Take(1),
                 ],
-                query => Assert.ThrowsAsync<RaftPersistenceException>(() => application.AllAsync(query)));
-            var own = await application.AllAsync(queries.CurrentEventsByTag(Tag, Offset.Sequence(0)));
-            Assert.Equal(2, (await application.AllAsync(queries.CurrentEventsByTag(Tag, own[2].Offset))).Count);
+                query => Assert.ThrowsAsync<RaftPersistenceException>(() => application.ToListAsync(query)));
+            var own = await application.ToListAsync(queries.CurrentEventsByTag(Tag, Offset.Sequence(0)));
+            Assert.Equal(2, (await application.ToListAsync(queries.CurrentEventsByTag(Tag, own[2].Offset))).Count);
         }
     }
 
@@ -53,12 +53,12 @@ public sealed class ImportedOffsetTests : IAsyncLifetime, IDisposable
     [InlineData(0, false)]
     [InlineData(2, true)]
     [Trait("Category", LongTest.Category)]
-    public async Task A_carried_over_projection_gets_exactly_the_events_after_the_import(int partitions, bool usesSnapshot)
+    public async Task Carried_over_projection_receives_exactly_the_events_written_after_the_import(int partitions, bool usesSnapshot)
     {
         var groups = await StartAsync(0, partitions);
         var (source, target) = (groups[0].Application, groups[1].Application);
         await WriteOrdersAsync(groups[0], 3);
-        var read = await source.AllAsync(source.Queries.CurrentEventsByTag(Tag, Offset.NoOffset()));
+        var read = await source.ToListAsync(source.Queries.CurrentEventsByTag(Tag, Offset.NoOffset()));
         var actor = await source.StartAsync("projection");
         var projection = new StoredProjection(
             "projection",
@@ -83,7 +83,7 @@ public sealed class ImportedOffsetTests : IAsyncLifetime, IDisposable
         Assert.Equal(new Checkpoint(3, offset), recovered.OfType<Checkpoint>().Last());
         Assert.Equal(
             Enumerable.Range(4, 100),
-            await target.AllAsync(target.Queries.CurrentEventsByTag(Tag, offset).Select(static one => (int)one.SequenceNr)));
+            await target.ToListAsync(target.Queries.CurrentEventsByTag(Tag, offset).Select(static one => (int)one.SequenceNr)));
         Assert.Equal(offset, await JournalImport.CarryOverAsync(target.System, report, projection));
         Assert.Equal(recovered, await target.RecoverAsync("projection"));
 

@@ -21,20 +21,20 @@ public sealed class JournalImportTests
     private const string Journal = "akka.persistence.journal.sql";
     private const string Snapshots = "akka.persistence.snapshot-store.sql";
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
-    private static readonly DateTime Taken = new(2020, 1, 2, 3, 4, 5, DateTimeKind.Utc);
-    private static readonly long[] WithHoles = [.. Enumerable.Range(1, 520).Select(static one => one + (one / 100L))];
+    private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(90);
+    private static readonly DateTime SnapshotTime = new(2020, 1, 2, 3, 4, 5, DateTimeKind.Utc);
+    private static readonly long[] NumbersWithGaps = [.. Enumerable.Range(1, 520).Select(static one => one + (one / 100L))];
 
     [Fact]
-    public async Task An_import_goes_on_where_it_broke_off_and_leaves_entities_alone_that_have_written()
+    public async Task Import_resumes_after_a_failure_and_skips_entities_that_have_written_to_the_target()
     {
-        await using var server = new LoneServer();
+        await using var server = new SingleEntityServer();
         await using var database = new SqliteConnection($"Data Source={server.Directory["source.db"]};Pooling=False");
         using var system = StartApplication(server, database.ConnectionString);
-        await FillAsync(system);
+        await SeedSourceAsync(system);
         await database.OpenAsync();
-        using var date = new SqliteCommand("UPDATE journal SET created = sequence_number, manifest = 'System.String'", database);
-        await date.ExecuteNonQueryAsync();
+        using var setTimestamps = new SqliteCommand("UPDATE journal SET created = sequence_number, manifest = 'System.String'", database);
+        await setTimestamps.ExecuteNonQueryAsync();
         await server.ApplyAsync(Replica.Append("taken", 0, 1));
         var queries = PersistenceQuery.Get(system).ReadJournalFor<SqlReadJournal>(SqlReadJournal.Identifier);
         var options = new ImportOptions(Journal, Snapshots, queries)
@@ -49,19 +49,19 @@ public sealed class JournalImportTests
         await Assert.ThrowsAsync<ArgumentException>(() => JournalImport.RunAsync(system, options with { Journal = "adapted" }));
 
         // The last event's tags are too long, so the first run fails partway through that entity.
-        using var spoil = new SqliteCommand("UPDATE tags SET tag = hex(zeroblob(512)) || tag WHERE sequence_nr = 525", database);
-        using var mend = new SqliteCommand("UPDATE tags SET tag = ltrim(tag, '0')", database);
-        await spoil.ExecuteNonQueryAsync();
+        using var corruptTags = new SqliteCommand("UPDATE tags SET tag = hex(zeroblob(512)) || tag WHERE sequence_nr = 525", database);
+        using var repairTags = new SqliteCommand("UPDATE tags SET tag = ltrim(tag, '0')", database);
+        await corruptTags.ExecuteNonQueryAsync();
         var failure = await Assert.ThrowsAsync<RaftPersistenceException>(
             () => JournalImport.RunAsync(system, options with { Includes = static entity => entity == "long" }));
         Assert.Contains("'long'", failure.Message, StringComparison.Ordinal);
-        await mend.ExecuteNonQueryAsync();
+        await repairTags.ExecuteNonQueryAsync();
 
         // The entity's two snapshots were imported before its events.
         var missing = 525 - await server.HighestAsync("long");
         Assert.InRange(missing, 1, 18);
         Assert.Equal(new ImportReport(3, 0, 0, 1, missing, 1, 519), await JournalImport.RunAsync(system, options));
-        await AssertCopiedAsync(server, new Payloads(system));
+        await AssertCopiedAsync(server, new EntityPayloadSerializer(system));
 
         await server.ApplyAsync(Replica.Append("long", 525, 1));
         await new SnapshotClient(server.System.Groups.All[0]).DeleteAsync("long", SnapshotRange.All);
@@ -69,12 +69,12 @@ public sealed class JournalImportTests
     }
 
     [Fact]
-    public async Task An_offset_of_the_SQL_journal_is_refused_after_the_import()
+    public async Task Offset_from_the_SQL_journal_is_rejected_after_the_import()
     {
-        await using var server = new LoneServer();
+        await using var server = new SingleEntityServer();
         await using var database = new SqliteConnection($"Data Source={server.Directory["source.db"]};Pooling=False");
         using var system = StartApplication(server, database.ConnectionString);
-        await FillAsync(system);
+        await SeedSourceAsync(system);
         await database.OpenAsync();
         system.Settings.InjectTopLevelFallback(RaftPersistence.Defaults);
         var source = PersistenceQuery.Get(system).ReadJournalFor<SqlReadJournal>(SqlReadJournal.Identifier);
@@ -84,16 +84,16 @@ public sealed class JournalImportTests
 
         var application = new Application(system);
         var refusal = await Assert.ThrowsAsync<RaftPersistenceException>(
-            () => application.AllAsync(application.Queries.CurrentAllEvents(Offset.Sequence(10))));
+            () => application.ToListAsync(application.Queries.CurrentAllEvents(Offset.Sequence(10))));
         Assert.Contains("the journal that was imported", refusal.Message, StringComparison.Ordinal);
         Assert.Equal(1_000_000_000_000_000 + report.Events, report.LastOffset);
-        Assert.Empty(await application.AllAsync(application.Queries.CurrentAllEvents(Offset.Sequence(report.LastOffset))));
+        Assert.Empty(await application.ToListAsync(application.Queries.CurrentAllEvents(Offset.Sequence(report.LastOffset))));
     }
 
-    private static async Task AssertCopiedAsync(LoneServer server, Payloads payloads)
+    private static async Task AssertCopiedAsync(SingleEntityServer server, EntityPayloadSerializer payloads)
     {
         Assert.Equal(
-            WithHoles[2..].Select(static number => $"long {number} event {number} System.String {number} all+t{number % 2}"),
+            NumbersWithGaps[2..].Select(static number => $"long {number} event {number} System.String {number} all+t{number % 2}"),
             from stored in (await server.EventsAsync())[1..]
             let read = payloads.Read(stored)
             let tags = string.Join('+', stored.Data.Tags)
@@ -103,12 +103,12 @@ public sealed class JournalImportTests
         {
             var range = SnapshotRange.All with { MaxNumber = number };
             var (header, bytes) = Assert.NotNull(await new SnapshotClient(server.System.Groups.All[0]).LoadAsync(entity, range));
-            Assert.Equal((number, Taken.Ticks), (header.Number, header.Timestamp));
+            Assert.Equal((number, SnapshotTime.Ticks), (header.Number, header.Timestamp));
             Assert.Equal(new string('s', 30 * number), payloads.Read(header.Serializer, header.Manifest, bytes));
         }
     }
 
-    private static ActorSystem StartApplication(LoneServer server, string connection)
+    private static ActorSystem StartApplication(SingleEntityServer server, string connection)
     {
         var source = $$"""
             { connection-string = {{HoconText.Quote(connection)}}, provider-name = SQLite.MS, circuit-breaker.call-timeout = 80s }
@@ -127,23 +127,23 @@ public sealed class JournalImportTests
                 .And(server.System.Runtime));
     }
 
-    private static async Task FillAsync(ActorSystem system)
+    private static async Task SeedSourceAsync(ActorSystem system)
     {
         var persistence = Akka.Persistence.Persistence.Instance.Apply(system);
         var journal = persistence.JournalFor(Journal);
-        (string, long[], long)[] histories = [("long", WithHoles, 2), ("deleted", [1, 2, 3], 3), ("taken", [1, 2], 1)];
+        (string, long[], long)[] histories = [("long", NumbersWithGaps, 2), ("deleted", [1, 2, 3], 3), ("taken", [1, 2], 1)];
         foreach (var (entity, numbers, deleted) in histories)
         {
             var write = new AtomicWrite([.. numbers.Select(number => new Persistent(
                 new Tagged($"event {number}", ["all", $"t{number % 2}"]), number, entity))]);
-            await journal.Ask<WriteMessagesSuccessful>(asker => new WriteMessages([write], asker, 1), Patience, default);
-            await journal.Ask<DeleteMessagesSuccess>(asker => new DeleteMessagesTo(entity, deleted, asker), Patience, default);
+            await journal.Ask<WriteMessagesSuccessful>(replyTo => new WriteMessages([write], replyTo, 1), AskTimeout, default);
+            await journal.Ask<DeleteMessagesSuccess>(replyTo => new DeleteMessagesTo(entity, deleted, replyTo), AskTimeout, default);
         }
 
         foreach (var (entity, number) in new[] { ("long", 2), ("long", 400), ("snapshot", 0), ("taken", 2) })
         {
-            var save = new SaveSnapshot(new SnapshotMetadata(entity, number, Taken), new string('s', 30 * number));
-            await persistence.SnapshotStoreFor(Snapshots).Ask<SaveSnapshotSuccess>(save, Patience);
+            var save = new SaveSnapshot(new SnapshotMetadata(entity, number, SnapshotTime), new string('s', 30 * number));
+            await persistence.SnapshotStoreFor(Snapshots).Ask<SaveSnapshotSuccess>(save, AskTimeout);
         }
     }
 }

@@ -9,9 +9,9 @@ namespace Raft.Tests.Persistence.Migration;
 /// <summary>
 /// A new single-server entity group. Its page size is small, so that every bulk operation needs several commands.
 /// </summary>
-internal sealed class LoneServer : IAsyncDisposable
+internal sealed class SingleEntityServer : IAsyncDisposable
 {
-    public LoneServer() => System = Start(Directory.Path, $"127.0.0.1:{HostGroup.FreePorts(1)[0]}");
+    public SingleEntityServer() => System = Start(Directory.Path, $"127.0.0.1:{HostGroup.FreePorts(1)[0]}");
 
     public TemporaryDirectory Directory { get; } = new();
 
@@ -29,7 +29,7 @@ internal sealed class LoneServer : IAsyncDisposable
         }
         """);
 
-    public Task<EntityAnswer> ApplyAsync(EntityCommand command) => System.Groups.All[0].ApplyAsync<EntityAnswer>(command);
+    public Task<EntityResult> ApplyAsync(EntityCommand command) => System.Groups.All[0].ApplyAsync<EntityResult>(command);
 
     public async Task<long> HighestAsync(string entity) =>
         (await System.Groups.All[0].ReadAsync<EntityState>(new ReadEntity(entity))).Highest;

@@ -25,7 +25,7 @@ public sealed class RestoredGroupQueryTests
         using var directories = new EntityGroup(1, "persistence.resend-after = 200ms", partitions);
         await directories.InitializeAsync();
         await using var group = directories;
-        await using var application = new Application(group.Contacts);
+        await using var application = new Application(group.ClientConfig);
         var queries = application.Queries;
         var entity = await application.StartAsync("order");
         await entity.WriteAsync(Events(1));
@@ -52,7 +52,7 @@ public sealed class RestoredGroupQueryTests
         var restored = await restarted.StartAsync("order");
         var fresh = await OpenAsync(queries.AllEvents(Offset.NoOffset()), 1);
         await restored.WriteAsync(Events(20));
-        Assert.Equal(2, ((EventEnvelope)(await fresh.PullAsync().WaitAsync(EntityGroup.Patience)).Value).SequenceNr);
+        Assert.Equal(2, ((EventEnvelope)(await fresh.PullAsync().WaitAsync(EntityGroup.WaitTimeout)).Value).SequenceNr);
         await ExpectFailureAsync(backpressured, 9);
 
         async Task<ISinkQueue<object>> OpenAsync<T>(Source<T, NotUsed> query, int count)
@@ -61,7 +61,7 @@ public sealed class RestoredGroupQueryTests
                 .RunWith(Sink.Queue<object>().WithAttributes(Attributes.CreateInputBuffer(1, 1)), application.System);
             for (var taken = 0; taken < count; taken++)
             {
-                await stream.PullAsync().WaitAsync(EntityGroup.Patience);
+                await stream.PullAsync().WaitAsync(EntityGroup.WaitTimeout);
             }
 
             return stream;
@@ -75,17 +75,17 @@ public sealed class RestoredGroupQueryTests
     [InlineData(0)]
     [InlineData(2)]
     [Trait("Category", LongTest.Category)]
-    public async Task A_backpressured_query_fails_after_its_group_has_started_again_empty(int partitions)
+    public async Task Backpressured_query_fails_after_its_group_restarts_without_data(int partitions)
     {
         using var directories = new EntityGroup(1, "persistence.resend-after = 200ms", partitions);
         await directories.InitializeAsync();
         await using var group = directories;
-        await using var application = new Application(group.Contacts);
+        await using var application = new Application(group.ClientConfig);
         await (await application.StartAsync("order")).WriteAsync(Events(10));
         var stream = application.Queries.EventsByPersistenceId("order", 0, long.MaxValue)
             .Select(static element => (object)element)
             .RunWith(Sink.Queue<object>().WithAttributes(Attributes.CreateInputBuffer(1, 1)), application.System);
-        await stream.PullAsync().WaitAsync(EntityGroup.Patience);
+        await stream.PullAsync().WaitAsync(EntityGroup.WaitTimeout);
 
         await group[0].DisposeAsync();
         group.Wipe(0);
@@ -115,7 +115,7 @@ public sealed class RestoredGroupQueryTests
         {
             for (var taken = 0; taken <= buffered; taken++)
             {
-                await stream.PullAsync().WaitAsync(EntityGroup.Patience);
+                await stream.PullAsync().WaitAsync(EntityGroup.WaitTimeout);
             }
         });
         Assert.Contains("restore", Assert.IsType<RaftPersistenceException>(failure.GetBaseException()).Message);

@@ -31,11 +31,11 @@ public sealed class MovingEntitiesTests : IAsyncLifetime, IDisposable
     [Fact]
     public async Task No_write_fails_and_no_event_is_seen_twice_while_replicas_move_and_servers_restart()
     {
-        await using var application = new Application(_group.Contacts);
+        await using var application = new Application(_group.ClientConfig);
         var (client, seen) = (RaftPersistence.Get(application.System), new ConcurrentQueue<EventEnvelope>());
         var projection = application.Queries.AllEvents(Offset.NoOffset()).RunForeach(seen.Enqueue, application.System);
         var entities = await Task.WhenAll(Enumerable.Range(0, 16).Select(number => application.StartAsync($"{number}")));
-        Assert.Equal(4, Enumerable.Range(0, 16).Select(number => client.Groups.PlaceOf($"{number}")).Distinct().Count());
+        Assert.Equal(4, Enumerable.Range(0, 16).Select(number => client.Groups.IndexOf($"{number}")).Distinct().Count());
         var rounds = 0;
         await WriteUntilAsync(_ => rounds >= 30);
 
@@ -63,8 +63,8 @@ public sealed class MovingEntitiesTests : IAsyncLifetime, IDisposable
             seen.GroupBy(static one => one.PersistenceId, static one => (int)one.SequenceNr),
             numbers => Assert.Equal(Enumerable.Range(1, rounds), numbers));
         await client.Partitions.SetUseAsync("3", ServerUse.NoLeaders);
-        using var patience = new CancellationTokenSource(EntityGroup.Patience);
-        while ((await client.Partitions.GetStatusAsync(patience.Token)).Partitions.Any(static one => one.Leader != "1"))
+        using var deadline = new CancellationTokenSource(EntityGroup.WaitTimeout);
+        while ((await client.Partitions.GetStatusAsync(deadline.Token)).Partitions.Any(static one => one.Leader != "1"))
         {
         }
 
@@ -76,10 +76,10 @@ public sealed class MovingEntitiesTests : IAsyncLifetime, IDisposable
         bool HasState(int server) =>
             Enumerable.Range(1, 4).Any(id => Directory.Exists(_group.StateDirectoryOf(server, $"entities-4.p{id}")));
 
-        async Task WriteUntilAsync(Func<PartitionMap, bool> holds)
+        async Task WriteUntilAsync(Func<PartitionMap, bool> condition)
         {
-            using var limit = new CancellationTokenSource(EntityGroup.Patience);
-            while (!holds(await client.Partitions!.GetMapAsync(limit.Token)))
+            using var limit = new CancellationTokenSource(EntityGroup.WaitTimeout);
+            while (!condition(await client.Partitions!.GetMapAsync(limit.Token)))
             {
                 await Task.WhenAll(entities.Select(entity => entity.WriteAsync(EventOf(rounds))));
                 rounds++;
@@ -88,21 +88,21 @@ public sealed class MovingEntitiesTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
-    public async Task A_partition_without_a_majority_holds_up_no_other()
+    public async Task Partition_without_a_majority_does_not_block_other_partitions()
     {
         var groups = _group[0].Groups;
-        var map = await EvenMapAsync();
+        var map = await AwaitBalancedMapAsync();
         var lost = map.Partitions.First(static one => !one.Replicas.Contains("0"));
         var stopped = lost.Replicas[..2];
-        var living = map.Partitions.First(one => one.Replicas.Count(stopped.Contains) < 2);
+        var available = map.Partitions.First(one => one.Replicas.Count(stopped.Contains) < 2);
         var waiting = await Task.WhenAll(IdsOf(lost).Take(8).Select(id => _group.Application.StartAsync(id)));
         await Task.WhenAll(stopped.Select(server => _group[server[0] - '0'].DisposeAsync().AsTask()));
 
         // The map's group has also lost its majority.
         var writes = Task.WhenAll(waiting[1..].Select(static entity => entity.WriteAsync(new string('w', 140_000))));
-        var other = await _group.Application.StartAsync(IdsOf(living).First());
-        await Task.WhenAll(waiting[1..].Select(static entity => entity.Actor.Ask(new Identify(0), EntityGroup.Patience)));
-        Assert.Contains("max-waiting-bytes", (await waiting[0].FailedAsync(new string('w', 140_000))).Message);
+        var other = await _group.Application.StartAsync(IdsOf(available).First());
+        await Task.WhenAll(waiting[1..].Select(static entity => entity.Actor.Ask(new Identify(0), EntityGroup.WaitTimeout)));
+        Assert.Contains("max-waiting-bytes", (await waiting[0].ExpectFailedWriteAsync(new string('w', 140_000))).Message);
         Assert.Equal(1, await other.WriteAsync(new string('g', 140_000)));
         Assert.Equal(PersistenceHealthStatus.Degraded, (await groups.CheckAsync(default)).Status);
         Assert.False(writes.IsCompleted);
@@ -120,12 +120,12 @@ public sealed class MovingEntitiesTests : IAsyncLifetime, IDisposable
     /// Waits for a balanced map, in which each partition omits a different server. A server that responds late gets its
     /// replicas later.
     /// </summary>
-    private async Task<PartitionMap> EvenMapAsync()
+    private async Task<PartitionMap> AwaitBalancedMapAsync()
     {
-        using var patience = new CancellationTokenSource(EntityGroup.Patience);
+        using var deadline = new CancellationTokenSource(EntityGroup.WaitTimeout);
         while (true)
         {
-            var map = (await _group[0].Partitions!.GetStatusAsync(patience.Token)).Map;
+            var map = (await _group[0].Partitions!.GetStatusAsync(deadline.Token)).Map;
             if (map.Servers.All(server => map.Partitions.Count(one => one.Replicas.Contains(server.Id)) == 3))
             {
                 return map;

@@ -36,21 +36,21 @@ public sealed class PartitionedEntitiesTests(ThreePartitions partitions) : IClas
     private readonly Application _application = partitions.Group.Application;
 
     [Fact]
-    public void The_slots_of_a_place_are_those_that_the_map_gives_it()
+    public void Slot_ranges_cover_all_slots_and_agree_with_the_slot_to_partition_lookup()
     {
         foreach (var count in Enumerable.Range(1, PartitionMap.MaxPartitions))
         {
-            var places =
-                from place in Enumerable.Range(0, count)
-                let slots = SlotRange.Of(place, count)
+            var assignments =
+                from position in Enumerable.Range(0, count)
+                let slots = SlotRange.Of(position, count)
                 from slot in Enumerable.Range(slots.First, slots.Count)
-                select (slot, place);
-            Assert.True(places.SequenceEqual(Enumerable.Range(0, 1024).Select(slot => (slot, SlotRange.PlaceOf(slot, count)))));
+                select (slot, position);
+            Assert.True(assignments.SequenceEqual(Enumerable.Range(0, 1024).Select(slot => (slot, SlotRange.PositionOf(slot, count)))));
         }
     }
 
     [Fact]
-    public async Task An_entity_lives_in_the_partition_of_its_slot_alone()
+    public async Task Entity_is_stored_only_in_the_partition_that_owns_its_slot()
     {
         // This id maps to slot 982.
         var apples = await _application.StartAsync("apples");
@@ -59,18 +59,18 @@ public sealed class PartitionedEntitiesTests(ThreePartitions partitions) : IClas
         await apples.WriteAsync("c");
         await apples.DeleteAsync(2);
 
-        await using var other = new Application(_group.Contacts);
+        await using var other = new Application(_group.ClientConfig);
         Assert.Equal([new string('s', 10_000), "c"], await other.RecoverAsync("apples"));
         var states = await Task.WhenAll(
             _group[0].Groups.All.Select(static one => one.ReadAsync<EntityState>(new ReadEntity("apples"))));
         Assert.Equal([(0, 0), (0, 0), (3, 2)], states.Select(static state => ((int)state.Highest, (int)state.DeletedTo)));
 
         await (await other.StartAsync("apples")).WriteAsync("d");
-        Assert.True((await apples.FailedAsync("late")).IsConflict);
+        Assert.True((await apples.ExpectFailedWriteAsync("late")).IsConflict);
     }
 
     [Fact]
-    public async Task A_projection_that_goes_on_from_any_offset_sees_each_event_once()
+    public async Task Projection_resumed_from_any_offset_sees_each_event_once()
     {
         var (tag, seen) = (Application.NewId(), new ConcurrentQueue<EventEnvelope>());
         var query = _application.Queries.EventsByTag(tag, Offset.NoOffset());
@@ -83,34 +83,34 @@ public sealed class PartitionedEntitiesTests(ThreePartitions partitions) : IClas
         Assert.All(
             all.GroupBy(static one => one.PersistenceId, static one => (int)one.SequenceNr),
             static numbers => Assert.Equal([1, 2, 3], numbers));
-        for (var place = 0; place < all.Length; place++)
+        for (var position = 0; position < all.Length; position++)
         {
-            var offset = RaftOffset.Parse($"{all[place].Offset}");
-            var rest = await _application.AllAsync(_application.Queries.CurrentEventsByTag(tag, offset));
-            Assert.Equal(all[(place + 1)..].Select(NameOf).Order(), rest.Select(NameOf).Order());
-            Assert.All(rest, later => Assert.True(later.Offset.CompareTo(offset) > 0));
+            var offset = RaftOffset.Parse($"{all[position].Offset}");
+            var remaining = await _application.ToListAsync(_application.Queries.CurrentEventsByTag(tag, offset));
+            Assert.Equal(all[(position + 1)..].Select(NameOf).Order(), remaining.Select(NameOf).Order());
+            Assert.All(remaining, later => Assert.True(later.Offset.CompareTo(offset) > 0));
         }
 
-        var shares = await Task.WhenAll(_application.Queries.ByPartition()
-            .Select(one => _application.AllAsync(one.CurrentEventsByTag(tag, Offset.NoOffset()))));
-        Assert.Equal(all.Select(NameOf).Order(), shares.SelectMany(static share => share).Select(NameOf).Order());
-        Assert.Equal(((RaftOffset)all[^1].Offset).Positions, shares.Select(static share => ((Sequence)share[^1].Offset).Value));
-        Assert.Superset(ids.ToHashSet(), (await _application.AllAsync(_application.Queries.CurrentPersistenceIds())).ToHashSet());
-        Assert.Equal(3, (await _application.AllAsync(_application.Queries.CurrentEventsByPersistenceId(ids[0], 0, 9))).Count);
+        var perPartition = await Task.WhenAll(_application.Queries.ByPartition()
+            .Select(one => _application.ToListAsync(one.CurrentEventsByTag(tag, Offset.NoOffset()))));
+        Assert.Equal(all.Select(NameOf).Order(), perPartition.SelectMany(static events => events).Select(NameOf).Order());
+        Assert.Equal(((RaftOffset)all[^1].Offset).Positions, perPartition.Select(static events => ((Sequence)events[^1].Offset).Value));
+        Assert.Superset(ids.ToHashSet(), (await _application.ToListAsync(_application.Queries.CurrentPersistenceIds())).ToHashSet());
+        Assert.Equal(3, (await _application.ToListAsync(_application.Queries.CurrentEventsByPersistenceId(ids[0], 0, 9))).Count);
     }
 
     [Fact]
-    public async Task A_query_fails_at_an_event_that_it_cannot_read()
+    public async Task Query_fails_on_an_event_that_cannot_be_deserialized()
     {
         await using var group = await StartAsync(partitions: 3);
         await (await group.Application.StartAsync("one")).WriteAsync(Named.Unreadable);
 
         await Assert.ThrowsAsync<RaftPersistenceException>(
-            () => group.Application.AllAsync(group.Application.Queries.CurrentAllEvents(Offset.NoOffset())));
+            () => group.Application.ToListAsync(group.Application.Queries.CurrentAllEvents(Offset.NoOffset())));
     }
 
     [Fact]
-    public void An_offset_of_another_journal_is_refused()
+    public void Offset_from_another_journal_is_rejected()
     {
         Offset[] offsets = [Offset.Sequence(1), Offset.FromEnd(1), new RaftOffset([1, 2])];
 
@@ -121,7 +121,7 @@ public sealed class PartitionedEntitiesTests(ThreePartitions partitions) : IClas
     }
 
     [Fact]
-    public async Task An_entity_may_keep_an_offset_in_its_events()
+    public async Task RaftOffset_round_trips_as_an_event_and_as_JSON()
     {
         var (id, offset) = (Application.NewId(), new RaftOffset([1, 0, long.MaxValue]));
         await (await _application.StartAsync(id)).WriteAsync(offset);
@@ -133,34 +133,34 @@ public sealed class PartitionedEntitiesTests(ThreePartitions partitions) : IClas
     [Theory]
     [InlineData(0)]
     [InlineData(4)]
-    public async Task A_process_with_another_number_of_partitions_reaches_none(int count)
+    public async Task Client_with_a_different_partition_count_cannot_write_to_any_partition(int count)
     {
-        await using var wrong = EntityProcess.Start($"{_group.Contacts}\ntest.partitions = {count}");
+        await using var wrong = EntityProcess.Start($"{_group.ClientConfig}\ntest.partitions = {count}");
         var write = new AppendEvents([new EntityWrite("pears", "writer", 0, [new EventData(1, 0, 1, "", "", new byte[1], [])])]);
 
         await Task.WhenAll(wrong.Groups.All.Select(group => Assert.ThrowsAsync<RaftPersistenceException>(
             () => group.ApplyAsync<EventsAppended>(write, group.Now + TimeSpan.FromSeconds(1)))));
 
-        Assert.DoesNotContain("pears", await _application.AllAsync(_application.Queries.CurrentPersistenceIds()));
+        Assert.DoesNotContain("pears", await _application.ToListAsync(_application.Queries.CurrentPersistenceIds()));
     }
 
     /// <summary>If they formed one group, all would acknowledge events that only the unpartitioned server stores.</summary>
     [Fact]
     [Trait("Category", LongTest.Category)]
-    public async Task Servers_that_differ_in_their_partitions_form_no_group()
+    public async Task Servers_with_different_partition_counts_do_not_form_a_group()
     {
         using var group = new EntityGroup(2, string.Empty);
         await using var plain = EntityProcess.Start(group.ConfigOf(0));
         await using var partitioned = EntityProcess.Start(WithPartitions(2, group.ConfigOf(1)));
 
-        var verdicts = await Task.WhenAll(new[] { plain, partitioned }.Select(static server => Record.ExceptionAsync(
+        var errors = await Task.WhenAll(new[] { plain, partitioned }.Select(static server => Record.ExceptionAsync(
             () => server.Client.RequestAsync<Applied>(new Apply(new byte[1]), TimeSpan.FromSeconds(5)))));
 
-        Assert.All(verdicts, static verdict => Assert.IsType<RaftRequestException>(verdict));
+        Assert.All(errors, static error => Assert.IsType<RaftRequestException>(error));
     }
 
     [Fact]
-    public async Task Partitions_of_entities_neither_split_nor_merge()
+    public async Task Entity_partitions_cannot_be_split_or_merged()
     {
         var split = await Assert.ThrowsAsync<RaftRequestException>(() => _group[0].Partitions!.SplitAsync(1));
         var merge = await Assert.ThrowsAsync<RaftRequestException>(() => _group[0].Partitions!.MergeAsync(1, 2));
@@ -172,7 +172,7 @@ public sealed class PartitionedEntitiesTests(ThreePartitions partitions) : IClas
     [InlineData(0, 2)]
     [InlineData(2, 0)]
     [InlineData(2, 3)]
-    public async Task A_server_does_not_start_beside_its_data_of_another_number_of_partitions(int before, int now)
+    public async Task Server_refuses_to_start_if_its_data_has_a_different_partition_count(int before, int now)
     {
         await using var group = await StartAsync(before);
         await (await group.Application.StartAsync("one")).WriteAsync("kept");
@@ -188,7 +188,7 @@ public sealed class PartitionedEntitiesTests(ThreePartitions partitions) : IClas
     }
 
     [Fact]
-    public async Task A_restore_takes_one_backup_of_each_partition_and_keeps_the_offsets()
+    public async Task Restore_requires_one_backup_per_partition_and_preserves_offsets()
     {
         var ids = await WriteAsync(_application, "kept");
         using var directory = new TemporaryDirectory();
@@ -196,16 +196,16 @@ public sealed class PartitionedEntitiesTests(ThreePartitions partitions) : IClas
         var written = await Task.WhenAll(Enumerable.Range(1, 3).Select(id =>
             EntityBackup.WriteAsync(_group[0], _group.StateDirectoryOf(0, $"entities-3.p{id}"), directory[$"{id}.db"])));
         await using var group = await StartAsync(partitions: 3);
-        await using var whole = new LoneServer();
+        await using var unpartitioned = new SingleEntityServer();
 
-        await RefusedAsync(group[0], files[..2], "None of the files is a backup of group 'entities-3' (partition 2)");
-        await RefusedAsync(group[0], [.. files, files[0]], "is a second backup of group 'entities-3' (partition 3)");
-        await RefusedAsync(whole.System, files[..1], "contains a partition with 341 of the 1,024 slots");
+        await AssertRestoreRefusedAsync(group[0], files[..2], "None of the files is a backup of group 'entities-3' (partition 2)");
+        await AssertRestoreRefusedAsync(group[0], [.. files, files[0]], "is a second backup of group 'entities-3' (partition 3)");
+        await AssertRestoreRefusedAsync(unpartitioned.System, files[..1], "contains a partition with 341 of the 1,024 slots");
         await using var used = await StartAsync(partitions: 3);
         await (await used.Application.StartAsync("apples")).WriteAsync("in partition 3");
         await EntityBackup.WriteAsync(used[0], used.StateDirectoryOf(0, "entities-3.p2"), directory["other.db"]);
-        await RefusedAsync(group[0], [.. files[..2], directory["other.db"]], "is from a different deployment");
-        await RefusedAsync(used[0], files, "not of this backup");
+        await AssertRestoreRefusedAsync(group[0], [.. files[..2], directory["other.db"]], "is from a different deployment");
+        await AssertRestoreRefusedAsync(used[0], files, "not of this backup");
         await WriteAsync(used.Application, "goes-on");
         Assert.Equal(written, await EntityBackup.RestoreAsync(group[0], files));
 
@@ -213,17 +213,17 @@ public sealed class PartitionedEntitiesTests(ThreePartitions partitions) : IClas
         Assert.Equal(await _application.RecoverAsync(ids[0]), await group.Application.RecoverAsync(ids[0]));
         Assert.Equal(await EventsAsync(_application), await EventsAsync(group.Application));
 
-        static async Task RefusedAsync(EntityProcess target, string[] some, string words) => Assert.Contains(
-            words, (await Assert.ThrowsAsync<RaftPersistenceException>(() => EntityBackup.RestoreAsync(target, some))).Message);
+        static async Task AssertRestoreRefusedAsync(EntityProcess target, string[] backupFiles, string expectedMessage) => Assert.Contains(
+            expectedMessage, (await Assert.ThrowsAsync<RaftPersistenceException>(() => EntityBackup.RestoreAsync(target, backupFiles))).Message);
 
         static async Task<IEnumerable<string>> EventsAsync(Application application) =>
             (await Task.WhenAll(application.Queries.ByPartition().Select(
-                one => application.AllAsync(one.CurrentEventsByTag("kept", Offset.NoOffset())))))
-            .SelectMany(static share => share).Select(static one => $"{one}");
+                one => application.ToListAsync(one.CurrentEventsByTag("kept", Offset.NoOffset())))))
+            .SelectMany(static events => events).Select(static one => $"{one}");
     }
 
     [Fact]
-    public async Task A_copy_takes_entities_from_one_group_into_partitions_and_back()
+    public async Task Entities_can_be_copied_from_a_single_group_into_partitions_and_back()
     {
         await using var first = await StartAsync(partitions: 0);
         await using var second = await StartAsync(partitions: 3);
@@ -241,7 +241,7 @@ public sealed class PartitionedEntitiesTests(ThreePartitions partitions) : IClas
         Assert.Equal((ids.Length, (3 * ids.Length) + 17, 1), (report.Copied, report.Events, report.Snapshots));
         Assert.Equal((ids.Length, report.LastOffsets), (again.Unchanged, again.LastOffsets));
         Assert.Equal(report with { LastOffset = back.LastOffset, LastOffsets = null }, back);
-        Assert.Empty(await second.Application.AllAsync(second.Application.Queries.CurrentAllEvents(report.LastOffsets!)));
+        Assert.Empty(await second.Application.ToListAsync(second.Application.Queries.CurrentAllEvents(report.LastOffsets!)));
         foreach (var application in new[] { second.Application, third.Application })
         {
             foreach (var id in ids)
@@ -249,7 +249,7 @@ public sealed class PartitionedEntitiesTests(ThreePartitions partitions) : IClas
                 Assert.Equal(await first.Application.RecoverAsync(id), await application.RecoverAsync(id));
             }
 
-            var tagged = await application.AllAsync(application.Queries.CurrentEventsByTag("copied", Offset.NoOffset()));
+            var tagged = await application.ToListAsync(application.Queries.CurrentEventsByTag("copied", Offset.NoOffset()));
             Assert.Equal(3 * (ids.Length - 1), tagged.Count);
             Assert.Equal(4, await (await application.StartAsync(ids[0])).WriteAsync("next"));
         }
@@ -270,8 +270,8 @@ public sealed class PartitionedEntitiesTests(ThreePartitions partitions) : IClas
     /// <summary>Starts two new entities in each of three partitions, and writes three tagged events for each.</summary>
     private static async Task<string[]> WriteAsync(Application application, string tag)
     {
-        var ids = Enumerable.Range(0, 3).SelectMany(static place => Enumerable.InfiniteSequence(0, 1)
-            .Select(static _ => Application.NewId()).Where(id => SlotRange.PlaceOf(Slots.Of(id), 3) == place).Take(2)).ToArray();
+        var ids = Enumerable.Range(0, 3).SelectMany(static position => Enumerable.InfiniteSequence(0, 1)
+            .Select(static _ => Application.NewId()).Where(id => SlotRange.PositionOf(Slots.Of(id), 3) == position).Take(2)).ToArray();
         await Task.WhenAll(ids.Select(async id =>
         {
             var entity = await application.StartAsync(id);

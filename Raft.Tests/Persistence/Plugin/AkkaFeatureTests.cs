@@ -15,7 +15,7 @@ public sealed class AkkaFeatureTests(EntityGroup group)
     private readonly string _id = Application.NewId();
     private readonly Application _application = group.Application;
     private readonly ActorSystem _system = group.Application.System;
-    private readonly Letters _told = new(group.Application);
+    private readonly MessageInbox _inbox = new(group.Application);
 
     [Fact]
     public async Task Handlers_of_PersistAsync_and_Defer_run_in_order_with_their_senders()
@@ -23,10 +23,10 @@ public sealed class AkkaFeatureTests(EntityGroup group)
         var entity = await _application.StartAsync(_id);
         for (var number = 0; number < 300; number++)
         {
-            entity.Actor.Tell(Work($"{number}", defers: number % 3 > 0), _told.Actor);
+            entity.Actor.Tell(Work($"{number}", defers: number % 3 > 0), _inbox.Actor);
         }
 
-        await Assert.AllAsync(Enumerable.Range(0, 300), async one => Assert.Equal($"{one}", await _told.NextAsync<string>()));
+        await Assert.AllAsync(Enumerable.Range(0, 300), async one => Assert.Equal($"{one}", await _inbox.NextAsync<string>()));
         Assert.Equal(Enumerable.Range(0, 100).Select(static number => $"{3 * number}"), await _application.RecoverAsync(_id));
 
         static Action<ListActor> Work(string text, bool defers) =>
@@ -36,23 +36,23 @@ public sealed class AkkaFeatureTests(EntityGroup group)
     }
 
     [Fact]
-    public async Task An_asynchronous_Persist_handler_keeps_the_order_of_one_senders_commands()
+    public async Task Asynchronous_Persist_handler_preserves_the_order_of_one_senders_commands()
     {
         var entity = _system.ActorOf(Props.Create<AsyncHandlerEntity>(_id));
         string[] commands = [.. Enumerable.Range(1, 8).Select(static number => $"{number}")];
 
-        Array.ForEach(commands, command => entity.Tell(command, _told.Actor));
+        Array.ForEach(commands, command => entity.Tell(command, _inbox.Actor));
 
-        await Assert.AllAsync(commands, async command => Assert.Equal(command, await _told.NextAsync<string>()));
+        await Assert.AllAsync(commands, async command => Assert.Equal(command, await _inbox.NextAsync<string>()));
     }
 
     [Fact]
-    public async Task A_batch_may_be_larger_than_a_command()
+    public async Task PersistAsync_batch_may_exceed_the_command_size_limit()
     {
-        await using var client = new Application(group.Contacts);
+        await using var client = new Application(group.ClientConfig);
         int[] sizes = [600_000, 1_048_000, 1, 600_000];
 
-        await (await client.StartAsync(_id)).DoAsync<string>(actor =>
+        await (await client.StartAsync(_id)).RunAsync<string>(actor =>
         {
             Array.ForEach(sizes, size => actor.PersistAsync(new byte[size], static _ => { }));
             actor.DeferAsync("done", actor.Reply);
@@ -62,7 +62,7 @@ public sealed class AkkaFeatureTests(EntityGroup group)
     }
 
     [Fact]
-    public async Task An_entity_recovers_from_its_snapshot_after_a_deletion_and_a_crash()
+    public async Task Entity_recovers_from_its_snapshot_after_event_deletion_and_a_crash()
     {
         var entity = await _application.StartAsync(_id);
         await entity.WriteAsync("a", "b");
@@ -80,39 +80,39 @@ public sealed class AkkaFeatureTests(EntityGroup group)
     }
 
     [Fact]
-    public async Task AtLeastOnceDelivery_delivers_again_what_was_not_confirmed()
+    public async Task AtLeastOnceDelivery_redelivers_unconfirmed_messages_after_recovery()
     {
-        var first = _system.ActorOf(Props.Create<Courier>(_id, _system.DeadLetters.Path));
+        var first = _system.ActorOf(Props.Create<DeliveryActor>(_id, _system.DeadLetters.Path));
         foreach (var message in new object[] { "confirmed", "open", new Confirmed(1) })
         {
-            await first.Ask(message, EntityGroup.Patience);
+            await first.Ask(message, EntityGroup.WaitTimeout);
         }
 
-        await first.GracefulStop(EntityGroup.Patience);
-        _system.ActorOf(Props.Create<Courier>(_id, _told.Actor.Path));
+        await first.GracefulStop(EntityGroup.WaitTimeout);
+        _system.ActorOf(Props.Create<DeliveryActor>(_id, _inbox.Actor.Path));
 
-        Assert.Equal("2 open", await _told.NextAsync<string>());
+        Assert.Equal("2 open", await _inbox.NextAsync<string>());
     }
 
     [Fact]
-    public async Task The_durable_queue_of_reliable_delivery_outlives_its_producer()
+    public async Task Reliable_delivery_durable_queue_survives_a_producer_restart()
     {
         _ = _application.Plugins; // Starting the persistence extension loads the durable queue's settings.
-        var first = StartProducer(_told);
-        var stored = new Letters(_application);
-        (await _told.NextAsync<ProducerController.RequestNext<string>>())
+        var first = StartProducer(_inbox);
+        var stored = new MessageInbox(_application);
+        (await _inbox.NextAsync<ProducerController.RequestNext<string>>())
             .AskNextTo(new ProducerController.MessageWithConfirmation<string>("parcel", stored.Actor));
         Assert.Equal(1, await stored.NextAsync<long>());
-        await first.Producer.GracefulStop(EntityGroup.Patience);
+        await first.Producer.GracefulStop(EntityGroup.WaitTimeout);
 
-        var second = StartProducer(new Letters(_application));
+        var second = StartProducer(new MessageInbox(_application));
 
         Assert.Equal("parcel", (await second.Consumer.NextAsync<ConsumerController.Delivery<string>>()).Message);
-        await second.Producer.GracefulStop(EntityGroup.Patience);
+        await second.Producer.GracefulStop(EntityGroup.WaitTimeout);
 
-        (IActorRef Producer, Letters Consumer) StartProducer(Letters source)
+        (IActorRef Producer, MessageInbox Consumer) StartProducer(MessageInbox source)
         {
-            var (queue, consumer) = (EventSourcedProducerQueue.Create<string>(_id, _system), new Letters(_application));
+            var (queue, consumer) = (EventSourcedProducerQueue.Create<string>(_id, _system), new MessageInbox(_application));
             var producer = _system.ActorOf(ProducerController.Create<string>(_system, _id, queue));
             var controller = _system.ActorOf(ConsumerController.Create<string>(_system, Option<IActorRef>.None));
             producer.Tell(new ProducerController.Start<string>(source.Actor));
@@ -123,20 +123,20 @@ public sealed class AkkaFeatureTests(EntityGroup group)
     }
 
     [Fact]
-    public async Task A_persistent_state_machine_recovers_state_and_data()
+    public async Task PersistentFSM_recovers_its_state_and_data()
     {
         foreach (var (word, expected) in new[] { ("a", "off a"), ("b", "on ab"), ("c", "off abc") })
         {
             var lamp = _system.ActorOf(Props.Create<Lamp>(_id));
-            Assert.Equal(expected, await lamp.Ask(word, EntityGroup.Patience));
-            await lamp.GracefulStop(EntityGroup.Patience);
+            Assert.Equal(expected, await lamp.Ask(word, EntityGroup.WaitTimeout));
+            await lamp.GracefulStop(EntityGroup.WaitTimeout);
         }
     }
 
     [Theory]
     [InlineData("ddata")]
     [InlineData("persistence")]
-    public async Task Remembered_entities_start_by_themselves_in_a_new_cluster(string stateStore)
+    public async Task Remembered_entities_restart_automatically_in_a_new_cluster(string stateStore)
     {
         var hocon = $$"""
             akka.actor.provider = cluster
@@ -152,13 +152,13 @@ public sealed class AkkaFeatureTests(EntityGroup group)
         await using (var first = new Application(group[1], hocon))
         {
             var region = await StartShardingAsync(first, ActorRefs.Nobody);
-            await Assert.AllAsync(names, name => region.Ask(name, EntityGroup.Patience));
+            await Assert.AllAsync(names, name => region.Ask(name, EntityGroup.WaitTimeout));
         }
 
         await using var second = new Application(group[2], hocon);
-        await StartShardingAsync(second, _told.Actor);
+        await StartShardingAsync(second, _inbox.Actor);
 
-        Assert.Equal(names, (await Task.WhenAll(names.Select(_ => _told.NextAsync<string>()))).Order());
+        Assert.Equal(names, (await Task.WhenAll(names.Select(_ => _inbox.NextAsync<string>()))).Order());
     }
 
     private Task<IActorRef> StartShardingAsync(Application application, IActorRef recovered)
@@ -168,7 +168,7 @@ public sealed class AkkaFeatureTests(EntityGroup group)
         cluster.Join(cluster.SelfAddress);
         return sharding.StartAsync(
             _id,
-            name => Props.Create<Resident>(name, recovered),
+            name => Props.Create<ShardedEntity>(name, recovered),
             ClusterShardingSettings.Create(application.System),
             HashCodeMessageExtractor.Create(4, static message => message as string));
     }
@@ -177,7 +177,7 @@ public sealed class AkkaFeatureTests(EntityGroup group)
 
     private sealed record Light(string Identifier) : PersistentFSM.IFsmState;
 
-    private sealed class Resident(string name, IActorRef recovered) : UntypedPersistentActor
+    private sealed class ShardedEntity(string name, IActorRef recovered) : UntypedPersistentActor
     {
         public override string PersistenceId => name;
 
@@ -202,7 +202,7 @@ public sealed class AkkaFeatureTests(EntityGroup group)
         public override string PersistenceId { get; }
     }
 
-    private sealed class Courier(string id, ActorPath destination) : AtLeastOnceDeliveryActor
+    private sealed class DeliveryActor(string id, ActorPath destination) : AtLeastOnceDeliveryActor
     {
         public override string PersistenceId => id;
 
@@ -235,8 +235,8 @@ public sealed class AkkaFeatureTests(EntityGroup group)
             StartWith(new Light("off"), string.Empty);
             foreach (var (from, to) in new[] { ("off", "on"), ("on", "off") })
             {
-                When(new Light(from), (told, _) =>
-                    GoTo(new Light(to)).Applying((string)told.FsmEvent).AndThen(data => Sender.Tell($"{from} {data}")));
+                When(new Light(from), (fsmEvent, _) =>
+                    GoTo(new Light(to)).Applying((string)fsmEvent.FsmEvent).AndThen(data => Sender.Tell($"{from} {data}")));
             }
         }
 

@@ -26,7 +26,7 @@ public sealed class AkkaTimeoutTests
         """;
 
     [Fact]
-    public async Task The_defaults_let_sharding_and_the_durable_queue_outlast_a_write()
+    public async Task Default_sharding_and_durable_queue_timeouts_exceed_the_write_timeout()
     {
         await using var application = new Application(Client);
         var system = application.System;
@@ -46,7 +46,7 @@ public sealed class AkkaTimeoutTests
     }
 
     [Fact]
-    public async Task One_setting_of_the_durable_queue_leaves_its_other_defaults()
+    public async Task Overriding_one_durable_queue_setting_keeps_the_other_defaults()
     {
         await using var application = new Application(
             Client, "akka.reliable-delivery.producer-controller.event-sourced-durable-queue.keep-n-snapshots = 5");
@@ -62,7 +62,7 @@ public sealed class AkkaTimeoutTests
     [InlineData($"{Sharding} = 7s, {Queue} = 90s", 7, 90, 0)]
     [InlineData(
         "raft.persistence.read-timeout = 45s, akka.persistence.journal-plugin-fallback.recovery-event-timeout = 99s", 55, 55, 0)]
-    public void Hosting_raises_the_defaults_of_Akka_and_keeps_explicit_values(string hocon, int sharding, int queue, int recovery)
+    public void Hosting_raises_Akka_default_timeouts_and_keeps_explicit_values(string hocon, int sharding, int queue, int recovery)
     {
         using var provider = new ServiceCollection().AddLogging().BuildServiceProvider();
         var builder = new AkkaConfigurationBuilder(new ServiceCollection(), "application")
@@ -84,7 +84,7 @@ public sealed class AkkaTimeoutTests
     [InlineData("akka.reliable-delivery.sharding.producer-controller.durable-queue.request-timeout")]
     [InlineData("akka.reliable-delivery.sharding.producer-controller.internal-ask-timeout")]
     [InlineData("akka.cluster.sharding.handoff-timeout")]
-    public async Task A_short_timeout_is_logged_at_the_start(string? key)
+    public async Task Too_short_timeout_logs_a_warning_at_startup(string? key)
     {
         var log = new RecordedLog();
         var config = ConfigurationFactory.ParseString($$"""

@@ -36,7 +36,7 @@ internal sealed class Application(ActorSystem system) : IAsyncDisposable
         }
         """;
 
-    private readonly EntityProcess? _own;
+    private readonly EntityProcess? _ownedProcess;
 
     /// <summary>Starts an application that uses the runtime of a running process.</summary>
     public Application(EntityProcess entities, string hocon = "")
@@ -57,7 +57,7 @@ internal sealed class Application(ActorSystem system) : IAsyncDisposable
     }
 
     private Application(EntityProcess entities, string hocon, bool isOwner)
-        : this(entities, hocon) => _own = isOwner ? entities : null;
+        : this(entities, hocon) => _ownedProcess = isOwner ? entities : null;
 
     public ActorSystem System => system;
 
@@ -78,13 +78,13 @@ internal sealed class Application(ActorSystem system) : IAsyncDisposable
     /// <summary>Starts a new incarnation of an entity, and returns its recovered state.</summary>
     public async Task<object[]> RecoverAsync(string id) => await (await StartAsync(id)).StateAsync();
 
-    public Task<IImmutableList<T>> AllAsync<T>(Source<T, NotUsed> query) =>
-        query.RunWith(Sink.Seq<T>(), system).WaitAsync(EntityGroup.Patience);
+    public Task<IImmutableList<T>> ToListAsync<T>(Source<T, NotUsed> query) =>
+        query.RunWith(Sink.Seq<T>(), system).WaitAsync(EntityGroup.WaitTimeout);
 
     public async ValueTask DisposeAsync()
     {
         await system.Terminate();
-        await (_own?.DisposeAsync() ?? ValueTask.CompletedTask);
+        await (_ownedProcess?.DisposeAsync() ?? ValueTask.CompletedTask);
     }
 
     private static string NameOf<T>() => $"{typeof(T).FullName}, Raft.Tests";
@@ -97,17 +97,17 @@ internal sealed class Application(ActorSystem system) : IAsyncDisposable
 }
 
 /// <summary>An actor that queues the messages it receives, for a test to read.</summary>
-internal sealed class Letters
+internal sealed class MessageInbox
 {
-    private readonly Channel<object> _told = Channel.CreateUnbounded<object>();
+    private readonly Channel<object> _messages = Channel.CreateUnbounded<object>();
 
-    public Letters(Application application) =>
-        Actor = application.System.ActorOf(actor => actor.ReceiveAny((message, _) => _told.Writer.TryWrite(message)));
+    public MessageInbox(Application application) =>
+        Actor = application.System.ActorOf(actor => actor.ReceiveAny((message, _) => _messages.Writer.TryWrite(message)));
 
     public IActorRef Actor { get; }
 
     public async Task<T> NextAsync<T>() =>
-        Assert.IsAssignableFrom<T>(await _told.Reader.ReadAsync().AsTask().WaitAsync(EntityGroup.Patience));
+        Assert.IsAssignableFrom<T>(await _messages.Reader.ReadAsync().AsTask().WaitAsync(EntityGroup.WaitTimeout));
 }
 
 internal sealed record Named(string Text)

@@ -7,45 +7,45 @@ namespace Raft.Tests.Persistence.Plugin;
 /// <summary>
 /// Tests that an entity server in the application's process keeps working when the application starves the .NET thread pool.
 /// </summary>
-[Collection(Alone.Name)]
+[Collection(NonParallelTests.Name)]
 [Trait("Category", LongTest.Category)]
 public sealed class BusyApplicationTests(EntityGroup group) : IClassFixture<EntityGroup>
 {
     private const string Server = "/user/raft-entities";
 
     [Fact]
-    public async Task The_leader_goes_on_committing_while_the_pool_is_blocked()
+    public async Task Leader_keeps_committing_while_the_thread_pool_is_blocked()
     {
-        using var answered = new BlockingCollection<object>();
+        using var received = new BlockingCollection<object>();
         var systems = Enumerable.Range(0, 3).Select(server => group[server].ActorSystem).ToArray();
         var servers = await Task.WhenAll(
-            systems.Select(static one => one.ActorSelection(Server).ResolveOne(EntityGroup.Patience)));
+            systems.Select(static one => one.ActorSelection(Server).ResolveOne(EntityGroup.WaitTimeout)));
 
         // Connections are established on the thread pool, so all of them must exist before it is blocked.
         await Task.WhenAll(
             from system in systems
             from address in @group.Addresses
-            select system.ActorSelection(address + Server).Ask<RaftStatus>(new GetStatus(), EntityGroup.Patience));
+            select system.ActorSelection(address + Server).Ask<RaftStatus>(new GetStatus(), EntityGroup.WaitTimeout));
         await Task.WhenAll(Enumerable.Range(0, 3).Select(
             server => group[server].Groups.All[0].ReadAsync<EntityStatistics>(new ReadStatistics())));
 
         // Longer than any election timeout, so the heartbeat timers must also have kept firing.
         using var blocked = new BlockedPool();
-        blocked.KeepFor(TimeSpan.FromSeconds(3));
+        blocked.BlockFor(TimeSpan.FromSeconds(3));
         for (var round = 0; round < 50; round++)
         {
             // Send from a thread outside any dispatcher chain, so that the server needs a thread of its own.
-            Array.ForEach(servers, server => server.Tell(new ApplyBarrier(), new Listener(answered)));
-            var answers = servers.Select(_ => answered.TryTake(out var answer, 10_000) ? answer : "no response").ToList();
-            Assert.Contains(answers, static answer => answer is Applied);
+            Array.ForEach(servers, server => server.Tell(new ApplyBarrier(), new ResponseCollectorRef(received)));
+            var responses = servers.Select(_ => received.TryTake(out var response, 10_000) ? response : "no response").ToList();
+            Assert.Contains(responses, static response => response is Applied);
         }
     }
 
     /// <summary>Collects responses without an actor, which would need the thread pool.</summary>
-    private sealed class Listener(BlockingCollection<object> answered) : ActorRefBase
+    private sealed class ResponseCollectorRef(BlockingCollection<object> received) : ActorRefBase
     {
         public override ActorPath Path => ActorRefs.Nobody.Path;
 
-        protected override void TellInternal(object message, IActorRef sender) => answered.Add(message);
+        protected override void TellInternal(object message, IActorRef sender) => received.Add(message);
     }
 }

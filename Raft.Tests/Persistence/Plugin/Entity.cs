@@ -7,22 +7,22 @@ namespace Raft.Tests.Persistence.Plugin;
 internal sealed record Entity(IActorRef Actor)
 {
     /// <summary>Runs an action inside the actor, and returns the actor's first response.</summary>
-    public async Task<T> DoAsync<T>(Action<ListActor> work) =>
-        Assert.IsAssignableFrom<T>(await Actor.Ask(work, EntityGroup.Patience));
+    public async Task<T> RunAsync<T>(Action<ListActor> work) =>
+        Assert.IsAssignableFrom<T>(await Actor.Ask(work, EntityGroup.WaitTimeout));
 
-    public Task<object[]> StateAsync() => DoAsync<object[]>(static actor => actor.Reply(actor.State.ToArray()));
+    public Task<object[]> StateAsync() => RunAsync<object[]>(static actor => actor.Reply(actor.State.ToArray()));
 
     /// <summary>Persists events with one <c>PersistAll</c>, and returns the last sequence number.</summary>
-    public Task<long> WriteAsync(params object[] events) => DoAsync<long>(actor => actor.Write(events));
+    public Task<long> WriteAsync(params object[] events) => RunAsync<long>(actor => actor.Write(events));
 
-    public Task<Rejected> RejectedAsync(params object[] events) => DoAsync<Rejected>(actor => actor.Write(events));
+    public Task<Rejected> ExpectRejectedWriteAsync(params object[] events) => RunAsync<Rejected>(actor => actor.Write(events));
 
-    public async Task<RaftPersistenceException> FailedAsync(params object[] events) =>
-        Assert.IsType<RaftPersistenceException>((await DoAsync<Failed>(actor => actor.Write(events))).Cause);
+    public async Task<RaftPersistenceException> ExpectFailedWriteAsync(params object[] events) =>
+        Assert.IsType<RaftPersistenceException>((await RunAsync<Failed>(actor => actor.Write(events))).Cause);
 
-    public Task DeleteAsync(long to) => DoAsync<DeleteMessagesSuccess>(actor => actor.DeleteMessages(to));
+    public Task DeleteAsync(long to) => RunAsync<DeleteMessagesSuccess>(actor => actor.DeleteMessages(to));
 
-    public Task SaveAsync(object state) => DoAsync<SaveSnapshotSuccess>(actor => actor.SaveSnapshot(state));
+    public Task SaveAsync(object state) => RunAsync<SaveSnapshotSuccess>(actor => actor.SaveSnapshot(state));
 }
 
 internal sealed record Rejected(Exception Cause);
@@ -34,7 +34,7 @@ internal sealed record Failed(Exception Cause);
 /// </summary>
 internal sealed class ListActor(string id, Recovery recovery) : UntypedPersistentActor
 {
-    private IActorRef _asker = ActorRefs.Nobody;
+    private IActorRef _replyTo = ActorRefs.Nobody;
 
     public override string PersistenceId => id;
 
@@ -42,15 +42,15 @@ internal sealed class ListActor(string id, Recovery recovery) : UntypedPersisten
 
     public List<object> State { get; } = [];
 
-    public void Reply(object answer) => _asker.Tell(answer);
+    public void Reply(object response) => _replyTo.Tell(response);
 
     public void Write(object[] events)
     {
-        var left = events.Length;
+        var remaining = events.Length;
         PersistAll(events, stored =>
         {
             State.Add(stored);
-            if (--left == 0)
+            if (--remaining == 0)
             {
                 Reply(LastSequenceNr);
             }
@@ -69,7 +69,7 @@ internal sealed class ListActor(string id, Recovery recovery) : UntypedPersisten
     {
         if (message is Action<ListActor> work)
         {
-            _asker = Sender;
+            _replyTo = Sender;
             work(this);
         }
         else

@@ -19,10 +19,10 @@ public sealed class SharedEntityGroup : ICollectionFixture<EntityGroup>
 /// </summary>
 public sealed class EntityGroup : IAsyncLifetime, IDisposable
 {
-    public static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
+    public static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(90);
 
     // The page size is small, so that nearly every read spans several pages.
-    private const string Common = """
+    private const string CommonConfig = """
         akka { loglevel = OFF, stdout-loglevel = OFF }
         raft.persistence { page-bytes = 4KiB, write-timeout = 80s, read-timeout = 80s }
         """;
@@ -42,14 +42,14 @@ public sealed class EntityGroup : IAsyncLifetime, IDisposable
     internal EntityGroup(int servers, string settings, int partitions = 0)
     {
         _servers = new EntityProcess[servers];
-        _settings = $"{Common}\ntest.partitions = {partitions}\nraft {{\n{settings}\n}}";
+        _settings = $"{CommonConfig}\ntest.partitions = {partitions}\nraft {{\n{settings}\n}}";
         Addresses = [.. HostGroup.FreePorts(servers).Select(static port => $"akka.tcp://raft@127.0.0.1:{port}")];
     }
 
     public IReadOnlyList<string> Addresses { get; }
 
     /// <summary>The configuration of a client-only process.</summary>
-    public string Contacts => $$"""
+    public string ClientConfig => $$"""
         {{_settings}}
         raft { client-only = on, servers = [{{Servers}}] }
         akka.remote.dot-netty.tcp.hostname = 127.0.0.1
@@ -61,12 +61,12 @@ public sealed class EntityGroup : IAsyncLifetime, IDisposable
 
     public EntityProcess this[int server] => _servers[server];
 
-    public static async Task EventuallyAsync(Func<bool> holds)
+    public static async Task EventuallyAsync(Func<bool> condition)
     {
-        using var patience = new CancellationTokenSource(Patience);
-        while (!holds())
+        using var deadline = new CancellationTokenSource(WaitTimeout);
+        while (!condition())
         {
-            await Task.Delay(10, patience.Token);
+            await Task.Delay(10, deadline.Token);
         }
     }
 

@@ -39,5 +39,5 @@ public sealed class EntityProcess(RaftRuntime runtime) : IAsyncDisposable
         partitions: 0);
 
     /// <summary>Returns a store that uses a different client, through which a test injects faults.</summary>
-    internal EntityStore With(EntityClient entities) => new(Client, new EntityGroups([entities], null));
+    internal EntityStore StoreWith(EntityClient entities) => new(Client, new EntityGroups([entities], null));
 }

@@ -10,23 +10,23 @@ public sealed class FailoverTests(EntityGroup group) : IClassFixture<EntityGroup
 {
     [Fact]
     [Trait("Category", LongTest.Category)]
-    public async Task No_write_fails_and_a_projection_sees_each_event_once()
+    public async Task No_write_fails_and_a_projection_sees_each_event_once_across_failover_and_restart()
     {
-        await using var application = new Application(group.Contacts);
+        await using var application = new Application(group.ClientConfig);
         var seen = new ConcurrentQueue<EventEnvelope>();
         var projection = application.Queries.AllEvents(Offset.NoOffset()).RunForeach(seen.Enqueue, application.System);
         var entities = await Task.WhenAll(Enumerable.Range(0, 8).Select(number => application.StartAsync($"{number}")));
         await WriteAsync();
 
         var client = RaftPersistence.Get(application.System).Client;
-        using var patience = new CancellationTokenSource(EntityGroup.Patience);
-        LeaderInfo known;
-        while ((known = await client.RequestAsync<LeaderInfo>(new GetLeader(), EntityGroup.Patience)).LeaderId.IsNone)
+        using var deadline = new CancellationTokenSource(EntityGroup.WaitTimeout);
+        LeaderInfo leaderInfo;
+        while ((leaderInfo = await client.RequestAsync<LeaderInfo>(new GetLeader(), EntityGroup.WaitTimeout)).LeaderId.IsNone)
         {
-            await Task.Delay(50, patience.Token);
+            await Task.Delay(50, deadline.Token);
         }
 
-        var leader = known.LeaderId.Value[0] - '0';
+        var leader = leaderInfo.LeaderId.Value[0] - '0';
         await Task.WhenAll(WriteAsync(), group[leader].DisposeAsync().AsTask());
         await WriteAsync();
         await EntityGroup.EventuallyAsync(() => seen.Count >= 3 * 8 * 20 || projection.IsCompleted);
@@ -44,9 +44,9 @@ public sealed class FailoverTests(EntityGroup group) : IClassFixture<EntityGroup
             static numbers => Assert.Equal(Enumerable.Range(1, 80), numbers));
 
         // The server that was down serves the same offsets.
-        await using var again = new Application(group[leader]);
-        var rest = await again.AllAsync(again.Queries.CurrentAllEvents(Offset.Sequence(100)));
-        Assert.Equal(seen.Skip(100).Select(static one => $"{one}"), rest.Select(static one => $"{one}"));
+        await using var afterRestart = new Application(group[leader]);
+        var remaining = await afterRestart.ToListAsync(afterRestart.Queries.CurrentAllEvents(Offset.Sequence(100)));
+        Assert.Equal(seen.Skip(100).Select(static one => $"{one}"), remaining.Select(static one => $"{one}"));
 
         Task WriteAsync() => Task.WhenAll(entities.Select(static async entity =>
         {

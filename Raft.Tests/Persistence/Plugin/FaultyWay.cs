@@ -9,28 +9,28 @@ namespace Raft.Tests.Persistence.Plugin;
 /// <summary>
 /// A proxy between an application and a real group that can drop requests, lose responses, and deliver commands late.
 /// </summary>
-internal sealed class FaultyWay : IAsyncDisposable
+internal sealed class FaultInjectingProxy : IAsyncDisposable
 {
     private readonly EntityGroup _group;
     private readonly RaftClient _client;
 
     /// <param name="group">The group to forward requests to.</param>
     /// <param name="settings">HOCON settings, relative to <c>raft.persistence</c>.</param>
-    public FaultyWay(EntityGroup group, string settings = "")
+    public FaultInjectingProxy(EntityGroup group, string settings = "")
     {
         _group = group;
         var system = (ExtendedActorSystem)group[1].ActorSystem;
-        var own = group[1].SettingsWith($"resend-after = 200ms\n{settings}");
-        var way = system.ActorOf(actor => actor.Receive<IRaftRequest>(
-            static request => request is not GetStatus, (request, context) => _ = PassAsync(request, context.Sender)));
-        var client = group[1].Runtime.ClientSettingsOf(own.Group) with
+        var proxySettings = group[1].SettingsWith($"resend-after = 200ms\n{settings}");
+        var proxy = system.ActorOf(actor => actor.Receive<IRaftRequest>(
+            static request => request is not GetStatus, (request, context) => _ = ForwardAsync(request, context.Sender)));
+        var client = group[1].Runtime.ClientSettingsOf(proxySettings.Group) with
         {
             Contacts = [.. group.Addresses],
-            AttemptTimeout = own.ResendAfter,
+            AttemptTimeout = proxySettings.ResendAfter,
         };
-        _client = new RaftClient(system.ActorOf(RaftClientActor.Props(client, _ => way, seed: 1)));
+        _client = new RaftClient(system.ActorOf(RaftClientActor.Props(client, _ => proxy, seed: 1)));
         var servers = group.Addresses.Select(address => system.Provider.ResolveActorRef($"{address}/user/raft-entities"));
-        Application = new Application(group[1].With(new EntityClient(own, _client, [.. servers], system.Scheduler)));
+        Application = new Application(group[1].StoreWith(new EntityClient(proxySettings, _client, [.. servers], system.Scheduler)));
     }
 
     public Application Application { get; }
@@ -45,16 +45,16 @@ internal sealed class FaultyWay : IAsyncDisposable
     public Predicate<object> Drops { get; set; } = static _ => false;
 
     /// <summary>Whether commands are applied but their responses are dropped.</summary>
-    public bool LosesAnswers { get; set; }
+    public bool LosesResponses { get; set; }
 
     /// <summary>Whether a <see cref="ReadVersioned"/> gets the rejection that a 0.1.0 server would send.</summary>
     public bool RefusesVersionedReads { get; init; }
 
-    public ConcurrentQueue<object> LostAnswers { get; } = new();
+    public ConcurrentQueue<object> LostResponses { get; } = new();
 
     public void DropCommands() => Drops = static request => request is EntityCommand;
 
-    public void Heal() => (Drops, LosesAnswers) = (static _ => false, false);
+    public void Heal() => (Drops, LosesResponses) = (static _ => false, false);
 
     /// <summary>Delivers all recorded commands to the group, whether or not they were delivered before.</summary>
     public async Task DeliverLateAsync()
@@ -62,7 +62,7 @@ internal sealed class FaultyWay : IAsyncDisposable
         Assert.NotEmpty(Commands);
         foreach (var command in Commands)
         {
-            await _group[0].Groups.All[0].ApplyAsync<EntityAnswer>(command);
+            await _group[0].Groups.All[0].ApplyAsync<EntityResult>(command);
         }
     }
 
@@ -72,13 +72,13 @@ internal sealed class FaultyWay : IAsyncDisposable
         return Application.DisposeAsync();
     }
 
-    private async Task PassAsync(IRaftRequest request, IActorRef asker)
+    private async Task ForwardAsync(IRaftRequest request, IActorRef replyTo)
     {
         var command = request is Apply apply ? EntityCodec.DecodeCommand((byte[])apply.Command) : null;
         var query = request is Read read ? EntityCodec.DecodeQuery((byte[])read.Query) : null;
         if (RefusesVersionedReads && query is ReadVersioned)
         {
-            asker.Tell(new ReadResult(1, EntityCodec.Encode(new NotAccepted("40 is no kind of query"))), ActorRefs.NoSender);
+            replyTo.Tell(new ReadResult(1, EntityCodec.Encode(new NotAccepted("40 is no kind of query"))), ActorRefs.NoSender);
             return;
         }
 
@@ -98,14 +98,14 @@ internal sealed class FaultyWay : IAsyncDisposable
             return;
         }
 
-        var answer = await _group[1].Client.Actor.Ask(new ClientRequest(request, EntityGroup.Patience) { IsIdempotent = true });
-        if (command is not null && LosesAnswers)
+        var response = await _group[1].Client.Actor.Ask(new ClientRequest(request, EntityGroup.WaitTimeout) { IsIdempotent = true });
+        if (command is not null && LosesResponses)
         {
-            LostAnswers.Enqueue(answer);
+            LostResponses.Enqueue(response);
         }
         else
         {
-            asker.Tell(answer, ActorRefs.NoSender);
+            replyTo.Tell(response, ActorRefs.NoSender);
         }
     }
 }

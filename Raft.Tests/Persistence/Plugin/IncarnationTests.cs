@@ -14,14 +14,14 @@ public sealed class IncarnationTests(EntityGroup group)
     private readonly Application _application = group.Application;
 
     [Fact]
-    public async Task An_entity_goes_on_after_rejected_events()
+    public async Task Entity_keeps_writing_after_rejected_events()
     {
         var entity = await _application.StartAsync(_id);
 
-        await entity.RejectedAsync(Named.Unwritable);
+        await entity.ExpectRejectedWriteAsync(Named.Unwritable);
         Assert.Equal(2, await entity.WriteAsync("a"));
-        await entity.RejectedAsync("goes with the next", Named.Unwritable);
-        Assert.Contains("max-command-bytes", (await entity.RejectedAsync(new byte[1 << 20])).Cause.Message);
+        await entity.ExpectRejectedWriteAsync("goes with the next", Named.Unwritable);
+        Assert.Contains("max-command-bytes", (await entity.ExpectRejectedWriteAsync(new byte[1 << 20])).Cause.Message);
         Assert.Equal(6, await entity.WriteAsync("b"));
         Assert.Equal(7, await entity.WriteAsync("c"));
 
@@ -29,29 +29,29 @@ public sealed class IncarnationTests(EntityGroup group)
     }
 
     [Fact]
-    public async Task A_hole_does_not_hide_another_incarnation()
+    public async Task Sequence_gap_does_not_hide_a_conflict_with_another_incarnation()
     {
         var old = await _application.StartAsync(_id);
-        await old.RejectedAsync(Named.Unwritable);
+        await old.ExpectRejectedWriteAsync(Named.Unwritable);
         await (await _application.StartAsync(_id)).WriteAsync("in the hole");
 
-        Assert.True((await old.FailedAsync("number 2")).IsConflict);
+        Assert.True((await old.ExpectFailedWriteAsync("number 2")).IsConflict);
     }
 
     [Fact]
-    public async Task A_snapshot_after_a_rejected_event_does_not_hide_another_incarnation()
+    public async Task Snapshot_after_a_rejected_event_fails_if_another_incarnation_wrote_that_number()
     {
         var old = await _application.StartAsync(_id);
-        await old.RejectedAsync(Named.Unwritable);
+        await old.ExpectRejectedWriteAsync(Named.Unwritable);
         await old.WriteAsync("a");
         await old.SaveAsync("up to a");
-        await old.RejectedAsync(Named.Unwritable);
+        await old.ExpectRejectedWriteAsync(Named.Unwritable);
         await (await _application.StartAsync(_id)).WriteAsync("in the hole");
 
-        var answer = await old.DoAsync<object>(static actor => actor.SaveSnapshot("up to a"));
+        var response = await old.RunAsync<object>(static actor => actor.SaveSnapshot("up to a"));
 
         Assert.Equal(["up to a", "in the hole"], await _application.RecoverAsync(_id));
-        Assert.Contains("number 3", Assert.IsType<SaveSnapshotFailure>(answer).Cause.Message);
+        Assert.Contains("number 3", Assert.IsType<SaveSnapshotFailure>(response).Cause.Message);
     }
 
     [Theory]
@@ -60,7 +60,7 @@ public sealed class IncarnationTests(EntityGroup group)
     [InlineData("at most 1", 1, 4)]
     [InlineData("all deleted", 0, 4)]
     [InlineData("snapshot ahead", 1, 5)]
-    public async Task An_entity_writes_after_any_kind_of_recovery(string kind, int recovered, long next)
+    public async Task Entity_can_write_after_any_kind_of_recovery(string kind, int recovered, long next)
     {
         var first = await _application.StartAsync(_id);
         await first.WriteAsync("a", "b", "c");
@@ -69,7 +69,7 @@ public sealed class IncarnationTests(EntityGroup group)
         {
             // This can happen after an import from another journal.
             var save = new SaveSnapshot(new SnapshotMetadata(_id, 4, DateTime.UnixEpoch), "abc");
-            await _application.Plugins.SnapshotStoreFor(null).Ask<SaveSnapshotSuccess>(save, EntityGroup.Patience);
+            await _application.Plugins.SnapshotStoreFor(null).Ask<SaveSnapshotSuccess>(save, EntityGroup.WaitTimeout);
         }
 
         var second = await _application.StartAsync(_id, kind switch
@@ -86,103 +86,103 @@ public sealed class IncarnationTests(EntityGroup group)
     }
 
     [Fact]
-    public async Task The_incarnation_that_is_behind_is_refused_and_stops()
+    public async Task Stale_incarnation_gets_a_conflict_and_stops()
     {
         await using var elsewhere = new Application(group[2]);
         var (one, other) = (await _application.StartAsync(_id), await elsewhere.StartAsync(_id));
         await other.WriteAsync("first");
 
-        var refusal = await one.FailedAsync("second");
+        var refusal = await one.ExpectFailedWriteAsync("second");
 
         Assert.Equal((true, Outcome.NotDone), (refusal.IsConflict, refusal.Outcome));
-        await one.Actor.WatchAsync().WaitAsync(EntityGroup.Patience);
+        await one.Actor.WatchAsync().WaitAsync(EntityGroup.WaitTimeout);
         await other.WriteAsync("third");
         Assert.Equal(["first", "third"], await _application.RecoverAsync(_id));
     }
 
     [Fact]
-    public async Task A_duplicate_id_harms_none_of_fifty_innocent_entities()
+    public async Task Conflicts_on_a_duplicate_id_do_not_affect_other_entities()
     {
-        var twins = await Task.WhenAll(Enumerable.Range(0, 31).Select(_ => _application.StartAsync(_id)));
-        var innocent = await Task.WhenAll(Enumerable.Range(0, 50).Select(number => _application.StartAsync($"{_id}-{number}")));
-        await twins[0].WriteAsync("wins");
+        var duplicates = await Task.WhenAll(Enumerable.Range(0, 31).Select(_ => _application.StartAsync(_id)));
+        var unrelated = await Task.WhenAll(Enumerable.Range(0, 50).Select(number => _application.StartAsync($"{_id}-{number}")));
+        await duplicates[0].WriteAsync("wins");
 
         // First, consecutive conflicts, which would open Akka's circuit breaker. Then conflicts batched into the same
         // commands as the unrelated entities' writes.
-        await Task.WhenAll(twins[1..16].Select(static twin => twin.FailedAsync("loses")));
-        await Task.WhenAll(innocent.Select((entity, number) =>
-            Task.WhenAll(entity.WriteAsync("mine"), number < 15 ? twins[16 + number].FailedAsync("loses") : Task.CompletedTask)));
+        await Task.WhenAll(duplicates[1..16].Select(static duplicate => duplicate.ExpectFailedWriteAsync("loses")));
+        await Task.WhenAll(unrelated.Select((entity, number) =>
+            Task.WhenAll(entity.WriteAsync("mine"), number < 15 ? duplicates[16 + number].ExpectFailedWriteAsync("loses") : Task.CompletedTask)));
 
         await Assert.AllAsync(
             Enumerable.Range(0, 50), async number => Assert.Equal(["mine"], await _application.RecoverAsync($"{_id}-{number}")));
     }
 
     [Fact]
-    public async Task A_write_whose_answers_are_lost_is_stored_once()
+    public async Task Write_is_stored_once_when_its_responses_are_lost()
     {
-        await using var way = new FaultyWay(group) { LosesAnswers = true };
-        var write = (await way.Application.StartAsync(_id)).WriteAsync("a", "b");
-        await EntityGroup.EventuallyAsync(() => way.LostAnswers.Count >= 2);
+        await using var proxy = new FaultInjectingProxy(group) { LosesResponses = true };
+        var write = (await proxy.Application.StartAsync(_id)).WriteAsync("a", "b");
+        await EntityGroup.EventuallyAsync(() => proxy.LostResponses.Count >= 2);
         await (await _application.StartAsync(_id)).WriteAsync("c");
 
-        way.Heal();
+        proxy.Heal();
 
         Assert.Equal(2, await write);
         Assert.Equal(["a", "b", "c"], await _application.RecoverAsync(_id));
     }
 
     [Fact]
-    public async Task A_late_write_of_a_dead_incarnation_hides_nothing()
+    public async Task Delayed_write_from_a_dead_incarnation_does_not_overwrite_newer_events()
     {
-        await using var way = new FaultyWay(group, "write-timeout = 300ms");
-        way.DropCommands();
-        while (way.Commands.IsEmpty)
+        await using var proxy = new FaultInjectingProxy(group, "write-timeout = 300ms");
+        proxy.DropCommands();
+        while (proxy.Commands.IsEmpty)
         {
             // On a stalled machine, the timeout may expire before anything is sent.
-            var failure = await (await way.Application.StartAsync(_id)).FailedAsync("late 1", "late 2", "late 3");
-            Assert.True(failure.Outcome == Outcome.Unknown || way.Commands.IsEmpty);
+            var failure = await (await proxy.Application.StartAsync(_id)).ExpectFailedWriteAsync("late 1", "late 2", "late 3");
+            Assert.True(failure.Outcome == Outcome.Unknown || proxy.Commands.IsEmpty);
         }
 
         var next = await _application.StartAsync(_id);
         await next.WriteAsync("a");
 
-        await way.DeliverLateAsync();
+        await proxy.DeliverLateAsync();
 
         await next.WriteAsync("b");
         Assert.Equal(["a", "b"], await _application.RecoverAsync(_id));
     }
 
     [Fact]
-    public async Task Late_deletions_and_saves_destroy_nothing_newer()
+    public async Task Delayed_deletions_and_snapshot_saves_do_not_destroy_newer_data()
     {
-        await using var way = new FaultyWay(group);
-        var (old, asker) = (await way.Application.StartAsync(_id), new Letters(way.Application));
+        await using var proxy = new FaultInjectingProxy(group);
+        var (old, inbox) = (await proxy.Application.StartAsync(_id), new MessageInbox(proxy.Application));
         await old.WriteAsync("a");
         await old.SaveAsync("old");
-        await old.DoAsync<DeleteSnapshotsSuccess>(static actor => actor.DeleteSnapshots(SnapshotSelectionCriteria.Latest));
-        way.Application.Plugins.JournalFor(null).Tell(new DeleteMessagesTo(_id, long.MaxValue, asker.Actor));
-        await asker.NextAsync<DeleteMessagesSuccess>();
+        await old.RunAsync<DeleteSnapshotsSuccess>(static actor => actor.DeleteSnapshots(SnapshotSelectionCriteria.Latest));
+        proxy.Application.Plugins.JournalFor(null).Tell(new DeleteMessagesTo(_id, long.MaxValue, inbox.Actor));
+        await inbox.NextAsync<DeleteMessagesSuccess>();
         var next = await _application.StartAsync(_id);
         await next.SaveAsync("new");
         await next.WriteAsync("b");
 
-        await way.DeliverLateAsync();
+        await proxy.DeliverLateAsync();
 
         Assert.Equal(["new", "b"], await _application.RecoverAsync(_id));
     }
 
     [Fact]
-    public async Task A_recovery_waits_for_the_open_write_of_its_entity()
+    public async Task Recovery_waits_for_the_entitys_in_flight_write()
     {
-        await using var way = new FaultyWay(group);
-        way.DropCommands();
-        var write = (await way.Application.StartAsync(_id)).WriteAsync("slow");
-        await EntityGroup.EventuallyAsync(() => !way.Commands.IsEmpty);
-        var next = new Letters(way.Application);
+        await using var proxy = new FaultInjectingProxy(group);
+        proxy.DropCommands();
+        var write = (await proxy.Application.StartAsync(_id)).WriteAsync("slow");
+        await EntityGroup.EventuallyAsync(() => !proxy.Commands.IsEmpty);
+        var next = new MessageInbox(proxy.Application);
 
-        way.Application.Plugins.JournalFor(null).Tell(new ReplayMessages(1, 9, 9, _id, next.Actor));
-        await way.Application.StartAsync(Application.NewId());
-        way.Heal();
+        proxy.Application.Plugins.JournalFor(null).Tell(new ReplayMessages(1, 9, 9, _id, next.Actor));
+        await proxy.Application.StartAsync(Application.NewId());
+        proxy.Heal();
 
         Assert.Equal("slow", (await next.NextAsync<ReplayedMessage>()).Persistent.Payload);
         await write;
@@ -191,17 +191,17 @@ public sealed class IncarnationTests(EntityGroup group)
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task A_recovery_is_not_misled_by_a_change_between_its_pages(bool deletes)
+    public async Task Paged_recovery_ignores_a_concurrent_write_and_fails_on_a_concurrent_deletion(bool deletes)
     {
         var other = await _application.StartAsync(_id);
         await other.WriteAsync(new byte[3000], new byte[3000]);
-        await using var way = new FaultyWay(group) { Drops = static request => request is ReadHistory { From: > 1 } };
-        var actor = new Letters(way.Application);
-        way.Application.Plugins.JournalFor(null).Tell(new ReplayMessages(1, 9, 9, _id, actor.Actor));
+        await using var proxy = new FaultInjectingProxy(group) { Drops = static request => request is ReadHistory { From: > 1 } };
+        var actor = new MessageInbox(proxy.Application);
+        proxy.Application.Plugins.JournalFor(null).Tell(new ReplayMessages(1, 9, 9, _id, actor.Actor));
         await actor.NextAsync<ReplayedMessage>();
 
         await (deletes ? other.DeleteAsync(2) : other.WriteAsync("more"));
-        way.Heal();
+        proxy.Heal();
 
         if (deletes)
         {
@@ -216,17 +216,17 @@ public sealed class IncarnationTests(EntityGroup group)
     [Theory]
     [InlineData(true, typeof(ReplayMessagesFailure))]
     [InlineData(false, typeof(RecoverySuccess))]
-    public async Task A_recovery_fails_if_its_events_go_into_a_snapshot_after_its_load(bool saves, Type expected)
+    public async Task Recovery_fails_if_a_newer_snapshot_replaces_its_events_after_the_snapshot_load(bool saves, Type expected)
     {
         var other = await _application.StartAsync(_id);
         await other.WriteAsync("a", "b");
-        var (actor, snapshots) = (new Letters(_application), _application.Plugins.SnapshotStoreFor(null));
+        var (actor, snapshots) = (new MessageInbox(_application), _application.Plugins.SnapshotStoreFor(null));
         snapshots.Tell(new LoadSnapshot(_id, SnapshotSelectionCriteria.Latest, 9), actor.Actor);
         Assert.Null((await actor.NextAsync<LoadSnapshotResult>()).Snapshot);
         if (saves)
         {
             var save = new SaveSnapshot(new SnapshotMetadata(_id, 2, DateTime.UnixEpoch), "ab");
-            await snapshots.Ask<SaveSnapshotSuccess>(save, EntityGroup.Patience);
+            await snapshots.Ask<SaveSnapshotSuccess>(save, EntityGroup.WaitTimeout);
         }
 
         await other.DeleteAsync(2);
@@ -236,17 +236,17 @@ public sealed class IncarnationTests(EntityGroup group)
     }
 
     [Fact]
-    public async Task Writes_that_wait_share_a_command_and_are_bounded()
+    public async Task Queued_writes_are_batched_into_one_command_and_limited_by_bytes()
     {
-        await using var way = new FaultyWay(group, "lanes = 1, max-waiting-bytes = 1MiB");
-        var entities = await Task.WhenAll(Enumerable.Range(0, 11).Select(number => way.Application.StartAsync($"{_id}{number}")));
-        way.DropCommands();
+        await using var proxy = new FaultInjectingProxy(group, "lanes = 1, max-waiting-bytes = 1MiB");
+        var entities = await Task.WhenAll(Enumerable.Range(0, 11).Select(number => proxy.Application.StartAsync($"{_id}{number}")));
+        proxy.DropCommands();
 
-        var writes = entities.Select(static entity => entity.DoAsync<object>(actor => actor.Write([new byte[100_000]]))).ToList();
+        var writes = entities.Select(static entity => entity.RunAsync<object>(actor => actor.Write([new byte[100_000]]))).ToList();
 
         Assert.Contains("max-waiting-bytes", Assert.IsType<Failed>(await await Task.WhenAny(writes)).Cause.Message);
-        way.Heal();
+        proxy.Heal();
         Assert.Equal(10, (await Task.WhenAll(writes)).OfType<long>().Count());
-        Assert.InRange(way.Commands.Cast<AppendEvents>().DistinctBy(static append => append.Writes[0].Entity).Count(), 1, 2);
+        Assert.InRange(proxy.Commands.Cast<AppendEvents>().DistinctBy(static append => append.Writes[0].Entity).Count(), 1, 2);
     }
 }

@@ -29,7 +29,7 @@ public sealed class PersistenceHostingTests : IDisposable
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Entities_write_until_the_end_and_are_there_after_a_restart(bool usesWithRaft)
+    public async Task Events_written_during_graceful_shutdown_are_recovered_after_a_restart(bool usesWithRaft)
     {
         var large = new string('x', 3_000_000);
         using (var first = await StartAsync(raft => raft.AddHocon(Server(_addresses[0])).AddPersistence(), usesWithRaft))
@@ -53,10 +53,10 @@ public sealed class PersistenceHostingTests : IDisposable
             usesWithRaft);
 
         Assert.Equal([large, "last words"], await ApplicationOf(client).RecoverAsync("ann"));
-        using var patience = new CancellationTokenSource(EntityGroup.Patience);
+        using var deadline = new CancellationTokenSource(EntityGroup.WaitTimeout);
         while ((await ReadinessAsync(server)).Status != HealthStatus.Healthy)
         {
-            await Task.Delay(100, patience.Token);
+            await Task.Delay(100, deadline.Token);
         }
 
         await client.StopAsync();
@@ -64,7 +64,7 @@ public sealed class PersistenceHostingTests : IDisposable
     }
 
     [Fact]
-    public async Task A_group_without_a_leader_fails_its_own_entities_and_nothing_else()
+    public async Task Leaderless_entity_group_fails_its_entities_but_not_other_groups_or_journals()
     {
         using var host = await StartAsync(raft => raft
             .AddHocon(Server(_addresses[0]))
@@ -75,24 +75,24 @@ public sealed class PersistenceHostingTests : IDisposable
             .AddGroup("beside", static () => new RecordingStateMachine([]))
             .AddPersistence(isDefaultPlugin: false));
         var application = ApplicationOf(host);
-        var (writer, reader) = (new Letters(application), new Letters(application));
+        var (writer, reader) = (new MessageInbox(application), new MessageInbox(application));
         var journal = application.Plugins.JournalFor(RaftPersistence.JournalPlugin);
 
         journal.Tell(new WriteMessages([new AtomicWrite(new Persistent("a", 1, "ann"))], writer.Actor, 1));
         journal.Tell(new ReplayMessages(1, 9, 9, "bob", reader.Actor));
-        var ofJournal = journal.Ask<JournalHealthCheckResponse>(new CheckJournalHealth(default), EntityGroup.Patience);
-        var ofStore = application.Plugins.SnapshotStoreFor(RaftPersistence.SnapshotPlugin)
-            .Ask<SnapshotStoreHealthCheckResponse>(new CheckSnapshotStoreHealth(default), EntityGroup.Patience);
+        var journalHealth = journal.Ask<JournalHealthCheckResponse>(new CheckJournalHealth(default), EntityGroup.WaitTimeout);
+        var snapshotStoreHealth = application.Plugins.SnapshotStoreFor(RaftPersistence.SnapshotPlugin)
+            .Ask<SnapshotStoreHealthCheckResponse>(new CheckSnapshotStoreHealth(default), EntityGroup.WaitTimeout);
         var readiness = ReadinessAsync(host);
         var akkaProbe = host.Services.GetRequiredService<HealthCheckService>()
             .CheckHealthAsync(static check => check.Tags.Contains("persistence") && check.Tags.Contains("journal"));
 
         await (await application.StartAsync("in Akka's default journal", Recovery.None)).WriteAsync("a");
-        await host.Services.GetRequiredService<RaftClient>().ApplyAsync(new byte[1], EntityGroup.Patience);
+        await host.Services.GetRequiredService<RaftClient>().ApplyAsync(new byte[1], EntityGroup.WaitTimeout);
         Assert.False(Assert.IsType<RaftPersistenceException>((await writer.NextAsync<WriteMessagesFailed>()).Cause).IsConflict);
         Assert.Contains("Group 'entities'", (await reader.NextAsync<ReplayMessagesFailure>()).Cause.Message);
-        Assert.Equal(PersistenceHealthStatus.Unhealthy, (await ofJournal).Result.Status);
-        Assert.Equal(PersistenceHealthStatus.Unhealthy, (await ofStore).Result.Status);
+        Assert.Equal(PersistenceHealthStatus.Unhealthy, (await journalHealth).Result.Status);
+        Assert.Equal(PersistenceHealthStatus.Unhealthy, (await snapshotStoreHealth).Result.Status);
         Assert.Equal(
             ["raft-entities-ready Unhealthy", "raft-persistence Unhealthy"],
             (await readiness).Entries.Where(static entry => entry.Key != "raft-beside-ready")
@@ -102,7 +102,7 @@ public sealed class PersistenceHostingTests : IDisposable
     }
 
     [Fact]
-    public async Task The_metrics_are_those_of_the_docs()
+    public async Task Emitted_metrics_match_the_documentation()
     {
         var measured = new ConcurrentQueue<string>();
         using var listener = new MeterListener();
@@ -118,11 +118,11 @@ public sealed class PersistenceHostingTests : IDisposable
         listener.Start();
         using var host = await StartAsync(static raft => raft.UseTemporaryServer().AddPersistence(group: "measured"));
 
-        var (one, twin) = (await ApplicationOf(host).StartAsync("ann"), await ApplicationOf(host).StartAsync("ann"));
+        var (one, duplicate) = (await ApplicationOf(host).StartAsync("ann"), await ApplicationOf(host).StartAsync("ann"));
         await one.WriteAsync("a", "b");
-        await one.RejectedAsync(new byte[1 << 20]);
-        await twin.FailedAsync("c");
-        await one.DoAsync<LoadSnapshotFailed>(static actor => actor.LoadSnapshot("", SnapshotSelectionCriteria.Latest, 9));
+        await one.ExpectRejectedWriteAsync(new byte[1 << 20]);
+        await duplicate.ExpectFailedWriteAsync("c");
+        await one.RunAsync<LoadSnapshotFailed>(static actor => actor.LoadSnapshot("", SnapshotSelectionCriteria.Latest, 9));
         await host.StopAsync();
 
         Assert.Equal(
@@ -151,7 +151,7 @@ public sealed class PersistenceHostingTests : IDisposable
 
         await (await application.StartAsync("ann")).WriteAsync(new Words("red green"));
 
-        var tagged = await application.AllAsync(application.Queries.CurrentEventsByTag("red", Offset.NoOffset()));
+        var tagged = await application.ToListAsync(application.Queries.CurrentEventsByTag("red", Offset.NoOffset()));
         Assert.Equal(["word red", "word green"], tagged.Select(static envelope => envelope.Event));
         var report = await host.Services.GetRequiredService<HealthCheckService>()
             .CheckHealthAsync(static one => one.Name == "own");
@@ -190,12 +190,12 @@ public sealed class PersistenceHostingTests : IDisposable
     [InlineData("akka.persistence.raft.contacts = []", "use Raft:Servers together with Raft:ClientOnly")]
     [InlineData("akka.persistence.raft.partitions = 4", "use AddPersistence(partitions: …)")]
     [InlineData("akka.persistence.raft.write-timeout = 9s", "use raft.persistence.write-timeout")]
-    public void A_wrong_setting_stops_the_start(string setting, string expected) => Assert.Contains(
+    public void Invalid_setting_fails_startup(string setting, string expected) => Assert.Contains(
         expected,
         Assert.Throws<RaftConfigurationException>(() => EntityProcess.Start($"{Server(_addresses[0])}\n{setting}")).Message);
 
     [Fact]
-    public async Task Old_server_settings_in_the_application_stop_the_start() => Assert.StartsWith(
+    public async Task Removed_server_settings_in_the_application_fail_startup() => Assert.StartsWith(
         "akka.persistence.raft.system was removed in version 0.2; use the Raft builder's own settings, such as Raft:ServerId",
         (await Assert.ThrowsAsync<RaftConfigurationException>(() => StartAsync(
             static raft => raft.UseTemporaryServer().AddPersistence(),

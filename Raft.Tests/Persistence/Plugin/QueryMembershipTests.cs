@@ -9,11 +9,11 @@ namespace Raft.Tests.Persistence.Plugin;
 public sealed class QueryMembershipTests(EntityGroup group) : IClassFixture<EntityGroup>
 {
     [Fact]
-    public async Task A_live_query_is_woken_by_other_members_after_its_only_contact_has_stopped()
+    public async Task Live_query_is_notified_by_other_members_after_its_only_contact_stops()
     {
         // The periodic probe runs every five times resend-after. A long interval ensures that it is not what wakes the query.
         await using var reader = new Application($$"""
-            {{group.Contacts}}
+            {{group.ClientConfig}}
             raft { servers = [{ id = 2, address = "{{group.Addresses[2]}}" }], persistence.resend-after = 20s }
             """);
         var seen = new ConcurrentQueue<EventEnvelope>();

@@ -18,7 +18,7 @@ public sealed class QueryTests(EntityGroup group) : IAsyncLifetime
     private readonly string _id = Application.NewId();
     private readonly Application _application = group.Application;
     private readonly RaftReadJournal _queries = group.Application.Queries;
-    private readonly SharedKillSwitch _end = KillSwitches.Shared("end");
+    private readonly SharedKillSwitch _killSwitch = KillSwitches.Shared("end");
     private EntityStatistics _before = null!;
     private Entity _entity = null!;
 
@@ -34,20 +34,20 @@ public sealed class QueryTests(EntityGroup group) : IAsyncLifetime
 
     public Task DisposeAsync()
     {
-        _end.Shutdown();
+        _killSwitch.Shutdown();
         return Task.CompletedTask;
     }
 
     [Fact]
-    public void It_is_each_of_the_queries_of_Akka() => Assert.All(
+    public void Read_journal_implements_every_Akka_query_interface() => Assert.All(
         typeof(IReadJournal).Assembly.GetExportedTypes().Where(typeof(IReadJournal).IsAssignableFrom),
         query => Assert.IsAssignableFrom(query, _queries));
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task A_current_query_ends_where_the_group_stood(string kind)
+    public async Task Current_query_excludes_events_written_after_it_started(string kind)
     {
-        Assert.Empty(await _application.AllAsync(Current(kind)));
+        Assert.Empty(await _application.ToListAsync(Current(kind)));
         await WriteAsync(150);
         var stream = Open(Current(kind));
         await ExpectAsync(stream, 1, 1);
@@ -60,7 +60,7 @@ public sealed class QueryTests(EntityGroup group) : IAsyncLifetime
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task A_live_query_goes_on_with_new_events(string kind)
+    public async Task Live_query_continues_with_new_events(string kind)
     {
         await WriteAsync(60);
         var stream = Open(Live(kind));
@@ -76,28 +76,28 @@ public sealed class QueryTests(EntityGroup group) : IAsyncLifetime
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public async Task Envelopes_have_offset_time_tags_and_adapted_events(string kind)
+    public async Task Envelopes_contain_the_offset_timestamp_tags_and_adapted_event(string kind)
     {
-        var began = DateTime.UtcNow.Ticks;
+        var startTicks = DateTime.UtcNow.Ticks;
         await _entity.WriteAsync(new Words($"red {Tag}"));
 
         foreach (var query in new[] { Current(kind), Live(kind).Take(2) })
         {
-            var found = await _application.AllAsync(query);
+            var found = await _application.ToListAsync(query);
             Assert.Equal(["word red", $"word {Tag}"], found.Select(static envelope => envelope.Event));
             Assert.Equal(Offset.Sequence(_before.LastPosition + 1), found[0].Offset);
             Assert.Equal(["red", Tag], found[0].Tags);
-            Assert.InRange(found[0].Timestamp, began, DateTime.UtcNow.Ticks);
+            Assert.InRange(found[0].Timestamp, startTicks, DateTime.UtcNow.Ticks);
         }
     }
 
     [Theory]
     [InlineData("tag")]
     [InlineData("all")]
-    public async Task A_query_begins_after_its_offset(string kind)
+    public async Task Query_starts_after_its_offset(string kind)
     {
         await WriteAsync(5);
-        var third = (await _application.AllAsync(Current(kind)))[2].Offset;
+        var third = (await _application.ToListAsync(Current(kind)))[2].Offset;
 
         foreach (var offset in new[] { third, Offset.FromEnd(2) })
         {
@@ -107,7 +107,7 @@ public sealed class QueryTests(EntityGroup group) : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_tag_finds_its_events_of_all_entities_and_no_others()
+    public async Task Tag_query_returns_exactly_the_tagged_events_of_all_entities()
     {
         var other = await _application.StartAsync(Application.NewId());
         await _entity.WriteAsync(new Tagged("deleted", [Tag]), new Tagged("a", [Tag]), "plain");
@@ -117,7 +117,7 @@ public sealed class QueryTests(EntityGroup group) : IAsyncLifetime
 
         foreach (var offset in new[] { Offset.NoOffset(), Offset.FromEnd(100) })
         {
-            Assert.Equal(["a", "b", "c"], await _application.AllAsync(Current("tag", offset).Select(static one => one.Event)));
+            Assert.Equal(["a", "b", "c"], await _application.ToListAsync(Current("tag", offset).Select(static one => one.Event)));
         }
     }
 
@@ -132,7 +132,7 @@ public sealed class QueryTests(EntityGroup group) : IAsyncLifetime
     [InlineData(3, 3, 0, 0, "")]
     [InlineData(0, 0, 0, All, "")]
     [InlineData(0, 0, 0, 0, "")]
-    public async Task A_history_keeps_to_its_bounds(int written, long deleted, long from, long to, string expected)
+    public async Task Query_by_persistence_id_respects_its_sequence_number_range(int written, long deleted, long from, long to, string expected)
     {
         await (written > 0 ? WriteAsync(written) : Task.CompletedTask);
         await _entity.DeleteAsync(deleted);
@@ -141,7 +141,7 @@ public sealed class QueryTests(EntityGroup group) : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_live_history_ends_at_its_last_number()
+    public async Task Live_query_by_persistence_id_completes_at_its_upper_bound()
     {
         await WriteAsync(2);
         var stream = Open(_queries.EventsByPersistenceId(_id, 0, 3));
@@ -154,7 +154,7 @@ public sealed class QueryTests(EntityGroup group) : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Each_persistence_id_comes_once()
+    public async Task Each_persistence_id_is_emitted_once()
     {
         string[] ids = [.. Enumerable.Range(0, 30).Select(number => $"{_id}{number}".PadRight(900, '.'))];
         foreach (var id in ids)
@@ -177,21 +177,21 @@ public sealed class QueryTests(EntityGroup group) : IAsyncLifetime
     }
 
     [Fact]
-    public async Task An_offset_of_another_journal_is_refused()
+    public async Task Offset_from_another_journal_is_rejected()
     {
         var beyond = Offset.Sequence(_before.LastPosition + 1000);
 
-        await Assert.ThrowsAsync<RaftPersistenceException>(() => _application.AllAsync(_queries.AllEvents(beyond)));
+        await Assert.ThrowsAsync<RaftPersistenceException>(() => _application.ToListAsync(_queries.AllEvents(beyond)));
         Assert.Throws<ArgumentException>(() => _queries.AllEvents(Offset.TimeBasedUuid(Guid.Empty)));
     }
 
     [Fact]
-    public async Task A_live_query_continues_although_no_polled_server_responds()
+    public async Task Live_query_continues_when_no_polled_server_responds()
     {
         var system = group[1].ActorSystem;
         var settings = group[1].SettingsWith("resend-after = 100ms");
         var client = new EntityClient(settings, group[1].Client, [system.DeadLetters], system.Scheduler);
-        await using var application = new Application(group[1].With(client));
+        await using var application = new Application(group[1].StoreWith(client));
         await WriteAsync(1);
         var stream = Open(application.Queries.EventsByPersistenceId(_id, 0, All));
         await ExpectAsync(stream, 1, 1);
@@ -202,11 +202,11 @@ public sealed class QueryTests(EntityGroup group) : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_live_query_works_with_servers_that_know_no_versioned_read()
+    public async Task Live_query_works_with_servers_that_do_not_support_versioned_reads()
     {
-        await using var way = new FaultyWay(group) { RefusesVersionedReads = true };
+        await using var proxy = new FaultInjectingProxy(group) { RefusesVersionedReads = true };
         await WriteAsync(1);
-        var stream = Open(way.Application.Queries.EventsByTag(Tag, Offset.NoOffset()));
+        var stream = Open(proxy.Application.Queries.EventsByTag(Tag, Offset.NoOffset()));
         await ExpectAsync(stream, 1, 1);
 
         await WriteAsync(1);
@@ -215,15 +215,15 @@ public sealed class QueryTests(EntityGroup group) : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_query_reads_nothing_without_demand_without_news_or_after_its_end()
+    public async Task Query_does_not_poll_without_demand_without_new_events_or_after_completion()
     {
         // A stall as long as the probe interval would wake the queries, so the interval is long.
-        await using var way = new FaultyWay(group, "resend-after = 10s");
-        var queries = way.Application.Queries;
+        await using var proxy = new FaultInjectingProxy(group, "resend-after = 10s");
+        var queries = proxy.Application.Queries;
         var quiet = "quiet calm still".Split(' ').ExceptBy([Topics.Of(_id), Topics.Of(Tag)], Topics.Of).First();
         await WriteAsync(600);
-        await _application.AllAsync(queries.PersistenceIds().Skip(_before.Entities).Take(1));
-        var ofEnded = Count(static query => query is ReadEntities);
+        await _application.ToListAsync(queries.PersistenceIds().Skip(_before.Entities).Take(1));
+        var completedQueryReads = Count(static query => query is ReadEntities);
         await ExpectAsync(Open(queries.EventsByPersistenceId(_id, 0, All)), 1, 1);
         Open(queries.EventsByTag(quiet, Offset.NoOffset()));
         var busy = Open(queries.EventsByTag(Tag, Offset.Sequence(_before.LastPosition + 600)));
@@ -236,9 +236,9 @@ public sealed class QueryTests(EntityGroup group) : IAsyncLifetime
 
         Assert.InRange(Count(static query => query is ReadHistory), 1, 3);
         Assert.InRange(Count(query => query is ReadEvents read && read.Tag == quiet), 0, 2);
-        Assert.InRange(Count(static query => query is ReadEntities), ofEnded, ofEnded + 1);
+        Assert.InRange(Count(static query => query is ReadEntities), completedQueryReads, completedQueryReads + 1);
 
-        int Count(Func<EntityQuery, bool> counts) => way.Queries.Values.Count(counts);
+        int Count(Func<EntityQuery, bool> predicate) => proxy.Queries.Values.Count(predicate);
     }
 
     private static async Task<List<T>> TakeAsync<T>(ISinkQueue<T> stream, int count)
@@ -246,24 +246,24 @@ public sealed class QueryTests(EntityGroup group) : IAsyncLifetime
         var taken = new List<T>();
         while (taken.Count < count)
         {
-            taken.Add((await stream.PullAsync().WaitAsync(EntityGroup.Patience)).Value);
+            taken.Add((await stream.PullAsync().WaitAsync(EntityGroup.WaitTimeout)).Value);
         }
 
         return taken;
     }
 
     private static async Task ExpectEndAsync<T>(ISinkQueue<T> stream) =>
-        Assert.False((await stream.PullAsync().WaitAsync(EntityGroup.Patience)).HasValue);
+        Assert.False((await stream.PullAsync().WaitAsync(EntityGroup.WaitTimeout)).HasValue);
 
     private async Task ExpectAsync(ISinkQueue<EventEnvelope> stream, int first, int last) => Assert.Equal(
         Enumerable.Range(first, last - first + 1).Select(number => (_id, (long)number)),
         (await TakeAsync(stream, last - first + 1)).Select(static found => (found.PersistenceId, found.SequenceNr)));
 
-    private ISinkQueue<T> Open<T>(Source<T, NotUsed> query) => query.Via(_end.Flow<T>())
+    private ISinkQueue<T> Open<T>(Source<T, NotUsed> query) => query.Via(_killSwitch.Flow<T>())
         .RunWith(Sink.Queue<T>().WithAttributes(Attributes.CreateInputBuffer(1, 1)), _application.System);
 
     private async Task<string> NumbersAsync(Source<EventEnvelope, NotUsed> query) =>
-        string.Concat(await _application.AllAsync(query.Select(static found => found.SequenceNr)));
+        string.Concat(await _application.ToListAsync(query.Select(static found => found.SequenceNr)));
 
     private Task<long> WriteAsync(int count) => _entity.WriteAsync([.. Enumerable.Repeat(new Tagged("event", [Tag]), count)]);
 

@@ -11,7 +11,7 @@ public sealed class SnapshotStoreTests(EntityGroup group)
     private readonly IActorRef _store = group.Application.Plugins.SnapshotStoreFor(null);
 
     [Fact]
-    public async Task An_unknown_entity_has_no_snapshot() => Assert.Null(await LoadAsync());
+    public async Task Unknown_entity_has_no_snapshot() => Assert.Null(await LoadAsync());
 
     [Theory]
     [InlineData(0, 9, 0, 9, 9, 5)]
@@ -24,7 +24,7 @@ public sealed class SnapshotStoreTests(EntityGroup group)
     [InlineData(0, 9, 0, 9, 0, null)]
     [InlineData(6, 9, 0, 9, 9, null)]
     [InlineData(0, 3, 4, 9, 9, null)]
-    public async Task The_newest_that_fits_is_loaded(int lowest, int highest, int earliest, int latest, int to, int? expected)
+    public async Task Newest_snapshot_matching_the_criteria_is_loaded(int lowest, int highest, int earliest, int latest, int to, int? expected)
     {
         await SaveFiveAsync();
 
@@ -37,29 +37,29 @@ public sealed class SnapshotStoreTests(EntityGroup group)
     [InlineData(3, "5421")]
     [InlineData(null, "5421")]
     [InlineData(2, "54321")]
-    public async Task One_is_deleted_unless_it_is_younger(int? minute, string left)
+    public async Task DeleteSnapshot_deletes_the_snapshot_unless_it_is_newer_than_the_timestamp(int? minute, string remaining)
     {
         var delete = new DeleteSnapshot(new SnapshotMetadata(_id, 3, minute is null ? default : Minute(minute.Value)));
 
-        Assert.Equal(left, await LeftAfterAsync(delete, new DeleteSnapshotSuccess(delete.Metadata)));
+        Assert.Equal(remaining, await RemainingAfterAsync(delete, new DeleteSnapshotSuccess(delete.Metadata)));
     }
 
     [Theory]
     [InlineData(0, 3, 3, "54")]
     [InlineData(0, 4, 2, "543")]
     [InlineData(2, 3, 9, "541")]
-    public async Task All_that_fit_are_deleted(int lowest, int highest, int latest, string left)
+    public async Task DeleteSnapshots_deletes_all_snapshots_matching_the_criteria(int lowest, int highest, int latest, string remaining)
     {
         var delete = new DeleteSnapshots(_id, new SnapshotSelectionCriteria(highest, Minute(latest), lowest));
 
-        Assert.Equal(left, await LeftAfterAsync(delete, new DeleteSnapshotsSuccess(delete.Criteria)));
+        Assert.Equal(remaining, await RemainingAfterAsync(delete, new DeleteSnapshotsSuccess(delete.Criteria)));
     }
 
     [Theory]
     [InlineData(0, 0)]
     [InlineData(4, 0)]
     [InlineData(1, 1)]
-    public async Task The_last_of_many_quick_saves_counts(int first, int step)
+    public async Task Last_of_many_concurrent_saves_wins(int first, int step)
     {
         await Task.WhenAll(Enumerable.Range(0, 10).Select(round => SaveAsync(first + (round * step), $"round {round}")));
 
@@ -70,7 +70,7 @@ public sealed class SnapshotStoreTests(EntityGroup group)
     [InlineData(0)]
     [InlineData(8192)]
     [InlineData(100_001)]
-    public async Task A_large_snapshot_goes_in_parts(int size)
+    public async Task Large_snapshot_round_trips_in_chunks(int size)
     {
         var bytes = new byte[size];
         new Random(size).NextBytes(bytes);
@@ -81,10 +81,10 @@ public sealed class SnapshotStoreTests(EntityGroup group)
     }
 
     [Fact]
-    public async Task Snapshots_pass_their_serializers()
+    public async Task Snapshots_round_trip_through_their_serializers()
     {
-        Assert.Equal(new Typed("Typed a"), await PassAsync(new Typed("a")));
-        Assert.Equal(new Named("v1 b"), await PassAsync(new Named("b")));
+        Assert.Equal(new Typed("Typed a"), await RoundTripAsync(new Typed("a")));
+        Assert.Equal(new Named("v1 b"), await RoundTripAsync(new Named("b")));
         foreach (var snapshot in new object[]
         {
             new WithActor(_store),
@@ -93,10 +93,10 @@ public sealed class SnapshotStoreTests(EntityGroup group)
             new PersistentFSM.PersistentFSMSnapshot<string>("open", "data", TimeSpan.FromSeconds(7)),
         })
         {
-            Assert.Equal(snapshot, await PassAsync(snapshot));
+            Assert.Equal(snapshot, await RoundTripAsync(snapshot));
         }
 
-        async Task<object> PassAsync(object snapshot)
+        async Task<object> RoundTripAsync(object snapshot)
         {
             await SaveAsync(1, snapshot);
             return (await LoadAsync())!.Snapshot;
@@ -104,7 +104,7 @@ public sealed class SnapshotStoreTests(EntityGroup group)
     }
 
     [Fact]
-    public async Task Failed_saves_destroy_nothing_and_open_no_breaker()
+    public async Task Failed_saves_keep_the_previous_snapshot_and_do_not_open_the_circuit_breaker()
     {
         await SaveAsync(1, "good");
 
@@ -121,7 +121,7 @@ public sealed class SnapshotStoreTests(EntityGroup group)
     private SnapshotMetadata Metadata(int number) => new(_id, number, Minute(number));
 
     private async Task<T> AskAsync<T>(object request) =>
-        Assert.IsAssignableFrom<T>(await _store.Ask(request, EntityGroup.Patience));
+        Assert.IsAssignableFrom<T>(await _store.Ask(request, EntityGroup.WaitTimeout));
 
     private async Task SaveAsync(int number, object state) =>
         Assert.Equal(Metadata(number), (await AskAsync<SaveSnapshotSuccess>(new SaveSnapshot(Metadata(number), state))).Metadata);
@@ -135,20 +135,20 @@ public sealed class SnapshotStoreTests(EntityGroup group)
         return result.Snapshot;
     }
 
-    private async Task<string> LeftAfterAsync(object delete, object answer)
+    private async Task<string> RemainingAfterAsync(object delete, object response)
     {
         await SaveFiveAsync();
-        var subscriber = new Letters(group.Application);
+        var subscriber = new MessageInbox(group.Application);
         group.Application.System.EventStream.Subscribe(subscriber.Actor, delete.GetType());
-        Assert.Equal(answer, await AskAsync<object>(delete));
+        Assert.Equal(response, await AskAsync<object>(delete));
         Assert.Same(delete, await subscriber.NextAsync<object>());
 
-        var left = string.Empty;
+        var remaining = string.Empty;
         for (var found = await LoadAsync(); found is not null; found = await LoadAsync(to: found.Metadata.SequenceNr - 1))
         {
-            left += found.Metadata.SequenceNr;
+            remaining += found.Metadata.SequenceNr;
         }
 
-        return left;
+        return remaining;
     }
 }

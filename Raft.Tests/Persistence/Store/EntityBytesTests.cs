@@ -4,7 +4,7 @@ using static Raft.Tests.Persistence.Store.Replica;
 namespace Raft.Tests.Persistence.Store;
 
 /// <summary>Golden bytes of the entity commands. They persist in logs, so add cases here but never change one.</summary>
-public sealed class EntityBytesTests
+public sealed class EntityEncodingTests
 {
     private const string IdBytes = "10 01000000000000000000000000000000";
     private const string EventBytes = "01 0E 05 0173 0161 0100 01 0174";
@@ -28,7 +28,7 @@ public sealed class EntityBytesTests
     ];
 
     [Fact]
-    public void Commands_keep_their_bytes() => Assert.All(Commands, static golden =>
+    public void Commands_keep_their_serialized_format() => Assert.All(Commands, static golden =>
     {
         var bytes = Convert.FromHexString(string.Concat(golden.Bytes.Split(' ')));
         Assert.Equal(bytes, EntityCodec.Encode(golden.Command));
@@ -36,22 +36,22 @@ public sealed class EntityBytesTests
     });
 
     [Fact]
-    public void A_damaged_command_is_answered_and_one_that_is_not_accepted_changes_nothing()
+    public void Corrupt_command_returns_a_result_and_changes_nothing_if_rejected()
     {
         using Replica empty = new(), restoring = new();
         restoring.Apply(new RestoreItems(Id, 0, [new("a", 0, 0)], [], [], -1));
         restoring.Commit();
         foreach (var (command, _) in Commands)
         {
-            var (replica, whole) = (command is RestoreItems ? restoring : empty, EntityCodec.Encode(command));
+            var (replica, intact) = (command is RestoreItems ? restoring : empty, EntityCodec.Encode(command));
             var before = replica.Store.Totals;
-            foreach (var bytes in Damaged(whole))
+            foreach (var bytes in Damaged(intact))
             {
-                var isRefused = replica.Apply(bytes) is NotAccepted or EventsAppended { Results: [{ Fate: WriteFate.Invalid }] };
-                Assert.True(isRefused ? replica.Store.Totals == before : bytes.Length >= whole.Length && bytes[0] == 1);
+                var isRefused = replica.Apply(bytes) is NotAccepted or EventsAppended { Results: [{ Status: EntityWriteStatus.Invalid }] };
+                Assert.True(isRefused ? replica.Store.Totals == before : bytes.Length >= intact.Length && bytes[0] == 1);
 
                 // A corrupt command must not break later commands either.
-                replica.Apply(whole);
+                replica.Apply(intact);
                 replica.Apply(Append("z", 0, 2));
                 Assert.InRange(replica.Store.Totals.LastPosition, 0, long.MaxValue / 2);
                 replica.Store.Rollback();
@@ -60,7 +60,7 @@ public sealed class EntityBytesTests
     }
 
     [Fact]
-    public void A_damaged_query_is_answered()
+    public void Corrupt_query_returns_a_result_instead_of_throwing()
     {
         using var replica = new Replica();
         replica.Apply(Append("a", 0, 3));
@@ -74,22 +74,22 @@ public sealed class EntityBytesTests
 
         Assert.All(
             queries.Select(EntityCodec.Encode).SelectMany(Damaged).Append<object>("no bytes"),
-            query => EntityCodec.DecodeAnswer((byte[])replica.Log.Query(query)!));
+            query => EntityCodec.DecodeResult((byte[])replica.Log.Query(query)!));
     }
 
     [Fact]
-    public void A_write_that_can_never_be_stored_does_not_harm_its_neighbours()
+    public void Invalid_write_does_not_affect_the_other_writes_in_its_command()
     {
         using var replica = new Replica();
         var good = Append("a", 0, 1).Writes[0];
 
-        var answer = (EventsAppended)replica.Apply(new AppendEvents(
+        var response = (EventsAppended)replica.Apply(new AppendEvents(
         [
             good with { Events = [] }, good with { Events = [Event(2), Event(2)] }, good with { Entity = string.Empty },
             good with { Entity = new string('x', 1025) }, good with { Events = [Event(1, EntityLimits.MaxItemBytes)] }, good,
         ]));
 
-        Assert.Equal([.. Enumerable.Repeat(WriteFate.Invalid, 5), WriteFate.Stored], answer.Results.Select(one => one.Fate));
+        Assert.Equal([.. Enumerable.Repeat(EntityWriteStatus.Invalid, 5), EntityWriteStatus.Stored], response.Results.Select(one => one.Status));
     }
 
     /// <summary>
@@ -98,8 +98,8 @@ public sealed class EntityBytesTests
     private static IEnumerable<byte[]> Damaged(byte[] bytes)
     {
         string[] numbers = ["00", "01", "02", "7F", "FF", "FFFFFFFF07", "FFFFFFFFFFFFFFFF7F", "FEFFFFFFFFFFFFFFFF01"];
-        return Enumerable.Range(0, bytes.Length).SelectMany(place => numbers
-            .Select(number => (byte[])[.. bytes[..place], .. Convert.FromHexString(number), .. bytes[(place + 1)..]])
-            .Append(bytes[..place]));
+        return Enumerable.Range(0, bytes.Length).SelectMany(position => numbers
+            .Select(number => (byte[])[.. bytes[..position], .. Convert.FromHexString(number), .. bytes[(position + 1)..]])
+            .Append(bytes[..position]));
     }
 }

@@ -26,7 +26,7 @@ public sealed class EntityChecksumTests
     [InlineData("transfer")]
     [InlineData("backup")]
     [InlineData("scrub")]
-    public void A_flipped_bit_in_an_overflow_page_fails_each_reader(string reader)
+    public void Flipped_bit_in_an_overflow_page_is_detected_by_every_reader(string reader)
     {
         using var replica = new Replica(NoBacklog);
         replica.Apply(MarkedWrite());
@@ -74,7 +74,7 @@ public sealed class EntityChecksumTests
     }
 
     [Fact]
-    public void A_scrub_finds_damage_in_any_page_that_is_in_use()
+    public void Scrub_detects_corruption_in_any_used_page()
     {
         using var replica = new Replica(new StoreLimits(Backlog: 0, Cleaning: 0, CleaningFactor: 0));
         for (var entity = 0; entity < 150; entity++)
@@ -92,12 +92,12 @@ public sealed class EntityChecksumTests
         var steps = replica.Log.Scrub().ToList();
         var pages = new FileInfo(replica.File).Length / Schema.PageBytes;
         replica.Log.Dispose();
-        var whole = File.ReadAllBytes(replica.File);
+        var intact = File.ReadAllBytes(replica.File);
 
         Assert.InRange(steps.Max(), 1, 64 * Schema.PageBytes);
         Assert.All(Enumerable.Range(0, (int)pages), page =>
         {
-            var bytes = whole.ToArray();
+            var bytes = intact.ToArray();
             bytes[(page * Schema.PageBytes) + 4000] ^= 1;
             File.WriteAllBytes(replica.File, bytes);
             Assert.Throws<StateDamagedException>(() => Scrubber.Scrub(replica.File).Sum());
@@ -105,7 +105,7 @@ public sealed class EntityChecksumTests
     }
 
     [Fact]
-    public void A_scrub_ends_beside_writes_checkpoints_and_restores()
+    public void Scrub_terminates_despite_concurrent_writes_checkpoints_and_restores()
     {
         using Replica replica = new(new StoreLimits(WriteAheadLog: 64 << 10)), leader = new();
         leader.Apply(Append("a", 0, 1000, 1000));
@@ -127,7 +127,7 @@ public sealed class EntityChecksumTests
     }
 
     [Fact]
-    public void A_page_at_another_offset_is_damage()
+    public void Page_written_at_the_wrong_offset_is_detected_as_corruption()
     {
         using var replica = new Replica();
         replica.Apply(Append("a", 0, 100, 1000));
@@ -143,7 +143,7 @@ public sealed class EntityChecksumTests
     }
 
     [Fact]
-    public void Damage_that_the_background_checkpoint_finds_in_the_wal_fails_the_next_calls()
+    public void WAL_corruption_found_by_the_background_checkpoint_fails_subsequent_calls()
     {
         using var replica = new Replica(new StoreLimits(WriteAheadLog: 512 << 10));
         replica.Apply(MarkedWrite());
@@ -166,7 +166,7 @@ public sealed class EntityChecksumTests
     [InlineData(true, 0.0, false)]
     [InlineData(true, 1.0, false)]
     [InlineData(false, 1.0, false)]
-    public void A_wal_that_ends_before_what_a_checkpoint_copied_is_damage(bool isComplete, double kept, bool isDamage)
+    public void WAL_truncated_before_the_checkpointed_frames_is_detected_as_corruption(bool isComplete, double kept, bool isDamage)
     {
         using Replica replica = new(), crashed = new();
         for (var entity = 0; entity < 10; entity++)
@@ -204,7 +204,7 @@ public sealed class EntityChecksumTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void A_wal_with_spilled_pages_is_recovered_after_a_crash_with_or_without_our_vfs(bool isPlain)
+    public void WAL_with_spilled_pages_recovers_after_a_crash_with_or_without_the_checksum_VFS(bool isPlain)
     {
         using var replica = new Replica();
         ((SqliteRows)replica.Store.Rows).Database.Execute("PRAGMA cache_size = 4");
@@ -229,15 +229,15 @@ public sealed class EntityChecksumTests
     }
 
     [Fact]
-    public void No_flipped_bit_in_the_header_turns_the_checksums_off_or_looks_like_another_format()
+    public void Any_flipped_bit_in_the_database_header_is_detected_as_corruption()
     {
         using var replica = new Replica();
         replica.Log.Dispose();
-        var whole = File.ReadAllBytes(replica.File);
+        var intact = File.ReadAllBytes(replica.File);
 
         Assert.All(Enumerable.Range(0, 100 * 8), bit =>
         {
-            var bytes = whole.ToArray();
+            var bytes = intact.ToArray();
             bytes[bit / 8] ^= (byte)(1 << (bit % 8));
             File.WriteAllBytes(replica.File, bytes);
             Assert.Throws<StateDamagedException>(replica.Reopen);
@@ -250,7 +250,7 @@ public sealed class EntityChecksumTests
     [InlineData(1)]
     [InlineData(99)]
     [InlineData(PageTrailer.PageBytes)]
-    public void A_truncated_file_fails_to_open_and_is_closed(int length)
+    public void Truncated_file_fails_to_open_without_leaking_a_file_descriptor(int length)
     {
         using var replica = new Replica();
         replica.Apply(Append("a", 0, 1));

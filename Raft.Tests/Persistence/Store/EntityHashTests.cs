@@ -23,7 +23,7 @@ public sealed class EntityHashTests
     [Theory]
     [MemberData(nameof(Seeds))]
     [Trait("Category", LongTest.Category)]
-    public void The_hash_equals_one_from_scratch_after_restarts_transfers_cleaning_and_upgrades(int seed)
+    public void Hash_equals_a_recomputed_hash_after_restarts_transfers_cleanup_and_upgrades(int seed)
     {
         var random = SeededRandom.Stream((ulong)seed, "hash");
         var (log, expected) = History(random, isRestored: seed % 2 == 0);
@@ -82,7 +82,7 @@ public sealed class EntityHashTests
     [InlineData("UPDATE snapshot SET number = 2")]
     [InlineData("UPDATE part SET bytes = x'01'")]
     [InlineData("UPDATE state SET last_position = 7")]
-    public void Damage_from_before_the_upgrade_changes_the_hash(string damage)
+    public void Corruption_that_predates_the_format_upgrade_changes_the_hash(string damage)
     {
         using var replica = Sample();
         using var upgraded = new Replica(prepare: directory => StateFiles.WriteFormat1(replica, directory, damage));
@@ -94,7 +94,7 @@ public sealed class EntityHashTests
     /// The hash sum is stored in the files, so a release that hashed a row differently would outvote its older peers.
     /// </summary>
     [Fact]
-    public void The_canonical_bytes_of_a_sample_never_change()
+    public void Canonical_bytes_of_a_sample_state_never_change()
     {
         using var replica = Sample();
 
@@ -135,7 +135,7 @@ public sealed class EntityHashTests
     {
         var entities = new RandomEntities(random);
         var log = new List<EntityCommand> { new ImportEvents("imported", 0, [new(1, "imported", "w", Event(2))], 9) };
-        Draw(150);
+        Generate(150);
         if (isRestored)
         {
             using var old = new Replica(Limits[^1]);
@@ -145,7 +145,7 @@ public sealed class EntityHashTests
             log = [.. backup.Commands(0, 50_000)];
         }
 
-        Draw(250);
+        Generate(250);
         using var reference = new EntityLog(new MemoryEventStore());
         List<string> canonical = [CanonicalOf(reference)];
         foreach (var command in log)
@@ -157,11 +157,11 @@ public sealed class EntityHashTests
 
         return (log, canonical);
 
-        void Draw(int count)
+        void Generate(int count)
         {
             for (; count > 0; count--)
             {
-                entities.Draw();
+                entities.GenerateCommand();
                 log.Add(entities.Log[^1].Command);
             }
         }

@@ -14,43 +14,43 @@ public sealed class EntityModelTests
 
     [Theory]
     [MemberData(nameof(Seeds))]
-    public void Replicas_answer_as_the_model_and_end_with_equal_states_and_without_garbage(int seed)
+    public void Replicas_match_the_model_and_converge_to_equal_states_without_garbage(int seed)
     {
         var random = SeededRandom.Stream((ulong)seed, "entities");
         var entities = new RandomEntities(random);
         using var eager = new Replica(new StoreLimits(RecentHeads: 400, Backlog: 100_000, WriteAheadLog: 4 << 20));
         using var slow = new Replica(new StoreLimits(Cleaning: 1, CleaningFactor: 0));
-        using var untidy = new Replica(new StoreLimits(Cleaning: 0, CleaningFactor: 0));
+        using var neverCleaned = new Replica(new StoreLimits(Cleaning: 0, CleaningFactor: 0));
         for (var step = 0; step < 150; step++)
         {
             for (var commands = random.Next(10); commands > 0; commands--)
             {
-                entities.Draw();
+                entities.GenerateCommand();
             }
 
-            Disturb(random, entities, random.Pick(eager, slow, untidy), random.Pick(eager, slow, untidy));
+            RunRandomStep(random, entities, random.Pick(eager, slow, neverCleaned), random.Pick(eager, slow, neverCleaned));
         }
 
-        foreach (var replica in new[] { untidy, eager, slow })
+        foreach (var replica in new[] { neverCleaned, eager, slow })
         {
             entities.CatchUp(replica);
             entities.Check(replica);
-            Assert.Equal(untidy.Blocks().Select(Convert.ToBase64String), replica.Blocks().Select(Convert.ToBase64String));
+            Assert.Equal(neverCleaned.Blocks().Select(Convert.ToBase64String), replica.Blocks().Select(Convert.ToBase64String));
         }
 
-        AssertCleans(eager, entities);
-        AssertCleans(slow, entities);
+        AssertGarbageIsRemoved(eager, entities);
+        AssertGarbageIsRemoved(slow, entities);
     }
 
     [Fact]
-    public void A_restore_that_is_interrupted_and_repeated_gives_all_at_the_same_positions()
+    public void Restore_with_repeated_commands_reproduces_all_events_at_the_same_positions()
     {
         var random = SeededRandom.Stream(1, "backup");
         var entities = new RandomEntities(random);
         using Replica old = new(new StoreLimits(Cleaning: 0, CleaningFactor: 0)), fresh = new();
         while (entities.Log.Count < 300)
         {
-            entities.Draw();
+            entities.GenerateCommand();
         }
 
         entities.CatchUp(old);
@@ -62,7 +62,7 @@ public sealed class EntityModelTests
             progress = (RestoreProgress)fresh.Apply(command);
             Assert.Equal(progress, fresh.Apply(command));
             Assert.IsType<NotAccepted>(fresh.Apply(command with { Backup = new Guid(1, 0, 0, new byte[8]) }));
-            Assert.Equal(progress.IsComplete, fresh.Ask<EntityAnswer>(new ReadEntity("a")) is not NotAccepted);
+            Assert.Equal(progress.IsComplete, fresh.Ask<EntityResult>(new ReadEntity("a")) is not NotAccepted);
             Assert.Equal(progress.IsComplete, fresh.Apply(new DeleteEvents("a", 0)) is not NotAccepted);
         }
 
@@ -72,7 +72,7 @@ public sealed class EntityModelTests
         }
     }
 
-    private static void Disturb(SeededRandom random, RandomEntities entities, Replica replica, Replica leader)
+    private static void RunRandomStep(SeededRandom random, RandomEntities entities, Replica replica, Replica leader)
     {
         switch (random.Next(10))
         {
@@ -98,7 +98,7 @@ public sealed class EntityModelTests
         }
     }
 
-    private static void AssertCleans(Replica replica, RandomEntities entities)
+    private static void AssertGarbageIsRemoved(Replica replica, RandomEntities entities)
     {
         for (var commits = 0; replica.Count("garbage") + replica.Count("retired") > 0; commits++)
         {

@@ -12,7 +12,7 @@ public sealed class EntityStoreTests
     private static readonly ReadHistory AllOfA = new("a", 1, long.MaxValue, long.MaxValue, 1 << 20);
 
     [Fact]
-    public void No_read_goes_through_all_of_a_long_history()
+    public void Reads_scan_a_bounded_part_of_a_long_history()
     {
         using var replica = new Replica(new StoreLimits(Cleaning: 0, CleaningFactor: 0));
         replica.Apply(Append("a", 0, 12_000));
@@ -28,7 +28,7 @@ public sealed class EntityStoreTests
     [Theory]
     [InlineData(2000, long.MaxValue)]
     [InlineData(long.MaxValue, 5000)]
-    public void Heads_in_memory_and_the_events_that_a_start_reads_are_bounded(long heads, long backlog)
+    public void Cached_entity_heads_and_events_replayed_at_startup_are_bounded(long heads, long backlog)
     {
         using var replica = new Replica(new StoreLimits(heads, backlog));
         for (var entity = 0; entity < 100; entity++)
@@ -43,13 +43,13 @@ public sealed class EntityStoreTests
     }
 
     [Fact]
-    public void A_query_that_runs_late_knows_of_what_was_cleaned_or_replaced_meanwhile()
+    public void Delayed_background_query_sees_intervening_deletions_and_restores()
     {
         using Replica replica = new(), other = new();
         replica.Apply(Append("a", 0, 1));
         replica.Apply(Append("a", 1, 4));
         other.Apply(Append("b", 0, 2));
-        var (first, second) = (replica.Begin(AllOfA), replica.Begin(AllOfA));
+        var (first, second) = (replica.BeginQuery(AllOfA), replica.BeginQuery(AllOfA));
 
         replica.Apply(new DeleteEvents("a", 3));
         replica.Commit();
@@ -60,7 +60,7 @@ public sealed class EntityStoreTests
     }
 
     [Fact]
-    public void A_view_keeps_its_moment_and_the_log_that_grew_behind_it_is_given_back()
+    public void Snapshot_view_is_isolated_from_later_writes_and_the_WAL_shrinks_after_disposal()
     {
         const int Limit = 256 << 10;
         using var replica = new Replica(new StoreLimits(WriteAheadLog: Limit));
@@ -91,7 +91,7 @@ public sealed class EntityStoreTests
     }
 
     [Fact]
-    public void A_difference_has_only_what_is_new_and_fits_no_earlier_state()
+    public void Incremental_transfer_contains_only_changes_and_is_rejected_by_an_older_state()
     {
         using Replica leader = new(), follower = new(), empty = new();
         leader.Apply(Append("a", 0, 10, 1000));
@@ -107,7 +107,7 @@ public sealed class EntityStoreTests
     }
 
     [Fact]
-    public void A_transfer_that_lacks_any_block_leaves_the_old_state()
+    public void Transfer_with_a_missing_block_fails_and_keeps_the_old_state()
     {
         using Replica leader = new(), follower = new();
         leader.Apply(Append("a", 0, 5, 40_000));
@@ -126,7 +126,7 @@ public sealed class EntityStoreTests
     [Theory]
     [InlineData("user_version = 3", "has format 3")]
     [InlineData("application_id = 0", "is not a Raft.Persistence database")]
-    public void A_file_of_a_newer_version_or_of_another_program_is_refused(string pragma, string message)
+    public void Database_from_a_newer_version_or_another_application_is_rejected(string pragma, string message)
     {
         using var replica = new Replica();
         using (var database = new Database(replica.File, isReadOnly: false))

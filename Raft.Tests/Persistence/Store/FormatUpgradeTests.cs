@@ -17,12 +17,12 @@ public sealed class FormatUpgradeTests : IDisposable
     private readonly TemporaryDirectory _old = new();
 
     [Fact]
-    public void An_upgrade_that_crashes_after_any_step_resumes_with_the_next()
+    public void Upgrade_resumes_at_the_next_step_after_a_crash_at_any_step()
     {
         var entities = new RandomEntities(SeededRandom.Stream(1, "upgrade"));
         while (entities.Log.Count < 60)
         {
-            entities.Draw();
+            entities.GenerateCommand();
         }
 
         entities.CatchUp(_source);
@@ -45,7 +45,7 @@ public sealed class FormatUpgradeTests : IDisposable
     }
 
     [Fact]
-    public void An_upgrade_starts_over_if_the_old_version_has_run_since_its_interruption()
+    public void Interrupted_upgrade_starts_over_if_the_old_version_has_run_since()
     {
         _source.Apply(Append("a", 0, 100));
         WriteOld();
@@ -60,7 +60,7 @@ public sealed class FormatUpgradeTests : IDisposable
     }
 
     [Fact]
-    public void Damage_to_the_copy_of_an_interrupted_upgrade_is_no_damage_of_the_state()
+    public void Corrupt_copy_from_an_interrupted_upgrade_is_not_treated_as_state_corruption()
     {
         _source.Apply(Append("a", 0, 100));
         WriteOld();
@@ -75,7 +75,7 @@ public sealed class FormatUpgradeTests : IDisposable
     }
 
     [Fact]
-    public void An_upgrade_without_room_says_so_and_leaves_the_file()
+    public void Upgrade_without_enough_disk_space_fails_and_leaves_the_file_unchanged()
     {
         _source.Apply(Append("a", 0, 100, 1000));
         WriteOld();
@@ -98,7 +98,7 @@ public sealed class FormatUpgradeTests : IDisposable
     [InlineData("DELETE FROM event WHERE position = 5")]
     [InlineData("DELETE FROM entity")]
     [InlineData("DELETE FROM word")]
-    public void An_upgrade_of_contradictory_rows_reports_damage(string damage)
+    public void Upgrade_reports_inconsistent_rows_as_corruption(string damage)
     {
         _source.Apply(Append("a", 0, 5));
         WriteOld(damage);
@@ -107,7 +107,7 @@ public sealed class FormatUpgradeTests : IDisposable
     }
 
     [Fact]
-    public void An_upgrade_rebuilds_damaged_indexes()
+    public void Upgrade_rebuilds_damaged_indexes()
     {
         _source.Apply(Append("a", 0, 300));
         WriteOld("DELETE FROM tagged WHERE position = 2; UPDATE milestone SET position = 1");
@@ -119,7 +119,7 @@ public sealed class FormatUpgradeTests : IDisposable
     }
 
     [Fact]
-    public void A_backup_of_a_state_that_is_not_upgraded_is_restorable_and_has_checksums()
+    public void Backup_of_a_format_1_state_is_restorable_and_has_checksums()
     {
         _source.Apply(Append("an entity", 0, 5));
         WriteOld();

@@ -54,26 +54,26 @@ internal sealed class Replica : IDisposable
         Applied = Log.Open(Directory.Path) is { IsEmpty: false } bookmark ? BitConverter.ToInt32(bookmark.Span) : 0;
     }
 
-    public EntityAnswer Apply(EntityCommand command) => Apply(EntityCodec.Encode(command));
+    public EntityResult Apply(EntityCommand command) => Apply(EntityCodec.Encode(command));
 
-    public EntityAnswer Apply(byte[] bytes) =>
-        EntityCodec.DecodeAnswer((byte[])Log.Apply(new Command(++Applied, 1, bytes, null, default, 0))!);
+    public EntityResult Apply(byte[] bytes) =>
+        EntityCodec.DecodeResult((byte[])Log.Apply(new Command(++Applied, 1, bytes, null, default, 0))!);
 
     public void Commit() => Log.Commit(BitConverter.GetBytes(Applied));
 
-    public T Ask<T>(EntityQuery query) => Assert.IsAssignableFrom<T>(Begin(query)());
+    public T Ask<T>(EntityQuery query) => Assert.IsAssignableFrom<T>(BeginQuery(query)());
 
-    public Func<EntityAnswer> Begin(EntityQuery query)
+    public Func<EntityResult> BeginQuery(EntityQuery query)
     {
         ReadOnlyMemory<byte> bytes = EntityCodec.Encode(query);
         if (Log.BeginQuery(bytes) is { } work)
         {
             Commit();
-            return () => EntityCodec.DecodeAnswer((byte[])work()!);
+            return () => EntityCodec.DecodeResult((byte[])work()!);
         }
 
-        var answer = EntityCodec.DecodeAnswer((byte[])Log.Query(bytes)!);
-        return () => answer;
+        var response = EntityCodec.DecodeResult((byte[])Log.Query(bytes)!);
+        return () => response;
     }
 
     public List<byte[]> Blocks(ReadOnlyMemory<byte> mark = default)
@@ -119,7 +119,7 @@ internal sealed class Replica : IDisposable
     public long Count(string rows)
     {
         using var database = new Database(File, isReadOnly: true);
-        return database[$"SELECT count(*) FROM {rows}"].Number()!.Value;
+        return database[$"SELECT count(*) FROM {rows}"].Scalar()!.Value;
     }
 
     public void Dispose()

@@ -29,7 +29,7 @@ internal static class InvoiceApplication
         {
             Id = $"n{number}",
             Assembly = "Raft.Tests.dll",
-            Program = AppContext.BaseDirectory,
+            ProgramDirectory = AppContext.BaseDirectory,
             Command = "application",
             Directory = directory,
             Http = http,
@@ -70,13 +70,13 @@ internal static class InvoiceApplication
         protected override async Task ExecuteAsync(CancellationToken stoppingToken)
         {
             await using var held = await coordination.AcquireAsync(
-                "writer", Timeout.InfiniteTimeSpan, cancellation: stoppingToken);
+                "writer", Timeout.InfiniteTimeSpan, cancellationToken: stoppingToken);
             Console.WriteLine("writes");
             var stopped = new TaskCompletionSource();
             await using var registration = stoppingToken.Register(stopped.SetResult);
             await stopped.Task;
-            var words = await coordination.AddAsync("last words", 1, CancellationToken.None);
-            Console.WriteLine($"last words {words}, held {held!.IsHeld}");
+            var count = await coordination.AddAsync("last words", 1, CancellationToken.None);
+            Console.WriteLine($"last words {count}, held {held!.IsHeld}");
         }
     }
 }

@@ -23,7 +23,7 @@ internal static class MemberApplication
     {
         Id = $"m{number}",
         Assembly = "Raft.Tests.dll",
-        Program = AppContext.BaseDirectory,
+        ProgramDirectory = AppContext.BaseDirectory,
         Command = "cluster-member",
         Directory = directory,
         Http = new Uri("http://127.0.0.1:1"),

@@ -21,12 +21,12 @@ internal sealed record MemberConfiguration
     public required Func<int, string> App { get; init; }
 
     /// <summary>Whether this member forms the cluster. Only one member may do so, and only once.</summary>
-    public bool Begins { get; init; }
+    public bool FormsCluster { get; init; }
 
     /// <summary>
-    /// Whether the member runs a singleton and shards that write their fencing tokens. See <see cref="Work"/>.
+    /// Whether the member runs a singleton and shards that write their fencing tokens. See <see cref="LeaseWorkload"/>.
     /// </summary>
-    public bool Works { get; init; }
+    public bool RunsWorkload { get; init; }
 
     /// <summary>
     /// The time for which Akka.Cluster waits for unreachable members before it downs them, in whole seconds.
@@ -41,15 +41,15 @@ internal sealed record MemberConfiguration
           storage.directory = "./data"
           tls.insecure = on
         }
-        akka.remote.dot-netty.tcp { {{Listens(Server(Number))}} }
+        akka.remote.dot-netty.tcp { {{EndpointHocon(Server(Number))}} }
         member {
-          begins = {{(Begins ? "on" : "off")}}
-          works = {{(Works ? "on" : "off")}}
+          begins = {{(FormsCluster ? "on" : "off")}}
+          works = {{(RunsWorkload ? "on" : "off")}}
           own = ["akka.tcp://app@{{App(Number)}}"]
           others = [{{Each(Numbers().Where(of => of != Number), of => $"\"akka.tcp://app@{App(of)}\"")}}]
           app.akka {
             loglevel = WARNING
-            remote.dot-netty.tcp { {{Listens(App(Number))}} }
+            remote.dot-netty.tcp { {{EndpointHocon(App(Number))}} }
             cluster {
               split-brain-resolver {
                 stable-after = {{StableAfter.TotalSeconds}}s
@@ -65,7 +65,7 @@ internal sealed record MemberConfiguration
 
     private static string Each(IEnumerable<int> numbers, Func<int, string> text) => string.Join(", ", numbers.Select(text));
 
-    private static string Listens(string address) =>
+    private static string EndpointHocon(string address) =>
         $"hostname = \"{address[..address.IndexOf(':', StringComparison.Ordinal)]}\", "
         + $"port = {address[(address.IndexOf(':', StringComparison.Ordinal) + 1)..]}";
 

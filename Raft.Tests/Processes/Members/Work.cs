@@ -10,7 +10,7 @@ namespace Raft.Tests.Processes.Members;
 /// A singleton and sixteen shards. Each writes its fencing token for as long as it believes that it holds its Akka lease. See
 /// <see cref="FencedLedger"/>.
 /// </summary>
-internal static class Work
+internal static class LeaseWorkload
 {
     private const int Shards = 16;
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(100);
@@ -52,9 +52,9 @@ internal static class Work
             name, "akka.coordination.lease.raft", Akka.Cluster.Cluster.Get(Context.System).SelfAddress.HostPort());
 
         // The UID is unique to an actor system, even among systems at the same address.
-        private readonly int _system = Akka.Cluster.Cluster.Get(Context.System).SelfUniqueAddress.Uid;
+        private readonly int _systemUid = Akka.Cluster.Cluster.Get(Context.System).SelfUniqueAddress.Uid;
 
-        private string? _sent;
+        private string? _pendingWrite;
 
         public ITimerScheduler Timers { get; set; } = null!;
 
@@ -64,15 +64,15 @@ internal static class Work
         {
             // Simulate a write that takes time to arrive. If this process is paused meanwhile, another one may hold the lease
             // by then.
-            if (_sent is not null)
+            if (_pendingWrite is not null)
             {
-                Console.WriteLine(_sent);
+                Console.WriteLine(_pendingWrite);
             }
 
             // If the token is the same before and after reading the clock, the lease was held at that time, however long the
             // process was paused in between.
-            _sent = _lease.Token is { } token && Stopwatch.GetTimestamp() is var now && _lease.Token == token
-                ? $"write {name} {token} {_system} {now}"
+            _pendingWrite = _lease.Token is { } token && Stopwatch.GetTimestamp() is var now && _lease.Token == token
+                ? $"write {name} {token} {_systemUid} {now}"
                 : null;
         }
     }

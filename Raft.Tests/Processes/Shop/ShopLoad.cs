@@ -12,9 +12,9 @@ internal sealed class ShopLoad : IAsyncDisposable
 {
     private const string Item = "nail";
     private const int Customers = 4;
-    private const int Some = 50;
+    private const int DefaultCommands = 50;
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
     private readonly ActorSystem _system;
     private readonly RaftClient _client;
@@ -22,7 +22,7 @@ internal sealed class ShopLoad : IAsyncDisposable
     private readonly Task[] _customers;
     private readonly Func<object> _reserve;
     private long _counted;
-    private long _answers;
+    private long _completed;
     private long _dozens;
 
     /// <summary>Starts the clients.</summary>
@@ -47,21 +47,21 @@ internal sealed class ShopLoad : IAsyncDisposable
         {
             Group = "shop",
             Contacts = [.. servers.Select(static address => $"akka.tcp://raft@{address}")],
-            Timeout = Patience,
+            Timeout = Timeout,
         };
         _client = RaftClient.Start(_system, settings);
         _customers = [.. Enumerable.Range(0, Customers).Select(_ => Task.Run(ReserveAsync))];
     }
 
     /// <summary>Waits until the given number of additional commands have completed.</summary>
-    public Task ProgressAsync(int commands = Some)
+    public Task ProgressAsync(int commands = DefaultCommands)
     {
-        var goal = Interlocked.Read(ref _answers) + commands;
-        return UntilAsync(() => Interlocked.Read(ref _answers) >= goal);
+        var goal = Interlocked.Read(ref _completed) + commands;
+        return UntilAsync(() => Interlocked.Read(ref _completed) >= goal);
     }
 
     /// <summary>Waits until a number of commands have been counted in dozens.</summary>
-    public Task DozensAsync() => UntilAsync(() => Interlocked.Read(ref _dozens) >= Some);
+    public Task DozensAsync() => UntilAsync(() => Interlocked.Read(ref _dozens) >= DefaultCommands);
 
     /// <summary>
     /// Cancels reservations with the command that release 3 added. The group must still be counting single items, not dozens.
@@ -73,7 +73,7 @@ internal sealed class ShopLoad : IAsyncDisposable
     }
 
     /// <summary>Stops the clients, and returns the total of their results.</summary>
-    public async Task<long> EndAsync()
+    public async Task<long> StopAsync()
     {
         await _end.CancelAsync();
         await Task.WhenAll(_customers);
@@ -104,7 +104,7 @@ internal sealed class ShopLoad : IAsyncDisposable
         {
             var added = Added(await _client.ApplyAsync(_reserve()));
             Interlocked.Add(ref _counted, added);
-            Interlocked.Increment(ref _answers);
+            Interlocked.Increment(ref _completed);
             if (added == 12)
             {
                 Interlocked.Increment(ref _dozens);
@@ -115,7 +115,7 @@ internal sealed class ShopLoad : IAsyncDisposable
     /// <summary>Waits for a condition, and throws if a client fails first.</summary>
     private async Task UntilAsync(Func<bool> condition)
     {
-        using var limit = new CancellationTokenSource(Patience);
+        using var limit = new CancellationTokenSource(Timeout);
         while (!condition())
         {
             if (_customers.FirstOrDefault(static customer => customer.IsFaulted) is { } failed)

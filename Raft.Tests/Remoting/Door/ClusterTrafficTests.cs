@@ -11,17 +11,17 @@ public sealed class ClusterTrafficTests
     [InlineData("akka.cluster.GossipStatus, Akka.Cluster", false)]
     [InlineData("Akka.Cluster.ClusterUserAction+Down, Akka.Cluster", false)]
     [InlineData("", false)]
-    public void Members_send_what_is_listed(string manifest, bool isSent) =>
-        Assert.Equal(isSent, ClusterTraffic.Sends(Encoding.UTF8.GetBytes(manifest)));
+    public void Only_listed_manifests_count_as_cluster_traffic(string manifest, bool isSent) =>
+        Assert.Equal(isSent, ClusterTraffic.IsClusterManifest(Encoding.UTF8.GetBytes(manifest)));
 
     [Fact]
-    public void The_longest_manifest_can_be_looked_up() =>
-        Assert.False(ClusterTraffic.Sends(new byte[PayloadRules.MaxManifestBytes]));
+    public void Lookup_of_a_maximum_length_manifest_does_not_throw() =>
+        Assert.False(ClusterTraffic.IsClusterManifest(new byte[PayloadRules.MaxManifestBytes]));
 
     [Theory]
     [InlineData("/system/cluster/core/daemon", true)]
     [InlineData("/system/cluster/heartbeatReceiver", true)]
     [InlineData("/system/cluster/core", false)]
     [InlineData("/system/cluster/core/daemon/x", false)]
-    public void They_speak_to_these_actors(string path, bool isTheirs) => Assert.Equal(isTheirs, ClusterTraffic.GoesTo(path));
+    public void Only_listed_actor_paths_receive_cluster_traffic(string path, bool isClusterActor) => Assert.Equal(isClusterActor, ClusterTraffic.IsClusterPath(path));
 }

@@ -13,7 +13,7 @@ using static Raft.Tests.Remoting.Door.ProtobufText;
 
 namespace Raft.Tests.Remoting.Door;
 
-public sealed class DoorRulesTests
+public sealed class FrameRulesTests
 {
     private const string ClusterPrefix = "Akka.Cluster.InternalClusterAction+";
     private static readonly RaftMessageSerializer Serializer = new(null!, Samples.Codec);
@@ -22,18 +22,18 @@ public sealed class DoorRulesTests
     private static readonly (int, string)[] Supervisor = [(2, "user"), (2, "raft-kv")];
 
     [Fact]
-    public void Every_message_of_the_group_is_let_in_and_its_journals_events_are_not()
+    public void Raft_messages_are_allowed_and_journal_and_snapshot_records_are_rejected()
     {
         foreach (var (_, message) in Samples.All)
         {
             var bytes = Serializer.ToBinary(message);
             var refusal = Rules().Check(Frame(RaftMessageSerializer.FixedIdentifier, Serializer.Manifest(message), bytes));
-            Assert.Equal(message is IJournalEvent or ISnapshotRecord ? RefusalKind.Message : null, refusal?.Kind);
+            Assert.Equal(message is IJournalEvent or ISnapshotRecord ? FrameRejectionKind.Message : null, refusal?.Kind);
         }
     }
 
     [Fact]
-    public void A_message_that_a_later_version_added_is_let_in() => Assert.All(
+    public void Raft_message_added_by_a_later_version_is_allowed() => Assert.All(
         ["p.later", "q.later", "r.later", "f.later"],
         static manifest => Assert.Null(Check(Payload(RaftMessageSerializer.FixedIdentifier, manifest, [1]))));
 
@@ -51,10 +51,10 @@ public sealed class DoorRulesTests
     [InlineData(36, "a")]
     [InlineData(-5, "")]
     [InlineData(999, "")]
-    public void Every_other_serializer_is_refused_until_it_is_opened(int serializer, string manifest)
+    public void Other_serializer_is_rejected_unless_it_is_on_the_allowlist(int serializer, string manifest)
     {
         var refusal = Check(Payload(serializer, manifest, [1, 2]))!.Value;
-        Assert.Equal((RefusalKind.Serializer, serializer, manifest), (refusal.Kind, refusal.Serializer, refusal.Text));
+        Assert.Equal((FrameRejectionKind.Serializer, serializer, manifest), (refusal.Kind, refusal.Serializer, refusal.Text));
         Assert.Contains($"add {serializer} to raft.inbound-filter.serializers", refusal.Reason, StringComparison.Ordinal);
         Assert.Null(Check(Payload(serializer, manifest, [1, 2]), serializer));
         Assert.NotNull(Check(Payload(serializer, manifest, [1, 2]), serializer + 1));
@@ -69,12 +69,12 @@ public sealed class DoorRulesTests
     [InlineData("Akka.Cluster.ClusterUserAction+Leave, Akka.Cluster", false)]
     [InlineData("Akka.Cluster.Routing.ClusterRouterPool, Akka.Cluster", false)]
     [InlineData("", false)]
-    public void In_a_cluster_its_members_messages_are_let_in(string manifest, bool isLetIn)
+    public void Cluster_protocol_messages_are_allowed_in_a_cluster_and_user_actions_are_not(string manifest, bool isAllowed)
     {
-        var rules = new DoorRules(new DoorSettings { InCluster = true });
+        var rules = new FrameRules(new InboundFilterSettings { InCluster = true });
         var selection = Selection(Payload(5, manifest, [1]), (2, "system"), (2, "cluster"), (2, "core"), (2, "daemon"));
-        Assert.Equal(isLetIn, rules.Check(Frame(5, manifest, [1])) is null);
-        Assert.Equal(isLetIn, rules.Check(Frame(6, "", selection)) is null);
+        Assert.Equal(isAllowed, rules.Check(Frame(5, manifest, [1])) is null);
+        Assert.Equal(isAllowed, rules.Check(Frame(6, "", selection)) is null);
     }
 
     [Theory]
@@ -86,37 +86,37 @@ public sealed class DoorRulesTests
     [InlineData("RORRC")]
     [InlineData("RWHB")]
     [InlineData("")]
-    public void Of_Akkas_miscellaneous_messages_only_Identify_is_let_in(string manifest)
+    public void Miscellaneous_Akka_messages_other_than_Identify_are_rejected_by_default(string manifest)
     {
-        Assert.Equal(RefusalKind.Message, Check(Payload(16, manifest, []))?.Kind);
+        Assert.Equal(FrameRejectionKind.Message, Check(Payload(16, manifest, []))?.Kind);
         Assert.Null(Check(Payload(16, manifest, []), 16));
         Assert.Null(Check(Payload(16, "ID", [])));
     }
 
     [Fact]
-    public void An_Identify_may_carry_nothing_a_text_or_a_number()
+    public void Identify_is_allowed_only_with_an_empty_or_primitive_correlation_id()
     {
         foreach (var manifest in new[] { "ID", "AID" })
         {
             Assert.Null(Identify(manifest, []));
             Assert.Null(Identify(manifest, Payload(17, "S", "x"u8)));
-            Assert.Equal(RefusalKind.Message, Identify(manifest, Json)?.Kind);
-            Assert.Equal(RefusalKind.Message, Identify(manifest, Payload(0, "Any.Type, Any", []))?.Kind);
-            Assert.Equal(RefusalKind.Message, Identify(manifest, Payload(16, "ID", []))?.Kind);
+            Assert.Equal(FrameRejectionKind.Message, Identify(manifest, Json)?.Kind);
+            Assert.Equal(FrameRejectionKind.Message, Identify(manifest, Payload(0, "Any.Type, Any", []))?.Kind);
+            Assert.Equal(FrameRejectionKind.Message, Identify(manifest, Payload(16, "ID", []))?.Kind);
         }
 
-        static Refusal? Identify(string manifest, byte[] correlation) =>
+        static FrameRejection? Identify(string manifest, byte[] correlation) =>
             Check(Payload(16, manifest, [.. Field(1, correlation), .. Field(2, "/user/a")]));
     }
 
     [Fact]
-    public void Selections_are_of_the_groups_actors()
+    public void Actor_selection_is_allowed_by_default_only_for_the_groups_actors()
     {
         Assert.Null(Select(Status, Supervisor));
         Assert.Null(Select(Status, (2, "user"), (2, "raft-kv-discovery")));
         Assert.Null(Select(Payload(16, "ID", []), Supervisor));
-        Assert.Equal(RefusalKind.Serializer, Select(Json, Supervisor)?.Kind);
-        Assert.Equal(RefusalKind.Message, Select(Payload(16, "PP", []), Supervisor)?.Kind);
+        Assert.Equal(FrameRejectionKind.Serializer, Select(Json, Supervisor)?.Kind);
+        Assert.Equal(FrameRejectionKind.Message, Select(Payload(16, "PP", []), Supervisor)?.Kind);
         (int, string)[][] others =
         [
             [], [(2, "user")], [(2, "user"), (2, "mine")], [(2, "system"), (2, "cluster"), (2, "core"), (2, "daemon")],
@@ -125,16 +125,16 @@ public sealed class DoorRulesTests
         ];
         foreach (var path in others)
         {
-            Assert.Equal(RefusalKind.Selection, Select(Status, path)?.Kind);
+            Assert.Equal(FrameRejectionKind.Selection, Select(Status, path)?.Kind);
             Assert.Null(Check(Payload(6, "", Selection(Status, path)), 6));
-            Assert.Equal(RefusalKind.Serializer, Check(Payload(6, "", Selection(Json, path)), 6)?.Kind);
+            Assert.Equal(FrameRejectionKind.Serializer, Check(Payload(6, "", Selection(Json, path)), 6)?.Kind);
         }
 
-        static Refusal? Select(byte[] payload, params (int, string)[] path) => Check(Payload(6, "", Selection(payload, path)));
+        static FrameRejection? Select(byte[] payload, params (int, string)[] path) => Check(Payload(6, "", Selection(payload, path)));
     }
 
     [Fact]
-    public void A_selection_in_a_selection_is_refused_however_deep()
+    public void Nested_actor_selection_is_rejected_at_any_depth()
     {
         var nested = Status;
         for (var depth = 0; depth < 3; depth++)
@@ -150,7 +150,7 @@ public sealed class DoorRulesTests
     }
 
     [Fact]
-    public void Only_a_bare_message_between_servers_is_handed_to_the_shortcut()
+    public void Only_a_plain_peer_message_is_handed_to_the_fast_path()
     {
         var heartbeat = Payload(RaftMessageSerializer.FixedIdentifier, "p.hb", [1, 2, 3]);
         Assert.Null(Rules().Check(Message("/user/to", "/user/from", heartbeat), null, out var parts));
@@ -159,15 +159,15 @@ public sealed class DoorRulesTests
         Assert.Equal("p.hb"u8, parts.Manifest);
         Assert.Equal([1, 2, 3], parts.Message.ToArray());
 
-        var receipt = Field(1, Fixed64(1, 5));
+        var acknowledgement = Field(1, Fixed64(1, 5));
         byte[][] others =
         [
             Frame(Envelope(Payload(RaftMessageSerializer.FixedIdentifier, "q.s", [1]))),
             Frame(Envelope(Payload(22, "p.hb", [1]))),
             Frame(Envelope(Payload(6, string.Empty, Selection(heartbeat, "user", "raft-kv")))),
             Frame(Envelope(heartbeat, sequence: 7)),
-            Field(1, [.. receipt, .. Field(2, Envelope(heartbeat))]),
-            Field(1, [.. Field(2, Envelope(heartbeat)), .. receipt]),
+            Field(1, [.. acknowledgement, .. Field(2, Envelope(heartbeat))]),
+            Field(1, [.. Field(2, Envelope(heartbeat)), .. acknowledgement]),
         ];
         Assert.All(others, static frame =>
         {
@@ -177,14 +177,14 @@ public sealed class DoorRulesTests
     }
 
     [Fact]
-    public void Numbered_messages_and_receipts_are_refused_until_watches_are_opened()
+    public void Sequenced_messages_and_acknowledgements_are_rejected_unless_system_messages_are_allowed()
     {
-        var numbered = Frame(Envelope(Status, sequence: 8_000_000_000));
-        var receipt = Field(1, Field(1, Fixed64(1, 8_000_000_000)));
-        byte[] unsaid = Field(1, Field(2, [.. Field(1, Field(1, "/user/a")), .. Field(2, Status)]));
-        foreach (var frame in new[] { numbered, receipt, unsaid })
+        var sequenced = Frame(Envelope(Status, sequence: 8_000_000_000));
+        var acknowledgement = Field(1, Field(1, Fixed64(1, 8_000_000_000)));
+        byte[] withoutSequence = Field(1, Field(2, [.. Field(1, Field(1, "/user/a")), .. Field(2, Status)]));
+        foreach (var frame in new[] { sequenced, acknowledgement, withoutSequence })
         {
-            Assert.Equal(RefusalKind.SystemMessage, Rules().Check(frame)?.Kind);
+            Assert.Equal(FrameRejectionKind.SystemMessage, Rules().Check(frame)?.Kind);
             Assert.Null(Rules(22).Check(frame));
         }
 
@@ -196,34 +196,34 @@ public sealed class DoorRulesTests
     /// frame and log a warning.
     /// </summary>
     [Fact]
-    public void A_receipt_of_nothing_is_let_in()
+    public void Empty_acknowledgement_is_allowed()
     {
         var nothing = Field(1, Fixed64(1, ulong.MaxValue));
         Assert.Null(Rules().Check(Field(1, nothing)));
         Assert.Null(Rules().Check(Field(1, [.. nothing, .. Field(2, Envelope(Status))])));
         Assert.NotNull(Rules().Check(Field(1, [.. nothing, .. Field(2, Envelope(Json))])));
-        foreach (var receipt in new[]
+        foreach (var acknowledgement in new[]
         {
             Fixed64(1, 0), Fixed64(1, 8_000_000_000), [.. Fixed64(1, ulong.MaxValue), .. Fixed64(2, 5)], [],
         })
         {
-            Assert.Equal(RefusalKind.SystemMessage, Rules().Check(Field(1, Field(1, receipt)))?.Kind);
+            Assert.Equal(FrameRejectionKind.SystemMessage, Rules().Check(Field(1, Field(1, acknowledgement)))?.Kind);
         }
     }
 
     [Fact]
-    public void Long_paths_and_manifests_are_refused_also_where_all_is_open()
+    public void Overlong_paths_and_manifests_are_rejected_even_for_allowed_serializers()
     {
         var path = "akka.tcp://raft@n1:4053/user" + string.Concat(Enumerable.Repeat("/a", 2000));
-        Assert.Equal(RefusalKind.TooLong, Rules().Check(Frame(Envelope(Status, path)))?.Kind);
-        Assert.Equal(RefusalKind.TooLong, Check(Payload(1, new string('[', 1_200_000), []), 1)?.Kind);
+        Assert.Equal(FrameRejectionKind.TooLong, Rules().Check(Frame(Envelope(Status, path)))?.Kind);
+        Assert.Equal(FrameRejectionKind.TooLong, Check(Payload(1, new string('[', 1_200_000), []), 1)?.Kind);
         var deep = Selection(Status, [.. Supervisor, .. Enumerable.Repeat((2, "a"), 40)]);
-        Assert.Equal(RefusalKind.TooLong, Check(Payload(6, "", deep), 6)?.Kind);
-        Assert.Equal(RefusalKind.TooLong, Check(Payload(6, "", Selection(Status, (2, new string('a', 5000)))), 6)?.Kind);
+        Assert.Equal(FrameRejectionKind.TooLong, Check(Payload(6, "", deep), 6)?.Kind);
+        Assert.Equal(FrameRejectionKind.TooLong, Check(Payload(6, "", Selection(Status, (2, new string('a', 5000)))), 6)?.Kind);
     }
 
     [Fact]
-    public void The_handshake_and_what_keeps_the_connection_alive_are_let_in()
+    public void Handshake_and_keep_alive_frames_are_allowed()
     {
         var address = (byte[])[.. Field(1, "raft"), .. Field(2, "n1"), .. Varint(3, 4053), .. Field(4, "tcp")];
         Assert.Null(Rules().Check(Field(2, [.. Varint(1, 1), .. Field(2, [.. Field(1, address), .. Fixed64(2, 7)])])));
@@ -232,20 +232,20 @@ public sealed class DoorRulesTests
 
     /// <summary>Akka.NET would log an error for each of these frames.</summary>
     [Fact]
-    public void Instructions_that_cannot_be_read_and_messages_for_other_systems_are_refused()
+    public void Malformed_control_frames_and_messages_for_other_systems_are_rejected()
     {
-        Assert.Equal(RefusalKind.Malformed, Rules().Check(Field(2, Varint(1, 1)))?.Kind);
-        Assert.Equal(RefusalKind.Malformed, Rules().Check([])?.Kind);
+        Assert.Equal(FrameRejectionKind.Malformed, Rules().Check(Field(2, Varint(1, 1)))?.Kind);
+        Assert.Equal(FrameRejectionKind.Malformed, Rules().Check([])?.Kind);
         var rules = Rules();
         Assert.Null(rules.Check(Frame(Envelope(Status, "akka.tcp://other@n1:4053/user/raft-kv"))));
-        rules.ListensAt(Address.Parse("tcp://raft@n1:4053"));
+        rules.SetLocalAddress(Address.Parse("tcp://raft@n1:4053"));
         Assert.Null(rules.Check(Frame(Envelope(Status, "akka.tcp://raft@n1:4053/user/raft-kv"))));
         foreach (var elsewhere in new[]
         {
             "akka.tcp://other@n1:4053/user/raft-kv", "akka.tcp://raft@n1:40530/user/raft-kv", "/user/raft-kv", "x\u001b[31m",
         })
         {
-            Assert.Equal(RefusalKind.Elsewhere, rules.Check(Frame(Envelope(Status, elsewhere)))?.Kind);
+            Assert.Equal(FrameRejectionKind.WrongSystem, rules.Check(Frame(Envelope(Status, elsewhere)))?.Kind);
         }
     }
 
@@ -254,7 +254,7 @@ public sealed class DoorRulesTests
     /// the filter.
     /// </summary>
     [Fact]
-    public void Bytes_that_could_be_read_in_two_ways_are_refused()
+    public void Ambiguously_encoded_frames_are_rejected_as_malformed()
     {
         byte[][] frames =
         [
@@ -275,13 +275,13 @@ public sealed class DoorRulesTests
             Frame(Envelope(Status))[..^1],
             [.. Field(2, Varint(1, 3)), .. Frame(Envelope(Status)), .. Field(2, Varint(1, 3))],
         ];
-        Assert.All(frames, static frame => Assert.Equal(RefusalKind.Malformed, Rules().Check(frame)?.Kind));
-        Assert.Equal(RefusalKind.Malformed, Rules().Check([.. Field(2, Varint(1, 3)), .. Frame(Envelope(Status))])?.Kind);
+        Assert.All(frames, static frame => Assert.Equal(FrameRejectionKind.Malformed, Rules().Check(frame)?.Kind));
+        Assert.Equal(FrameRejectionKind.Malformed, Rules().Check([.. Field(2, Varint(1, 3)), .. Frame(Envelope(Status))])?.Kind);
     }
 
     [Fact]
     [Trait("Category", TestSeed.Category)]
-    public void Damaged_frames_and_garbage_throw_no_exception()
+    public void Corrupt_frames_and_random_bytes_throw_no_exception()
     {
         byte[][] frames =
         [
@@ -295,9 +295,9 @@ public sealed class DoorRulesTests
             (which, changes, garbage) =>
             {
                 byte[] frame = frames[which] is [_, ..] given ? [.. given] : garbage;
-                foreach (var (place, value) in changes.Where(_ => frame.Length > 0))
+                foreach (var (offset, value) in changes.Where(_ => frame.Length > 0))
                 {
-                    frame[place % frame.Length] = value;
+                    frame[offset % frame.Length] = value;
                 }
 
                 _ = Rules().Check(frame)?.Reason;
@@ -306,14 +306,14 @@ public sealed class DoorRulesTests
     }
 
     [Fact]
-    public void Text_of_a_stranger_is_logged_short_and_clean()
+    public void Untrusted_text_is_truncated_and_sanitized_for_the_log()
     {
         var refusal = Check(Payload(1, "\u001b[2J\n" + new string('x', 300), []))!.Value;
         Assert.Equal("?[2J?" + new string('x', 75) + "…", refusal.Text);
     }
 
     [Fact]
-    public void The_numbers_are_those_of_Akkas_serializers()
+    public void Serializer_id_constants_match_Akkas_serializers()
     {
         using var system = ActorSystem.Create("numbers", ConfigurationFactory.ParseString("""
             akka {
@@ -339,46 +339,46 @@ public sealed class DoorRulesTests
     [InlineData("enabled = off", false, new int[0])]
     [InlineData("", true, new int[0])]
     [InlineData("serializers = [ 17, \"-5\" ]", true, new[] { -5, 17 })]
-    public void The_settings_are_read(string door, bool enabled, int[] serializers)
+    public void Inbound_filter_settings_are_parsed_from_HOCON(string section, bool enabled, int[] serializers)
     {
-        var read = DoorSettings.Create(ConfigurationFactory.ParseString($"raft.door {{ {door} }}"), inCluster: false);
+        var read = InboundFilterSettings.Create(ConfigurationFactory.ParseString($"raft.door {{ {section} }}"), inCluster: false);
         Assert.Equal(enabled, read.Enabled);
         Assert.Equal(serializers, read.Serializers.Order());
     }
 
     [Fact]
-    public void A_serializer_that_is_no_number_is_refused()
+    public void Non_numeric_serializer_id_is_a_configuration_error()
     {
         var config = ConfigurationFactory.ParseString("raft.door.serializers = [ json ]");
-        var refusal = Assert.Throws<RaftConfigurationException>(() => DoorSettings.Create(config, inCluster: false));
+        var refusal = Assert.Throws<RaftConfigurationException>(() => InboundFilterSettings.Create(config, inCluster: false));
         Assert.Contains("'json'", refusal.Message, StringComparison.Ordinal);
     }
 
     [Fact]
-    public void One_refusal_of_a_kind_a_minute_is_logged_with_the_number_of_the_others()
+    public void Rejections_are_logged_once_per_kind_and_interval_with_the_suppressed_count()
     {
         var clock = new ManualTime();
-        var ledger = new LineLimit<RefusalKind>(clock);
-        Assert.True(ledger.IsTold(RefusalKind.Serializer, out var before));
+        var limiter = new KeyedLogRateLimiter<FrameRejectionKind>(clock);
+        Assert.True(limiter.ShouldLog(FrameRejectionKind.Serializer, out var before));
         Assert.Equal(0, before);
-        Assert.All(Enumerable.Range(0, 1000), _ => Assert.False(ledger.IsTold(RefusalKind.Serializer, out var _)));
-        Assert.True(ledger.IsTold(RefusalKind.Malformed, out _));
-        clock.Passed += LineLimit<RefusalKind>.Interval;
-        Assert.True(ledger.IsTold(RefusalKind.Serializer, out before));
+        Assert.All(Enumerable.Range(0, 1000), _ => Assert.False(limiter.ShouldLog(FrameRejectionKind.Serializer, out var _)));
+        Assert.True(limiter.ShouldLog(FrameRejectionKind.Malformed, out _));
+        clock.Elapsed += KeyedLogRateLimiter<FrameRejectionKind>.Interval;
+        Assert.True(limiter.ShouldLog(FrameRejectionKind.Serializer, out before));
         Assert.Equal(1000, before);
-        Assert.False(ledger.IsTold(RefusalKind.Serializer, out _));
+        Assert.False(limiter.ShouldLog(FrameRejectionKind.Serializer, out _));
     }
 
-    private static DoorRules Rules(params int[] opened) => new(new DoorSettings { Serializers = opened.ToFrozenSet() });
+    private static FrameRules Rules(params int[] allowedSerializers) => new(new InboundFilterSettings { Serializers = allowedSerializers.ToFrozenSet() });
 
-    private static Refusal? Check(byte[] payload, params int[] opened) => Rules(opened).Check(Frame(Envelope(payload)));
+    private static FrameRejection? Check(byte[] payload, params int[] allowedSerializers) => Rules(allowedSerializers).Check(Frame(Envelope(payload)));
 
     private sealed class ManualTime : TimeProvider
     {
-        public TimeSpan Passed { get; set; }
+        public TimeSpan Elapsed { get; set; }
 
         public override long TimestampFrequency => TimeSpan.TicksPerSecond;
 
-        public override long GetTimestamp() => Passed.Ticks;
+        public override long GetTimestamp() => Elapsed.Ticks;
     }
 }

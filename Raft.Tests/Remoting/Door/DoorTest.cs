@@ -13,54 +13,54 @@ namespace Raft.Tests.Remoting.Door;
 /// Base class for tests with one server and an untrusted actor system that sends it arbitrary messages over real Akka.Remote.
 /// </summary>
 /// <param name="sizes">The frame and buffer size settings for both actor systems.</param>
-public abstract class DoorTest(string sizes = "") : IAsyncLifetime
+public abstract class InboundFilterTestBase(string sizes = "") : IAsyncLifetime
 {
     private readonly string _address = $"akka.tcp://raft@127.0.0.1:{HostGroup.FreePorts(1)[0]}";
     private readonly ConcurrentQueue<string> _lines = new();
     private ActorSystem? _server;
-    private ActorSystem? _stranger;
+    private ActorSystem? _attacker;
     private IActorRef _listener = ActorRefs.Nobody;
 
-    protected static TimeSpan Patience { get; } = TimeSpan.FromSeconds(20);
+    protected static TimeSpan Timeout { get; } = TimeSpan.FromSeconds(20);
 
-    protected string ServersAddress => _address;
+    protected string ServerAddress => _address;
 
-    protected ActorSystem StrangersSystem => _stranger!;
+    protected ActorSystem AttackerSystem => _attacker!;
 
-    protected ActorSystem ServersSystem => _server!;
+    protected ActorSystem ServerSystem => _server!;
 
     /// <summary>
-    /// The warnings and errors that the server logged between becoming ready and the last call of <see cref="ServesAsync"/>.
+    /// The warnings and errors that the server logged between becoming ready and the last call of <see cref="AssertServingAsync"/>.
     /// </summary>
-    protected IReadOnlyCollection<string> Lines => _lines;
+    protected IReadOnlyCollection<string> LogLines => _lines;
 
     public Task InitializeAsync()
     {
-        _stranger = Stranger.Start(Forgery.Hocon + Remote(0));
+        _attacker = ExternalActorSystem.Start(Forgery.Hocon + Remote(0));
         return Task.CompletedTask;
     }
 
     public async Task DisposeAsync()
     {
-        await StrangersSystem.Terminate();
+        await AttackerSystem.Terminate();
         if (_server is { } server)
         {
             await server.Terminate();
         }
     }
 
-    protected IActorRef To(string path) => ((ExtendedActorSystem)StrangersSystem).Provider.ResolveActorRef(_address + path);
+    protected IActorRef To(string path) => ((ExtendedActorSystem)AttackerSystem).Provider.ResolveActorRef(_address + path);
 
-    protected ActorSelection Selected(string path) => StrangersSystem.ActorSelection(_address + path);
+    protected ActorSelection Selected(string path) => AttackerSystem.ActorSelection(_address + path);
 
     /// <summary>
     /// Asserts that the server still applies commands. On return, it has processed and logged everything sent earlier on the
     /// same connection.
     /// </summary>
-    protected async Task ServesAsync()
+    protected async Task AssertServingAsync()
     {
-        Assert.IsType<Applied>(await To("/user/raft-g").Ask<object>(new Apply("c"u8.ToArray()), Patience));
-        await _listener.Ask<ActorIdentity>(new Identify(null), Patience);
+        Assert.IsType<Applied>(await To("/user/raft-g").Ask<object>(new Apply("c"u8.ToArray()), Timeout));
+        await _listener.Ask<ActorIdentity>(new Identify(null), Timeout);
     }
 
     /// <summary>Starts the server, and returns the warnings and errors that it logged during startup.</summary>
@@ -91,12 +91,12 @@ public abstract class DoorTest(string sizes = "") : IAsyncLifetime
         _server.EventStream.Subscribe(_listener, typeof(Warning));
         _server.EventStream.Subscribe(_listener, typeof(Error));
         var raftActor = RaftExtension.Get(_server).Start(RaftSettings.Create(config), static () => new RecordingStateMachine([]));
-        while (await raftActor.Ask<object>(new VerifyLeader(), Patience) is not LeaderVerified)
+        while (await raftActor.Ask<object>(new VerifyLeader(), Timeout) is not LeaderVerified)
         {
             await Task.Delay(TimeSpan.FromMilliseconds(20));
         }
 
-        await BeginAsync();
+        await ConnectAsync();
         var early = _lines.ToArray();
         _lines.Clear();
         return early;
@@ -106,13 +106,13 @@ public abstract class DoorTest(string sizes = "") : IAsyncLifetime
     /// Sends the first command with retries, because it may be lost on a stale connection to an earlier server at the same
     /// address.
     /// </summary>
-    private async Task BeginAsync()
+    private async Task ConnectAsync()
     {
         for (var tries = 0; ; tries++)
         {
             try
             {
-                Assert.IsType<Applied>(await To("/user/raft-g").Ask<object>(new Apply("c"u8.ToArray()), Patience / 4));
+                Assert.IsType<Applied>(await To("/user/raft-g").Ask<object>(new Apply("c"u8.ToArray()), Timeout / 4));
                 break;
             }
             catch (AskTimeoutException) when (tries < 5)
@@ -121,7 +121,7 @@ public abstract class DoorTest(string sizes = "") : IAsyncLifetime
             }
         }
 
-        await ServesAsync();
+        await AssertServingAsync();
     }
 
     private string Remote(int port) => $"akka.remote.dot-netty.tcp {{ hostname = \"127.0.0.1\"\n port = {port}\n {sizes} }}\n";

@@ -11,7 +11,7 @@ namespace Raft.Tests.Remoting.Door;
 /// These tests do not run in parallel with others, because one of them measures the allocations of the whole process.
 /// </remarks>
 [Collection(Processes.ProcessGroup.Name)]
-public sealed class StrangersTests() : DoorTest(Sizes)
+public sealed class UntrustedPeerTests() : InboundFilterTestBase(Sizes)
 {
     private const string Sizes = "maximum-frame-size = 9MiB, send-buffer-size = 9MiB, receive-buffer-size = 9MiB";
 
@@ -19,7 +19,7 @@ public sealed class StrangersTests() : DoorTest(Sizes)
     /// By default, Akka.Remote logs an exception for every message that fails to deserialize, whatever its recipient.
     /// </summary>
     [Fact]
-    public async Task Malformed_messages_give_a_line_a_kind_however_many_there_are()
+    public async Task Flood_of_malformed_messages_is_logged_once_per_kind()
     {
         const int Each = 500;
         await StartAsync();
@@ -35,17 +35,17 @@ public sealed class StrangersTests() : DoorTest(Sizes)
             }
         }
 
-        await ServesAsync();
+        await AssertServingAsync();
 
         // All unknown manifests count as one kind.
-        Assert.Equal(5, Lines.Count(static line => line.Contains("dropped a malformed message", StringComparison.Ordinal)));
-        Assert.InRange(Lines.Count, 5, 6);
-        Assert.All(Lines, static line => Assert.True(line.Length < 2000 && !line.Any(char.IsControl), line));
+        Assert.Equal(5, LogLines.Count(static line => line.Contains("dropped a malformed message", StringComparison.Ordinal)));
+        Assert.InRange(LogLines.Count, 5, 6);
+        Assert.All(LogLines, static line => Assert.True(line.Length < 2000 && !line.Any(char.IsControl), line));
     }
 
     /// <summary>Sends well-formed peer messages with varying senders, recipients, terms, groups and versions.</summary>
     [Fact]
-    public async Task Forged_senders_give_a_line_a_kind_however_many_there_are()
+    public async Task Flood_of_forged_peer_headers_is_logged_once_per_kind()
     {
         await StartAsync();
         for (var number = 0; number < 2000; number++)
@@ -65,12 +65,12 @@ public sealed class StrangersTests() : DoorTest(Sizes)
             }
         }
 
-        await ServesAsync();
-        Assert.InRange(Lines.Count, 5, 10);
+        await AssertServingAsync();
+        Assert.InRange(LogLines.Count, 5, 10);
     }
 
     [Fact]
-    public async Task Unreadable_requests_of_8_megabytes_are_answered_in_a_few_words_and_told_once()
+    public async Task Unreadable_8_megabyte_requests_get_short_responses_and_are_logged_once()
     {
         await StartAsync();
         var writer = new WireWriter(8 * 1024 * 1024);
@@ -81,66 +81,66 @@ public sealed class StrangersTests() : DoorTest(Sizes)
         var before = GC.GetTotalAllocatedBytes(precise: true);
         for (var number = 0; number < 20; number++)
         {
-            var answer = await To("/user/raft-g").Ask<InvalidRequest>(forged, Patience);
-            Assert.InRange(answer.Reason.Length, 1, 1000);
+            var response = await To("/user/raft-g").Ask<InvalidRequest>(forged, Timeout);
+            Assert.InRange(response.Reason.Length, 1, 1000);
         }
 
         // The frames alone total 160 MB, and Akka.NET copies them into several buffers on both sides.
         Assert.InRange(GC.GetTotalAllocatedBytes(precise: true) - before, 0, 3_000_000_000);
-        await ServesAsync();
-        var told = Assert.Single(Lines, static line => line.Contains("rejected a request", StringComparison.Ordinal));
-        Assert.InRange(told.Length, 1, 1500);
-        Assert.DoesNotContain('\u001b', told);
-        Assert.InRange(Lines.Count, 1, 3);
+        await AssertServingAsync();
+        var logLine = Assert.Single(LogLines, static line => line.Contains("rejected a request", StringComparison.Ordinal));
+        Assert.InRange(logLine.Length, 1, 1500);
+        Assert.DoesNotContain('\u001b', logLine);
+        Assert.InRange(LogLines.Count, 1, 3);
     }
 
     /// <summary>An attacker can name one of the server's own actors as the sender.</summary>
     [Fact]
-    public async Task Nobody_from_another_process_shuts_a_server_down()
+    public async Task Remote_shutdown_is_rejected_by_default()
     {
         await StartAsync();
         Assert.Contains(
             "raft.accept-remote-shutdown",
-            (await To("/user/raft-g").Ask<InvalidRequest>(new Shutdown(), Patience)).Reason,
+            (await To("/user/raft-g").Ask<InvalidRequest>(new Shutdown(), Timeout)).Reason,
             StringComparison.Ordinal);
         Assert.Contains(
             "own process",
-            (await To("/user/raft-g/node").Ask<InvalidRequest>(new Shutdown(), Patience)).Reason,
+            (await To("/user/raft-g/node").Ask<InvalidRequest>(new Shutdown(), Timeout)).Reason,
             StringComparison.Ordinal);
-        var known = await To("/user/raft-g").Ask<RaftStatus>(new GetStatus(), Patience);
+        var status = await To("/user/raft-g").Ask<RaftStatus>(new GetStatus(), Timeout);
         To("/user/raft-g").Tell(new Shutdown(), To("/user/raft-g/node"));
         To("/user/raft-g").Tell(
             new ForwardedRequest(
-                new PeerHeader(ProtocolVersion.Current, "g", new ServerId("n2"), new ServerId("n1"), known.Term)
+                new PeerHeader(ProtocolVersion.Current, "g", new ServerId("n2"), new ServerId("n1"), status.Term)
                 {
-                    Identity = new PeerIdentity(known.Identity, default, known.Journal),
+                    Identity = new PeerIdentity(status.Identity, default, status.Journal),
                 },
                 new Shutdown()));
-        await ServesAsync();
-        Assert.Equal(known.Term, (await To("/user/raft-g").Ask<RaftStatus>(new GetStatus(), Patience)).Term);
+        await AssertServingAsync();
+        Assert.Equal(status.Term, (await To("/user/raft-g").Ask<RaftStatus>(new GetStatus(), Timeout)).Term);
         Assert.Contains(
-            Lines, static line => line.Contains("rejected a shutdown request from akka.tcp://stranger@", StringComparison.Ordinal));
+            LogLines, static line => line.Contains("rejected a shutdown request from akka.tcp://stranger@", StringComparison.Ordinal));
     }
 
     [Fact]
-    public async Task A_setting_lets_other_processes_shut_a_server_down()
+    public async Task Remote_shutdown_is_accepted_when_enabled()
     {
         await StartAsync("accept-remote-shutdown = on");
-        Assert.IsType<ShutdownComplete>(await To("/user/raft-g").Ask<object>(new Shutdown(), Patience));
+        Assert.IsType<ShutdownComplete>(await To("/user/raft-g").Ask<object>(new Shutdown(), Timeout));
     }
 
     [Fact]
     [Trait("Category", LongTest.Category)]
-    public async Task A_transport_without_a_door_is_warned_of_once()
+    public async Task Transport_without_an_inbound_filter_logs_one_warning()
     {
-        var early = await StartAsync(more: """
+        var startupLines = await StartAsync(more: """
             akka.remote.dot-netty.tcp.transport-class = "Akka.Remote.Transport.DotNetty.TcpTransport, Akka.Remote"
             """);
-        Assert.Contains("Akka.Remote has no inbound filter", Assert.Single(Doors(early)), StringComparison.Ordinal);
-        await ServersSystem.Terminate();
-        Assert.Empty(Doors(await StartAsync()));
+        Assert.Contains("Akka.Remote has no inbound filter", Assert.Single(FilterWarnings(startupLines)), StringComparison.Ordinal);
+        await ServerSystem.Terminate();
+        Assert.Empty(FilterWarnings(await StartAsync()));
 
-        static IEnumerable<string> Doors(IEnumerable<string> lines) =>
+        static IEnumerable<string> FilterWarnings(IEnumerable<string> lines) =>
             lines.Where(static line => line.Contains("door", StringComparison.Ordinal));
     }
 }

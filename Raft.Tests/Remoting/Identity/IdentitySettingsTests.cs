@@ -25,7 +25,7 @@ public sealed class IdentitySettingsTests : IDisposable
     [InlineData("authority = a.pem, identities = off", "Off")]
     [InlineData("authority = a.pem, identities = log", "Log")]
     [InlineData("authority = a.pem, identities = on", "On")]
-    public void Identities_are_checked_where_an_authority_is_set_unless_turned_off(string section, string mode) =>
+    public void Identity_checks_are_on_by_default_when_a_CA_is_configured(string section, string mode) =>
         Assert.Equal(mode, Create(section).Mode.ToString());
 
     [Theory]
@@ -35,42 +35,42 @@ public sealed class IdentitySettingsTests : IDisposable
     [InlineData("clients = all", "raft.tls.clients = 'all'")]
     [InlineData("servers { \"n 1\" = a }", "raft.tls.servers: 'n 1'")]
     [InlineData("servers { n1 = \"\" }", "raft.tls.servers.n1")]
-    public void A_wrong_setting_is_named(string section, string named) =>
+    public void Invalid_setting_is_named_in_the_error(string section, string named) =>
         Assert.Contains(
             named, Assert.Throws<RaftConfigurationException>(() => Create(section)).Message, StringComparison.Ordinal);
 
     [Fact]
-    public void The_list_of_certificates_is_of_the_own_group_unless_it_says_another()
+    public void Listed_certificate_belongs_to_the_local_group_unless_another_is_named()
     {
-        var listed = Create("servers { n1 = a, \"other/n2\" = [ b, c ] }").Listed;
+        var listed = Create("servers { n1 = a, \"other/n2\" = [ b, c ] }").ListedCertificates;
         Assert.Equal(
             ["'n1' of group 'kv': a", "'n2' of group 'other': b", "'n2' of group 'other': c"],
             listed.Select(static one => $"{one.Server}: {one.Name}").Order(StringComparer.Ordinal));
     }
 
     [Fact]
-    public void A_certificate_without_a_name_counts_as_a_clients_only_if_a_setting_says_so()
+    public void Certificate_without_an_identity_is_accepted_only_if_any_client_is_allowed()
     {
-        Assert.Contains("identifies neither a server nor a client", Create("").ObjectionTo(Holder()), StringComparison.Ordinal);
-        Assert.Null(Create("").ObjectionTo(Holder("raft://kv/client/app")));
-        Assert.Null(Create("").ObjectionTo(Holder("raft://kv/server/n1")));
-        Assert.Null(Create("clients = any").ObjectionTo(Holder()));
+        Assert.Contains("identifies neither a server nor a client", Create("").GetViolation(Holder()), StringComparison.Ordinal);
+        Assert.Null(Create("").GetViolation(Holder("raft://kv/client/app")));
+        Assert.Null(Create("").GetViolation(Holder("raft://kv/server/n1")));
+        Assert.Null(Create("clients = any").GetViolation(Holder()));
     }
 
     [Fact]
-    public void A_servers_address_may_be_held_by_that_server_or_a_later_one()
+    public void Listed_address_may_be_claimed_only_by_its_server_or_an_unlisted_server()
     {
         var settings = Create("authority = a.pem");
-        Assert.Null(settings.ObjectionTo(Holder("raft://kv/server/n1"), "h1", 4053));
-        Assert.Null(settings.ObjectionTo(Holder("raft://kv/server/n1"), "H1", 4053));
-        Assert.Null(settings.ObjectionTo(Holder("raft://kv/server/n9"), "h1", 4053));
-        Assert.Null(settings.ObjectionTo(Holder("raft://kv/server/n1"), "elsewhere", 4053));
-        Assert.Null(settings.ObjectionTo(Holder("raft://kv/client/app"), "h1", 5000));
+        Assert.Null(settings.GetViolation(Holder("raft://kv/server/n1"), "h1", 4053));
+        Assert.Null(settings.GetViolation(Holder("raft://kv/server/n1"), "H1", 4053));
+        Assert.Null(settings.GetViolation(Holder("raft://kv/server/n9"), "h1", 4053));
+        Assert.Null(settings.GetViolation(Holder("raft://kv/server/n1"), "elsewhere", 4053));
+        Assert.Null(settings.GetViolation(Holder("raft://kv/client/app"), "h1", 5000));
         foreach (var uri in new[] { "raft://kv/server/n2", "raft://kv/client/app" })
         {
             Assert.Contains(
                 "as the address of server 'n1' of group 'kv'",
-                settings.ObjectionTo(Holder(uri), "h1", 4053),
+                settings.GetViolation(Holder(uri), "h1", 4053),
                 StringComparison.Ordinal);
         }
     }
@@ -80,9 +80,9 @@ public sealed class IdentitySettingsTests : IDisposable
     private static IdentitySettings Create(string section) =>
         IdentitySettings.Create(ConfigurationFactory.ParseString($"{Servers}raft.tls {{ {section} }}"));
 
-    private CertificateHolder Holder(params string[] uris)
+    private CertificateIdentity Holder(params string[] uris)
     {
-        using var certificate = _authority.Server("n1", CertificateFault.None, uris);
-        return CertificateHolder.Of(certificate, []);
+        using var certificate = _authority.CreateServerCertificate("n1", CertificateFault.None, uris);
+        return CertificateIdentity.Of(certificate, []);
     }
 }

@@ -30,8 +30,8 @@ public sealed class NightlyJob(CoordinationClient locks, IRaftGroup<StockCommand
     {
         try
         {
-            await using var held = await locks.AcquireAsync("nightly", Timeout.InfiniteTimeSpan, cancellation: stopping);
-            var receipt = await stock.ApplyAsync(new CloseDay(day), cancellation: stopping);
+            await using var held = await locks.AcquireAsync("nightly", Timeout.InfiniteTimeSpan, cancellationToken: stopping);
+            var receipt = await stock.ApplyAsync(new CloseDay(day), cancellationToken: stopping);
             log.LogInformation("Inventory of {Day:O}: {Result}", day, receipt.Refusal ?? $"{receipt.Count} pieces");
             return true;
         }

@@ -8,16 +8,16 @@ namespace Raft.AspNetCore.Dashboard;
 /// </summary>
 internal static class DashboardPage
 {
-    private const string Policy =
+    private const string ContentSecurityPolicy =
         "default-src 'none'; script-src 'self'; style-src 'self'; img-src data:; connect-src 'self'; frame-ancestors 'none'; "
         + "base-uri 'none'; form-action 'none'";
 
     /// <summary>Maps the page and its static files.</summary>
     /// <param name="routes">The route builder.</param>
-    /// <param name="sendsToLogin">
+    /// <param name="tryChallenge">
     /// Optionally challenges the user, and returns true if it has written the response instead of the page.
     /// </param>
-    public static void Map(IEndpointRouteBuilder routes, Func<HttpContext, Task<bool>>? sendsToLogin = null)
+    public static void Map(IEndpointRouteBuilder routes, Func<HttpContext, Task<bool>>? tryChallenge = null)
     {
         var page = FileOf("index.html", "text/html; charset=utf-8");
         routes.MapGet("/", async context =>
@@ -28,7 +28,7 @@ internal static class DashboardPage
             {
                 context.Response.Redirect($"./{last}/{context.Request.QueryString}");
             }
-            else if (sendsToLogin is null || !await sendsToLogin(context))
+            else if (tryChallenge is null || !await tryChallenge(context))
             {
                 await page(context);
             }
@@ -48,7 +48,7 @@ internal static class DashboardPage
         {
             context.Response.ContentType = type;
             context.Response.ContentLength = bytes.Length;
-            context.Response.Headers.ContentSecurityPolicy = Policy;
+            context.Response.Headers.ContentSecurityPolicy = ContentSecurityPolicy;
             context.Response.Headers.XContentTypeOptions = "nosniff";
             context.Response.Headers.CacheControl = "no-cache";
             await context.Response.Body.WriteAsync(bytes, context.RequestAborted);

@@ -10,7 +10,7 @@ namespace Raft.AspNetCore.Dashboard;
 /// <param name="Term">The current term.</param>
 /// <param name="Leader">The leader's id, or null if no leader was known.</param>
 /// <param name="Times">The command latencies, or null if there were no commands since the previous sample.</param>
-internal sealed record Moment(DateTimeOffset Time, long CommitIndex, long Term, string? Leader, CommandTimes? Times);
+internal sealed record GroupSample(DateTimeOffset Time, long CommitIndex, long Term, string? Leader, CommandTimes? Times);
 
 /// <summary>An event shown on the dashboard.</summary>
 /// <param name="Time">When this server observed the event.</param>
@@ -21,40 +21,40 @@ internal sealed record GroupEvent(DateTimeOffset Time, string Text, bool IsWarni
 /// <summary>A server's record of the last ten minutes of its group.</summary>
 /// <param name="Own">This server's status, or null if it is unavailable.</param>
 /// <param name="Leader">The leader's status, or null if no leader has responded recently.</param>
-/// <param name="Moments">The samples, oldest first, one per <see cref="Interval"/>.</param>
+/// <param name="Samples">The samples, oldest first, one per <see cref="Interval"/>.</param>
 /// <param name="Events">The events, newest first.</param>
 internal sealed record GroupHistory(
-    RaftStatus? Own, RaftStatus? Leader, ImmutableList<Moment> Moments, ImmutableList<GroupEvent> Events)
+    RaftStatus? Own, RaftStatus? Leader, ImmutableList<GroupSample> Samples, ImmutableList<GroupEvent> Events)
 {
     /// <summary>The sampling interval.</summary>
     public static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);
 
-    private const int MostMoments = 121;
-    private const int MostEvents = 50;
+    private const int MaxSamples = 121;
+    private const int MaxEvents = 50;
 
     public static GroupHistory Empty { get; } = new(null, null, [], []);
 
     /// <summary>Returns the history with a sample of the current state added.</summary>
-    public GroupHistory Remember(DateTimeOffset now)
+    public GroupHistory Record(DateTimeOffset now)
     {
         var (commitIndex, term) = Leader is { } leader
             ? (leader.CommitIndex, leader.Term)
             : (Own?.CommitIndex ?? 0, Own?.Term ?? 0);
-        var hasMoved = !Moments.IsEmpty && commitIndex > Moments[^1].CommitIndex;
-        var leaderId = Leader?.ServerId.Value ?? (Own is { IsResting: true } ? Own.LeaderId.Value : null);
-        var moment = new Moment(now, commitIndex, term, leaderId, hasMoved ? Leader?.CommandTimes : null);
-        return this with { Moments = (Moments.Count < MostMoments ? Moments : Moments.RemoveAt(0)).Add(moment) };
+        var hasAdvanced = !Samples.IsEmpty && commitIndex > Samples[^1].CommitIndex;
+        var leaderId = Leader?.ServerId.Value ?? (Own is { IsQuiescent: true } ? Own.LeaderId.Value : null);
+        var sample = new GroupSample(now, commitIndex, term, leaderId, hasAdvanced ? Leader?.CommandTimes : null);
+        return this with { Samples = (Samples.Count < MaxSamples ? Samples : Samples.RemoveAt(0)).Add(sample) };
     }
 
     /// <summary>Returns the history with an event added, if the observation is relevant to operators.</summary>
-    public GroupHistory Remember(RaftObservation observed, DateTimeOffset now)
+    public GroupHistory Record(RaftObservation observed, DateTimeOffset now)
     {
         (string Text, bool IsWarning)? line = observed switch
         {
             LeaderChanged { LeaderId.IsNone: true } changed => ($"no leader is known in term {changed.Term}", true),
             LeaderChanged changed => ($"{changed.LeaderId} became leader in term {changed.Term}", false),
             MembershipChanged { IsCommitted: true } changed =>
-                ($"the members are {string.Join(", ", changed.Configuration.Servers.Select(InWords))}", false),
+                ($"the members are {string.Join(", ", changed.Configuration.Servers.Select(Describe))}", false),
             HeartbeatFailed failed => ($"{failed.Follower} stopped responding", true),
             HeartbeatResumed resumed => ($"{resumed.Follower} is responding again", false),
             SnapshotProgress { Activity: SnapshotActivity.Taken } taken =>
@@ -72,11 +72,11 @@ internal sealed record GroupHistory(
         return line is not { } known ? this
             : this with
             {
-                Events = (Events.Count < MostEvents ? Events : Events.RemoveAt(Events.Count - 1))
+                Events = (Events.Count < MaxEvents ? Events : Events.RemoveAt(Events.Count - 1))
                     .Insert(0, new GroupEvent(now, known.Text, known.IsWarning)),
             };
     }
 
-    private static string InWords(Server server) =>
+    private static string Describe(Server server) =>
         server.Suffrage == Suffrage.Voter ? server.Id.Value : $"{server.Id} (nonvoter)";
 }

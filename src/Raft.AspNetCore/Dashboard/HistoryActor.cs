@@ -16,14 +16,14 @@ internal sealed record GetHistory
 /// </summary>
 internal sealed class HistoryActor : ReceiveActor, IWithTimers
 {
-    private static readonly TimeSpan LongestSilence = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan RefreshTimeout = TimeSpan.FromMilliseconds(500);
 
     private readonly string _group;
     private readonly ServerId _self;
     private readonly IActorRef _raft;
     private readonly List<IActorRef> _waiting = [];
     private GroupHistory _history = GroupHistory.Empty;
-    private DateTimeOffset _heardLeaderAt;
+    private DateTimeOffset _lastLeaderStatusAt;
 
     /// <summary>Creates the actor.</summary>
     /// <param name="group">The group's name.</param>
@@ -35,8 +35,8 @@ internal sealed class HistoryActor : ReceiveActor, IWithTimers
         (_group, _self, _raft) = (group, self, raft);
         Receive<Tick>(_ =>
         {
-            _history = _history.Remember(time.GetUtcNow());
-            AskAround(time.GetUtcNow());
+            _history = _history.Record(time.GetUtcNow());
+            RefreshStatus(time.GetUtcNow());
         });
         Receive<GetHistory>(_ =>
         {
@@ -44,18 +44,18 @@ internal sealed class HistoryActor : ReceiveActor, IWithTimers
             _waiting.Add(Sender);
             if (_waiting.Count == 1)
             {
-                AskAround(time.GetUtcNow());
-                Timers.StartSingleTimer(Answer.Instance, Answer.Instance, LongestSilence);
+                RefreshStatus(time.GetUtcNow());
+                Timers.StartSingleTimer(RefreshTimedOut.Instance, RefreshTimedOut.Instance, RefreshTimeout);
             }
         });
-        Receive<RaftStatus>(status => Hear(status, time.GetUtcNow()));
+        Receive<RaftStatus>(status => OnStatus(status, time.GetUtcNow()));
         Receive<RaftFailure>(_ =>
         {
             _history = _history with { Own = null };
-            AnswerAll();
+            RespondToAll();
         });
-        Receive<Answer>(_ => AnswerAll());
-        Receive<RaftObservation>(observed => _history = _history.Remember(observed, time.GetUtcNow()));
+        Receive<RefreshTimedOut>(_ => RespondToAll());
+        Receive<RaftObservation>(observed => _history = _history.Record(observed, time.GetUtcNow()));
     }
 
     /// <inheritdoc />
@@ -68,9 +68,9 @@ internal sealed class HistoryActor : ReceiveActor, IWithTimers
         Timers.StartPeriodicTimer(Tick.Instance, Tick.Instance, TimeSpan.Zero, GroupHistory.Interval);
     }
 
-    private void AskAround(DateTimeOffset now)
+    private void RefreshStatus(DateTimeOffset now)
     {
-        if (now - _heardLeaderAt > GroupHistory.Interval)
+        if (now - _lastLeaderStatusAt > GroupHistory.Interval)
         {
             _history = _history with { Leader = null };
         }
@@ -78,14 +78,14 @@ internal sealed class HistoryActor : ReceiveActor, IWithTimers
         _raft.Tell(new GetStatus());
     }
 
-    private void Hear(RaftStatus status, DateTimeOffset now)
+    private void OnStatus(RaftStatus status, DateTimeOffset now)
     {
         if (status.ServerId == _self)
         {
             _history = _history with { Own = status };
 
             // Poll a quiescent leader only on demand: its status does not change, and a process may have a thousand groups.
-            if (status is { Role: not RaftRole.Leader, LeaderAddress: { } leader } && (!status.IsResting || _waiting.Count > 0))
+            if (status is { Role: not RaftRole.Leader, LeaderAddress: { } leader } && (!status.IsQuiescent || _waiting.Count > 0))
             {
                 Context.ActorSelection($"{leader}/user/raft-{_group}").Tell(new GetStatus());
                 return;
@@ -94,22 +94,22 @@ internal sealed class HistoryActor : ReceiveActor, IWithTimers
 
         if (status.Role == RaftRole.Leader && status.Term >= (_history.Own?.Term ?? 0))
         {
-            (_history, _heardLeaderAt) = (_history with { Leader = status }, now);
+            (_history, _lastLeaderStatusAt) = (_history with { Leader = status }, now);
         }
 
-        AnswerAll();
+        RespondToAll();
     }
 
-    private void AnswerAll()
+    private void RespondToAll()
     {
-        Timers.Cancel(Answer.Instance);
-        _waiting.ForEach(asker => asker.Tell(_history));
+        Timers.Cancel(RefreshTimedOut.Instance);
+        _waiting.ForEach(requester => requester.Tell(_history));
         _waiting.Clear();
     }
 
-    private sealed record Answer
+    private sealed record RefreshTimedOut
     {
-        public static Answer Instance { get; } = new();
+        public static RefreshTimedOut Instance { get; } = new();
     }
 
     private sealed record Tick

@@ -9,14 +9,14 @@ namespace Raft.AspNetCore.DataProtection;
 /// is not enough, because the servers of a new group all wait for the first election, find no key, and each create their own.
 /// </summary>
 [SuppressMessage("Design", "CA1001", Justification = "Key rings keep the tokens, and a CancellationTokenSource without a timer holds no resources.")]
-internal sealed class WatchfulKeyManager(XmlKeyManager keys) : IKeyManager
+internal sealed class RefreshingKeyManager(XmlKeyManager keys) : IKeyManager
 {
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
     private readonly Lock _lock = new();
 
     // Null until a key ring refresh has started after the last change.
-    private volatile CancellationTokenSource? _fresh;
+    private volatile CancellationTokenSource? _expiration;
 
     public IReadOnlyCollection<IKey> GetAllKeys() => keys.GetAllKeys();
 
@@ -24,7 +24,7 @@ internal sealed class WatchfulKeyManager(XmlKeyManager keys) : IKeyManager
     {
         lock (_lock)
         {
-            return (_fresh ??= new CancellationTokenSource()).Token;
+            return (_expiration ??= new CancellationTokenSource()).Token;
         }
     }
 
@@ -55,10 +55,10 @@ internal sealed class WatchfulKeyManager(XmlKeyManager keys) : IKeyManager
     public async Task RefreshAsync(IDataProtector protector, CancellationToken stopping)
     {
         Expire();
-        while (_fresh is null)
+        while (_expiration is null)
         {
             protector.Protect([0]);
-            await Task.Delay(Pause, stopping).ConfigureAwait(false);
+            await Task.Delay(PollInterval, stopping).ConfigureAwait(false);
         }
     }
 
@@ -66,8 +66,8 @@ internal sealed class WatchfulKeyManager(XmlKeyManager keys) : IKeyManager
     {
         lock (_lock)
         {
-            _fresh?.Cancel();
-            _fresh = null;
+            _expiration?.Cancel();
+            _expiration = null;
         }
     }
 }

@@ -11,17 +11,17 @@ namespace Raft.AspNetCore.Endpoints;
 /// <param name="history">The group's <see cref="HistoryActor"/>.</param>
 /// <param name="health">Provides the disk usage.</param>
 /// <param name="process">The process that hosts the group.</param>
-internal sealed class DashboardEndpoints(IActorRef history, ServerHealth health, ServedProcess process)
+internal sealed class DashboardEndpoints(IActorRef history, ServerHealth health, HostProcessInfo process)
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan LongestSilence = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan HistoryTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan UnresponsiveAfter = TimeSpan.FromSeconds(3);
 
-    public static void Map(IEndpointRouteBuilder routes, Func<HttpContext, DashboardEndpoints> of) =>
-        routes.MapGet("/dashboard", context => of(context).ShowAsync(context));
+    public static void Map(IEndpointRouteBuilder routes, Func<HttpContext, DashboardEndpoints> resolve) =>
+        routes.MapGet("/dashboard", context => resolve(context).ShowAsync(context));
 
     private static object Show(Server server, RaftStatus? leader, Uri? page)
     {
-        var leads = leader?.ServerId == server.Id;
+        var isLeader = leader?.ServerId == server.Id;
         var follower = leader?.Followers.FirstOrDefault(one => one.ServerId == server.Id);
         return new
         {
@@ -29,14 +29,14 @@ internal sealed class DashboardEndpoints(IActorRef history, ServerHealth health,
             server.Address,
             Page = page,
             Votes = server.Suffrage == Suffrage.Voter,
-            Role = leads ? "leader"
+            Role = isLeader ? "leader"
                 : leader is null ? "unknown"
-                : follower?.LastContact < LongestSilence ? "follower"
+                : follower?.LastContact < UnresponsiveAfter ? "follower"
                 : "silent",
-            MatchIndex = leads ? leader!.DurableIndex : follower?.MatchIndex,
+            MatchIndex = isLeader ? leader!.DurableIndex : follower?.MatchIndex,
             LastContactMs = (long?)follower?.LastContact?.TotalMilliseconds,
-            Software = leads ? leader!.Software : follower?.Software,
-            Build = leads ? leader!.Build : follower?.Build,
+            Software = isLeader ? leader!.Software : follower?.Software,
+            Build = isLeader ? leader!.Build : follower?.Build,
             Snapshot = follower?.Transfer is { } transfer ? new { transfer.BytesSent, transfer.Bytes, transfer.Percent } : null,
         };
     }
@@ -55,23 +55,23 @@ internal sealed class DashboardEndpoints(IActorRef history, ServerHealth health,
 
     private async Task ShowAsync(HttpContext context)
     {
-        GroupHistory known;
+        GroupHistory groupHistory;
         try
         {
-            known = await history.Ask<GroupHistory>(GetHistory.Instance, Patience, context.RequestAborted);
+            groupHistory = await history.Ask<GroupHistory>(GetHistory.Instance, HistoryTimeout, context.RequestAborted);
         }
         catch (AskTimeoutException)
         {
             const string Busy = "this server is too busy to report the group's status, or is shutting down";
-            await JsonAnswer.ErrorAsync(context, StatusCodes.Status503ServiceUnavailable, Busy, Outcome.NotDone);
+            await JsonResponse.ErrorAsync(context, StatusCodes.Status503ServiceUnavailable, Busy, Outcome.NotDone);
             return;
         }
 
-        var (own, leader) = (known.Own, known.Leader);
+        var (own, leader) = (groupHistory.Own, groupHistory.Leader);
         var latest = leader ?? own;
-        var disk = health.DiskRoom();
+        var disk = health.GetDiskSpace();
         context.Response.Headers.CacheControl = "no-store";
-        await JsonAnswer.WriteAsync(context, StatusCodes.Status200OK, new
+        await JsonResponse.WriteAsync(context, StatusCodes.Status200OK, new
         {
             Now = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(),
             latest?.Group,
@@ -90,12 +90,12 @@ internal sealed class DashboardEndpoints(IActorRef history, ServerHealth health,
             own?.FirstLogIndex,
             own?.LastLogIndex,
             Snapshot = own?.Snapshot is { Index: > 0 } snapshot ? new { snapshot.Index, snapshot.Size } : null,
-            Restore = own?.Restore is { } restore ? new { restore.BytesTaken, restore.Bytes } : null,
+            Restore = own?.Restore is { } restore ? new { restore.BytesReceived, restore.Bytes } : null,
             Disk = disk is { } room ? new { room.Free, room.Total } : null,
             MayOperate = await process.MayOperate(context),
             Members = latest?.Configuration.Servers.Select(server =>
-                Show(server, leader, process.PageOf(server, latest.Configuration))),
-            Moments = known.Moments.Select(static moment => new
+                Show(server, leader, process.DashboardUrlOf(server, latest.Configuration))),
+            Moments = groupHistory.Samples.Select(static moment => new
             {
                 Time = moment.Time.ToUnixTimeMilliseconds(),
                 moment.CommitIndex,
@@ -103,7 +103,7 @@ internal sealed class DashboardEndpoints(IActorRef history, ServerHealth health,
                 MedianMs = moment.Times?.Median.TotalMilliseconds,
                 SlowestMs = moment.Times?.Slowest.TotalMilliseconds,
             }),
-            Events = known.Events.Select(static one => new { Time = one.Time.ToUnixTimeMilliseconds(), one.Text, one.IsWarning }),
+            Events = groupHistory.Events.Select(static one => new { Time = one.Time.ToUnixTimeMilliseconds(), one.Text, one.IsWarning }),
         });
     }
 }

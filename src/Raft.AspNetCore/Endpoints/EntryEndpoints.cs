@@ -10,8 +10,8 @@ namespace Raft.AspNetCore.Endpoints;
 /// </summary>
 internal sealed class EntryEndpoints(RaftGateway gateway, EndpointSettings settings)
 {
-    public static void Map(IEndpointRouteBuilder routes, Func<HttpContext, EntryEndpoints> of) =>
-        routes.MapPost("/entries/{index}/skip", context => of(context).SkipAsync(context));
+    public static void Map(IEndpointRouteBuilder routes, Func<HttpContext, EntryEndpoints> resolve) =>
+        routes.MapPost("/entries/{index}/skip", context => resolve(context).SkipAsync(context));
 
     private static long Number(string? text, string what) =>
         long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) && number > 0
@@ -22,16 +22,16 @@ internal sealed class EntryEndpoints(RaftGateway gateway, EndpointSettings setti
     private async Task SkipAsync(HttpContext context)
     {
         var target = context.Features.GetRequired<RequestTargetFeature>().Target;
-        target.Allow("term");
+        target.AllowOnly("term");
         var skip = new SkipEntry(
             Number((string?)context.Request.RouteValues["index"], "the entry index"),
             Number(target.Parameter("term"), "the parameter 'term'"));
         await (await gateway.AdministerAsync(skip, Deadline.After(settings.RequestTimeout), context.RequestAborted) switch
         {
-            GatewayAnswer.Answered { Reply: EntrySkipped skipped } =>
-                JsonAnswer.WriteAsync(
+            GatewayResponse.Replied { Reply: EntrySkipped skipped } =>
+                JsonResponse.WriteAsync(
                     context, StatusCodes.Status200OK, new { Skipped = skipped.Index, skipped.Term, skipped.At }),
-            var other => FailureAnswer.WriteAsync(context, other, settings),
+            var other => FailureResponse.WriteAsync(context, other, settings),
         });
     }
 }

@@ -16,7 +16,7 @@ internal sealed class GroupEndpoints
     private readonly DashboardEndpoints _dashboard;
 
     public GroupEndpoints(
-        ActorSystem system, RaftGateway gateway, IActorRef history, EndpointSettings settings, ServedProcess process)
+        ActorSystem system, RaftGateway gateway, IActorRef history, EndpointSettings settings, HostProcessInfo process)
     {
         var health = new ServerHealth(system, gateway.Group, HealthLimits.Default);
         _members = new(gateway, system, settings);
@@ -29,17 +29,17 @@ internal sealed class GroupEndpoints
 
     /// <summary>Maps the endpoints, each with its required role.</summary>
     /// <param name="routes">The route builder.</param>
-    /// <param name="of">
+    /// <param name="resolve">
     /// Resolves a request's group. This is deferred, because an application maps its routes before its groups start.
     /// </param>
-    public static void Map(IEndpointRouteBuilder routes, Func<HttpContext, GroupEndpoints> of)
+    public static void Map(IEndpointRouteBuilder routes, Func<HttpContext, GroupEndpoints> resolve)
     {
-        var readable = routes.Needing(Role.Read, Role.Operate);
-        MemberEndpoints.Map(readable, context => of(context)._members);
-        EntryEndpoints.Map(readable, context => of(context)._entries);
-        VerifyEndpoints.Map(readable, context => of(context)._verify);
-        StatusEndpoints.Map(readable, context => of(context)._status);
-        DashboardEndpoints.Map(readable, context => of(context)._dashboard);
-        SnapshotEndpoints.Map(routes.Needing(Role.Operate, Role.Operate), context => of(context)._snapshots);
+        var readable = routes.WithRequiredRole(Role.Read, Role.Operate);
+        MemberEndpoints.Map(readable, context => resolve(context)._members);
+        EntryEndpoints.Map(readable, context => resolve(context)._entries);
+        VerifyEndpoints.Map(readable, context => resolve(context)._verify);
+        StatusEndpoints.Map(readable, context => resolve(context)._status);
+        DashboardEndpoints.Map(readable, context => resolve(context)._dashboard);
+        SnapshotEndpoints.Map(routes.WithRequiredRole(Role.Operate, Role.Operate), context => resolve(context)._snapshots);
     }
 }

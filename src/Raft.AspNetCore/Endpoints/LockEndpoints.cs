@@ -20,7 +20,7 @@ internal sealed class LockEndpoints
 
     // How long a waiter keeps its queue position after its last request, in milliseconds. It is longer than a single request
     // may wait.
-    private const long PlaceIsKept = 10_000;
+    private const long QueuePositionTtlMs = 10_000;
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
@@ -36,16 +36,16 @@ internal sealed class LockEndpoints
     /// </summary>
     public LockEndpoints(PartitionClient partitions, EndpointSettings settings) => (_groupOf, _settings) = (
         (context, deadline) => new PartitionedLockGroup(
-            partitions.For(CoordinationClient.PartitionKeyOf(LockRequest.NameIn(Target(context)))), deadline),
+            partitions.For(CoordinationClient.PartitionKeyOf(LockRequest.ParseName(Target(context)))), deadline),
         settings);
 
-    public static void Map(IEndpointRouteBuilder routes, Func<HttpContext, LockEndpoints> of)
+    public static void Map(IEndpointRouteBuilder routes, Func<HttpContext, LockEndpoints> resolve)
     {
-        routes.MapGet("/locks/{**resource}", context => of(context).AnswerAsync(context, of(context).InspectAsync));
-        routes.MapPost("/locks/{**resource}", context => of(context).AnswerAsync(context, of(context).AcquireAsync));
-        routes.MapPut("/locks/{**resource}", context => of(context).AnswerAsync(context, of(context).RenewAsync));
-        routes.MapDelete("/locks/{**resource}", context => of(context).AnswerAsync(context, of(context).ReleaseAsync));
-        routes.MapPost("/counters/{**resource}", context => of(context).AnswerAsync(context, of(context).CountAsync));
+        routes.MapGet("/locks/{**resource}", context => resolve(context).HandleAsync(context, resolve(context).InspectAsync));
+        routes.MapPost("/locks/{**resource}", context => resolve(context).HandleAsync(context, resolve(context).AcquireAsync));
+        routes.MapPut("/locks/{**resource}", context => resolve(context).HandleAsync(context, resolve(context).RenewAsync));
+        routes.MapDelete("/locks/{**resource}", context => resolve(context).HandleAsync(context, resolve(context).ReleaseAsync));
+        routes.MapPost("/counters/{**resource}", context => resolve(context).HandleAsync(context, resolve(context).CountAsync));
     }
 
     private static RequestTarget Target(HttpContext context) => context.Features.GetRequired<RequestTargetFeature>().Target;
@@ -55,45 +55,45 @@ internal sealed class LockEndpoints
     /// <summary>
     /// Rejects a renewal or release without an owner. Unlike an acquisition, it cannot use a generated owner name.
     /// </summary>
-    private static string NoOwner() => throw new RequestRefusedException(
+    private static string ThrowMissingOwner() => throw new RequestRefusedException(
         StatusCodes.Status400BadRequest, "the parameter 'owner' is missing; use the one that POST returned");
 
-    private static RequestRefusedException NoToken() => new(
+    private static RequestRefusedException MissingToken() => new(
         StatusCodes.Status400BadRequest, "the parameter 'token' is missing; use the one that POST returned");
 
-    private static Task DoneAsync(HttpContext context, object body) =>
-        JsonAnswer.WriteAsync(context, StatusCodes.Status200OK, body);
+    private static Task WriteOkAsync(HttpContext context, object body) =>
+        JsonResponse.WriteAsync(context, StatusCodes.Status200OK, body);
 
-    private static Task RefusedAsync(HttpContext context, CoordinationAnswer answer) => answer switch
+    private static Task WriteRefusalAsync(HttpContext context, CoordinationResult response) => response switch
     {
         Refused refused =>
-            JsonAnswer.ErrorAsync(context, StatusCodes.Status400BadRequest, refused.Reason, Outcome.NotDone),
-        Expired or Outdated => JsonAnswer.ErrorAsync(
+            JsonResponse.ErrorAsync(context, StatusCodes.Status400BadRequest, refused.Reason, Outcome.NotDone),
+        Expired or Outdated => JsonResponse.ErrorAsync(
             context, StatusCodes.Status410Gone, "this owner's hold has expired, and another owner may have the lock", Outcome.NotDone),
-        _ => throw new NotSupportedException(answer.GetType().Name),
+        _ => throw new NotSupportedException(response.GetType().Name),
     };
 
-    private async Task AnswerAsync(HttpContext context, Func<HttpContext, ICoordinationGroup, Task> answer)
+    private async Task HandleAsync(HttpContext context, Func<HttpContext, ICoordinationGroup, Task> handler)
     {
         try
         {
             var deadline = Deadline.After(_settings.RequestTimeout);
-            await answer(context, _groupOf(context, deadline));
+            await handler(context, _groupOf(context, deadline));
         }
         catch (GatewayFailureException failure)
         {
-            await FailureAnswer.WriteAsync(context, failure.Answer, _settings);
+            await FailureResponse.WriteAsync(context, failure.Response, _settings);
         }
     }
 
     private async Task InspectAsync(HttpContext context, ICoordinationGroup group)
     {
-        var asked = LockRequest.Read(Target(context), static () => string.Empty);
-        var found = await group.InspectAsync(asked.Name, context.RequestAborted);
-        await DoneAsync(context, new
+        var request = LockRequest.Read(Target(context), static () => string.Empty);
+        var found = await group.InspectAsync(request.Name, context.RequestAborted);
+        await WriteOkAsync(context, new
         {
-            Holders = found.Holders.Select(holder => new { Owner = asked.NameOf(holder.Claim), holder.Token, holder.Value }),
-            Waiting = found.Waiting.Select(asked.NameOf),
+            Holders = found.Holders.Select(holder => new { Owner = request.OwnerNameOf(holder.Claim), holder.Token, holder.Value }),
+            Waiting = found.Waiting.Select(request.OwnerNameOf),
         });
     }
 
@@ -104,28 +104,28 @@ internal sealed class LockEndpoints
     /// </summary>
     private async Task AcquireAsync(HttpContext context, ICoordinationGroup group)
     {
-        var wanted = LockRequest.Read(Target(context), NewOwner, "owner", "ttl-ms", "wait-ms", "permits", "value");
-        var (owner, life, isHeld) = (wanted.Claim.Owner, 0L, false);
+        var request = LockRequest.Read(Target(context), NewOwner, "owner", "ttl-ms", "wait-ms", "permits", "value");
+        var (owner, incarnation, isHeld) = (request.Claim.Owner, 0L, false);
         try
         {
             // The queue position expires quickly, because the client may never retry.
-            var enter = new Enter(owner, Math.Min(wanted.TimeToLive, PlaceIsKept));
+            var enter = new Enter(owner, Math.Min(request.TimeToLive, QueuePositionTtlMs));
             var entered = await EnterTwiceAsync(group, enter, context.RequestAborted);
             if (entered is Entered alive)
             {
-                life = alive.Life;
-                isHeld = await AcquireAsync(context, group, wanted, life) && !context.RequestAborted.IsCancellationRequested;
+                incarnation = alive.Incarnation;
+                isHeld = await AcquireAsync(context, group, request, incarnation) && !context.RequestAborted.IsCancellationRequested;
             }
             else
             {
-                await RefusedAsync(context, entered);
+                await WriteRefusalAsync(context, entered);
             }
         }
         finally
         {
-            if (!isHeld && life > 0 && !wanted.IsNamed)
+            if (!isHeld && incarnation > 0 && !request.HasExplicitOwner)
             {
-                await EndAsync(context, new Leave(owner, life));
+                await RemoveOwnerAsync(context, new Leave(owner, incarnation));
             }
         }
     }
@@ -136,72 +136,72 @@ internal sealed class LockEndpoints
     /// unchanged, and its replicas must agree with ours. Both commands are sent at once, so they usually share one write.
     /// </summary>
     /// <returns>A refusal, or the earlier incarnation. If the two differ, that one has expired and gets no lock.</returns>
-    private async Task<CoordinationAnswer> EnterTwiceAsync(ICoordinationGroup group, Enter enter, CancellationToken aborted)
+    private async Task<CoordinationResult> EnterTwiceAsync(ICoordinationGroup group, Enter enter, CancellationToken aborted)
     {
         var results = await Task.WhenAll(
             group.ApplyAsync(enter, _settings.RequestTimeout, aborted),
             group.ApplyAsync(enter, _settings.RequestTimeout, aborted));
-        return results.MinBy(static result => (result as Entered)?.Life ?? 0)!;
+        return results.MinBy(static result => (result as Entered)?.Incarnation ?? 0)!;
     }
 
     /// <summary>Acquires the lock for a registered owner, and writes the response.</summary>
     /// <returns>Whether the response granted the lock.</returns>
-    private async Task<bool> AcquireAsync(HttpContext context, ICoordinationGroup group, LockRequest wanted, long life)
+    private async Task<bool> AcquireAsync(HttpContext context, ICoordinationGroup group, LockRequest request, long incarnation)
     {
-        var (name, claim, aborted) = (wanted.Name, wanted.Claim, context.RequestAborted);
+        var (name, claim, aborted) = (request.Name, request.Claim, context.RequestAborted);
         var acquire = new Acquire(
-            name, claim.Owner, claim.Ticket, wanted.Wait > TimeSpan.Zero, wanted.Permits, life, wanted.TimeToLive);
+            name, claim.Owner, claim.Ticket, request.Wait > TimeSpan.Zero, request.Permits, incarnation, request.TimeToLive);
 
         // Limit the wait, so that the lock still has a useful time to live when the response arrives, and the response
         // arrives before the request times out.
-        var patience = Deadline.After(wanted.Wait)
-            .AtMost(TimeSpan.FromMilliseconds(wanted.TimeToLive) / 2)
+        var waitDeadline = Deadline.After(request.Wait)
+            .AtMost(TimeSpan.FromMilliseconds(request.TimeToLive) / 2)
             .AtMost(_settings.RequestTimeout / 2)
-            .AtMost(TimeSpan.FromMilliseconds(PlaceIsKept) / 2);
-        var line = new WaitingLine(group, TimeProvider.System, PollInterval);
+            .AtMost(TimeSpan.FromMilliseconds(QueuePositionTtlMs) / 2);
+        var queue = new WaitQueuePoller(group, TimeProvider.System, PollInterval);
         while (true)
         {
             switch (await group.ApplyAsync(acquire, _settings.RequestTimeout, aborted))
             {
                 case Granted granted:
-                    if (wanted.Value is { } value
+                    if (request.Value is { } value
                         && await ProclaimAsync(group, new Proclaim(name, granted.Token, value), aborted)
                             is var proclaimed and not Done)
                     {
-                        await RefusedAsync(context, proclaimed);
+                        await WriteRefusalAsync(context, proclaimed);
                         return false;
                     }
 
-                    await DoneAsync(context, new { wanted.Owner, granted.Token, TimeToLiveMs = wanted.TimeToLive });
+                    await WriteOkAsync(context, new { request.Owner, granted.Token, TimeToLiveMs = request.TimeToLive });
                     return true;
                 case Held held:
-                    await HeldAsync(context, $"'{name}' is held by {wanted.NameOf(new Claim(held.Owner, 0))}");
+                    await WriteConflictAsync(context, $"'{name}' is held by {request.OwnerNameOf(new Claim(held.Owner, 0))}");
                     return false;
-                case Waiting waiting when patience.Remaining == TimeSpan.Zero:
-                    await HeldAsync(
+                case Waiting waiting when waitDeadline.Remaining == TimeSpan.Zero:
+                    await WriteConflictAsync(
                         context,
-                        $"'{name}' is not free yet, with {waiting.Ahead} waiters ahead of {wanted.Owner}; " + (wanted.IsNamed
-                            ? $"retry with the same owner within {PlaceIsKept / 1000} s to keep the queue position"
+                        $"'{name}' is not free yet, with {waiting.Ahead} waiters ahead of {request.Owner}; " + (request.HasExplicitOwner
+                            ? $"retry with the same owner within {QueuePositionTtlMs / 1000} s to keep the queue position"
                             : "pass the parameter 'owner' to keep the queue position across retries"));
                     return false;
                 case Waiting waiting:
-                    await line.TurnAsync(name, claim, waiting, patience.Remaining, aborted);
+                    await queue.WaitForTurnAsync(name, claim, waiting, waitDeadline.Remaining, aborted);
                     break;
                 case var refused:
-                    await RefusedAsync(context, refused);
+                    await WriteRefusalAsync(context, refused);
                     return false;
             }
         }
 
-        static Task HeldAsync(HttpContext context, string reason) =>
-            JsonAnswer.ErrorAsync(context, StatusCodes.Status409Conflict, reason, Outcome.NotDone);
+        static Task WriteConflictAsync(HttpContext context, string reason) =>
+            JsonResponse.ErrorAsync(context, StatusCodes.Status409Conflict, reason, Outcome.NotDone);
     }
 
     /// <summary>
     /// Publishes the holder's value. The lock is already held at this point, so a failure is reported with an unknown outcome
     /// rather than as not done.
     /// </summary>
-    private async Task<CoordinationAnswer> ProclaimAsync(ICoordinationGroup group, Proclaim proclaim, CancellationToken aborted)
+    private async Task<CoordinationResult> ProclaimAsync(ICoordinationGroup group, Proclaim proclaim, CancellationToken aborted)
     {
         try
         {
@@ -209,7 +209,7 @@ internal sealed class LockEndpoints
         }
         catch (GatewayFailureException failure)
         {
-            throw new GatewayFailureException(new GatewayAnswer.Silent(
+            throw new GatewayFailureException(new GatewayResponse.NoResponse(
                 $"the lock was acquired, but its value may not be set; send the request again ({failure.Message})",
                 Outcome.Unknown,
                 TimedOut: false));
@@ -220,7 +220,7 @@ internal sealed class LockEndpoints
     /// Removes an owner that will not be used again, even if its client has disconnected. If the group does not respond in
     /// time, the owner expires after its time to live.
     /// </summary>
-    private async Task EndAsync(HttpContext context, Leave leave)
+    private async Task RemoveOwnerAsync(HttpContext context, Leave leave)
     {
         var deadline = Deadline.After(_settings.RequestTimeout);
         while (deadline.Remaining > TimeSpan.Zero)
@@ -240,12 +240,12 @@ internal sealed class LockEndpoints
 
     private async Task RenewAsync(HttpContext context, ICoordinationGroup group)
     {
-        var held = LockRequest.Read(Target(context), NoOwner, "owner", "token");
-        var keep = new KeepAlive(held.Claim.Owner, Token: held.Token > 0 ? held.Token : throw NoToken());
-        var answer = await group.ApplyAsync(keep, _settings.RequestTimeout, context.RequestAborted);
-        await (answer is KeptAlive alive
-            ? DoneAsync(context, new { held.Owner, held.Token, TimeToLiveMs = alive.TimeToLive })
-            : RefusedAsync(context, answer));
+        var held = LockRequest.Read(Target(context), ThrowMissingOwner, "owner", "token");
+        var keep = new KeepAlive(held.Claim.Owner, Token: held.Token > 0 ? held.Token : throw MissingToken());
+        var response = await group.ApplyAsync(keep, _settings.RequestTimeout, context.RequestAborted);
+        await (response is KeptAlive alive
+            ? WriteOkAsync(context, new { held.Owner, held.Token, TimeToLiveMs = alive.TimeToLive })
+            : WriteRefusalAsync(context, response));
     }
 
     /// <summary>
@@ -254,33 +254,33 @@ internal sealed class LockEndpoints
     /// </summary>
     private async Task ReleaseAsync(HttpContext context, ICoordinationGroup group)
     {
-        var held = LockRequest.Read(Target(context), NoOwner, "owner", "token");
+        var held = LockRequest.Read(Target(context), ThrowMissingOwner, "owner", "token");
         var release = new Release(held.Name, held.Claim.Owner, held.Claim.Ticket, held.Token);
-        var answer = await group.ApplyAsync(release, _settings.RequestTimeout, context.RequestAborted);
-        await (answer switch
+        var response = await group.ApplyAsync(release, _settings.RequestTimeout, context.RequestAborted);
+        await (response switch
         {
-            Done => DoneAsync(context, new { Outcome = JsonAnswer.Text(Outcome.Done) }),
+            Done => WriteOkAsync(context, new { Outcome = JsonResponse.Text(Outcome.Done) }),
             Refused when held.Token == 0 => throw new RequestRefusedException(
                 StatusCodes.Status400BadRequest,
                 $"owner '{held.Owner}' holds '{held.Name}', and without the parameter 'token' DELETE only leaves the queue; "
                     + "send the token that POST returned, or let the hold expire"),
-            _ => RefusedAsync(context, answer),
+            _ => WriteRefusalAsync(context, response),
         });
     }
 
     private async Task CountAsync(HttpContext context, ICoordinationGroup group)
     {
         var target = Target(context);
-        target.Allow("add");
+        target.AllowOnly("add");
         var text = target.Parameter("add") ?? "0";
         if (!long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var delta))
         {
             throw new RequestRefusedException(
-                StatusCodes.Status400BadRequest, $"add '{RequestTarget.Shortened(text)}' must be an integer");
+                StatusCodes.Status400BadRequest, $"add '{RequestTarget.Truncate(text)}' must be an integer");
         }
 
-        var name = LockRequest.NameIn(target);
-        var answer = await group.ApplyAsync(new Add(name, delta), _settings.RequestTimeout, context.RequestAborted);
-        await (answer is Counted counted ? DoneAsync(context, new { counted.Value }) : RefusedAsync(context, answer));
+        var name = LockRequest.ParseName(target);
+        var response = await group.ApplyAsync(new Add(name, delta), _settings.RequestTimeout, context.RequestAborted);
+        await (response is Counted counted ? WriteOkAsync(context, new { counted.Value }) : WriteRefusalAsync(context, response));
     }
 }

@@ -16,23 +16,23 @@ internal sealed class LockGroup(RaftGateway gateway, IPAddress? client, Deadline
 {
     /// <summary>Applies a coordination command.</summary>
     /// <exception cref="GatewayFailureException">The command was not applied, or its outcome is unknown.</exception>
-    public async Task<CoordinationAnswer> ApplyAsync(
-        CoordinationCommand command, TimeSpan timeout, CancellationToken cancellation) =>
-        CoordinationJson.ReadAnswer(Carried(await gateway.WriteAsync(
-            CoordinationJson.Write(command), session: null, client, deadline.AtMost(timeout), cancellation)));
+    public async Task<CoordinationResult> ApplyAsync(
+        CoordinationCommand command, TimeSpan timeout, CancellationToken cancellationToken) =>
+        CoordinationJson.ReadResult(ResultOrThrow(await gateway.WriteAsync(
+            CoordinationJson.Write(command), session: null, client, deadline.AtMost(timeout), cancellationToken)));
 
     /// <summary>Reads a resource's holders and waiters.</summary>
     /// <exception cref="GatewayFailureException">The read failed or timed out.</exception>
-    public async Task<ResourceInfo> InspectAsync(string name, CancellationToken cancellation)
+    public async Task<ResourceInfo> InspectAsync(string name, CancellationToken cancellationToken)
     {
         ReadOnlyMemory<byte> query = CoordinationJson.Write(new Inspect(name));
         return CoordinationJson.ReadResource(
-            Carried(await gateway.ReadAsync(new Read(query), client, deadline, cancellation)));
+            ResultOrThrow(await gateway.ReadAsync(new Read(query), client, deadline, cancellationToken)));
     }
 
-    private static ReadOnlySpan<byte> Carried(GatewayAnswer answer) => answer is GatewayAnswer.Carried carried
-        ? carried.Result.Span
-        : throw new GatewayFailureException(answer);
+    private static ReadOnlySpan<byte> ResultOrThrow(GatewayResponse response) => response is GatewayResponse.Completed completed
+        ? completed.Result.Span
+        : throw new GatewayFailureException(response);
 }
 
 /// <summary>Sends one HTTP request's commands and queries to the slot of a partitioned group that holds its lock.</summary>
@@ -42,13 +42,13 @@ internal sealed class PartitionedLockGroup(RaftClient slot, Deadline deadline) :
 
     /// <summary>Applies a coordination command.</summary>
     /// <exception cref="GatewayFailureException">The command was not applied, or its outcome is unknown.</exception>
-    public Task<CoordinationAnswer> ApplyAsync(CoordinationCommand command, TimeSpan timeout, CancellationToken cancellation) =>
-        TranslateAsync(_group.ApplyAsync(command, deadline.AtMost(timeout).Remaining, cancellation));
+    public Task<CoordinationResult> ApplyAsync(CoordinationCommand command, TimeSpan timeout, CancellationToken cancellationToken) =>
+        TranslateAsync(_group.ApplyAsync(command, deadline.AtMost(timeout).Remaining, cancellationToken));
 
     /// <summary>Reads a resource's holders and waiters.</summary>
     /// <exception cref="GatewayFailureException">The read failed or timed out.</exception>
-    public Task<ResourceInfo> InspectAsync(string name, CancellationToken cancellation) =>
-        TranslateAsync(_group.InspectAsync(name, cancellation));
+    public Task<ResourceInfo> InspectAsync(string name, CancellationToken cancellationToken) =>
+        TranslateAsync(_group.InspectAsync(name, cancellationToken));
 
     private static async Task<T> TranslateAsync<T>(Task<T> request)
     {
@@ -58,14 +58,14 @@ internal sealed class PartitionedLockGroup(RaftClient slot, Deadline deadline) :
         }
         catch (RaftRequestException failed)
         {
-            throw new GatewayFailureException(new GatewayAnswer.Failed(failed.Failure));
+            throw new GatewayFailureException(new GatewayResponse.Failed(failed.Failure));
         }
     }
 }
 
 /// <summary>A request to Raft was rejected, or its outcome is unknown.</summary>
-internal sealed class GatewayFailureException(GatewayAnswer answer) : Exception(answer.ToString())
+internal sealed class GatewayFailureException(GatewayResponse response) : Exception(response.ToString())
 {
     /// <summary>The gateway response that describes the failure.</summary>
-    public GatewayAnswer Answer { get; } = answer;
+    public GatewayResponse Response { get; } = response;
 }

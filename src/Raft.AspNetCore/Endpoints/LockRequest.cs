@@ -28,7 +28,7 @@ internal sealed record LockRequest(
     public Claim Claim => new($"{Owner}@{Name}", 0);
 
     /// <summary>Whether the client supplied the owner name, and can therefore retry with it.</summary>
-    public required bool IsNamed { get; init; }
+    public required bool HasExplicitOwner { get; init; }
 
     /// <summary>Parses a request.</summary>
     /// <param name="target">The request target.</param>
@@ -37,33 +37,33 @@ internal sealed record LockRequest(
     /// <exception cref="RequestRefusedException">A parameter is unknown or invalid.</exception>
     public static LockRequest Read(RequestTarget target, Func<string> newOwner, params ReadOnlySpan<string> parameters)
     {
-        target.Allow(parameters);
+        target.AllowOnly(parameters);
         return new LockRequest(
-            NameIn(target),
+            ParseName(target),
             Text(target, "owner") ?? newOwner(),
             Number(target, "ttl-ms", DefaultTimeToLive),
             TimeSpan.FromMilliseconds(Number(target, "wait-ms", 0)),
             Number(target, "permits", 1),
-            Proclaimed(target),
+            ParseValue(target),
             Number(target, "token", 0L))
         {
-            IsNamed = target.Parameter("owner") is not null,
+            HasExplicitOwner = target.Parameter("owner") is not null,
         };
     }
 
     /// <summary>Returns the name after <c>/locks/</c> or <c>/counters/</c>, or an empty string if there is none.</summary>
-    public static string NameIn(RequestTarget target) =>
+    public static string ParseName(RequestTarget target) =>
         target.Path.Split('/', 3) is [_, _, var name] ? Uri.UnescapeDataString(name) : string.Empty;
 
     /// <summary>Returns a claim's owner name as HTTP clients see it, without the lock name suffix.</summary>
-    public string NameOf(Claim claim) =>
+    public string OwnerNameOf(Claim claim) =>
         claim.Owner.EndsWith("@" + Name, StringComparison.Ordinal) ? claim.Owner[..^(Name.Length + 1)] : claim.Owner;
 
     /// <summary>
     /// Parses the value to publish. Its length is checked here, because the group would reject it only after granting the
     /// lock.
     /// </summary>
-    private static string? Proclaimed(RequestTarget target)
+    private static string? ParseValue(RequestTarget target)
     {
         var value = Text(target, "value");
         return value is null || value.Length <= MaxValueLength
@@ -75,11 +75,11 @@ internal sealed record LockRequest(
     private static string? Text(RequestTarget target, string name) =>
         target.Parameter(name) is { } text ? Uri.UnescapeDataString(text) : null;
 
-    private static T Number<T>(RequestTarget target, string name, T otherwise)
+    private static T Number<T>(RequestTarget target, string name, T defaultValue)
         where T : INumber<T> => target.Parameter(name) is not { } text
-        ? otherwise
+        ? defaultValue
         : T.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number)
             ? number
             : throw new RequestRefusedException(
-                StatusCodes.Status400BadRequest, $"{name} '{RequestTarget.Shortened(text)}' must be a non-negative integer");
+                StatusCodes.Status400BadRequest, $"{name} '{RequestTarget.Truncate(text)}' must be a non-negative integer");
 }

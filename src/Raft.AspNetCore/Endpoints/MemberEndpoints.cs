@@ -17,16 +17,16 @@ internal sealed class MemberEndpoints(RaftGateway gateway, ActorSystem system, E
     /// The timeout for a membership change. Adding a voter completes only after it has caught up, so this exceeds the default
     /// of <c>raft.membership.catch-up-timeout</c>.
     /// </summary>
-    public static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
+    public static readonly TimeSpan ChangeTimeout = TimeSpan.FromSeconds(90);
 
-    public static void Map(IEndpointRouteBuilder routes, Func<HttpContext, MemberEndpoints> of)
+    public static void Map(IEndpointRouteBuilder routes, Func<HttpContext, MemberEndpoints> resolve)
     {
-        routes.MapGet("/members", context => of(context).ListAsync(context));
-        routes.MapPut("/members/{id}", context => of(context).ChangeAsync(context, of(context).Add));
-        routes.MapDelete("/members/{id}", context => of(context).ChangeAsync(context, Remove));
-        routes.MapPost("/members/{id}/promote", context => of(context).PromoteAsync(context));
-        routes.MapPost("/members/{id}/demote", context => of(context).ChangeAsync(context, Demote));
-        routes.MapPost("/leader", context => of(context).TransferAsync(context));
+        routes.MapGet("/members", context => resolve(context).ListAsync(context));
+        routes.MapPut("/members/{id}", context => resolve(context).ChangeAsync(context, resolve(context).Add));
+        routes.MapDelete("/members/{id}", context => resolve(context).ChangeAsync(context, Remove));
+        routes.MapPost("/members/{id}/promote", context => resolve(context).PromoteAsync(context));
+        routes.MapPost("/members/{id}/demote", context => resolve(context).ChangeAsync(context, Demote));
+        routes.MapPost("/leader", context => resolve(context).TransferAsync(context));
     }
 
     private static RequestTarget Target(HttpContext context) => context.Features.GetRequired<RequestTargetFeature>().Target;
@@ -36,33 +36,33 @@ internal sealed class MemberEndpoints(RaftGateway gateway, ActorSystem system, E
     private static ServerId Id(string? text) => ServerId.IsValid(text)
         ? new ServerId(text)
         : throw Refused(
-            $"'{RequestTarget.Shortened(text ?? string.Empty)}' is not a valid server id: use 1 to {ServerId.MaxLength} "
+            $"'{RequestTarget.Truncate(text ?? string.Empty)}' is not a valid server id: use 1 to {ServerId.MaxLength} "
             + $"characters from A-Z a-z 0-9 . _ -");
 
     private static RequestRefusedException Refused(string reason) => new(StatusCodes.Status400BadRequest, reason);
 
     private static long Previous(RequestTarget target) => target.Parameter("previous") is not { } text ? 0
         : long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var index) ? index
-        : throw Refused($"previous '{RequestTarget.Shortened(text)}' is not the index of a configuration");
+        : throw Refused($"previous '{RequestTarget.Truncate(text)}' is not the index of a configuration");
 
     private static bool Force(RequestTarget target) => target.Parameter("force") switch
     {
         null or "false" => false,
         "true" => true,
-        var other => throw Refused($"force '{RequestTarget.Shortened(other)}' is unknown; use true or false"),
+        var other => throw Refused($"force '{RequestTarget.Truncate(other)}' is unknown; use true or false"),
     };
 
     private static MembershipRequest Remove(HttpContext context)
     {
         var target = Target(context);
-        target.Allow("previous", "force");
+        target.AllowOnly("previous", "force");
         return new RemoveServer(Id(context)) { PreviousIndex = Previous(target), Force = Force(target) };
     }
 
     private static MembershipRequest Demote(HttpContext context)
     {
         var target = Target(context);
-        target.Allow("previous", "force");
+        target.AllowOnly("previous", "force");
         return new DemoteVoter(Id(context)) { PreviousIndex = Previous(target), Force = Force(target) };
     }
 
@@ -87,16 +87,16 @@ internal sealed class MemberEndpoints(RaftGateway gateway, ActorSystem system, E
         member.Software,
         HighestEntryKind = member.Software is null ? (byte?)null : member.HighestEntryKind,
         StateMachineVersion = member.Software is null ? (int?)null : member.StateMachineVersion,
-        LacksTypes = member.Software is null ? (int?)null : member.LacksTypes,
-        LackedTypes = member.LackedTypes.IsEmpty ? null : member.LackedTypes.AsEnumerable(),
+        LacksTypes = member.Software is null ? (int?)null : member.UnsupportedTypeCount,
+        LackedTypes = member.UnsupportedTypes.IsEmpty ? null : member.UnsupportedTypes.AsEnumerable(),
         member.NotServing,
-        member.WaitsToVote,
+        member.PendingPromotionReason,
     };
 
     private MembershipRequest Add(HttpContext context)
     {
         var target = Target(context);
-        target.Allow("address", "suffrage", "previous", "force");
+        target.AllowOnly("address", "suffrage", "previous", "force");
         var address = Uri.UnescapeDataString(
             target.Parameter("address")
             ?? throw Refused("the parameter 'address' is missing; give it as in ?address=10.0.0.4:4053"));
@@ -111,38 +111,38 @@ internal sealed class MemberEndpoints(RaftGateway gateway, ActorSystem system, E
         {
             null or "voter" => new AddVoter(Id(context), address) { PreviousIndex = Previous(target), Force = Force(target) },
             "nonvoter" => new AddNonvoter(Id(context), address) { PreviousIndex = Previous(target), Force = Force(target) },
-            var other => throw Refused($"suffrage '{RequestTarget.Shortened(other)}' is unknown; use voter or nonvoter"),
+            var other => throw Refused($"suffrage '{RequestTarget.Truncate(other)}' is unknown; use voter or nonvoter"),
         };
     }
 
     private async Task ListAsync(HttpContext context)
     {
-        Target(context).Allow();
+        Target(context).AllowOnly();
         var deadline = Deadline.After(settings.RequestTimeout);
-        await AnswerAsync(context, await gateway.OwnAsync(new GetConfiguration(), deadline, context.RequestAborted));
+        await RespondAsync(context, await gateway.AskLocalAsync(new GetConfiguration(), deadline, context.RequestAborted));
     }
 
-    private async Task ChangeAsync(HttpContext context, Func<HttpContext, MembershipRequest> make)
+    private async Task ChangeAsync(HttpContext context, Func<HttpContext, MembershipRequest> createRequest)
     {
-        var change = make(context);
-        await AnswerAsync(context, await gateway.AdministerAsync(change, Deadline.After(Patience), context.RequestAborted));
+        var change = createRequest(context);
+        await RespondAsync(context, await gateway.AdministerAsync(change, Deadline.After(ChangeTimeout), context.RequestAborted));
     }
 
     /// <summary>Promotes a nonvoter by adding it as a voter at its current address.</summary>
     private async Task PromoteAsync(HttpContext context)
     {
         var target = Target(context);
-        target.Allow("previous");
+        target.AllowOnly("previous");
         var (id, previous) = (Id(context), Previous(target));
-        var deadline = Deadline.After(Patience);
-        var answer = await gateway.OwnAsync(new GetConfiguration(), deadline, context.RequestAborted);
-        if (answer is not GatewayAnswer.Answered { Reply: ConfigurationInfo info })
+        var deadline = Deadline.After(ChangeTimeout);
+        var response = await gateway.AskLocalAsync(new GetConfiguration(), deadline, context.RequestAborted);
+        if (response is not GatewayResponse.Replied { Reply: ConfigurationInfo info })
         {
-            await AnswerAsync(context, answer);
+            await RespondAsync(context, response);
         }
         else if (info.Configuration.Find(id) is not { } server)
         {
-            await JsonAnswer.ErrorAsync(
+            await JsonResponse.ErrorAsync(
                 context,
                 StatusCodes.Status409Conflict,
                 $"server {id} is not a member ({info.Configuration}); add it first",
@@ -151,30 +151,30 @@ internal sealed class MemberEndpoints(RaftGateway gateway, ActorSystem system, E
         else
         {
             var promote = new AddVoter(id, server.Address) { PreviousIndex = previous };
-            await AnswerAsync(context, await gateway.AdministerAsync(promote, deadline, context.RequestAborted));
+            await RespondAsync(context, await gateway.AdministerAsync(promote, deadline, context.RequestAborted));
         }
     }
 
     private async Task TransferAsync(HttpContext context)
     {
         var target = Target(context);
-        target.Allow("to");
+        target.AllowOnly("to");
         var transfer = new TransferLeadership(target.Parameter("to") is { } to ? Id(to) : default);
         var deadline = Deadline.After(settings.RequestTimeout);
-        await AnswerAsync(context, await gateway.AdministerAsync(transfer, deadline, context.RequestAborted));
+        await RespondAsync(context, await gateway.AdministerAsync(transfer, deadline, context.RequestAborted));
     }
 
-    private Task AnswerAsync(HttpContext context, GatewayAnswer answer) => answer switch
+    private Task RespondAsync(HttpContext context, GatewayResponse response) => response switch
     {
-        GatewayAnswer.Answered { Reply: ConfigurationInfo info } =>
-            DoneAsync(context, View(info.Index, info.Configuration, info.IsCommitted, info.Members)),
-        GatewayAnswer.Answered { Reply: ConfigurationChanged changed } =>
-            DoneAsync(context, View(changed.Index, changed.Configuration, isCommitted: true, [])),
-        GatewayAnswer.Answered { Reply: LeadershipTransferred transferred } =>
-            DoneAsync(context, new { Leader = transferred.LeaderId.Value, transferred.Term }),
-        _ => FailureAnswer.WriteAsync(context, answer, settings),
+        GatewayResponse.Replied { Reply: ConfigurationInfo info } =>
+            WriteOkAsync(context, View(info.Index, info.Configuration, info.IsCommitted, info.Members)),
+        GatewayResponse.Replied { Reply: ConfigurationChanged changed } =>
+            WriteOkAsync(context, View(changed.Index, changed.Configuration, isCommitted: true, [])),
+        GatewayResponse.Replied { Reply: LeadershipTransferred transferred } =>
+            WriteOkAsync(context, new { Leader = transferred.LeaderId.Value, transferred.Term }),
+        _ => FailureResponse.WriteAsync(context, response, settings),
     };
 
-    private static Task DoneAsync(HttpContext context, object body) =>
-        JsonAnswer.WriteAsync(context, StatusCodes.Status200OK, body);
+    private static Task WriteOkAsync(HttpContext context, object body) =>
+        JsonResponse.WriteAsync(context, StatusCodes.Status200OK, body);
 }

@@ -16,14 +16,14 @@ internal sealed class PartitionEndpoints(PartitionClient client, EndpointSetting
     /// <summary>The values of the <c>use</c> parameter, in the order of <see cref="ServerUse"/>.</summary>
     public static readonly string[] Uses = ["full", "no-leaders", "none"];
 
-    public static void Map(IEndpointRouteBuilder routes, Func<HttpContext, PartitionEndpoints> of)
+    public static void Map(IEndpointRouteBuilder routes, Func<HttpContext, PartitionEndpoints> resolve)
     {
-        routes.MapGet("/partitions", context => of(context).ShowAsync(context));
-        routes.MapPost("/partitions/{id}/split", context => of(context).SplitAsync(context));
-        routes.MapPost("/partitions/{id}/merge", context => of(context).MergeAsync(context));
-        routes.MapPost("/partitions/{id}/verify", context => of(context).VerifyAsync(context));
-        routes.MapPost("/partitions/cancel", context => of(context).CancelAsync(context));
-        routes.MapPut("/partitions/servers/{id}", context => of(context).SetUseAsync(context));
+        routes.MapGet("/partitions", context => resolve(context).ShowAsync(context));
+        routes.MapPost("/partitions/{id}/split", context => resolve(context).SplitAsync(context));
+        routes.MapPost("/partitions/{id}/merge", context => resolve(context).MergeAsync(context));
+        routes.MapPost("/partitions/{id}/verify", context => resolve(context).VerifyAsync(context));
+        routes.MapPost("/partitions/cancel", context => resolve(context).CancelAsync(context));
+        routes.MapPut("/partitions/servers/{id}", context => resolve(context).SetUseAsync(context));
     }
 
     private static string IdOf(HttpContext context) => (string)context.Request.RouteValues["id"]!;
@@ -31,7 +31,7 @@ internal sealed class PartitionEndpoints(PartitionClient client, EndpointSetting
     private static RequestTarget Allow(HttpContext context, params ReadOnlySpan<string> parameters)
     {
         var target = context.Features.GetRequired<RequestTargetFeature>().Target;
-        target.Allow(parameters);
+        target.AllowOnly(parameters);
         return target;
     }
 
@@ -40,10 +40,10 @@ internal sealed class PartitionEndpoints(PartitionClient client, EndpointSetting
             ? number
             : throw new RequestRefusedException(StatusCodes.Status400BadRequest, $"{what} must name a partition, such as 7");
 
-    private static object ShowOrder(PartitionMap map) => new
+    private static object ShowReshaping(PartitionMap map) => new
     {
         map.Generation,
-        Reshaping = map.Reshaping is { } rest ? new { rest.From, rest.To, Slots = rest.Slots.Length } : null,
+        Reshaping = map.Reshaping is { } reshaping ? new { reshaping.From, reshaping.To, Slots = reshaping.Slots.Length } : null,
     };
 
     private static object Show(PartitionReport report) => new
@@ -71,22 +71,22 @@ internal sealed class PartitionEndpoints(PartitionClient client, EndpointSetting
         }),
     };
 
-    private Task ShowAsync(HttpContext context) => AnswerAsync(context, client.GetStatusAsync(context.RequestAborted), Show);
+    private Task ShowAsync(HttpContext context) => RespondAsync(context, client.GetStatusAsync(context.RequestAborted), Show);
 
     private Task SplitAsync(HttpContext context)
     {
         _ = Allow(context);
-        return AnswerAsync(context, client.SplitAsync(Number(IdOf(context), "the path"), context.RequestAborted), ShowOrder);
+        return RespondAsync(context, client.SplitAsync(Number(IdOf(context), "the path"), context.RequestAborted), ShowReshaping);
     }
 
     private Task MergeAsync(HttpContext context)
     {
         var source = Number(IdOf(context), "the path");
         var target = Number(Allow(context, "into").Parameter("into"), "the parameter 'into'");
-        return AnswerAsync(context, client.MergeAsync(source, target, context.RequestAborted), ShowOrder);
+        return RespondAsync(context, client.MergeAsync(source, target, context.RequestAborted), ShowReshaping);
     }
 
-    private Task VerifyAsync(HttpContext context) => AnswerAsync(
+    private Task VerifyAsync(HttpContext context) => RespondAsync(
         context,
         client.VerifyReplicasAsync(Number(IdOf(context), "the path"), VerifyEndpoints.SourceOf(context), context.RequestAborted),
         VerifyEndpoints.Show);
@@ -94,24 +94,24 @@ internal sealed class PartitionEndpoints(PartitionClient client, EndpointSetting
     private Task CancelAsync(HttpContext context)
     {
         _ = Allow(context);
-        return AnswerAsync(context, client.CancelReshapingAsync(context.RequestAborted), ShowOrder);
+        return RespondAsync(context, client.CancelReshapingAsync(context.RequestAborted), ShowReshaping);
     }
 
     private Task SetUseAsync(HttpContext context) =>
         Array.IndexOf(Uses, Allow(context, "use").Parameter("use")) is >= 0 and var use
-            ? AnswerAsync(context, client.SetUseAsync(IdOf(context), (ServerUse)use, context.RequestAborted), ShowOrder)
+            ? RespondAsync(context, client.SetUseAsync(IdOf(context), (ServerUse)use, context.RequestAborted), ShowReshaping)
             : throw new RequestRefusedException(
                 StatusCodes.Status400BadRequest, $"the parameter 'use' must be one of {string.Join(", ", Uses)}");
 
-    private async Task AnswerAsync<T>(HttpContext context, Task<T> request, Func<T, object> show)
+    private async Task RespondAsync<T>(HttpContext context, Task<T> request, Func<T, object> show)
     {
         try
         {
-            await JsonAnswer.WriteAsync(context, StatusCodes.Status200OK, show(await request));
+            await JsonResponse.WriteAsync(context, StatusCodes.Status200OK, show(await request));
         }
         catch (RaftRequestException failed)
         {
-            await FailureAnswer.WriteAsync(context, failed.Failure, settings);
+            await FailureResponse.WriteAsync(context, failed.Failure, settings);
         }
     }
 }

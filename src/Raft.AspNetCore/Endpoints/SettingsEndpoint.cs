@@ -9,15 +9,15 @@ internal static class SettingsEndpoint
 {
     private static readonly string[] Secrets = ["password", "token", "secret", "connection-string"];
 
-    public static void Map(IEndpointRouteBuilder routes, Func<HttpContext, ActorSystem> of, params string[] sections) =>
-        routes.Needing(Role.Operate, Role.Operate).MapGet("/settings", context =>
+    public static void Map(IEndpointRouteBuilder routes, Func<HttpContext, ActorSystem> resolve, params string[] sections) =>
+        routes.WithRequiredRole(Role.Operate, Role.Operate).MapGet("/settings", context =>
         {
-            var config = of(context).Settings.Config;
-            return TextAsync(
+            var config = resolve(context).Settings.Config;
+            return WriteLinesAsync(
                 context, sections.Where(config.HasPath).SelectMany(section => Lines(section, config.GetValue(section))));
         });
 
-    public static Task TextAsync(HttpContext context, IEnumerable<string> lines)
+    public static Task WriteLinesAsync(HttpContext context, IEnumerable<string> lines)
     {
         context.Response.ContentType = "text/plain; charset=utf-8";
         context.Response.Headers.CacheControl = "no-store";
@@ -26,15 +26,15 @@ internal static class SettingsEndpoint
 
     /// <summary>Formats all settings under a path, one per line, with secrets hidden.</summary>
     private static IEnumerable<string> Lines(string path, HoconValue value) => !value.IsObject()
-        ? [$"{path} = {(Secrets.Any(secret => path.Contains(secret, StringComparison.Ordinal)) ? "(hidden)" : InText(value))}"]
+        ? [$"{path} = {(Secrets.Any(secret => path.Contains(secret, StringComparison.Ordinal)) ? "(hidden)" : FormatValue(value))}"]
         : value.GetObject().Items.OrderBy(static item => item.Key, StringComparer.Ordinal)
             .SelectMany(item => Lines($"{path}.{item.Key}", item.Value));
 
     // Akka's HOCON types cannot print objects inside lists, and an empty list is neither an object, an array nor a string.
-    private static string InText(HoconValue value) =>
+    private static string FormatValue(HoconValue value) =>
         value.IsObject() ? $"{{ {string.Join(", ", value.GetObject().Items.SelectMany(
             static item => Lines(item.Key, item.Value)))} }}"
-        : value.IsArray() ? $"[{string.Join(", ", value.GetArray().Select(InText))}]"
+        : value.IsArray() ? $"[{string.Join(", ", value.GetArray().Select(FormatValue))}]"
         : value.IsString() ? value.ToString()
         : "[]";
 }

@@ -17,21 +17,21 @@ namespace Raft.AspNetCore.Endpoints;
 internal sealed partial class SnapshotEndpoints(RaftGateway gateway, EndpointSettings settings)
 {
     /// <summary>The timeout for taking or restoring a snapshot. It is long, because the state may be large.</summary>
-    public static readonly TimeSpan Patience = TimeSpan.FromMinutes(10);
+    public static readonly TimeSpan SnapshotTimeout = TimeSpan.FromMinutes(10);
 
     // Long enough for an election during a step. The last step reads the whole state, so it uses SnapshotTimeout.
-    private static readonly TimeSpan StepPatience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan StepTimeout = TimeSpan.FromSeconds(30);
 
     // A newly bootstrapped group raises its state machine version almost immediately.
-    private static readonly TimeSpan RaisePatience = TimeSpan.FromSeconds(3);
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan VersionUpgradeTimeout = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
-    public static void Map(IEndpointRouteBuilder routes, Func<HttpContext, SnapshotEndpoints> of)
+    public static void Map(IEndpointRouteBuilder routes, Func<HttpContext, SnapshotEndpoints> resolve)
     {
-        routes.MapPost("/snapshots", context => of(context).TakeAsync(context));
-        routes.MapPost("/snapshots/export", context => of(context).ExportCurrentAsync(context));
-        routes.MapGet("/snapshots/latest", context => of(context).ExportAsync(context));
-        routes.MapPut("/snapshots/latest", context => of(context).ImportAsync(context));
+        routes.MapPost("/snapshots", context => resolve(context).TakeAsync(context));
+        routes.MapPost("/snapshots/export", context => resolve(context).ExportCurrentAsync(context));
+        routes.MapGet("/snapshots/latest", context => resolve(context).ExportAsync(context));
+        routes.MapPut("/snapshots/latest", context => resolve(context).ImportAsync(context));
     }
 
     private static RequestTarget Target(HttpContext context) => context.Features.GetRequired<RequestTargetFeature>().Target;
@@ -41,8 +41,8 @@ internal sealed partial class SnapshotEndpoints(RaftGateway gateway, EndpointSet
 
     private async Task TakeAsync(HttpContext context)
     {
-        Target(context).Allow();
-        await AnswerAsync(context, await gateway.OwnAsync(new TakeSnapshot(), Deadline.After(Patience), context.RequestAborted));
+        Target(context).AllowOnly();
+        await RespondAsync(context, await gateway.AskLocalAsync(new TakeSnapshot(), Deadline.After(SnapshotTimeout), context.RequestAborted));
     }
 
     /// <summary>
@@ -51,9 +51,9 @@ internal sealed partial class SnapshotEndpoints(RaftGateway gateway, EndpointSet
     /// </summary>
     private async Task ExportCurrentAsync(HttpContext context)
     {
-        Target(context).Allow();
-        var response = await gateway.AskLeaderAsync(new VerifyLeader(), StepPatience, context.RequestAborted);
-        if (response is GatewayAnswer.Answered { Reply: LeaderVerified verified })
+        Target(context).AllowOnly();
+        var response = await gateway.AskLeaderAsync(new VerifyLeader(), StepTimeout, context.RequestAborted);
+        if (response is GatewayResponse.Replied { Reply: LeaderVerified verified })
         {
             await EnsureSnapshotAsync(verified.CommitIndex, context.RequestAborted);
             await ExportAsync(context);
@@ -68,13 +68,13 @@ internal sealed partial class SnapshotEndpoints(RaftGateway gateway, EndpointSet
     /// <exception cref="RequestRefusedException">The server does not catch up in time, or the snapshot fails.</exception>
     private async Task EnsureSnapshotAsync(long index, CancellationToken aborted)
     {
-        var (catchUp, deadline) = (Deadline.After(StepPatience), Deadline.After(Patience));
+        var (catchUp, deadline) = (Deadline.After(StepTimeout), Deadline.After(SnapshotTimeout));
         while (true)
         {
-            var (status, silence) = await gateway.StatusAsync(Deadline.After(settings.RequestTimeout), aborted);
+            var (status, error) = await gateway.StatusAsync(Deadline.After(settings.RequestTimeout), aborted);
             if (status is null)
             {
-                throw NotCurrent(StatusCodes.Status503ServiceUnavailable, silence!);
+                throw NotCurrent(StatusCodes.Status503ServiceUnavailable, error!);
             }
 
             if (status.Snapshot.Index >= index)
@@ -84,11 +84,11 @@ internal sealed partial class SnapshotEndpoints(RaftGateway gateway, EndpointSet
 
             if (status.LastApplied >= index)
             {
-                switch (await gateway.OwnAsync(new TakeSnapshot(), deadline, aborted))
+                switch (await gateway.AskLocalAsync(new TakeSnapshot(), deadline, aborted))
                 {
-                    case GatewayAnswer.Answered { Reply: SnapshotTaken taken } when taken.Index >= index:
+                    case GatewayResponse.Replied { Reply: SnapshotTaken taken } when taken.Index >= index:
                         return;
-                    case GatewayAnswer.Failed { Failure: SnapshotNotTaken { IsRedundant: true } } when deadline.Remaining > Pause:
+                    case GatewayResponse.Failed { Failure: SnapshotNotTaken { IsRedundant: true } } when deadline.Remaining > PollInterval:
                         break;
                     case var failure:
                         throw NotCurrent(StatusCodes.Status409Conflict, Cause(failure));
@@ -99,17 +99,17 @@ internal sealed partial class SnapshotEndpoints(RaftGateway gateway, EndpointSet
                 throw NotCurrent(
                     StatusCodes.Status503ServiceUnavailable,
                     $"server {status.ServerId} has applied entry {status.LastApplied} of {index} after "
-                        + $"{StepPatience.TotalSeconds:0} s ({status.NotServing ?? "it lags behind the leader"})");
+                        + $"{StepTimeout.TotalSeconds:0} s ({status.NotServing ?? "it lags behind the leader"})");
             }
 
-            await Task.Delay(Pause, aborted);
+            await Task.Delay(PollInterval, aborted);
         }
     }
 
-    private static string Cause(GatewayAnswer response) => response switch
+    private static string Cause(GatewayResponse response) => response switch
     {
-        GatewayAnswer.Failed failed => failed.Failure.Message,
-        GatewayAnswer.Silent silent => silent.Error,
+        GatewayResponse.Failed failed => failed.Failure.Message,
+        GatewayResponse.NoResponse noResponse => noResponse.Error,
         _ => $"unexpected response {response}",
     };
 
@@ -124,34 +124,34 @@ internal sealed partial class SnapshotEndpoints(RaftGateway gateway, EndpointSet
     /// </summary>
     private async Task ExportAsync(HttpContext context)
     {
-        Target(context).Allow();
-        var answer = await PieceAsync(context, 0, 0);
-        if (answer is not GatewayAnswer.Answered { Reply: SnapshotPiece piece })
+        Target(context).AllowOnly();
+        var response = await ReadChunkAsync(context, 0, 0);
+        if (response is not GatewayResponse.Replied { Reply: SnapshotChunkRead chunk })
         {
-            await AnswerAsync(context, answer);
+            await RespondAsync(context, response);
             return;
         }
 
         // Two chunks are in memory: one is sent while the next is read.
-        context.Features.Get<RequestMemory>()?.Hold(2L * piece.Bytes.Length);
-        var head = SnapshotFile.Head(new SnapshotFileHead(gateway.Group, piece.Content));
+        context.Features.Get<RequestMemory>()?.Reserve(2L * chunk.Bytes.Length);
+        var head = SnapshotFile.Head(new SnapshotFileHead(gateway.Group, chunk.Content));
         context.Response.ContentType = "application/octet-stream";
         context.Response.Headers.CacheControl = "no-store";
-        context.Response.ContentLength = head.Length + piece.Content.Bytes;
+        context.Response.ContentLength = head.Length + chunk.Content.Bytes;
         context.Response.Headers.ContentDisposition = string.Create(
-            CultureInfo.InvariantCulture, $"attachment; filename=\"{gateway.Group}-{piece.Content.Index}.raftsnap\"");
+            CultureInfo.InvariantCulture, $"attachment; filename=\"{gateway.Group}-{chunk.Content.Index}.raftsnap\"");
         await context.Response.Body.WriteAsync(head, context.RequestAborted);
         while (true)
         {
-            await context.Response.Body.WriteAsync(piece.Bytes, context.RequestAborted);
-            var next = piece.Offset + piece.Bytes.Length;
-            if (next == piece.Content.Bytes)
+            await context.Response.Body.WriteAsync(chunk.Bytes, context.RequestAborted);
+            var next = chunk.Offset + chunk.Bytes.Length;
+            if (next == chunk.Content.Bytes)
             {
                 return;
             }
 
-            var more = await PieceAsync(context, piece.Number, next);
-            if (more is not GatewayAnswer.Answered { Reply: SnapshotPiece { Bytes.IsEmpty: false } following })
+            var more = await ReadChunkAsync(context, chunk.Number, next);
+            if (more is not GatewayResponse.Replied { Reply: SnapshotChunkRead { Bytes.IsEmpty: false } following })
             {
                 var logger = context.RequestServices.GetRequiredService<ILogger<SnapshotEndpoints>>();
                 LogExportFailed(logger, gateway.Group, next, Cause(more));
@@ -159,32 +159,32 @@ internal sealed partial class SnapshotEndpoints(RaftGateway gateway, EndpointSet
                 return;
             }
 
-            piece = following;
+            chunk = following;
         }
     }
 
-    private Task<GatewayAnswer> PieceAsync(HttpContext context, long number, long offset) =>
-        gateway.OwnAsync(new ReadSnapshot(number, offset), Deadline.After(settings.RequestTimeout), context.RequestAborted);
+    private Task<GatewayResponse> ReadChunkAsync(HttpContext context, long number, long offset) =>
+        gateway.AskLocalAsync(new ReadSnapshot(number, offset), Deadline.After(settings.RequestTimeout), context.RequestAborted);
 
     private async Task ImportAsync(HttpContext context)
     {
         var target = Target(context);
-        target.Allow("from");
+        target.AllowOnly("from");
         var expected = target.Parameter("from") ?? gateway.Group;
         if (!ServerId.IsValid(expected))
         {
-            throw Refused($"from '{RequestTarget.Shortened(expected)}' is not a valid group name");
+            throw Refused($"from '{RequestTarget.Truncate(expected)}' is not a valid group name");
         }
 
         // The file can be as large as the state, but it is streamed: only Kestrel's read-ahead is in memory.
-        context.Features.Get<RequestMemory>()?.Hold(settings.ReadAheadBytes);
+        context.Features.Get<RequestMemory>()?.Reserve(settings.ReadAheadBytes);
         if (context.Features.Get<IHttpMaxRequestBodySizeFeature>() is { IsReadOnly: false } limit)
         {
             limit.MaxRequestBodySize = null;
         }
 
         var (body, aborted) = (context.Request.Body, context.RequestAborted);
-        var head = await HeadAsync(body, aborted);
+        var head = await ReadHeaderAsync(body, aborted);
         if (head.Group != expected)
         {
             throw Refused(target.Parameter("from") is null
@@ -194,7 +194,7 @@ internal sealed partial class SnapshotEndpoints(RaftGateway gateway, EndpointSet
         }
 
         var content = head.Content;
-        if (target.Parameter("from") is null && await ForeignIdentityAsync(content, aborted) is { } own)
+        if (target.Parameter("from") is null && await FindIdentityMismatchAsync(content, aborted) is { } own)
         {
             throw Refused(
                 $"the snapshot belongs to a different group that is also named '{head.Group}' (identity "
@@ -202,7 +202,7 @@ internal sealed partial class SnapshotEndpoints(RaftGateway gateway, EndpointSet
         }
 
         await CheckVersionAsync(content, aborted);
-        await AnswerAsync(context, await SendAsync(body, content, aborted));
+        await RespondAsync(context, await SendAsync(body, content, aborted));
     }
 
     /// <summary>
@@ -212,43 +212,43 @@ internal sealed partial class SnapshotEndpoints(RaftGateway gateway, EndpointSet
     private async Task CheckVersionAsync(SnapshotDescriptor content, CancellationToken aborted)
     {
         var needed = content.Configuration.StateMachineVersion;
-        var deadline = Deadline.After(RaisePatience);
+        var deadline = Deadline.After(VersionUpgradeTimeout);
         while (needed > 0)
         {
-            var (status, silence) = await gateway.StatusAsync(deadline.AtMost(settings.RequestTimeout), aborted);
+            var (status, error) = await gateway.StatusAsync(deadline.AtMost(settings.RequestTimeout), aborted);
             if (status?.Configuration.StateMachineVersion >= needed)
             {
                 return;
             }
 
-            if (deadline.Remaining <= Pause)
+            if (deadline.Remaining <= PollInterval)
             {
-                throw new RequestRefusedException(StatusCodes.Status409Conflict, status is null ? silence! :
+                throw new RequestRefusedException(StatusCodes.Status409Conflict, status is null ? error! :
                     $"the snapshot has state machine version {needed}, but this group is at version "
                     + $"{status.Configuration.StateMachineVersion}: upgrade all servers to software that supports it (see "
                     + $"/members on the leader)");
             }
 
-            await Task.Delay(Pause, aborted);
+            await Task.Delay(PollInterval, aborted);
         }
     }
 
     /// <summary>
     /// Returns this group's identity if it differs from the snapshot's, or null if they match or either is unset.
     /// </summary>
-    private async Task<GroupIdentity?> ForeignIdentityAsync(SnapshotDescriptor content, CancellationToken aborted)
+    private async Task<GroupIdentity?> FindIdentityMismatchAsync(SnapshotDescriptor content, CancellationToken aborted)
     {
-        var theirs = content.Configuration.Identity;
-        if (theirs.IsNone)
+        var snapshotIdentity = content.Configuration.Identity;
+        if (snapshotIdentity.IsNone)
         {
             return null;
         }
 
         var (status, _) = await gateway.StatusAsync(Deadline.After(settings.RequestTimeout), aborted);
-        return status is { Identity: { IsNone: false } own } && own != theirs ? own : null;
+        return status is { Identity: { IsNone: false } own } && own != snapshotIdentity ? own : null;
     }
 
-    private async Task<GatewayAnswer> SendAsync(Stream body, SnapshotDescriptor content, CancellationToken aborted)
+    private async Task<GatewayResponse> SendAsync(Stream body, SnapshotDescriptor content, CancellationToken aborted)
     {
         try
         {
@@ -257,25 +257,25 @@ internal sealed partial class SnapshotEndpoints(RaftGateway gateway, EndpointSet
                 content.Bytes,
                 content.Checksum,
                 SendAsync,
-                static answer => (answer as GatewayAnswer.Answered)?.Reply,
+                static response => (response as GatewayResponse.Replied)?.Reply,
                 aborted);
         }
         catch (EndOfStreamException)
         {
             throw Refused($"the snapshot file is truncated: it should have {content.Bytes} bytes of content");
         }
-        catch (RaftRequestException outOfStep)
+        catch (RaftRequestException mismatch)
         {
-            return new GatewayAnswer.Silent(outOfStep.Message, outOfStep.Outcome, TimedOut: false);
+            return new GatewayResponse.NoResponse(mismatch.Message, mismatch.Outcome, TimedOut: false);
         }
 
-        async Task<GatewayAnswer> SendAsync(RestoreRequest step)
+        async Task<GatewayResponse> SendAsync(RestoreRequest step)
         {
             if (step is BeginRestore && settings.WritesOnFollower == WritesOnFollower.Redirect)
             {
                 // Redirect the client to the leader before reading the content of a large file.
                 var own = await gateway.AdministerAsync(step, Deadline.After(settings.RequestTimeout), aborted);
-                if (own is GatewayAnswer.Answered or GatewayAnswer.Failed { Failure: NotLeader })
+                if (own is GatewayResponse.Replied or GatewayResponse.Failed { Failure: NotLeader })
                 {
                     return own;
                 }
@@ -283,16 +283,16 @@ internal sealed partial class SnapshotEndpoints(RaftGateway gateway, EndpointSet
 
             if (step is not CompleteRestore)
             {
-                return await gateway.AskLeaderAsync(step, StepPatience, aborted);
+                return await gateway.AskLeaderAsync(step, StepTimeout, aborted);
             }
 
             return await body.ReadAsync(new byte[1], aborted) == 0
-                ? await gateway.AskLeaderAsync(step, Patience, aborted)
+                ? await gateway.AskLeaderAsync(step, SnapshotTimeout, aborted)
                 : throw Refused("the snapshot file is followed by unexpected data; send only the file");
         }
     }
 
-    private static async Task<SnapshotFileHead> HeadAsync(Stream body, CancellationToken aborted)
+    private static async Task<SnapshotFileHead> ReadHeaderAsync(Stream body, CancellationToken aborted)
     {
         try
         {
@@ -306,12 +306,12 @@ internal sealed partial class SnapshotEndpoints(RaftGateway gateway, EndpointSet
 
     private static RequestRefusedException Refused(string reason) => new(StatusCodes.Status400BadRequest, reason);
 
-    private Task AnswerAsync(HttpContext context, GatewayAnswer answer) => answer switch
+    private Task RespondAsync(HttpContext context, GatewayResponse response) => response switch
     {
-        GatewayAnswer.Answered { Reply: SnapshotTaken taken } =>
-            JsonAnswer.WriteAsync(context, StatusCodes.Status200OK, new { taken.Index, taken.Term, taken.Size }),
-        GatewayAnswer.Answered { Reply: SnapshotRestored restored } =>
-            JsonAnswer.WriteAsync(context, StatusCodes.Status200OK, new { restored.Index, restored.Term, restored.Size }),
-        _ => FailureAnswer.WriteAsync(context, answer, settings),
+        GatewayResponse.Replied { Reply: SnapshotTaken taken } =>
+            JsonResponse.WriteAsync(context, StatusCodes.Status200OK, new { taken.Index, taken.Term, taken.Size }),
+        GatewayResponse.Replied { Reply: SnapshotRestored restored } =>
+            JsonResponse.WriteAsync(context, StatusCodes.Status200OK, new { restored.Index, restored.Term, restored.Size }),
+        _ => FailureResponse.WriteAsync(context, response, settings),
     };
 }

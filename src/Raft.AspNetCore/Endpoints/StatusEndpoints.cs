@@ -11,20 +11,20 @@ namespace Raft.AspNetCore.Endpoints;
 /// <param name="health">Evaluates the server's health checks.</param>
 /// <param name="settings">The endpoint settings.</param>
 /// <param name="process">The process that hosts the group.</param>
-internal sealed class StatusEndpoints(RaftGateway gateway, ServerHealth health, EndpointSettings settings, ServedProcess process)
+internal sealed class StatusEndpoints(RaftGateway gateway, ServerHealth health, EndpointSettings settings, HostProcessInfo process)
 {
-    private const string Well = "ok";
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
+    private const string Healthy = "ok";
+    private static readonly TimeSpan StatusTimeout = TimeSpan.FromSeconds(2);
 
-    public static void Map(IEndpointRouteBuilder routes, Func<HttpContext, StatusEndpoints> of)
+    public static void Map(IEndpointRouteBuilder routes, Func<HttpContext, StatusEndpoints> resolve)
     {
-        routes.MapGet("/status", context => of(context).StatusAsync(context));
-        routes.MapGet("/health", context => of(context).HealthAsync(context));
+        routes.MapGet("/status", context => resolve(context).StatusAsync(context));
+        routes.MapGet("/health", context => resolve(context).HealthAsync(context));
 
         // The probes need no role, because orchestrators call them without credentials.
-        var open = new RoleNeeded(Role.None, Role.Operate);
-        routes.MapGet("/health/live", context => of(context).LiveAsync(context)).WithMetadata(open);
-        routes.MapGet("/health/ready", context => of(context).ReadyAsync(context)).WithMetadata(open);
+        var open = new RequiredRole(Role.None, Role.Operate);
+        routes.MapGet("/health/live", context => resolve(context).LiveAsync(context)).WithMetadata(open);
+        routes.MapGet("/health/ready", context => resolve(context).ReadyAsync(context)).WithMetadata(open);
     }
 
     private static double? Milliseconds(TimeSpan? span) => span is { } value ? Math.Round(value.TotalMilliseconds, 1) : null;
@@ -38,41 +38,41 @@ internal sealed class StatusEndpoints(RaftGateway gateway, ServerHealth health, 
         return char.ToLowerInvariant(name[0]) + name[1..];
     }
 
-    private Task<(RaftStatus? Status, string? Reason)> AskAsync(HttpContext context) =>
-        gateway.StatusAsync(Deadline.After(settings.RequestTimeout).AtMost(Patience), context.RequestAborted);
+    private Task<(RaftStatus? Status, string? Reason)> GetStatusAsync(HttpContext context) =>
+        gateway.StatusAsync(Deadline.After(settings.RequestTimeout).AtMost(StatusTimeout), context.RequestAborted);
 
-    private Task<string?> WhyNotAsync(HealthQuestion question, HttpContext context) =>
-        health.WhyNotAsync(question, Deadline.After(settings.RequestTimeout).AtMost(Patience).Remaining, context.RequestAborted);
+    private Task<string?> GetProblemAsync(HealthCheckKind check, HttpContext context) =>
+        health.FindProblemAsync(check, Deadline.After(settings.RequestTimeout).AtMost(StatusTimeout).Remaining, context.RequestAborted);
 
     /// <summary>Runs every health check, and reports "ok" or the problem for each.</summary>
     private async Task HealthAsync(HttpContext context)
     {
-        var answers = new Dictionary<string, object>();
-        foreach (var question in Enum.GetValues<HealthQuestion>())
+        var results = new Dictionary<string, object>();
+        foreach (var check in Enum.GetValues<HealthCheckKind>())
         {
-            answers[Name(question)] = await WhyNotAsync(question, context) ?? Well;
+            results[Name(check)] = await GetProblemAsync(check, context) ?? Healthy;
         }
 
-        var isWell = answers.Values.All(static answer => answer is Well);
+        var isHealthy = results.Values.All(static response => response is Healthy);
         if (CertificateMeter.DaysLeft is { } days)
         {
-            answers["certificateDaysLeft"] = (long)Math.Floor(days);
-            isWell &= days > 0;
+            results["certificateDaysLeft"] = (long)Math.Floor(days);
+            isHealthy &= days > 0;
         }
 
-        await JsonAnswer.WriteAsync(
-            context, isWell ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable, answers);
+        await JsonResponse.WriteAsync(
+            context, isHealthy ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable, results);
     }
 
     // Probes are unauthenticated, and a reason may quote an exception from the application's state machine, including its
     // data.
-    private async Task<string?> ShownAsync(string? reason, HttpContext context) =>
+    private async Task<string?> RedactAsync(string? reason, HttpContext context) =>
         reason is null || await process.MaySeeReasons(context) ? reason : "the read role is required to see the reason";
 
     private async Task LiveAsync(HttpContext context)
     {
-        var reason = await ShownAsync(await WhyNotAsync(HealthQuestion.Live, context), context);
-        await JsonAnswer.WriteAsync(
+        var reason = await RedactAsync(await GetProblemAsync(HealthCheckKind.Live, context), context);
+        await JsonResponse.WriteAsync(
             context,
             reason is null ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable,
             new { Live = reason is null, Reason = reason });
@@ -80,11 +80,11 @@ internal sealed class StatusEndpoints(RaftGateway gateway, ServerHealth health, 
 
     private async Task ReadyAsync(HttpContext context)
     {
-        var (status, silence) = await AskAsync(context);
-        var reason = status is null ? silence : health.WhyNotReady(status);
-        reason ??= await health.WhyElseNotAsync(HealthQuestion.Ready, Patience, context.RequestAborted);
-        reason = await ShownAsync(reason, context);
-        await JsonAnswer.WriteAsync(
+        var (status, error) = await GetStatusAsync(context);
+        var reason = status is null ? error : health.FindReadinessProblem(status);
+        reason ??= await health.FindAdditionalProblemAsync(HealthCheckKind.Ready, StatusTimeout, context.RequestAborted);
+        reason = await RedactAsync(reason, context);
+        await JsonResponse.WriteAsync(
             context,
             reason is null ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable,
             new { Ready = reason is null, Reason = reason, Leader = status is null ? null : Id(status.LeaderId) });
@@ -92,14 +92,14 @@ internal sealed class StatusEndpoints(RaftGateway gateway, ServerHealth health, 
 
     private async Task StatusAsync(HttpContext context)
     {
-        var (status, silence) = await AskAsync(context);
+        var (status, error) = await GetStatusAsync(context);
         if (status is null)
         {
-            await JsonAnswer.ErrorAsync(context, StatusCodes.Status503ServiceUnavailable, silence!, Outcome.NotDone);
+            await JsonResponse.ErrorAsync(context, StatusCodes.Status503ServiceUnavailable, error!, Outcome.NotDone);
             return;
         }
 
-        await JsonAnswer.WriteAsync(context, StatusCodes.Status200OK, new
+        await JsonResponse.WriteAsync(context, StatusCodes.Status200OK, new
         {
             status.Group,
             Groups = process.SeveralGroups,
@@ -113,7 +113,7 @@ internal sealed class StatusEndpoints(RaftGateway gateway, ServerHealth health, 
             Leader = Id(status.LeaderId),
             status.LeaderAddress,
             LastLeaderContactMs = Milliseconds(status.LastLeaderContact),
-            status.IsResting,
+            status.IsQuiescent,
             status.CommitIndex,
             status.LastApplied,
             status.DurableIndex,
@@ -129,7 +129,7 @@ internal sealed class StatusEndpoints(RaftGateway gateway, ServerHealth health, 
             status.Build,
             Integrity = VerifyEndpoints.Show(status.Integrity),
             status.Configuration.StateMachineVersion,
-            Restore = status.Restore is { } restore ? new { restore.RestoreId, restore.BytesTaken, restore.Bytes } : null,
+            Restore = status.Restore is { } restore ? new { restore.RestoreId, restore.BytesReceived, restore.Bytes } : null,
             StateMachineFailure = status.Failure is { } failure ? new { failure.Index, failure.Term, failure.Reason } : null,
             Servers = status.Configuration.Servers.Select(static server => new
             {
@@ -147,7 +147,7 @@ internal sealed class StatusEndpoints(RaftGateway gateway, ServerHealth health, 
                 LastContactMs = Milliseconds(follower.LastContact),
                 follower.Software,
                 follower.Build,
-                follower.LacksTypes,
+                follower.UnsupportedTypeCount,
                 Snapshot = follower.Transfer is { } transfer
                     ? new { transfer.Index, transfer.BytesSent, transfer.Bytes, transfer.Percent }
                     : null,

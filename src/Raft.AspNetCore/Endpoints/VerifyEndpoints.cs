@@ -10,14 +10,14 @@ namespace Raft.AspNetCore.Endpoints;
 /// <summary><c>POST /verify?source=SERVER</c> compares the group's replicas, and responds with the result.</summary>
 internal sealed class VerifyEndpoints(RaftGateway gateway, EndpointSettings settings)
 {
-    public static void Map(IEndpointRouteBuilder routes, Func<HttpContext, VerifyEndpoints> of) =>
-        routes.MapPost("/verify", context => of(context).VerifyAsync(context));
+    public static void Map(IEndpointRouteBuilder routes, Func<HttpContext, VerifyEndpoints> resolve) =>
+        routes.MapPost("/verify", context => resolve(context).VerifyAsync(context));
 
     /// <summary>Parses <c>source</c>, the only allowed query parameter. Returns the default id if it is missing.</summary>
     public static ServerId SourceOf(HttpContext context)
     {
         var target = context.Features.GetRequired<RequestTargetFeature>().Target;
-        target.Allow("source");
+        target.AllowOnly("source");
         try
         {
             return target.Parameter("source") is { } source ? new ServerId(source) : default;
@@ -58,11 +58,11 @@ internal sealed class VerifyEndpoints(RaftGateway gateway, EndpointSettings sett
         try
         {
             var check = await gateway.VerifyAsync(SourceOf(context), context.RequestAborted);
-            await JsonAnswer.WriteAsync(context, StatusCodes.Status200OK, Show(check));
+            await JsonResponse.WriteAsync(context, StatusCodes.Status200OK, Show(check));
         }
         catch (RaftRequestException failed)
         {
-            await FailureAnswer.WriteAsync(context, failed.Failure, settings);
+            await FailureResponse.WriteAsync(context, failed.Failure, settings);
         }
     }
 }

@@ -12,19 +12,19 @@ internal static class ClientAsk
     /// <summary>Sends a request and waits for the response.</summary>
     /// <exception cref="AskTimeoutException">No response arrived in time.</exception>
     public static async Task<object> AskAsync(
-        ActorSystem system, ICanTell target, object request, IPAddress? client, TimeSpan timeout, CancellationToken cancellation)
+        ActorSystem system, ICanTell target, object request, IPAddress? client, TimeSpan timeout, CancellationToken cancellationToken)
     {
         var provider = ((ExtendedActorSystem)system).Provider;
         var temporary = provider.TempPath();
         var address = client is null ? "local" : Convert.ToHexString(client.GetAddressBytes());
         var path = temporary.Parent / $"{temporary.Name}~{address}";
-        var answer = new TaskCompletionSource<object>(TaskCreationOptions.RunContinuationsAsynchronously);
-        var asker = new FutureActorRef<object>(answer, path, provider);
-        provider.RegisterTempActor(asker, path);
+        var response = new TaskCompletionSource<object>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var replyTo = new FutureActorRef<object>(response, path, provider);
+        provider.RegisterTempActor(replyTo, path);
         try
         {
-            target.Tell(request, asker);
-            return await answer.Task.WaitAsync(timeout, cancellation);
+            target.Tell(request, replyTo);
+            return await response.Task.WaitAsync(timeout, cancellationToken);
         }
         catch (TimeoutException)
         {

@@ -8,9 +8,9 @@ namespace Raft.AspNetCore.Gateway;
 /// Converts a Raft failure to an HTTP response. After 503 the client can safely retry. After 500 or 504 the request may have
 /// been applied, so it must not retry blindly.
 /// </summary>
-internal static class FailureAnswer
+internal static class FailureResponse
 {
-    private static readonly TimeSpan AfterAnElection = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan DefaultRetryAfter = TimeSpan.FromSeconds(1);
 
     /// <summary>Returns the HTTP status code for a failure.</summary>
     public static int Status(RaftFailure failure) => failure switch
@@ -18,7 +18,7 @@ internal static class FailureAnswer
         TooLarge => StatusCodes.Status413PayloadTooLarge,
         InvalidRequest => StatusCodes.Status400BadRequest,
         // The requested data no longer exists. A retry cannot succeed, regardless of the command's outcome.
-        ChangesForgotten or SessionExpired or AnswerNotKept => StatusCodes.Status410Gone,
+        ChangesCompacted or SessionExpired or ResultNotRetained => StatusCodes.Status410Gone,
         SnapshotNotFound => StatusCodes.Status404NotFound,
         ConfigurationRefused or SettingsRefused or SnapshotNotTaken or SkipRefused or CommandSkipped
             or RestoreRefused { Outcome: Outcome.NotDone }
@@ -34,7 +34,7 @@ internal static class FailureAnswer
     public static TimeSpan? RetryAfter(RaftFailure failure) => failure switch
     {
         Overloaded overloaded => overloaded.RetryAfter,
-        _ when Status(failure) == StatusCodes.Status503ServiceUnavailable => AfterAnElection,
+        _ when Status(failure) == StatusCodes.Status503ServiceUnavailable => DefaultRetryAfter,
         _ => null,
     };
 
@@ -42,11 +42,11 @@ internal static class FailureAnswer
     /// <exception cref="NotSupportedException">
     /// The response is not a failure, and therefore does not match the request.
     /// </exception>
-    public static Task WriteAsync(HttpContext context, GatewayAnswer answer, EndpointSettings settings) => answer switch
+    public static Task WriteAsync(HttpContext context, GatewayResponse response, EndpointSettings settings) => response switch
     {
-        GatewayAnswer.Failed failed => WriteAsync(context, failed.Failure, settings),
-        GatewayAnswer.Silent silent => WriteAsync(context, silent),
-        _ => throw new NotSupportedException(answer.GetType().Name),
+        GatewayResponse.Failed failed => WriteAsync(context, failed.Failure, settings),
+        GatewayResponse.NoResponse noResponse => WriteAsync(context, noResponse),
+        _ => throw new NotSupportedException(response.GetType().Name),
     };
 
     /// <summary>
@@ -65,11 +65,11 @@ internal static class FailureAnswer
     }
 
     /// <summary>Writes the error for a request without a usable response: 504 for a timeout, otherwise 500.</summary>
-    private static Task WriteAsync(HttpContext context, GatewayAnswer.Silent silent) => JsonAnswer.ErrorAsync(
+    private static Task WriteAsync(HttpContext context, GatewayResponse.NoResponse noResponse) => JsonResponse.ErrorAsync(
         context,
-        silent.TimedOut ? StatusCodes.Status504GatewayTimeout : StatusCodes.Status500InternalServerError,
-        silent.Error,
-        silent.Outcome);
+        noResponse.TimedOut ? StatusCodes.Status504GatewayTimeout : StatusCodes.Status500InternalServerError,
+        noResponse.Error,
+        noResponse.Outcome);
 
     private static Task RedirectAsync(HttpContext context, string leader, RaftFailure failure, EndpointSettings settings)
     {
@@ -83,10 +83,10 @@ internal static class FailureAnswer
         // The raw target is already percent-encoded, so it is appended unchanged.
         var target = context.Features.GetRequired<RequestTargetFeature>().Raw;
         context.Response.Headers.Location = address.GetLeftPart(UriPartial.Authority) + target;
-        return JsonAnswer.WriteAsync(
+        return JsonResponse.WriteAsync(
             context,
             StatusCodes.Status307TemporaryRedirect,
-            new ErrorBody($"this node is not the leader; send to {leader} at {address}", JsonAnswer.Text(failure.Outcome))
+            new ErrorBody($"this node is not the leader; send to {leader} at {address}", JsonResponse.Text(failure.Outcome))
             {
                 Leader = leader,
             });
@@ -101,7 +101,7 @@ internal static class FailureAnswer
             context.Response.Headers.RetryAfter = seconds.ToString(CultureInfo.InvariantCulture);
         }
 
-        var body = new ErrorBody(message, JsonAnswer.Text(failure.Outcome)) { Leader = leader, Permanent = failure.IsPermanent };
-        return JsonAnswer.WriteAsync(context, Status(failure), body);
+        var body = new ErrorBody(message, JsonResponse.Text(failure.Outcome)) { Leader = leader, Permanent = failure.IsPermanent };
+        return JsonResponse.WriteAsync(context, Status(failure), body);
     }
 }

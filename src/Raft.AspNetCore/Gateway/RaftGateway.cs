@@ -37,18 +37,18 @@ internal sealed class RaftGateway(ActorSystem system, string group, IActorRef ra
     /// <summary>
     /// Whether the gateway itself resends a request to the leader, because the node redirects instead of forwarding.
     /// </summary>
-    public bool AsksLeader { get; init; }
+    public bool FollowsRedirects { get; init; }
 
     /// <summary>
     /// Replicates a command and returns its result. It is never retried here, because a retry could apply it twice. A client
     /// that uses a session can retry safely.
     /// </summary>
-    public async Task<GatewayAnswer> WriteAsync(
+    public async Task<GatewayResponse> WriteAsync(
         byte[] command, CommandSession? session, IPAddress? client, Deadline deadline, CancellationToken aborted)
     {
         if (deadline.Remaining == TimeSpan.Zero)
         {
-            return new GatewayAnswer.Silent(
+            return new GatewayResponse.NoResponse(
                 "the request timed out before the command was sent", Outcome.NotDone, TimedOut: true);
         }
 
@@ -57,34 +57,34 @@ internal sealed class RaftGateway(ActorSystem system, string group, IActorRef ra
     }
 
     /// <summary>Queries the state machine.</summary>
-    public Task<GatewayAnswer> ReadAsync(Read read, IPAddress? client, Deadline deadline, CancellationToken aborted) =>
+    public Task<GatewayResponse> ReadAsync(Read read, IPAddress? client, Deadline deadline, CancellationToken aborted) =>
         AskAsync(read, deadline, Outcome.NotDone, aborted, client);
 
     /// <summary>Sends a request that changes the group. A timeout has an unknown outcome.</summary>
-    public Task<GatewayAnswer> AdministerAsync(IRaftRequest request, Deadline deadline, CancellationToken aborted) =>
+    public Task<GatewayResponse> AdministerAsync(IRaftRequest request, Deadline deadline, CancellationToken aborted) =>
         AskAsync(request, deadline, Outcome.Unknown, aborted);
 
     /// <summary>Sends a request that the local node handles in any role. A timeout is reported as not done.</summary>
-    public Task<GatewayAnswer> OwnAsync(IRaftRequest request, Deadline deadline, CancellationToken aborted) =>
+    public Task<GatewayResponse> AskLocalAsync(IRaftRequest request, Deadline deadline, CancellationToken aborted) =>
         AskAsync(request, deadline, Outcome.NotDone, aborted);
 
     /// <summary>
     /// Sends an idempotent request to the current leader, and retries it until it gets a response or the timeout expires.
     /// </summary>
-    public async Task<GatewayAnswer> AskLeaderAsync(IRaftRequest request, TimeSpan timeout, CancellationToken aborted)
+    public async Task<GatewayResponse> AskLeaderAsync(IRaftRequest request, TimeSpan timeout, CancellationToken aborted)
     {
         if (_stopped.IsCompleted)
         {
-            return new GatewayAnswer.Failed(Stopped);
+            return new GatewayResponse.Failed(Stopped);
         }
 
         try
         {
-            return new GatewayAnswer.Answered(await _client.Value.RequestAsync<IRaftReply>(request, timeout, aborted));
+            return new GatewayResponse.Replied(await _client.Value.RequestAsync<IRaftReply>(request, timeout, aborted));
         }
         catch (RaftRequestException failed)
         {
-            return new GatewayAnswer.Failed(failed.Failure);
+            return new GatewayResponse.Failed(failed.Failure);
         }
     }
 
@@ -92,7 +92,7 @@ internal sealed class RaftGateway(ActorSystem system, string group, IActorRef ra
     /// <exception cref="RaftRequestException">The check was rejected or timed out.</exception>
     public Task<ConsistencyCheck> VerifyAsync(ServerId source, CancellationToken aborted) => _stopped.IsCompleted
         ? throw new RaftRequestException(Stopped)
-        : _client.Value.VerifyReplicasAsync(source, cancellation: aborted);
+        : _client.Value.VerifyReplicasAsync(source, cancellationToken: aborted);
 
     /// <summary>Returns the local node's status, or the reason why it is unavailable.</summary>
     public async Task<(RaftStatus? Status, string? Reason)> StatusAsync(Deadline deadline, CancellationToken aborted)
@@ -102,10 +102,10 @@ internal sealed class RaftGateway(ActorSystem system, string group, IActorRef ra
             return (null, Stopped.Message);
         }
 
-        var patience = deadline.Remaining;
+        var timeout = deadline.Remaining;
         try
         {
-            return await raft.Ask<object>(new GetStatus(), patience, aborted) switch
+            return await raft.Ask<object>(new GetStatus(), timeout, aborted) switch
             {
                 RaftStatus status => (status, null),
                 RaftFailure failure => (null, failure.Message),
@@ -114,27 +114,27 @@ internal sealed class RaftGateway(ActorSystem system, string group, IActorRef ra
         }
         catch (AskTimeoutException)
         {
-            return (null, $"the node did not respond within {patience.TotalSeconds:0} s");
+            return (null, $"the node did not respond within {timeout.TotalSeconds:0} s");
         }
     }
 
-    private async Task<GatewayAnswer> AskAsync(
+    private async Task<GatewayResponse> AskAsync(
         IRaftRequest request,
         Deadline deadline,
-        Outcome withoutAnswer,
+        Outcome outcomeOnTimeout,
         CancellationToken aborted,
         IPAddress? client = null)
     {
         if (_stopped.IsCompleted)
         {
-            return new GatewayAnswer.Failed(Stopped);
+            return new GatewayResponse.Failed(Stopped);
         }
 
         object reply;
         try
         {
             reply = await ClientAsk.AskAsync(system, raft, request, client, deadline.Remaining, aborted);
-            if (AsksLeader && reply is NotLeader { LeaderAddress: { } address })
+            if (FollowsRedirects && reply is NotLeader { LeaderAddress: { } address })
             {
                 // NotLeader guarantees that the request was not applied, so resending it cannot cause a duplicate.
                 var leader = system.ActorSelection(address + raft.Path.ToStringWithoutAddress());
@@ -143,30 +143,30 @@ internal sealed class RaftGateway(ActorSystem system, string group, IActorRef ra
         }
         catch (AskTimeoutException)
         {
-            return new GatewayAnswer.Silent(
-                withoutAnswer == Outcome.Unknown
+            return new GatewayResponse.NoResponse(
+                outcomeOnTimeout == Outcome.Unknown
                     ? "the request timed out before the command was known to be committed; it may have been, or may yet be"
                     : "the read timed out; try again",
-                withoutAnswer,
+                outcomeOnTimeout,
                 TimedOut: true);
         }
         catch (Exception failure) when (failure is not OperationCanceledException)
         {
-            return new GatewayAnswer.Silent($"failed to send the request to the node: {failure.Message}", withoutAnswer, TimedOut: false);
+            return new GatewayResponse.NoResponse($"failed to send the request to the node: {failure.Message}", outcomeOnTimeout, TimedOut: false);
         }
 
         return reply switch
         {
-            Applied applied => new GatewayAnswer.Carried(applied.Index, applied.Term, Bytes(applied.Result)),
-            ReadResult read => new GatewayAnswer.Carried(read.Index, 0, Bytes(read.Result)) { Staleness = read.Staleness },
-            RaftFailure failure => new GatewayAnswer.Failed(failure),
+            Applied applied => new GatewayResponse.Completed(applied.Index, applied.Term, Bytes(applied.Result)),
+            ReadResult read => new GatewayResponse.Completed(read.Index, 0, Bytes(read.Result)) { Staleness = read.Staleness },
+            RaftFailure failure => new GatewayResponse.Failed(failure),
             ConfigurationInfo or ConfigurationChanged or LeadershipTransferred or SnapshotTaken
                 or SessionRegistered or SessionKeptAlive or SessionClosed
-                or ChangesRead or RestoreBegun or RestoreBlockTaken or SnapshotRestored or SnapshotPiece or EntrySkipped =>
-                new GatewayAnswer.Answered((IRaftReply)reply),
-            _ => new GatewayAnswer.Silent(
+                or ChangesRead or RestoreBegun or RestoreBlockAccepted or SnapshotRestored or SnapshotChunkRead or EntrySkipped =>
+                new GatewayResponse.Replied((IRaftReply)reply),
+            _ => new GatewayResponse.NoResponse(
                 $"the node responded with {reply.GetType().Name}, which is not a valid response to {request.GetType().Name}",
-                withoutAnswer,
+                outcomeOnTimeout,
                 TimedOut: false),
         };
     }

@@ -3,9 +3,9 @@ using Raft.Actors.Protocol;
 namespace Raft.AspNetCore.Requests;
 
 /// <summary>Middleware that converts exceptions to error responses, which state whether the request was applied.</summary>
-internal static partial class ErrorAnswers
+internal static partial class ErrorMiddleware
 {
-    public static async Task AroundAsync(HttpContext context, RequestDelegate next)
+    public static async Task InvokeAsync(HttpContext context, RequestDelegate next)
     {
         try
         {
@@ -18,12 +18,12 @@ internal static partial class ErrorAnswers
                 context.Response.Headers.RetryAfter = "1";
             }
 
-            await JsonAnswer.ErrorAsync(context, refused.Status, refused.Message, Outcome.NotDone);
+            await JsonResponse.ErrorAsync(context, refused.Status, refused.Message, Outcome.NotDone);
         }
         catch (BadHttpRequestException bad) when (!context.Response.HasStarted)
         {
             // Kestrel throws this for a truncated or malformed body. The body is read before anything is applied.
-            await JsonAnswer.ErrorAsync(context, bad.StatusCode, bad.Message, Outcome.NotDone);
+            await JsonResponse.ErrorAsync(context, bad.StatusCode, bad.Message, Outcome.NotDone);
         }
         catch (OperationCanceledException) when (context.RequestAborted.IsCancellationRequested)
         {
@@ -31,14 +31,14 @@ internal static partial class ErrorAnswers
         }
         catch (Exception unexpected) when (!context.Response.HasStarted)
         {
-            var logger = context.RequestServices.GetRequiredService<ILoggerFactory>().CreateLogger(typeof(ErrorAnswers));
+            var logger = context.RequestServices.GetRequiredService<ILoggerFactory>().CreateLogger(typeof(ErrorMiddleware));
             LogUnexpected(logger, context.Request.Method, unexpected);
-            var readsOnly = HttpMethods.IsGet(context.Request.Method) || HttpMethods.IsHead(context.Request.Method);
-            await JsonAnswer.ErrorAsync(
+            var isReadOnly = HttpMethods.IsGet(context.Request.Method) || HttpMethods.IsHead(context.Request.Method);
+            await JsonResponse.ErrorAsync(
                 context,
                 StatusCodes.Status500InternalServerError,
                 $"the host failed: {unexpected.Message}",
-                readsOnly ? Outcome.NotDone : Outcome.Unknown);
+                isReadOnly ? Outcome.NotDone : Outcome.Unknown);
         }
     }
 

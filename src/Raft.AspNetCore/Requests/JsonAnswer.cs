@@ -6,7 +6,7 @@ using Raft.Actors.Protocol;
 namespace Raft.AspNetCore.Requests;
 
 /// <summary>Writes JSON responses. Each ends with a newline, so that it displays well in a terminal.</summary>
-internal static class JsonAnswer
+internal static class JsonResponse
 {
     private static readonly JsonSerializerOptions Options = new(JsonSerializerDefaults.Web)
     {

@@ -13,19 +13,19 @@ internal sealed class MemoryBudget(long bytes)
     public long Free => Interlocked.Read(ref _free);
 
     /// <summary>Reserves the given number of bytes, or nothing if they are not all available.</summary>
-    public bool TryTake(long wanted)
+    public bool TryReserve(long count)
     {
-        if (Interlocked.Add(ref _free, -wanted) >= 0)
+        if (Interlocked.Add(ref _free, -count) >= 0)
         {
             return true;
         }
 
-        Interlocked.Add(ref _free, wanted);
+        Interlocked.Add(ref _free, count);
         return false;
     }
 
     /// <summary>Returns reserved bytes to the budget.</summary>
-    public void Return(long taken) => Interlocked.Add(ref _free, taken);
+    public void Return(long count) => Interlocked.Add(ref _free, count);
 }
 
 /// <summary>The memory that one request has reserved from the budget until it ends.</summary>
@@ -37,21 +37,21 @@ internal sealed class RequestMemory(MemoryBudget budget)
     /// </summary>
     public const int FreeBytes = 64 * 1024;
 
-    private long _held;
+    private long _reserved;
 
     /// <summary>Increases this request's reservation to the given size, unless it is already that large.</summary>
     /// <exception cref="RequestRefusedException">
     /// The budget is exhausted. The client is told that nothing was applied, so do not call this method after a write.
     /// </exception>
-    public void Hold(long bytes)
+    public void Reserve(long bytes)
     {
-        var more = bytes - _held;
+        var more = bytes - _reserved;
         if (bytes <= FreeBytes || more <= 0)
         {
             return;
         }
 
-        if (!budget.TryTake(more))
+        if (!budget.TryReserve(more))
         {
             throw new RequestRefusedException(
                 StatusCodes.Status503ServiceUnavailable,
@@ -59,13 +59,13 @@ internal sealed class RequestMemory(MemoryBudget budget)
                     + $"again");
         }
 
-        _held = bytes;
+        _reserved = bytes;
     }
 
     /// <summary>Returns the whole reservation when the request ends.</summary>
     public void Release()
     {
-        budget.Return(_held);
-        _held = 0;
+        budget.Return(_reserved);
+        _reserved = 0;
     }
 }

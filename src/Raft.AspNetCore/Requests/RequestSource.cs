@@ -9,7 +9,7 @@ namespace Raft.AspNetCore.Requests;
 internal sealed record RequestSource(string Method, string Path, string Host, string? Origin, string? FetchSite)
 {
     /// <summary>Whether the request can change state, that is, whether its method is neither GET nor HEAD.</summary>
-    public bool Changes => !HttpMethods.IsGet(Method) && !HttpMethods.IsHead(Method);
+    public bool IsMutating => !HttpMethods.IsGet(Method) && !HttpMethods.IsHead(Method);
 
     public static RequestSource Of(HttpContext context)
     {
@@ -26,27 +26,27 @@ internal sealed record RequestSource(string Method, string Path, string Host, st
     /// <returns>
     /// The reason for rejecting a state-changing request from another origin, or null if the request is allowed.
     /// </returns>
-    public string? ForeignChange()
+    public string? GetCrossOriginRejection()
     {
-        if (!Changes)
+        if (!IsMutating)
         {
             return null;
         }
 
-        if (Origin is { } origin && !IsPageOf(origin, Host))
+        if (Origin is { } origin && !IsSameOrigin(origin, Host))
         {
-            return $"rejected a cross-origin request from '{RequestTarget.Shortened(origin)}' (Origin): only pages of "
-                + $"'{RequestTarget.Shortened(Host)}' may make changes";
+            return $"rejected a cross-origin request from '{RequestTarget.Truncate(origin)}' (Origin): only pages of "
+                + $"'{RequestTarget.Truncate(Host)}' may make changes";
         }
 
         return FetchSite is not (null or "same-origin" or "none")
-            ? $"rejected a request from another site (Sec-Fetch-Site: {RequestTarget.Shortened(FetchSite)}): only this "
+            ? $"rejected a request from another site (Sec-Fetch-Site: {RequestTarget.Truncate(FetchSite)}): only this "
                 + $"server's own pages may make changes"
             : null;
     }
 
     // Both schemes are accepted, because the origin is https behind a proxy that terminates TLS and forwards the Host header.
-    private static bool IsPageOf(string origin, string host) =>
+    private static bool IsSameOrigin(string origin, string host) =>
         host.Length > 0
         && (string.Equals(origin, "http://" + host, StringComparison.OrdinalIgnoreCase)
             || string.Equals(origin, "https://" + host, StringComparison.OrdinalIgnoreCase));

@@ -43,15 +43,15 @@ internal sealed record RequestTarget(string Path, ImmutableArray<KeyValuePair<st
             start = scheme < 0 ? 0 : Math.Max(0, rawTarget.IndexOf('/', scheme + 3));
         }
 
-        var question = rawTarget.IndexOf('?', start);
-        var (group, path) = Split(question < 0 ? rawTarget[start..] : rawTarget[start..question]);
-        if (question < 0)
+        var queryStart = rawTarget.IndexOf('?', start);
+        var (group, path) = Split(queryStart < 0 ? rawTarget[start..] : rawTarget[start..queryStart]);
+        if (queryStart < 0)
         {
             return new RequestTarget(path, []) { Group = group };
         }
 
         var parameters = ImmutableArray.CreateBuilder<KeyValuePair<string, string>>();
-        var query = rawTarget.AsSpan(question + 1);
+        var query = rawTarget.AsSpan(queryStart + 1);
         foreach (var range in query.Split('&'))
         {
             var part = query[range];
@@ -85,7 +85,7 @@ internal sealed record RequestTarget(string Path, ImmutableArray<KeyValuePair<st
     /// Rejects unknown and duplicate query parameters. A misspelled <c>expect</c> would otherwise turn a compare-and-set into
     /// an unconditional write.
     /// </summary>
-    public void Allow(params ReadOnlySpan<string> names)
+    public void AllowOnly(params ReadOnlySpan<string> names)
     {
         for (var i = 0; i < Parameters.Length; i++)
         {
@@ -94,7 +94,7 @@ internal sealed record RequestTarget(string Path, ImmutableArray<KeyValuePair<st
             {
                 var known = names.IsEmpty ? "none" : string.Join(", ", names.ToArray());
                 throw new RequestRefusedException(
-                    StatusCodes.Status400BadRequest, $"the parameter '{Shortened(name)}' is unknown for this endpoint; allowed: {known}");
+                    StatusCodes.Status400BadRequest, $"the parameter '{Truncate(name)}' is unknown for this endpoint; allowed: {known}");
             }
 
             for (var j = 0; j < i; j++)
@@ -110,5 +110,5 @@ internal sealed record RequestTarget(string Path, ImmutableArray<KeyValuePair<st
     /// <summary>Returns a parameter's encoded value, or null if it is missing.</summary>
     public string? Parameter(string name) => Parameters.FirstOrDefault(parameter => parameter.Key == name).Value;
 
-    public static string Shortened(string text) => text.Length <= 80 ? text : text[..80] + "…";
+    public static string Truncate(string text) => text.Length <= 80 ? text : text[..80] + "…";
 }

@@ -17,26 +17,26 @@ internal enum Role
 }
 
 /// <summary>Route metadata that specifies the roles that an endpoint requires.</summary>
-/// <param name="Reading">The role for GET and HEAD.</param>
-/// <param name="Changing">The role for all other methods.</param>
-internal sealed record RoleNeeded(Role Reading, Role Changing)
+/// <param name="ReadRole">The role for GET and HEAD.</param>
+/// <param name="WriteRole">The role for all other methods.</param>
+internal sealed record RequiredRole(Role ReadRole, Role WriteRole)
 {
     /// <summary>The requirement for endpoints that specify none.</summary>
-    public static RoleNeeded Otherwise { get; } = new(Role.Read, Role.Operate);
+    public static RequiredRole Default { get; } = new(Role.Read, Role.Operate);
 
     /// <summary>Returns the role that a request requires at its endpoint.</summary>
-    public static Role By(HttpContext context)
+    public static Role For(HttpContext context)
     {
-        var needed = context.GetEndpoint()?.Metadata.GetMetadata<RoleNeeded>() ?? Otherwise;
+        var needed = context.GetEndpoint()?.Metadata.GetMetadata<RequiredRole>() ?? Default;
         var reads = HttpMethods.IsGet(context.Request.Method) || HttpMethods.IsHead(context.Request.Method);
-        return reads ? needed.Reading : needed.Changing;
+        return reads ? needed.ReadRole : needed.WriteRole;
     }
 }
 
 /// <summary>Extension methods that attach role requirements to routes.</summary>
-internal static class RoleRoutes
+internal static class RoleRouteExtensions
 {
     /// <summary>Creates a route group whose endpoints require the given roles, unless they specify their own.</summary>
-    public static RouteGroupBuilder Needing(this IEndpointRouteBuilder routes, Role reading, Role changing) =>
-        routes.MapGroup(string.Empty).WithMetadata(new RoleNeeded(reading, changing));
+    public static RouteGroupBuilder WithRequiredRole(this IEndpointRouteBuilder routes, Role readRole, Role writeRole) =>
+        routes.MapGroup(string.Empty).WithMetadata(new RequiredRole(readRole, writeRole));
 }

@@ -4,12 +4,12 @@ using Akka.Cluster;
 namespace Raft.Cluster.Leases;
 
 /// <summary>
-/// Tracks whether this member has left Akka.Cluster gracefully. Responds to <see cref="Question"/> with a boolean.
+/// Tracks whether this member has left Akka.Cluster gracefully. Responds to <see cref="HasLeftGracefully"/> with a boolean.
 /// </summary>
-internal sealed class Departure : UntypedActor
+internal sealed class GracefulLeaveTracker : UntypedActor
 {
     private readonly Akka.Cluster.Cluster _cluster = Akka.Cluster.Cluster.Get(Context.System);
-    private bool _isInGoodOrder;
+    private bool _hasLeftGracefully;
 
     protected override void PreStart() => _cluster.Subscribe(Self, typeof(ClusterEvent.MemberRemoved));
 
@@ -20,10 +20,10 @@ internal sealed class Departure : UntypedActor
             case ClusterEvent.MemberRemoved removed when removed.Member.UniqueAddress == _cluster.SelfUniqueAddress:
                 // Exiting means that the other members agreed to the leave. A member that was downed, or that timed out
                 // waiting for them, had another status.
-                _isInGoodOrder = removed.PreviousStatus == MemberStatus.Exiting;
+                _hasLeftGracefully = removed.PreviousStatus == MemberStatus.Exiting;
                 break;
-            case Question:
-                Sender.Tell(_isInGoodOrder, Self);
+            case HasLeftGracefully:
+                Sender.Tell(_hasLeftGracefully, Self);
                 break;
         }
     }
@@ -32,5 +32,5 @@ internal sealed class Departure : UntypedActor
     /// Asks whether the member left gracefully. It is sent after the local cluster extension has shut down, so all cluster
     /// events have arrived.
     /// </summary>
-    public sealed record Question;
+    public sealed record HasLeftGracefully;
 }

@@ -8,12 +8,12 @@ internal sealed class HeldLease
 {
     private readonly HeldResource _resource;
     private readonly CancellationTokenRegistration _registration;
-    private Action<Exception?>? _lost;
+    private Action<Exception?>? _onLost;
 
-    public HeldLease(HeldResource resource, Action<Exception?>? lost)
+    public HeldLease(HeldResource resource, Action<Exception?>? onLost)
     {
-        (_resource, _lost) = (resource, lost);
-        _registration = resource.Lost.Register(() => Interlocked.Exchange(ref _lost, null)?.Invoke(
+        (_resource, _onLost) = (resource, onLost);
+        _registration = resource.Lost.Register(() => Interlocked.Exchange(ref _onLost, null)?.Invoke(
             new LeaseException(
                 $"Lease '{resource.Name}' was lost: the group was unreachable for too long, or this process was paused")));
     }
@@ -23,12 +23,12 @@ internal sealed class HeldLease
     public long Token => _resource.Token;
 
     /// <summary>Replaces the callback that is invoked when the lease is lost.</summary>
-    public void OnLost(Action<Exception?>? lost) => Interlocked.Exchange(ref _lost, lost);
+    public void SetLostCallback(Action<Exception?>? onLost) => Interlocked.Exchange(ref _onLost, onLost);
 
     public async Task ReleaseAsync()
     {
         // Unregister does not wait for a running callback, which may be trying to acquire the lease again.
-        OnLost(null);
+        SetLostCallback(null);
         _registration.Unregister();
         await _resource.DisposeAsync().ConfigureAwait(false);
     }

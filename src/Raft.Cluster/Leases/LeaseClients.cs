@@ -21,8 +21,8 @@ internal sealed class LeaseClients : IExtension
     private readonly ExtendedActorSystem _system;
     private readonly ConcurrentDictionary<LeaseGroup, Lazy<CoordinationClient>> _clients = new();
     private int _started;
-    private RaftLease? _resolversLease;
-    private IActorRef? _departure;
+    private RaftLease? _resolverLease;
+    private IActorRef? _leaveTracker;
 
     private LeaseClients(ExtendedActorSystem system)
     {
@@ -57,16 +57,16 @@ internal sealed class LeaseClients : IExtension
         var resolver = new SplitBrainResolverSettings(config).LeaseMajoritySettings;
         if (lease.Settings.LeaseName == resolver.SafeLeaseName(_system.Name))
         {
-            _resolversLease = lease;
+            _resolverLease = lease;
         }
     }
 
     private CoordinationClient Start(LeaseGroup group)
     {
         var number = Interlocked.Increment(ref _started);
-        if (number == 1 && _resolversLease is not null)
+        if (number == 1 && _resolverLease is not null)
         {
-            _departure = _system.SystemActorOf(Props.Create(static () => new Departure()), "raft-departure");
+            _leaveTracker = _system.SystemActorOf(Props.Create(static () => new GracefulLeaveTracker()), "raft-departure");
         }
 
         var own = _system.Provider.DefaultAddress.ToString();
@@ -92,7 +92,7 @@ internal sealed class LeaseClients : IExtension
     {
         try
         {
-            await HandOnAsync().ConfigureAwait(false);
+            await ExpireResolverLeaseAsync().ConfigureAwait(false);
         }
         finally
         {
@@ -113,15 +113,15 @@ internal sealed class LeaseClients : IExtension
     /// <remarks>
     /// A member that was downed does not release the lease: the resolver relies on only one side being able to hold it.
     /// </remarks>
-    private async Task HandOnAsync()
+    private async Task ExpireResolverLeaseAsync()
     {
-        if (_resolversLease is { } lease
-            && _departure is { } departure
-            && await departure.Ask<bool>(new Departure.Question(), TimeSpan.FromSeconds(1)).ConfigureAwait(false))
+        if (_resolverLease is { } lease
+            && _leaveTracker is { } leaveTracker
+            && await leaveTracker.Ask<bool>(new GracefulLeaveTracker.HasLeftGracefully(), TimeSpan.FromSeconds(1)).ConfigureAwait(false))
         {
             var config = _system.Settings.Config;
-            var noticed = config.GetTimeSpan("akka.cluster.failure-detector.acceptable-heartbeat-pause");
-            await lease.HandOnAsync(noticed + config.GetTimeSpan($"{Resolver}.stable-after")).ConfigureAwait(false);
+            var detectionTime = config.GetTimeSpan("akka.cluster.failure-detector.acceptable-heartbeat-pause");
+            await lease.ExpireAfterAsync(detectionTime + config.GetTimeSpan($"{Resolver}.stable-after")).ConfigureAwait(false);
         }
     }
 

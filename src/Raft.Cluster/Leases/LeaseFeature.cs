@@ -21,7 +21,7 @@ internal class LeaseFeature(string name, RaftLeaseOption lease) : RaftFeature(na
             ?? throw new RaftConfigurationException($"{Name} stores its lease in the builder's lock group; call AddLocks too.");
         if (!settings.GetBoolean("raft.client-only"))
         {
-            LeaseGroup.CheckTimes(ConfigPath, lease.OperationTimeout, RaftSettings.Create(settings, group));
+            LeaseGroup.ValidateOperationTimeout(ConfigPath, lease.OperationTimeout, RaftSettings.Create(settings, group));
         }
     }
 
@@ -30,19 +30,19 @@ internal class LeaseFeature(string name, RaftLeaseOption lease) : RaftFeature(na
         lease.Apply(application);
         application.WithHealthCheck(
             $"raft-lease {ConfigPath[(ConfigPath.LastIndexOf('.') + 1)..]}",
-            (system, _, cancellation) => CheckHealthAsync(system, cancellation),
+            (system, _, cancellationToken) => CheckHealthAsync(system, cancellationToken),
             HealthStatus.Unhealthy,
             ["raft", "ready"]);
     }
 
-    private async Task<HealthCheckResult> CheckHealthAsync(ActorSystem system, CancellationToken cancellation)
+    private async Task<HealthCheckResult> CheckHealthAsync(ActorSystem system, CancellationToken cancellationToken)
     {
         var own = ((ExtendedActorSystem)RaftRuntime.Of(system).ActorSystem).Provider.DefaultAddress.ToString();
         try
         {
             var probe = LeaseProvider.Get(system).GetLease($"{own} {ConfigPath} health", ConfigPath, own);
-            var isHeld = await probe.Acquire().WaitAsync(cancellation).ConfigureAwait(false);
-            await probe.Release().WaitAsync(cancellation).ConfigureAwait(false);
+            var isHeld = await probe.Acquire().WaitAsync(cancellationToken).ConfigureAwait(false);
+            await probe.Release().WaitAsync(cancellationToken).ConfigureAwait(false);
             return isHeld
                 ? HealthCheckResult.Healthy("Acquired and released a lease")
                 : HealthCheckResult.Degraded($"Another process at {own} holds this process's lease");

@@ -38,7 +38,7 @@ internal sealed record LeaseGroup(
     public static LeaseGroup Read(LeaseSettings settings, Config system, RuntimeSettings? runtime = null)
     {
         var lease = settings.LeaseConfig;
-        var times = settings.TimeoutSettings;
+        var timeouts = settings.TimeoutSettings;
         var name = lease.GetString("group", string.Empty);
         var contacts = lease.GetStringList("contacts", []);
         var locks = name.Length == 0 && contacts.Count == 0 ? runtime?.Builder.Locks?.Group : null;
@@ -57,15 +57,15 @@ internal sealed record LeaseGroup(
 
         if (own is not null)
         {
-            CheckTimes(settings.LeaseName, times.OperationTimeout, own);
+            ValidateOperationTimeout(settings.LeaseName, timeouts.OperationTimeout, own);
         }
 
         var group = new LeaseGroup(
             name.Length > 0 ? name : own?.Group ?? RaftSettings.DefaultConfig().GetString("raft.group"),
             string.Join(' ', contacts),
-            times.HeartbeatTimeout,
-            times.HeartbeatInterval,
-            times.OperationTimeout,
+            timeouts.HeartbeatTimeout,
+            timeouts.HeartbeatInterval,
+            timeouts.OperationTimeout,
             lease.GetDouble("max-clock-drift", new CoordinationSettings().MaxClockDrift));
         group.ToSettings(string.Empty).Validate();
         return group;
@@ -96,7 +96,7 @@ internal sealed record LeaseGroup(
     /// Checks that the operation timeout is long enough to detect a failed leader and elect a new one, even if the first
     /// election fails.
     /// </summary>
-    public static void CheckTimes(string lease, TimeSpan operationTimeout, RaftSettings group)
+    public static void ValidateOperationTimeout(string lease, TimeSpan operationTimeout, RaftSettings group)
     {
         var election = 2 * (group.HeartbeatTimeout + group.ElectionTimeout);
         if (operationTimeout < election)

@@ -20,10 +20,10 @@ public sealed class RaftLease : Lease
 {
     private readonly Func<CoordinationClient> _client;
     private readonly TimeProvider _time;
-    private readonly SemaphoreSlim _turn = new(1);
+    private readonly SemaphoreSlim _mutex = new(1);
     private volatile HeldLease? _held;
     private CancellationTokenSource _released = new();
-    private long _reliedOn;
+    private long _lastCheckedAt;
 
     /// <summary>
     /// Initializes a lease. Akka calls this constructor. Nothing is sent before the first <see cref="Acquire()"/>, so the
@@ -55,7 +55,7 @@ public sealed class RaftLease : Lease
             return false;
         }
 
-        Interlocked.Exchange(ref _reliedOn, _time.GetTimestamp());
+        Interlocked.Exchange(ref _lastCheckedAt, _time.GetTimestamp());
         return true;
     }
 
@@ -79,21 +79,21 @@ public sealed class RaftLease : Lease
     public override async Task<bool> Acquire(Action<Exception?>? leaseLostCallback)
     {
         var timeout = Settings.TimeoutSettings.OperationTimeout;
-        using var late = new CancellationTokenSource(timeout, _time);
-        using var over = CancellationTokenSource.CreateLinkedTokenSource(late.Token, Volatile.Read(ref _released).Token);
+        using var timeoutSource = new CancellationTokenSource(timeout, _time);
+        using var linkedSource = CancellationTokenSource.CreateLinkedTokenSource(timeoutSource.Token, Volatile.Read(ref _released).Token);
         try
         {
-            await _turn.WaitAsync(over.Token).ConfigureAwait(false);
+            await _mutex.WaitAsync(linkedSource.Token).ConfigureAwait(false);
             try
             {
-                return await TakeAsync(leaseLostCallback, over.Token).ConfigureAwait(false);
+                return await AcquireCoreAsync(leaseLostCallback, linkedSource.Token).ConfigureAwait(false);
             }
             finally
             {
-                _turn.Release();
+                _mutex.Release();
             }
         }
-        catch (OperationCanceledException) when (!late.IsCancellationRequested)
+        catch (OperationCanceledException) when (!timeoutSource.IsCancellationRequested)
         {
             // Release was called before the lease was granted.
             return false;
@@ -121,7 +121,7 @@ public sealed class RaftLease : Lease
     {
         // A caller that releases the lease no longer wants a pending acquisition.
         await Interlocked.Exchange(ref _released, new CancellationTokenSource()).CancelAsync().ConfigureAwait(false);
-        await _turn.WaitAsync().ConfigureAwait(false);
+        await _mutex.WaitAsync().ConfigureAwait(false);
         try
         {
             if (_held is { } held)
@@ -132,33 +132,33 @@ public sealed class RaftLease : Lease
 
             return true;
         }
-        catch (TimeoutException late)
+        catch (TimeoutException timeoutSource)
         {
             throw new LeaseTimeoutException(
                 $"Lease '{Settings.LeaseName}' was released locally, but the group did not respond within "
                 + $"{Settings.TimeoutSettings.OperationTimeout}; other processes may have to wait until it expires.",
-                late);
+                timeoutSource);
         }
         finally
         {
-            _turn.Release();
+            _mutex.Release();
         }
     }
 
     /// <summary>
     /// Makes the lease expire a given time after it was last acquired or checked here, even if this process exits earlier.
     /// </summary>
-    internal async Task HandOnAsync(TimeSpan after)
+    internal async Task ExpireAfterAsync(TimeSpan after)
     {
         if (_held is not { IsHeld: true })
         {
             return;
         }
 
-        var left = after - _time.GetElapsedTime(Interlocked.Read(ref _reliedOn));
-        if (left > TimeSpan.Zero)
+        var remaining = after - _time.GetElapsedTime(Interlocked.Read(ref _lastCheckedAt));
+        if (remaining > TimeSpan.Zero)
         {
-            await _client().LeaveBehindAsync(Settings.LeaseName, left).ConfigureAwait(false);
+            await _client().ExpireAfterAsync(Settings.LeaseName, remaining).ConfigureAwait(false);
         }
         else
         {
@@ -166,23 +166,23 @@ public sealed class RaftLease : Lease
         }
     }
 
-    private async Task<bool> TakeAsync(Action<Exception?>? lost, CancellationToken cancellation)
+    private async Task<bool> AcquireCoreAsync(Action<Exception?>? onLost, CancellationToken cancellationToken)
     {
-        if (_held is { IsHeld: true } known)
+        if (_held is { IsHeld: true } held)
         {
-            known.OnLost(lost);
+            held.SetLostCallback(onLost);
             return true;
         }
 
         _held = null;
-        var resource = await _client().AcquireAsync(Settings.LeaseName, cancellation: cancellation).ConfigureAwait(false);
+        var resource = await _client().AcquireAsync(Settings.LeaseName, cancellationToken: cancellationToken).ConfigureAwait(false);
         if (resource is not { IsHeld: true })
         {
             return false;
         }
 
-        _held = new HeldLease(resource, lost);
-        Interlocked.Exchange(ref _reliedOn, _time.GetTimestamp());
+        _held = new HeldLease(resource, onLost);
+        Interlocked.Exchange(ref _lastCheckedAt, _time.GetTimestamp());
         return true;
     }
 }

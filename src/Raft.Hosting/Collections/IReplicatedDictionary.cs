@@ -37,52 +37,52 @@ public interface IReplicatedDictionary<TKey, TValue>
     /// The read consistency. The default, linearizable, observes every completed write (section 6.4 of Ongaro's
     /// dissertation).
     /// </param>
-    /// <param name="cancellation">Cancels the read.</param>
+    /// <param name="cancellationToken">Cancels the read.</param>
     /// <returns>The value and its version, or <see langword="null"/> if the key does not exist.</returns>
     Task<Versioned<TValue>?> GetAsync(
-        TKey key, ReadConsistency consistency = ReadConsistency.Linearizable, CancellationToken cancellation = default);
+        TKey key, ReadConsistency consistency = ReadConsistency.Linearizable, CancellationToken cancellationToken = default);
 
     /// <summary>Reads a key's value and version with bounded staleness.</summary>
     /// <param name="key">The key to read.</param>
     /// <param name="maxStaleness">
     /// The maximum staleness: the result reflects every write that completed longer ago than this.
     /// </param>
-    /// <param name="cancellation">Cancels the read.</param>
+    /// <param name="cancellationToken">Cancels the read.</param>
     /// <returns>The value and its version, or <see langword="null"/> if the key does not exist.</returns>
-    Task<Versioned<TValue>?> GetAsync(TKey key, TimeSpan maxStaleness, CancellationToken cancellation = default);
+    Task<Versioned<TValue>?> GetAsync(TKey key, TimeSpan maxStaleness, CancellationToken cancellationToken = default);
 
     /// <summary>Reads a consistent snapshot of all entries, as of one point in time during the call.</summary>
-    /// <param name="cancellation">Cancels the read.</param>
+    /// <param name="cancellationToken">Cancels the read.</param>
     /// <returns>The entries, and the snapshot's version, which can be passed to <see cref="WatchAfterAsync"/>.</returns>
-    Task<Versioned<IReadOnlyDictionary<TKey, TValue>>> GetAllAsync(CancellationToken cancellation = default);
+    Task<Versioned<IReadOnlyDictionary<TKey, TValue>>> GetAllAsync(CancellationToken cancellationToken = default);
 
     /// <summary>Adds a key, or overwrites its value.</summary>
     /// <param name="key">The key to set.</param>
     /// <param name="value">The new value.</param>
-    /// <param name="cancellation">Stops waiting; the write may still be applied.</param>
+    /// <param name="cancellationToken">Stops waiting; the write may still be applied.</param>
     /// <returns>The key's new version.</returns>
-    Task<long> SetAsync(TKey key, TValue value, CancellationToken cancellation = default);
+    Task<long> SetAsync(TKey key, TValue value, CancellationToken cancellationToken = default);
 
     /// <summary>Adds a key if it does not exist.</summary>
     /// <param name="key">The key to add.</param>
     /// <param name="value">The value.</param>
-    /// <param name="cancellation">Stops waiting; the write may still be applied.</param>
+    /// <param name="cancellationToken">Stops waiting; the write may still be applied.</param>
     /// <returns>
     /// <see langword="true"/> if the key was added; <see langword="false"/> if it already exists, in which case nothing was
     /// changed.
     /// </returns>
-    Task<bool> TryAddAsync(TKey key, TValue value, CancellationToken cancellation = default);
+    Task<bool> TryAddAsync(TKey key, TValue value, CancellationToken cancellationToken = default);
 
     /// <summary>Sets a key's value if the key still has the expected version (compare-and-set).</summary>
     /// <param name="key">The key to update.</param>
     /// <param name="value">The new value.</param>
     /// <param name="version">The expected version, or 0 if the key must not exist.</param>
-    /// <param name="cancellation">Stops waiting; the write may still be applied.</param>
+    /// <param name="cancellationToken">Stops waiting; the write may still be applied.</param>
     /// <returns>
     /// <see langword="true"/> if the value was set; <see langword="false"/> if the version differs, in which case nothing was
     /// changed.
     /// </returns>
-    Task<bool> TryUpdateAsync(TKey key, TValue value, long version, CancellationToken cancellation = default);
+    Task<bool> TryUpdateAsync(TKey key, TValue value, long version, CancellationToken cancellationToken = default);
 
     /// <summary>Adds a key, or updates its value with optimistic concurrency, so that no concurrent change is lost.</summary>
     /// <param name="key">The key to add or update.</param>
@@ -90,27 +90,27 @@ public interface IReplicatedDictionary<TKey, TValue>
     /// <param name="update">
     /// Computes the new value from the current one. It is called again after each conflicting write.
     /// </param>
-    /// <param name="cancellation">Stops waiting; the write may still be applied.</param>
+    /// <param name="cancellationToken">Stops waiting; the write may still be applied.</param>
     /// <returns>The value that was stored.</returns>
-    Task<TValue> AddOrUpdateAsync(TKey key, TValue added, Func<TValue, TValue> update, CancellationToken cancellation = default);
+    Task<TValue> AddOrUpdateAsync(TKey key, TValue added, Func<TValue, TValue> update, CancellationToken cancellationToken = default);
 
     /// <summary>Removes a key.</summary>
     /// <param name="key">The key to remove.</param>
-    /// <param name="cancellation">Stops waiting; the removal may still be applied.</param>
+    /// <param name="cancellationToken">Stops waiting; the removal may still be applied.</param>
     /// <returns><see langword="true"/> if the key was removed; <see langword="false"/> if it did not exist.</returns>
-    Task<bool> RemoveAsync(TKey key, CancellationToken cancellation = default);
+    Task<bool> RemoveAsync(TKey key, CancellationToken cancellationToken = default);
 
     /// <summary>Applies a transaction atomically if all of its conditions hold.</summary>
     /// <param name="build">Adds the changes and conditions. It is called once, before anything is sent.</param>
-    /// <param name="cancellation">Stops waiting; the transaction may still be applied.</param>
+    /// <param name="cancellationToken">Stops waiting; the transaction may still be applied.</param>
     /// <returns>
     /// <see langword="true"/> if the transaction was applied; <see langword="false"/> if a condition failed, in which case
     /// nothing was changed.
     /// </returns>
-    Task<bool> TryCommitAsync(Action<DictionaryTransaction<TKey, TValue>> build, CancellationToken cancellation = default);
+    Task<bool> TryCommitAsync(Action<DictionaryTransaction<TKey, TValue>> build, CancellationToken cancellationToken = default);
 
     /// <summary>Streams all existing entries, followed by every later change, once and in order.</summary>
-    /// <param name="cancellation">Ends the watch.</param>
+    /// <param name="cancellationToken">Ends the watch.</param>
     /// <returns>An endless sequence of changes.</returns>
     /// <exception cref="RaftRequestException">
     /// The client has stopped; or, for the duration of <see cref="Raft.Actors.Client.RaftClientSettings.WatchTimeout"/>, no
@@ -121,7 +121,7 @@ public interface IReplicatedDictionary<TKey, TValue>
     /// reports the difference between the current contents and those reported so far, and continues from there. To do so it
     /// keeps a copy of the dictionary in memory, which it reads completely before it reports the first key.
     /// </remarks>
-    IAsyncEnumerable<DictionaryChange<TKey, TValue>> WatchAsync(CancellationToken cancellation = default);
+    IAsyncEnumerable<DictionaryChange<TKey, TValue>> WatchAsync(CancellationToken cancellationToken = default);
 
     /// <summary>
     /// Streams every change after a version, once, in order and without gaps. The watch survives server failures.
@@ -130,14 +130,14 @@ public interface IReplicatedDictionary<TKey, TValue>
     /// The version after which to start: that of a write, of <see cref="GetAllAsync"/>, or of a change that was the last with
     /// its version.
     /// </param>
-    /// <param name="cancellation">Ends the watch.</param>
+    /// <param name="cancellationToken">Ends the watch.</param>
     /// <returns>An endless sequence of changes.</returns>
     /// <exception cref="RaftRequestException">
-    /// The next changes are no longer retained by any server (<see cref="ChangesForgotten"/>); no server with a leader
-    /// responded within <see cref="Raft.Actors.Client.RaftClientSettings.WatchTimeout"/> (<see cref="DeadlinePassed"/>); or
+    /// The next changes are no longer retained by any server (<see cref="ChangesCompacted"/>); no server with a leader
+    /// responded within <see cref="Raft.Actors.Client.RaftClientSettings.WatchTimeout"/> (<see cref="DeadlineExceeded"/>); or
     /// the client has stopped.
     /// </exception>
-    IAsyncEnumerable<DictionaryChange<TKey, TValue>> WatchAfterAsync(long version, CancellationToken cancellation = default);
+    IAsyncEnumerable<DictionaryChange<TKey, TValue>> WatchAfterAsync(long version, CancellationToken cancellationToken = default);
 }
 
 /// <summary>A value together with its version, which is a position in the group's log.</summary>

@@ -34,44 +34,44 @@ public sealed class ReplicatedDictionary<TKey, TValue> : IReplicatedDictionary<T
 
     /// <inheritdoc />
     public Task<Versioned<TValue>?> GetAsync(
-        TKey key, ReadConsistency consistency = ReadConsistency.Linearizable, CancellationToken cancellation = default) =>
-        ReadAsync(key, consistency, null, cancellation);
+        TKey key, ReadConsistency consistency = ReadConsistency.Linearizable, CancellationToken cancellationToken = default) =>
+        ReadAsync(key, consistency, null, cancellationToken);
 
     /// <inheritdoc />
-    public Task<Versioned<TValue>?> GetAsync(TKey key, TimeSpan maxStaleness, CancellationToken cancellation = default) =>
-        ReadAsync(key, ReadConsistency.Bounded, maxStaleness, cancellation);
+    public Task<Versioned<TValue>?> GetAsync(TKey key, TimeSpan maxStaleness, CancellationToken cancellationToken = default) =>
+        ReadAsync(key, ReadConsistency.Bounded, maxStaleness, cancellationToken);
 
     /// <inheritdoc />
-    public async Task<Versioned<IReadOnlyDictionary<TKey, TValue>>> GetAllAsync(CancellationToken cancellation = default)
+    public async Task<Versioned<IReadOnlyDictionary<TKey, TValue>>> GetAllAsync(CancellationToken cancellationToken = default)
     {
-        var copy = await _store.CopyAsync(_format.Prefix, cancellation).ConfigureAwait(false);
+        var copy = await _store.CopyAsync(_format.Prefix, cancellationToken).ConfigureAwait(false);
         return new(
             copy.Entries.ToDictionary(entry => _format.ReadKey(entry.Key), entry => _format.ReadValue(entry.Key, entry.Value)),
             copy.Index);
     }
 
     /// <inheritdoc />
-    public async Task<long> SetAsync(TKey key, TValue value, CancellationToken cancellation = default) =>
-        (await PutAsync(key, value, null, cancellation).ConfigureAwait(false)).Version;
+    public async Task<long> SetAsync(TKey key, TValue value, CancellationToken cancellationToken = default) =>
+        (await PutAsync(key, value, null, cancellationToken).ConfigureAwait(false)).Version;
 
     /// <inheritdoc />
-    public Task<bool> TryAddAsync(TKey key, TValue value, CancellationToken cancellation = default) =>
-        TryUpdateAsync(key, value, 0, cancellation);
+    public Task<bool> TryAddAsync(TKey key, TValue value, CancellationToken cancellationToken = default) =>
+        TryUpdateAsync(key, value, 0, cancellationToken);
 
     /// <inheritdoc />
-    public async Task<bool> TryUpdateAsync(TKey key, TValue value, long version, CancellationToken cancellation = default) =>
-        (await PutAsync(key, value, version, cancellation).ConfigureAwait(false)).Kind == KeyValueResultKind.Written;
+    public async Task<bool> TryUpdateAsync(TKey key, TValue value, long version, CancellationToken cancellationToken = default) =>
+        (await PutAsync(key, value, version, cancellationToken).ConfigureAwait(false)).Kind == KeyValueResultKind.Written;
 
     /// <inheritdoc />
     public async Task<TValue> AddOrUpdateAsync(
-        TKey key, TValue added, Func<TValue, TValue> update, CancellationToken cancellation = default)
+        TKey key, TValue added, Func<TValue, TValue> update, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(update);
         while (true)
         {
-            var present = await GetAsync(key, cancellation: cancellation).ConfigureAwait(false);
-            var value = present is null ? added : update(present.Value);
-            if (await TryUpdateAsync(key, value, present?.Version ?? 0, cancellation).ConfigureAwait(false))
+            var current = await GetAsync(key, cancellationToken: cancellationToken).ConfigureAwait(false);
+            var value = current is null ? added : update(current.Value);
+            if (await TryUpdateAsync(key, value, current?.Version ?? 0, cancellationToken).ConfigureAwait(false))
             {
                 return value;
             }
@@ -79,64 +79,64 @@ public sealed class ReplicatedDictionary<TKey, TValue> : IReplicatedDictionary<T
     }
 
     /// <inheritdoc />
-    public async Task<bool> RemoveAsync(TKey key, CancellationToken cancellation = default)
+    public async Task<bool> RemoveAsync(TKey key, CancellationToken cancellationToken = default)
     {
         var command = KeyValueCommandCodec.Encode(KeyValueCommand.Delete(_format.WriteKey(key)));
-        return (await _store.ApplyAsync(command, cancellation).ConfigureAwait(false)).Existed;
+        return (await _store.ApplyAsync(command, cancellationToken).ConfigureAwait(false)).Existed;
     }
 
     /// <inheritdoc />
     public async Task<bool> TryCommitAsync(
-        Action<DictionaryTransaction<TKey, TValue>> build, CancellationToken cancellation = default)
+        Action<DictionaryTransaction<TKey, TValue>> build, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(build);
         var transaction = new DictionaryTransaction<TKey, TValue>(_format);
         build(transaction);
-        var result = await _store.ApplyAsync(transaction.Encode(), cancellation).ConfigureAwait(false);
+        var result = await _store.ApplyAsync(transaction.Encode(), cancellationToken).ConfigureAwait(false);
         return result.Kind == KeyValueResultKind.Committed;
     }
 
     /// <inheritdoc />
-    public IAsyncEnumerable<DictionaryChange<TKey, TValue>> WatchAsync(CancellationToken cancellation = default) =>
-        TellAsync(_store.FollowAsync(_format.Prefix, new KeyValueCopy(), CancellationToken.None), cancellation);
+    public IAsyncEnumerable<DictionaryChange<TKey, TValue>> WatchAsync(CancellationToken cancellationToken = default) =>
+        DecodeChangesAsync(_store.FollowAsync(_format.Prefix, new KeyValueCopy(), CancellationToken.None), cancellationToken);
 
     /// <inheritdoc />
     public IAsyncEnumerable<DictionaryChange<TKey, TValue>> WatchAfterAsync(
-        long version, CancellationToken cancellation = default)
+        long version, CancellationToken cancellationToken = default)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(version);
-        return TellAsync(_store.WatchAsync(_format.Prefix, version, CancellationToken.None), cancellation);
+        return DecodeChangesAsync(_store.WatchAsync(_format.Prefix, version, CancellationToken.None), cancellationToken);
     }
 
-    private async IAsyncEnumerable<DictionaryChange<TKey, TValue>> TellAsync(
-        IAsyncEnumerable<ImmutableArray<KeyChange>> steps, [EnumeratorCancellation] CancellationToken cancellation)
+    private async IAsyncEnumerable<DictionaryChange<TKey, TValue>> DecodeChangesAsync(
+        IAsyncEnumerable<ImmutableArray<KeyChange>> batches, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        await foreach (var step in steps.WithCancellation(cancellation).ConfigureAwait(false))
+        await foreach (var batch in batches.WithCancellation(cancellationToken).ConfigureAwait(false))
         {
-            for (var i = 0; i < step.Length; i++)
+            for (var i = 0; i < batch.Length; i++)
             {
-                var (index, key, value) = step[i];
+                var (index, key, value) = batch[i];
                 yield return new(_format.ReadKey(key), value is { } bytes ? _format.ReadValue(key, bytes) : default, index)
                 {
                     IsRemoved = value is null,
-                    IsLast = i == step.Length - 1,
+                    IsLast = i == batch.Length - 1,
                 };
             }
         }
     }
 
     private async Task<Versioned<TValue>?> ReadAsync(
-        TKey key, ReadConsistency consistency, TimeSpan? maxStaleness, CancellationToken cancellation)
+        TKey key, ReadConsistency consistency, TimeSpan? maxStaleness, CancellationToken cancellationToken)
     {
         var stored = _format.WriteKey(key);
         var read = new Read(KeyValueQuery.Get(stored).Encode(), consistency) { MaxStaleness = maxStaleness };
-        var (found, _) = await _store.ReadAsync<KeyValueAnswer.Value>(read, cancellation).ConfigureAwait(false);
+        var (found, _) = await _store.ReadAsync<KeyValueQueryResult.Value>(read, cancellationToken).ConfigureAwait(false);
         return found.Exists ? new(_format.ReadValue(stored, found.Bytes), found.Version) : null;
     }
 
-    private Task<KeyValueResult> PutAsync(TKey key, TValue value, long? version, CancellationToken cancellation)
+    private Task<KeyValueResult> PutAsync(TKey key, TValue value, long? version, CancellationToken cancellationToken)
     {
         var put = KeyValueCommand.Put(_format.WriteKey(key), _format.WriteValue(value), KeyValueCondition.Of(version));
-        return _store.ApplyAsync(KeyValueCommandCodec.Encode(put), cancellation);
+        return _store.ApplyAsync(KeyValueCommandCodec.Encode(put), cancellationToken);
     }
 }

@@ -18,7 +18,7 @@ public sealed class Coordinator(CoordinationLimits? limits = null) : IStateMachi
     private const long TokensPerMillisecond = 1000;
 
     // A no-op command. Applying any command expires the owners whose time to live has elapsed.
-    private static readonly byte[] TimePasses = CoordinationJson.Write(new KeepAlive(string.Empty));
+    private static readonly byte[] ExpiryTick = CoordinationJson.Write(new KeepAlive(string.Empty));
 
     private readonly CoordinationLimits _limits = limits ?? new CoordinationLimits();
     private OwnerTable _owners = new();
@@ -29,14 +29,14 @@ public sealed class Coordinator(CoordinationLimits? limits = null) : IStateMachi
     private long _lastToken;
 
     // The state that the latest restore replaced. An import uses it to preserve the locks that are currently held.
-    private CoordinationState _replaced = CoordinationState.Empty;
+    private CoordinationState _stateBeforeRestore = CoordinationState.Empty;
 
     /// <summary>
     /// The command that expires the next owner on time even if the group is idle, or <see langword="null"/> if no owner is
     /// due to expire.
     /// </summary>
     public TimedCommand? Next => _owners.NextExpiry is { } expiry
-        ? new TimedCommand(_logTime + Math.Max(0, expiry - _now), TimePasses)
+        ? new TimedCommand(_logTime + Math.Max(0, expiry - _now), ExpiryTick)
         : null;
 
     /// <summary>Expires overdue owners, and then applies a serialized <see cref="CoordinationCommand"/>.</summary>
@@ -50,10 +50,10 @@ public sealed class Coordinator(CoordinationLimits? limits = null) : IStateMachi
         _logTime = command.LogTime;
         while (_owners.NextExpired(_now) is { } expired)
         {
-            End(expired, command.Index);
+            EndOwner(expired, command.Index);
         }
 
-        return CoordinationJson.Write(Answer(CoordinationJson.ReadCommand(command.Bytes.Span), command.Index));
+        return CoordinationJson.Write(Execute(CoordinationJson.ReadCommand(command.Bytes.Span), command.Index));
     }
 
     /// <summary>Runs a serialized <see cref="CoordinationQuery"/>.</summary>
@@ -63,8 +63,8 @@ public sealed class Coordinator(CoordinationLimits? limits = null) : IStateMachi
     public object? Query(object query)
     {
         var bytes = query as ReadOnlyMemory<byte>? ?? throw new ArgumentException("The query must be bytes", nameof(query));
-        return CoordinationJson.Answer(bytes.Span, name => _resources.GetValueOrDefault(name) is { } held
-            ? new ResourceInfo(held.Holders, held.Line)
+        return CoordinationJson.ExecuteQuery(bytes.Span, name => _resources.GetValueOrDefault(name) is { } held
+            ? new ResourceInfo(held.Holders, held.Waiters)
             : new ResourceInfo([], []));
     }
 
@@ -72,10 +72,10 @@ public sealed class Coordinator(CoordinationLimits? limits = null) : IStateMachi
     public IStateMachineSnapshot TakeSnapshot() => new CoordinationSnapshot(State);
 
     /// <inheritdoc />
-    public IStateMachineRestore BeginRestore() => new CoordinationRestore(state => (_replaced, State) = (State, state));
+    public IStateMachineRestore BeginRestore() => new CoordinationRestore(state => (_stateBeforeRestore, State) = (State, state));
 
     /// <inheritdoc />
-    public void OnRestored(long index) => _replaced = CoordinationState.Empty;
+    public void OnRestored(long index) => _stateBeforeRestore = CoordinationState.Empty;
 
     /// <summary>
     /// Reconciles an imported backup with the state that it replaced. If the group has owners, their locks are preserved,
@@ -88,10 +88,10 @@ public sealed class Coordinator(CoordinationLimits? limits = null) : IStateMachi
     /// </remarks>
     public void OnImported(long timestamp)
     {
-        var lastToken = Math.Max(Math.Max(_lastToken, _replaced.LastToken), timestamp * TokensPerMillisecond);
-        if (!_replaced.Owners.IsEmpty)
+        var lastToken = Math.Max(Math.Max(_lastToken, _stateBeforeRestore.LastToken), timestamp * TokensPerMillisecond);
+        if (!_stateBeforeRestore.Owners.IsEmpty)
         {
-            State = _replaced with { Counters = _counters };
+            State = _stateBeforeRestore with { Counters = _counters };
         }
 
         _lastToken = lastToken;
@@ -108,24 +108,24 @@ public sealed class Coordinator(CoordinationLimits? limits = null) : IStateMachi
         }
     }
 
-    private CoordinationAnswer Answer(CoordinationCommand? command, long index) => command switch
+    private CoordinationResult Execute(CoordinationCommand? command, long index) => command switch
     {
-        Enter enter => Begin(enter, index),
+        Enter enter => Register(enter, index),
         KeepAlive keep => Renew(keep),
         Leave leave => Leave(leave, index),
         Acquire acquire => TryAcquire(acquire, index),
-        Release release => GiveBack(release, index),
-        Proclaim proclaim => Note(proclaim),
-        Add add => Count(add),
+        Release release => ReleaseClaim(release, index),
+        Proclaim proclaim => SetValue(proclaim),
+        Add add => AddToCounter(add),
         _ => new Refused("these bytes are no command of this version: send what CoordinationClient sends"),
     };
 
-    private CoordinationAnswer Begin(Enter enter, long index)
+    private CoordinationResult Register(Enter enter, long index)
     {
-        var longest = (long)_limits.TimeToLive.TotalMilliseconds;
-        if (enter.TimeToLive <= 0 || enter.TimeToLive > longest)
+        var maxTimeToLive = (long)_limits.TimeToLive.TotalMilliseconds;
+        if (enter.TimeToLive <= 0 || enter.TimeToLive > maxTimeToLive)
         {
-            return new Refused($"timeToLive = {enter.TimeToLive}: use 1 to {longest} milliseconds");
+            return new Refused($"timeToLive = {enter.TimeToLive}: use 1 to {maxTimeToLive} milliseconds");
         }
 
         if (_owners.Find(enter.Owner) is { } known)
@@ -135,14 +135,14 @@ public sealed class Coordinator(CoordinationLimits? limits = null) : IStateMachi
             return new Entered(known.TimeToLive, known.BegunAt);
         }
 
-        if ((ProblemOfName(enter.Owner) ?? (enter.Address is { } address ? ProblemOfName(address) : null)) is { } problem)
+        if ((ValidateName(enter.Owner) ?? (enter.Address is { } address ? ValidateName(address) : null)) is { } problem)
         {
             return problem;
         }
 
         if (_owners.Count >= _limits.Owners)
         {
-            _owners.MakeRoom();
+            _owners.EvictIdle();
         }
 
         if (_owners.Count >= _limits.Owners)
@@ -150,13 +150,13 @@ public sealed class Coordinator(CoordinationLimits? limits = null) : IStateMachi
             return new Refused($"{_limits.Owners} owners live already: have some leave");
         }
 
-        _owners.Set(enter.Owner, Owner.Begin(_now, enter.TimeToLive, index, enter.Address));
+        _owners.Set(enter.Owner, Owner.Create(_now, enter.TimeToLive, index, enter.Address));
         return new Entered(enter.TimeToLive, index);
     }
 
-    private CoordinationAnswer Renew(KeepAlive keep)
+    private CoordinationResult Renew(KeepAlive keep)
     {
-        if (Find(keep.Owner, keep.Life) is not { } owner || (keep.Token > 0 && !Has(keep.Owner, owner, keep.Token)))
+        if (Find(keep.Owner, keep.Incarnation) is not { } owner || (keep.Token > 0 && !HoldsToken(keep.Owner, owner, keep.Token)))
         {
             return new Expired();
         }
@@ -167,44 +167,44 @@ public sealed class Coordinator(CoordinationLimits? limits = null) : IStateMachi
 
     private Done Leave(Leave leave, long index)
     {
-        if (Find(leave.Owner, leave.Life) is not null)
+        if (Find(leave.Owner, leave.Incarnation) is not null)
         {
-            End(leave.Owner, index);
+            EndOwner(leave.Owner, index);
         }
 
         return new Done();
     }
 
     /// <summary>Returns an owner if the given incarnation is its current one (0 matches any); otherwise null.</summary>
-    private Owner? Find(string name, long life) =>
-        _owners.Find(name) is { } owner && (life == 0 || life == owner.BegunAt) ? owner : null;
+    private Owner? Find(string name, long incarnation) =>
+        _owners.Find(name) is { } owner && (incarnation == 0 || incarnation == owner.BegunAt) ? owner : null;
 
-    private bool Has(string name, Owner owner, long token) => owner.Resources.Any(
+    private bool HoldsToken(string name, Owner owner, long token) => owner.Resources.Any(
         resource => _resources[resource].Holders.Any(holder => holder.Token == token && holder.Claim.Owner == name));
 
-    private CoordinationAnswer TryAcquire(Acquire acquire, long index)
+    private CoordinationResult TryAcquire(Acquire acquire, long index)
     {
-        if (Find(acquire.Owner, acquire.Life) is not { } owner)
+        if (Find(acquire.Owner, acquire.Incarnation) is not { } owner)
         {
             return new Expired();
         }
 
         // A duplicate of this command may arrive after the claim has ended, so the ticket is recorded whatever the result.
         var isNew = acquire.Ticket == 0 || acquire.Ticket > owner.LastTicket;
-        owner = acquire.Ticket == 0 ? owner.Remember(_now) : owner.Use(acquire.Ticket);
+        owner = acquire.Ticket == 0 ? owner.Retain(_now) : owner.UseTicket(acquire.Ticket);
         _owners.Set(acquire.Owner, owner);
         if (acquire.Permits <= 0 || acquire.Permits > _limits.PermitsPerResource)
         {
             return new Refused($"permits = {acquire.Permits}: use 1 to {_limits.PermitsPerResource}");
         }
 
-        var longest = (long)_limits.TimeToLive.TotalMilliseconds;
-        if (acquire.TimeToLive > longest)
+        var maxTimeToLive = (long)_limits.TimeToLive.TotalMilliseconds;
+        if (acquire.TimeToLive > maxTimeToLive)
         {
-            return new Refused($"timeToLive = {acquire.TimeToLive}: use 1 to {longest} milliseconds");
+            return new Refused($"timeToLive = {acquire.TimeToLive}: use 1 to {maxTimeToLive} milliseconds");
         }
 
-        if (ProblemOfName(acquire.Name) is { } problem)
+        if (ValidateName(acquire.Name) is { } problem)
         {
             return problem;
         }
@@ -233,57 +233,57 @@ public sealed class Coordinator(CoordinationLimits? limits = null) : IStateMachi
                 return new Granted(held.Token);
             }
 
-            var another = NextToken(index);
-            Set(acquire.Name, resource.GrantAgain(claim, another));
-            _owners.Set(acquire.Owner, owner.Take(_now, acquire.TimeToLive));
-            return new Granted(another);
+            var newToken = NextToken(index);
+            Set(acquire.Name, resource.GrantAgain(claim, newToken));
+            _owners.Set(acquire.Owner, owner.RecordGrant(_now, acquire.TimeToLive));
+            return new Granted(newToken);
         }
 
-        var place = resource.Line.IndexOf(claim);
-        if (place < 0 && !isNew)
+        var position = resource.Waiters.IndexOf(claim);
+        if (position < 0 && !isNew)
         {
             return new Outdated();
         }
 
-        if (place < 0 && acquire.Life > 0 && HolderBefore(owner, resource) is { } dead)
+        if (position < 0 && acquire.Incarnation > 0 && FindPredecessorClaim(owner, resource) is { } predecessor)
         {
-            resource = resource.Vacate(dead);
-            Forget(dead.Owner, acquire.Name, resource);
+            resource = resource.Vacate(predecessor);
+            UnlinkResource(predecessor.Owner, acquire.Name, resource);
         }
 
-        if (place < 0 && resource.HasRoom)
+        if (position < 0 && resource.HasFreePermit)
         {
             var token = NextToken(index);
             Set(acquire.Name, resource.Grant(claim, token));
-            owner = acquire.Ticket == 0 ? owner.Take(_now, acquire.TimeToLive) : owner;
+            owner = acquire.Ticket == 0 ? owner.RecordGrant(_now, acquire.TimeToLive) : owner;
             _owners.Set(acquire.Owner, owner with { Resources = owner.Resources.Add(acquire.Name) });
             return new Granted(token);
         }
 
-        if (place < 0)
+        if (position < 0)
         {
             if (!acquire.IsWaiting)
             {
                 return new Held(resource.Holders[0].Claim.Owner);
             }
 
-            if (resource.Line.Length >= _limits.WaitingPerResource)
+            if (resource.Waiters.Length >= _limits.WaitingPerResource)
             {
                 return new Refused($"{_limits.WaitingPerResource} owners wait for '{acquire.Name}' already: try later");
             }
 
-            place = resource.Line.Length;
-            Set(acquire.Name, resource.Queue(claim));
+            position = resource.Waiters.Length;
+            Set(acquire.Name, resource.Enqueue(claim));
             _owners.Set(acquire.Owner, owner with { Resources = owner.Resources.Add(acquire.Name) });
         }
 
-        return new Waiting(place, resource.Holders.Min(holder => _owners.Find(holder.Claim.Owner)!.ExpiresAt) - _now);
+        return new Waiting(position, resource.Holders.Min(holder => _owners.Find(holder.Claim.Owner)!.ExpiresAt) - _now);
     }
 
-    private CoordinationAnswer GiveBack(Release release, long index)
+    private CoordinationResult ReleaseClaim(Release release, long index)
     {
-        if (_owners.Find(release.Owner)?.Use(release.Ticket) is not { } owner
-            || (release.Token > 0 && !Has(release.Owner, owner, release.Token)))
+        if (_owners.Find(release.Owner)?.UseTicket(release.Ticket) is not { } owner
+            || (release.Token > 0 && !HoldsToken(release.Owner, owner, release.Token)))
         {
             return new Done();
         }
@@ -295,23 +295,23 @@ public sealed class Coordinator(CoordinationLimits? limits = null) : IStateMachi
             return new Refused("this owner has asked more than once: name the token that you mean");
         }
 
-        _owners.Set(release.Owner, release.Ticket == 0 ? owner.Remember(_now) : owner);
+        _owners.Set(release.Owner, release.Ticket == 0 ? owner.Retain(_now) : owner);
         if (resource is not null)
         {
-            var left = resource.Without(claim => claim == ended, () => NextToken(index));
-            Set(release.Name, left);
-            Forget(release.Owner, release.Name, left);
+            var remaining = resource.Without(claim => claim == ended, () => NextToken(index));
+            Set(release.Name, remaining);
+            UnlinkResource(release.Owner, release.Name, remaining);
         }
 
         return new Done();
     }
 
     /// <summary>Returns the claim of an earlier owner at the same address, which must therefore be dead.</summary>
-    private Claim? HolderBefore(Owner owner, Resource resource) => resource.Holders
+    private Claim? FindPredecessorClaim(Owner owner, Resource resource) => resource.Holders
         .Select(static holder => holder.Claim)
-        .FirstOrDefault(claim => _owners.Find(claim.Owner) is { } other && owner.Succeeds(other));
+        .FirstOrDefault(claim => _owners.Find(claim.Owner) is { } other && owner.Supersedes(other));
 
-    private void Forget(string name, string resourceName, Resource resource)
+    private void UnlinkResource(string name, string resourceName, Resource resource)
     {
         if (!resource.IsWantedBy(name) && _owners.Find(name) is { } owner)
         {
@@ -319,7 +319,7 @@ public sealed class Coordinator(CoordinationLimits? limits = null) : IStateMachi
         }
     }
 
-    private CoordinationAnswer Note(Proclaim proclaim)
+    private CoordinationResult SetValue(Proclaim proclaim)
     {
         if (!_resources.TryGetValue(proclaim.Name, out var resource)
             || !resource.Holders.Any(holder => holder.Token == proclaim.Token))
@@ -336,9 +336,9 @@ public sealed class Coordinator(CoordinationLimits? limits = null) : IStateMachi
         return new Done();
     }
 
-    private CoordinationAnswer Count(Add add)
+    private CoordinationResult AddToCounter(Add add)
     {
-        if (ProblemOfName(add.Name) is { } problem)
+        if (ValidateName(add.Name) is { } problem)
         {
             return problem;
         }
@@ -354,7 +354,7 @@ public sealed class Coordinator(CoordinationLimits? limits = null) : IStateMachi
         return new Counted(value);
     }
 
-    private void End(string name, long index)
+    private void EndOwner(string name, long index)
     {
         if (_owners.Find(name) is not { } owner)
         {
@@ -382,7 +382,7 @@ public sealed class Coordinator(CoordinationLimits? limits = null) : IStateMachi
     /// <summary>Issues the next fencing token: the entry's index, or the last token plus one if that is higher.</summary>
     private long NextToken(long index) => _lastToken = Math.Max(_lastToken + 1, index);
 
-    private Refused? ProblemOfName(string name) =>
+    private Refused? ValidateName(string name) =>
         name.Length is 0 || name.Length > _limits.NameLength
             ? new Refused($"a name has {name.Length} characters: use 1 to {_limits.NameLength}")
             : null;

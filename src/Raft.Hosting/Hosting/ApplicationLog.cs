@@ -50,7 +50,7 @@ internal sealed class ApplicationLog : Setup
         }
     }
 
-    /// <summary>The logger of a system with this setup. Like <see cref="SparingLogger"/>, it rate-limits Akka.Remote.</summary>
+    /// <summary>The logger of a system with this setup. Like <see cref="RateLimitingLogger"/>, it rate-limits Akka.Remote.</summary>
     internal sealed class Forwarder : ReceiveActor, IRequiresMessageQueue<ILoggerMessageQueueSemantics>
     {
         public Forwarder()
@@ -60,7 +60,7 @@ internal sealed class ApplicationLog : Setup
             Receive<LogEvent>(logged =>
             {
                 // The application may never start, for example because it waits for a group without a leader.
-                if (warnings.IsWorthALine(logged, out _) && !log.TryPublish(logged) && logged.LogLevel() >= LogLevel.WarningLevel)
+                if (warnings.ShouldLog(logged, out _) && !log.TryPublish(logged) && logged.LogLevel() >= LogLevel.WarningLevel)
                 {
                     Context.System.Settings.StdoutLogger.Tell(logged);
                 }

@@ -9,7 +9,7 @@ internal static class ConfigExtensions
     /// Like <see cref="Config.WithFallback"/>, but does not throw if both are the same instance, such as two empty
     /// configurations.
     /// </summary>
-    public static Config Over(this Config config, Config fallback) =>
+    public static Config WithSafeFallback(this Config config, Config fallback) =>
         ReferenceEquals(config, fallback) ? config : config.WithFallback(fallback);
 
     /// <summary>Returns every value that is not a section, with its path.</summary>

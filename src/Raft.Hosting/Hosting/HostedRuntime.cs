@@ -25,7 +25,7 @@ internal sealed class HostedRuntime : Setup, IHostedLifecycleService, IAsyncDisp
     private AkkaConfigurationBuilder? _akka;
     private PreparedServers? _prepared;
     private ActorSystem? _application;
-    private LastingActorSystem? _applicationService;
+    private DeferredShutdownAkkaService? _applicationService;
 
     public HostedRuntime(RaftBuilder builder, IServiceProvider provider)
     {
@@ -53,7 +53,7 @@ internal sealed class HostedRuntime : Setup, IHostedLifecycleService, IAsyncDisp
         || _provider.GetService<IServiceProviderIsService>()?.IsService(typeof(AkkaConfigurationBuilder)) == true;
 
     /// <exception cref="RaftConfigurationException">The builder uses something that needs Akka.Hosting.</exception>
-    public static void RefuseWithoutAkkaHosting(RaftBuilder builder)
+    public static void ThrowIfAkkaHostingRequired(RaftBuilder builder)
     {
         if ((builder.UsesApplicationActorSystem
             ? nameof(RaftBuilder.UseApplicationActorSystem)
@@ -73,7 +73,7 @@ internal sealed class HostedRuntime : Setup, IHostedLifecycleService, IAsyncDisp
         }
         else
         {
-            RefuseWithoutAkkaHosting(_builder);
+            ThrowIfAkkaHostingRequired(_builder);
         }
 
         return this;
@@ -89,7 +89,7 @@ internal sealed class HostedRuntime : Setup, IHostedLifecycleService, IAsyncDisp
                 return;
             }
 
-            RefuseConflicts(akka);
+            ThrowIfConflicting(akka);
             _akka = akka;
             var settings = _settings.Value;
             if (_builder.UsesApplicationActorSystem)
@@ -139,7 +139,7 @@ internal sealed class HostedRuntime : Setup, IHostedLifecycleService, IAsyncDisp
 
     public Task StoppingAsync(CancellationToken cancellationToken)
     {
-        _applicationService?.OutliveServices();
+        _applicationService?.DeferShutdown();
         return Task.CompletedTask;
     }
 
@@ -161,7 +161,7 @@ internal sealed class HostedRuntime : Setup, IHostedLifecycleService, IAsyncDisp
         ? Task.FromResult(Akka.Done.Instance)
         : CoordinatedShutdown.Get(system).Run(CoordinatedShutdown.ClrExitReason.Instance);
 
-    private void RefuseConflicts(AkkaConfigurationBuilder akka)
+    private void ThrowIfConflicting(AkkaConfigurationBuilder akka)
     {
         if (akka.Setups.OfType<HostedRuntime>().Any())
         {
@@ -197,7 +197,7 @@ internal sealed class HostedRuntime : Setup, IHostedLifecycleService, IAsyncDisp
             ConfigureHostedActorSystem();
         }
 
-        _applicationService = _provider.GetService<LastingActorSystem>();
+        _applicationService = _provider.GetService<DeferredShutdownAkkaService>();
         var system = RequireConfigured(_provider.GetRequiredService<ActorSystem>());
         return _settings.Value.WithSettingPaths(() => _prepared!.Start(system));
     }

@@ -21,21 +21,21 @@ internal static class ListeningAddress
         settings.InitialConfiguration.Find(settings.ServerId) is { } own ? Address.Parse(own.Address) : null;
 
     /// <summary>Whether a configuration sets Akka.Remote's hostname or port.</summary>
-    public static bool IsIn(Config config) => Has(config, "hostname") || Has(config, "port");
+    public static bool IsConfiguredIn(Config config) => Has(config, "hostname") || Has(config, "port");
 
     /// <summary>
     /// Returns the hostname and port settings of <c>akka.remote</c> that a configuration does not set. A configured public
     /// hostname or port counts as set, because only the application knows the bind address behind it.
     /// </summary>
-    public static Config WhatIsOpenIn(Config config, Address? own)
+    public static Config MissingSettings(Config config, Address? own)
     {
-        var open = Config.Empty;
+        var missing = Config.Empty;
         if (own is { Host: { } host } && !Has(config, "hostname"))
         {
-            open = open.WithFallback($"{Tcp}.hostname = \"{host}\"");
+            missing = missing.WithFallback($"{Tcp}.hostname = \"{host}\"");
         }
 
-        return own is { Port: { } port } && !Has(config, "port") ? open.WithFallback($"{Tcp}.port = {port}") : open;
+        return own is { Port: { } port } && !Has(config, "port") ? missing.WithFallback($"{Tcp}.port = {port}") : missing;
     }
 
     private static bool Has(Config config, string setting) =>

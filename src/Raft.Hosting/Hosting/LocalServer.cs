@@ -26,7 +26,7 @@ internal sealed record LocalServer(int Port, string? TemporaryDirectory)
     public static LocalServer Development(Config given)
     {
         var directory = Path.GetFullPath(given.GetString("raft.storage.directory", "."));
-        var port = 20_000 + (int)(Abilities.Hash(Encoding.UTF8.GetBytes(directory)) % 10_000);
+        var port = 20_000 + (int)(Capabilities.Hash(Encoding.UTF8.GetBytes(directory)) % 10_000);
         return new(IsFree(port) ? port : 0, TemporaryDirectory: null);
     }
 
@@ -34,7 +34,7 @@ internal sealed record LocalServer(int Port, string? TemporaryDirectory)
 
     /// <summary>Whether any setting shows that the process is meant to be part of a real deployment.</summary>
     public static bool IsConfigured(Config config) =>
-        ListeningAddress.IsIn(config) || SetsAny(config, "server-id", "servers", "client-only", "discovery");
+        ListeningAddress.IsConfiguredIn(config) || SetsAny(config, "server-id", "servers", "client-only", "discovery");
 
     /// <summary>Overrides each group's own section too, so that a test never reaches real servers or real data.</summary>
     public Config Apply(Config given, IEnumerable<string> groups)
@@ -56,7 +56,7 @@ internal sealed record LocalServer(int Port, string? TemporaryDirectory)
     }
 
     private static bool SetsAny(Config config, params string[] keys) => GroupSections.Sections(config).Values
-        .Select(static section => GroupSections.Under("raft", section))
+        .Select(static section => GroupSections.WrapSection("raft", section))
         .Prepend(config)
         .Any(one => keys.Any(key => one.HasPath($"raft.{key}")));
 
@@ -76,7 +76,7 @@ internal sealed record LocalServer(int Port, string? TemporaryDirectory)
 
     private string SectionOf(string group, Config given)
     {
-        var own = GroupSections.Sections(given).ContainsKey(group) ? GroupSections.Of(given, group) : given;
+        var own = GroupSections.Sections(given).ContainsKey(group) ? GroupSections.ForGroup(given, group) : given;
         var storage = TemporaryDirectory is null ? string.Empty : $$"""
             storage { provider = files, journal = auto, connection-string = "", directory = {{Quote(TemporaryDirectory)}} }
             journal.plugin = ""

@@ -11,14 +11,14 @@ internal sealed class NamedRaftGroup<TCommand, TResult>([ServiceKey] string grou
     private readonly RaftGroup<TCommand, TResult> _group = new(provider.GetRequiredKeyedService<RaftClient>(group));
 
     /// <inheritdoc />
-    public Task<TResult> ApplyAsync(TCommand command, TimeSpan? timeout = null, CancellationToken cancellation = default) =>
-        _group.ApplyAsync(command, timeout, cancellation);
+    public Task<TResult> ApplyAsync(TCommand command, TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
+        _group.ApplyAsync(command, timeout, cancellationToken);
 
     /// <inheritdoc />
-    public Task<TAnswer> ReadAsync<TAnswer>(
+    public Task<TQueryResult> ReadAsync<TQueryResult>(
         object query,
         ReadConsistency consistency = ReadConsistency.Linearizable,
         TimeSpan? timeout = null,
-        CancellationToken cancellation = default) =>
-        _group.ReadAsync<TAnswer>(query, consistency, timeout, cancellation);
+        CancellationToken cancellationToken = default) =>
+        _group.ReadAsync<TQueryResult>(query, consistency, timeout, cancellationToken);
 }

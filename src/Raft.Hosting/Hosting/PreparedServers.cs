@@ -16,7 +16,7 @@ internal sealed class PreparedServers : IDisposable
     private readonly RuntimeSettings _settings;
     private readonly List<(string Group, ServerStarter Start)> _servers;
     private readonly RaftStorage? _storage;
-    private bool _isStorageHandedOver;
+    private bool _isStorageOwnedBySystem;
 
     /// <exception cref="RaftConfigurationException">A setting is invalid, or the storage cannot be opened.</exception>
     public PreparedServers(RuntimeSettings settings)
@@ -52,7 +52,7 @@ internal sealed class PreparedServers : IDisposable
     /// <param name="logging">A <c>LoggerFactorySetup</c>, an <see cref="ApplicationLog"/>, or null for Akka's default.</param>
     public static ActorSystemSetup SetupOf(Config config, Setup? logging)
     {
-        var logger = logging is ApplicationLog ? typeof(ApplicationLog.Forwarder) : typeof(SparingLogger);
+        var logger = logging is ApplicationLog ? typeof(ApplicationLog.Forwarder) : typeof(RateLimitingLogger);
         var bootstrap = BootstrapSetup.Create();
         return logging is null
             ? ActorSystemSetup.Create(bootstrap.WithConfig(config))
@@ -74,7 +74,7 @@ internal sealed class PreparedServers : IDisposable
     public RaftRuntime Start(ActorSystem system)
     {
         _storage?.ReleaseWith(system);
-        _isStorageHandedOver = true;
+        _isStorageOwnedBySystem = true;
         if (_settings.OwnAddress is { } own && own.System != system.Name)
         {
             throw new RaftConfigurationException(
@@ -102,7 +102,7 @@ internal sealed class PreparedServers : IDisposable
     /// <summary>Releases the storage, unless an actor system has taken ownership of it.</summary>
     public void Dispose()
     {
-        if (!_isStorageHandedOver)
+        if (!_isStorageOwnedBySystem)
         {
             _storage?.Dispose();
         }

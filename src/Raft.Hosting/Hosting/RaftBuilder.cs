@@ -184,9 +184,9 @@ public sealed class RaftBuilder
     /// <exception cref="InvalidOperationException">It was called before.</exception>
     public RaftBuilder AddLocks(string group = DefaultLockGroup, CoordinationSettings? settings = null, int partitions = 0)
     {
-        if (_locks is { } known)
+        if (_locks is { } existing)
         {
-            throw new InvalidOperationException($"Locks were already added, in group '{known.Group}'; call AddLocks only once.");
+            throw new InvalidOperationException($"Locks were already added, in group '{existing.Group}'; call AddLocks only once.");
         }
 
         Add(GroupDefinition.BuiltIn(nameof(AddLocks), group, partitions, static _ => new Coordinator(), isWatched: false), []);
@@ -202,7 +202,7 @@ public sealed class RaftBuilder
     public RaftBuilder AddHocon(Config hocon)
     {
         ArgumentNullException.ThrowIfNull(hocon);
-        Hocon = hocon.Over(Hocon);
+        Hocon = hocon.WithSafeFallback(Hocon);
         return this;
     }
 
@@ -288,14 +288,14 @@ public sealed class RaftBuilder
 
         var wanted = GroupDefinition.BuiltIn(
             nameof(AddDictionary), group, partitions, static feed => new KeyValueStateMachine(feed!), isWatched: true);
-        if (!_groups.TryGetValue(group, out var known) || known.AddedBy != wanted.AddedBy || known.Name != group)
+        if (!_groups.TryGetValue(group, out var existing) || existing.AddedBy != wanted.AddedBy || existing.Name != group)
         {
             Add(wanted, []);
         }
         else if (wanted.IsPartitioned)
         {
-            _groups[group] = known.Partitions is null || known.Partitions == partitions ? wanted : throw new ArgumentException(
-                $"Another dictionary already set {known.Partitions} partitions for group '{group}'; use the same "
+            _groups[group] = existing.Partitions is null || existing.Partitions == partitions ? wanted : throw new ArgumentException(
+                $"Another dictionary already set {existing.Partitions} partitions for group '{group}'; use the same "
                     + $"number.", nameof(partitions));
         }
 

@@ -12,22 +12,22 @@ internal sealed record RaftHealthCheck(
     Func<RaftRuntime, CancellationToken, Task<HealthCheckResult>> RunAsync)
 {
     public static IEnumerable<RaftHealthCheck> AllOf(RaftBuilder builder) => builder.Groups
-        .SelectMany(group => Enum.GetValues<HealthQuestion>().Select(kind => OfServer(group.Name, kind, builder.HealthOptions)))
+        .SelectMany(group => Enum.GetValues<HealthCheckKind>().Select(kind => CreateServerCheck(group.Name, kind, builder.HealthOptions)))
         .Concat(builder.Features.SelectMany(static feature => feature.HealthChecks));
 
     public HealthCheckRegistration ToRegistration(Func<RaftRuntime> runtime) =>
-        new(Name, new Bound(this, runtime), Failure, Tags);
+        new(Name, new BoundCheck(this, runtime), Failure, Tags);
 
-    private static RaftHealthCheck OfServer(string group, HealthQuestion kind, RaftHealthOptions options)
+    private static RaftHealthCheck CreateServerCheck(string group, HealthCheckKind kind, RaftHealthOptions options)
     {
         var tag = kind.ToString().ToLowerInvariant();
-        var failure = kind is HealthQuestion.Live or HealthQuestion.Ready ? HealthStatus.Unhealthy : HealthStatus.Degraded;
+        var failure = kind is HealthCheckKind.Live or HealthCheckKind.Ready ? HealthStatus.Unhealthy : HealthStatus.Degraded;
         var limits = new HealthLimits(options.MinFreeBytes, options.MaxLag, options.MaxSnapshotAge);
-        return new($"raft-{group}-{tag}", failure, ["raft", tag], async (runtime, cancellation) =>
+        return new($"raft-{group}-{tag}", failure, ["raft", tag], async (runtime, cancellationToken) =>
         {
             var problem = !runtime.IsClientOnly
-                ? await new ServerHealth(runtime.ActorSystem, group, limits).WhyNotAsync(kind, options.Timeout, cancellation)
-                : kind == HealthQuestion.Ready ? await FindClientProblemAsync(runtime, group, options.Timeout, cancellation)
+                ? await new ServerHealth(runtime.ActorSystem, group, limits).FindProblemAsync(kind, options.Timeout, cancellationToken)
+                : kind == HealthCheckKind.Ready ? await FindClientProblemAsync(runtime, group, options.Timeout, cancellationToken)
                 : null;
             return problem is null ? HealthCheckResult.Healthy() : new HealthCheckResult(failure, problem);
         });
@@ -38,14 +38,14 @@ internal sealed record RaftHealthCheck(
     /// quiescent group.
     /// </summary>
     private static async Task<string?> FindClientProblemAsync(
-        RaftRuntime runtime, string group, TimeSpan timeout, CancellationToken cancellation)
+        RaftRuntime runtime, string group, TimeSpan timeout, CancellationToken cancellationToken)
     {
         var client = runtime.Builder.FindGroup(group)!.IsPartitioned
             ? runtime.GetPartitionClient(group).MapGroup
             : runtime.GetClient(group);
         try
         {
-            var known = await client.RequestAsync<LeaderInfo>(new GetLeader(), timeout, cancellation);
+            var known = await client.RequestAsync<LeaderInfo>(new GetLeader(), timeout, cancellationToken);
             return known.LeaderId.IsNone ? "the server that responded knows no leader" : null;
         }
         catch (RaftRequestException failed)
@@ -54,7 +54,7 @@ internal sealed record RaftHealthCheck(
         }
     }
 
-    private sealed class Bound(RaftHealthCheck check, Func<RaftRuntime> runtime) : IHealthCheck
+    private sealed class BoundCheck(RaftHealthCheck check, Func<RaftRuntime> runtime) : IHealthCheck
     {
         public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken) =>
             check.RunAsync(runtime(), cancellationToken);

@@ -33,7 +33,7 @@ public static class RaftHostingExtensions
         configure(builder);
         if (builder.UsesApplicationActorSystem)
         {
-            LastingActorSystem.AddTo(services);
+            DeferredShutdownAkkaService.AddTo(services);
         }
 
         return services;
@@ -72,7 +72,7 @@ public static class RaftHostingExtensions
         foreach (var check in RaftHealthCheck.AllOf(builder))
         {
             akka.WithHealthCheck(
-                check.Name, (_, _, cancellation) => check.RunAsync(hosted.Runtime, cancellation), check.Failure, check.Tags);
+                check.Name, (_, _, cancellationToken) => check.RunAsync(hosted.Runtime, cancellationToken), check.Failure, check.Tags);
         }
 
         return akka;

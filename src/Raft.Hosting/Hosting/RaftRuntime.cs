@@ -89,7 +89,7 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
         ArgumentNullException.ThrowIfNull(configure);
         var builder = new RaftBuilder(services: null);
         configure(builder);
-        HostedRuntime.RefuseWithoutAkkaHosting(builder);
+        HostedRuntime.ThrowIfAkkaHostingRequired(builder);
         return PreparedServers.StartOwnSystem(
             new RuntimeSettings(builder, configuration, isDevelopment: false, application: null),
             loggers is null ? null : new LoggerFactorySetup(loggers));

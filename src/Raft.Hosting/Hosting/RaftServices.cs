@@ -20,9 +20,9 @@ internal static class RaftServices
 {
     public static RaftBuilder GetOrAddBuilder(this IServiceCollection services)
     {
-        if (services.FirstOrDefault(static service => service.ServiceType == typeof(RaftBuilder)) is { } known)
+        if (services.FirstOrDefault(static service => service.ServiceType == typeof(RaftBuilder)) is { } existing)
         {
-            return (RaftBuilder)known.ImplementationInstance!;
+            return (RaftBuilder)existing.ImplementationInstance!;
         }
 
         var builder = new RaftBuilder(services);
@@ -75,14 +75,14 @@ internal static class RaftServices
         string group,
         bool delaysStart,
         Func<IServiceProvider, KeyValueCopy, CancellationToken, Task> changed) =>
-        services.AddSingleton<IHostedService>(provider => new DictionaryFollower(
+        services.AddSingleton<IHostedService>(provider => new DictionaryWatchService(
             provider.GetRequiredService<RaftBuilder>().FindGroup(group)!.IsPartitioned
                 ? provider.GetRequiredService<RaftRuntime>().ClientOfDictionary(name)
                 : provider.GetRequiredKeyedService<RaftClient>(group),
             name,
             delaysStart,
             (copy, stopping) => changed(provider, copy, stopping),
-            provider.GetRequiredService<ILogger<DictionaryFollower>>()));
+            provider.GetRequiredService<ILogger<DictionaryWatchService>>()));
 
     private static HostedRuntime Configured(IServiceProvider provider) =>
         provider.GetRequiredService<HostedRuntime>().ConfigureHostedActorSystem();
@@ -110,9 +110,9 @@ internal static class RaftServices
     private static void ConfigureActorSystemBeforeCreation(this IServiceCollection services)
     {
         if (services.LastOrDefault(static service => !service.IsKeyedService && service.ServiceType == typeof(ActorSystem))
-            is { ImplementationFactory: { } create } known)
+            is { ImplementationFactory: { } create } existing)
         {
-            services[services.IndexOf(known)] = ServiceDescriptor.Singleton(provider =>
+            services[services.IndexOf(existing)] = ServiceDescriptor.Singleton(provider =>
             {
                 Configured(provider);
                 return (ActorSystem)create(provider);

@@ -31,7 +31,7 @@ internal sealed class RuntimeSettings
         Builder = builder;
         var section = configuration?.GetSection(SectionName);
         var reference = builder.Features.Aggregate(Reference, static (all, feature) => all.WithFallback(feature.Defaults));
-        var hocon = builder.Hocon.Over(application ?? Config.Empty);
+        var hocon = builder.Hocon.WithSafeFallback(application ?? Config.Empty);
 
         // An application that configures everything in HOCON gets its errors with HOCON's paths.
         _reader = section is not null && (section.Exists() || !hocon.HasPath("raft"))
@@ -115,7 +115,7 @@ internal sealed class RuntimeSettings
 
     private void RequireKnownKeys(Config given, Config reference)
     {
-        if (ConfigurationKeys.UnknownIn(given, reference) is [var unknown, ..])
+        if (ConfigurationKeys.FindUnknown(given, reference) is [var unknown, ..])
         {
             throw new RaftConfigurationException($"In HOCON, {unknown}");
         }
@@ -173,14 +173,14 @@ internal sealed class RuntimeSettings
             _ = GroupSections.Main(Config);
         }
 
-        IsClientOnly = RaftSettingsReader.Flag(Config.GetConfig("raft"), "client-only");
+        IsClientOnly = RaftSettingsReader.ReadBoolean(Config.GetConfig("raft"), "client-only");
         foreach (var group in Builder.Groups)
         {
             ReadAddresses(group.Name);
         }
 
         _ = PayloadCodec.Of(Config);
-        Config = Config.WithFallback(Listening()).WithFallback(RaftRemoting.Defaults);
+        Config = Config.WithFallback(ListenSettings()).WithFallback(RaftRemoting.Defaults);
         RaftSettings.Check(
             Config.GetBoolean($"{ListeningAddress.Tcp}.enable-ssl", false)
                 || IdentitySettings.Create(Config).AuthorityFiles.IsEmpty,
@@ -209,20 +209,20 @@ internal sealed class RuntimeSettings
         }
     }
 
-    private Config Listening()
+    private Config ListenSettings()
     {
         // The application's remoting may be configured after this, and then takes precedence.
         if (Builder.UsesApplicationActorSystem || OwnAddress is not null)
         {
-            return ListeningAddress.WhatIsOpenIn(Config, OwnAddress);
+            return ListeningAddress.MissingSettings(Config, OwnAddress);
         }
 
-        return ListeningAddress.IsIn(Config)
+        return ListeningAddress.IsConfiguredIn(Config)
             ? IsClientOnly ? $"{ListeningAddress.Tcp}.port = 0" : Config.Empty
             : throw new RaftConfigurationException(IsClientOnly
                 ? $"{ListeningAddress.HostAndPort}: not set; set the address at which servers can send responses to this "
                     + $"client, such as 10.0.0.9 with port 0 for any free port"
-                : $"raft.servers has no address of server '{GroupSections.Of(Config, Builder.Groups[0].Name)
+                : $"raft.servers has no address of server '{GroupSections.ForGroup(Config, Builder.Groups[0].Name)
                     .GetString("raft.server-id")}' to listen at; add it, or set {ListeningAddress.HostAndPort}");
     }
 }

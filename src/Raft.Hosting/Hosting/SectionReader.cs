@@ -26,7 +26,7 @@ internal sealed partial class SectionReader(
     private static readonly string[] Shorthands = ["address", "listen", "hocon", "tls.certificate", "tls.password"];
 
     /// <summary>The enum-like settings. Their values are capitalized in .NET configuration, and lowercase in HOCON.</summary>
-    private static readonly string[] Words =
+    private static readonly string[] EnumSettings =
     [
         "apply-on-follower", "object-formats", "remoting.transport", "tls.identities", "tls.clients", "discovery.join-as",
         "storage.provider", "storage.journal",
@@ -36,15 +36,15 @@ internal sealed partial class SectionReader(
         .ParseString(string.Join('\n', Shorthands.Select(static key => $"raft.{key} = \"\"")))
         .WithFallback(reference).WithFallback(RaftSettings.DefaultConfig()).GetValue("raft").GetObject();
 
-    private readonly Config _beside =
-        TlsOf(root.GetSection("Tls")).Over(HoconOf(root.GetSection("Hocon"))).Over(hocon);
+    private readonly Config _fallback =
+        TlsOf(root.GetSection("Tls")).WithSafeFallback(HoconOf(root.GetSection("Hocon"))).WithSafeFallback(hocon);
 
     /// <exception cref="RaftConfigurationException">A key is unknown, or a value is malformed.</exception>
     public Config Read()
     {
-        var config = ConfigurationFactory.ParseString($"raft {Section(root, _reference, string.Empty, isOfGroup: false)}")
-            .WithFallback(_beside);
-        return Listening(config).WithFallback(config);
+        var config = ConfigurationFactory.ParseString($"raft {Section(root, _reference, string.Empty, isGroupSection: false)}")
+            .WithFallback(_fallback);
+        return ListenSettings(config).WithFallback(config);
     }
 
     /// <summary>Replaces the HOCON paths in an error message with the corresponding configuration keys.</summary>
@@ -59,17 +59,17 @@ internal sealed partial class SectionReader(
     private static string Pascal(string key) => string.Concat(
         key.Split('-', StringSplitOptions.RemoveEmptyEntries).Select(static word => char.ToUpperInvariant(word[0]) + word[1..]));
 
-    private static bool Is(IConfigurationSection given, string key) => given.Key.Equals(key, StringComparison.OrdinalIgnoreCase);
+    private static bool HasKey(IConfigurationSection given, string key) => given.Key.Equals(key, StringComparison.OrdinalIgnoreCase);
 
     private static string Block(IEnumerable<string> lines) => $"{{\n{string.Join('\n', lines)}\n}}";
 
-    private static RaftConfigurationException Wrong(IConfigurationSection given, string rule) =>
+    private static RaftConfigurationException InvalidValue(IConfigurationSection given, string rule) =>
         new($"{given.Path} = '{given.Value}': {rule}");
 
     // These two messages omit the value, because it may be a password under the wrong key.
-    private static RaftConfigurationException Unknown(IConfigurationSection given, IEnumerable<string> known) => new(
+    private static RaftConfigurationException UnknownKey(IConfigurationSection given, IEnumerable<string> known) => new(
         $"{given.Path} is not a known setting; the closest match is {ConfigurationPath.GetParentPath(given.Path)}:"
-        + known.MinBy(key => ConfigurationKeys.Edits(given.Key.ToUpperInvariant(), key.ToUpperInvariant())));
+        + known.MinBy(key => ConfigurationKeys.EditDistance(given.Key.ToUpperInvariant(), key.ToUpperInvariant())));
 
     private static IEnumerable<IConfigurationSection> Children(IConfigurationSection given) => string.IsNullOrEmpty(given.Value)
         ? given.GetChildren()
@@ -112,16 +112,16 @@ internal sealed partial class SectionReader(
     private static string List(IConfigurationSection given, string path)
     {
         var elements = string.IsNullOrEmpty(given.Value) ? given.GetChildren().Select(Text) : [given.Value];
-        return $"[{string.Join(", ", elements.Select(element => Word(element, path)))}]";
+        return $"[{string.Join(", ", elements.Select(element => QuoteValue(element, path)))}]";
     }
 
-    private static string Word(string text, string path) => Quote(Words.Contains(path) ? text.ToLowerInvariant() : text);
+    private static string QuoteValue(string text, string path) => Quote(EnumSettings.Contains(path) ? text.ToLowerInvariant() : text);
 
     private static string Flag(IConfigurationSection given) => Text(given).ToUpperInvariant() switch
     {
         "TRUE" or "ON" => "on",
         "FALSE" or "OFF" => "off",
-        _ => throw Wrong(given, "use true or false"),
+        _ => throw InvalidValue(given, "use true or false"),
     };
 
     /// <summary>
@@ -132,7 +132,7 @@ internal sealed partial class SectionReader(
         var text when HoconDuration().IsMatch(text) => Quote(text),
         var text when text.Count(':') == 2 && TimeSpan.TryParse(text, CultureInfo.InvariantCulture, out var span) =>
             string.Create(CultureInfo.InvariantCulture, $"{span.TotalMilliseconds:0.####}ms"),
-        _ => throw Wrong(given, "use a duration such as 500ms, 5s, 2m or 00:00:05"),
+        _ => throw InvalidValue(given, "use a duration such as 500ms, 5s, 2m or 00:00:05"),
     };
 
     [GeneratedRegex(@"^\d+(\.\d+)? ?(ms|s|m|h|d)$")]
@@ -141,59 +141,59 @@ internal sealed partial class SectionReader(
     [GeneratedRegex("""(?<=^|[ (])raft(\.groups\.("(?<group>[^"]+)"|(?<group>[\w-]+)))?(\.(?<key>[a-z][a-z-]*))+""")]
     private static partial Regex HoconPath();
 
-    private string Section(IConfigurationSection given, HoconObject known, string prefix, bool isOfGroup)
+    private string Section(IConfigurationSection given, HoconObject known, string prefix, bool isGroupSection)
     {
         var lines = new List<string>();
         foreach (var child in Children(given))
         {
-            var key = known.Items.Keys.FirstOrDefault(one => Is(child, Pascal(one)))
-                ?? throw Unknown(child, known.Items.Keys.Select(Pascal));
+            var key = known.Items.Keys.FirstOrDefault(one => HasKey(child, Pascal(one)))
+                ?? throw UnknownKey(child, known.Items.Keys.Select(Pascal));
             var path = prefix + key;
-            if (isOfGroup && (ConfigurationKeys.IsShared(path) || Shorthands.Contains(path)))
+            if (isGroupSection && (ConfigurationKeys.IsShared(path) || Shorthands.Contains(path)))
             {
                 throw new RaftConfigurationException($"{child.Path}: this setting is shared by all groups; move it to {root.Path}:{Pascal(key)}");
             }
 
             if (child.Exists() && !Shorthands.Contains(path))
             {
-                lines.Add($"{key} = {Value(child, known.Items[key], path, isOfGroup)}");
+                lines.Add($"{key} = {Value(child, known.Items[key], path, isGroupSection)}");
             }
         }
 
         return Block(lines);
     }
 
-    private string Value(IConfigurationSection given, HoconValue known, string path, bool isOfGroup) => path switch
+    private string Value(IConfigurationSection given, HoconValue known, string path, bool isGroupSection) => path switch
     {
         "servers" => $"[{string.Join(", ", Servers(given))}]",
         "groups" => Block(Children(given).Select(group =>
-            $"{Quote(GroupName(group))} {Section(group, _reference, string.Empty, isOfGroup: true)}")),
+            $"{Quote(GroupName(group))} {Section(group, _reference, string.Empty, isGroupSection: true)}")),
         "tls.servers" => Block(Children(given).Select(server => $"{Quote(server.Key)} = {List(server, path)}")),
         "tls.authority" when given.GetChildren().Any() => List(given, path),
-        _ when known.IsObject() => Section(given, known.GetObject(), path + ".", isOfGroup),
+        _ when known.IsObject() => Section(given, known.GetObject(), path + ".", isGroupSection),
         _ when !known.IsString() => List(given, path),
         _ when known.GetString() is "on" or "off" => Flag(given),
         _ when HoconDuration().IsMatch(known.GetString()) => Duration(given),
         _ when int.TryParse(known.GetString(), out _) && !int.TryParse(Text(given), out _) =>
-            throw Wrong(given, "use a whole number"),
-        _ => Word(Text(given), path),
+            throw InvalidValue(given, "use a whole number"),
+        _ => QuoteValue(Text(given), path),
     };
 
     private string GroupName(IConfigurationSection given) =>
-        groups.FirstOrDefault(name => Is(given, name)) ?? throw new RaftConfigurationException(
+        groups.FirstOrDefault(name => HasKey(given, name)) ?? throw new RaftConfigurationException(
             $"{given.Path}: the process has no such group, only {string.Join(", ", groups)}; correct the name, or remove it");
 
     private IEnumerable<string> Servers(IConfigurationSection given) => string.IsNullOrEmpty(given.Value)
         ? given.GetChildren().Select(Server)
         : given.Value.Split(',', StringSplitOptions.TrimEntries).Select(server => server.Split('@', 2) is [var id, var address]
             ? Server(given, id, address)
-            : throw Wrong(given, "use n1@host:port,n2@host:port,…"));
+            : throw InvalidValue(given, "use n1@host:port,n2@host:port,…"));
 
     private string Server(IConfigurationSection given)
     {
         string[] fields = ["Id", "Address", "Suffrage"];
-        return given.GetChildren().FirstOrDefault(field => !fields.Any(known => Is(field, known))) is { } unknown
-            ? throw Unknown(unknown, fields)
+        return given.GetChildren().FirstOrDefault(field => !fields.Any(known => HasKey(field, known))) is { } unknown
+            ? throw UnknownKey(unknown, fields)
             : Server(given, given["Id"] ?? given.Key, given.Value ?? given["Address"], given["Suffrage"]?.ToLowerInvariant());
     }
 
@@ -208,7 +208,7 @@ internal sealed partial class SectionReader(
 
     private Address AddressOf(IConfigurationSection given, string? text)
     {
-        var scheme = _beside.GetBoolean($"{Tcp}.enable-ssl", false) ? "akka.ssl.tcp" : "akka.tcp";
+        var scheme = _fallback.GetBoolean($"{Tcp}.enable-ssl", false) ? "akka.ssl.tcp" : "akka.tcp";
         var whole = text?.Contains("://", StringComparison.Ordinal) == true ? text : $"{scheme}://{systemName}@{text}";
         return Address.TryParse(whole, out var address) && address is { Host.Length: > 0, Port: >= 0 and <= ushort.MaxValue }
             && address.Protocol.StartsWith("akka.", StringComparison.Ordinal)
@@ -218,30 +218,30 @@ internal sealed partial class SectionReader(
     }
 
     /// <summary>Returns the Akka.Remote settings for this server's advertised address and its bind address.</summary>
-    private Config Listening(Config config)
+    private Config ListenSettings(Config config)
     {
-        var (known, listening) = (Given("Address"), Given("Listen"));
-        if ((listening ?? known) is not { } own)
+        var (advertised, listening) = (ReadAddress("Address"), ReadAddress("Listen"));
+        if ((listening ?? advertised) is not { } own)
         {
             return Config.Empty;
         }
 
-        var first = GroupSections.Of(config, GroupSections.Names(config)[0]);
-        known ??= RaftSettingsReader.ServersOf(first).Servers
+        var first = GroupSections.ForGroup(config, GroupSections.Names(config)[0]);
+        advertised ??= RaftSettingsReader.ServersOf(first).Servers
             .Where(server => server.Id.Value == first.GetString("raft.server-id", string.Empty))
             .Select(static server => Address.Parse(server.Address))
-            .FirstOrDefault() ?? throw Wrong(
+            .FirstOrDefault() ?? throw InvalidValue(
                 root.GetSection("Listen"),
                 $"{root.Path}:Servers does not list {root.Path}:ServerId; set {root.Path}:Address to the address at which "
                     + $"other servers reach this one");
         return $$"""
             {{Tcp}} {
               hostname = {{Quote(own.Host!)}}, port = {{own.Port}}
-              public-hostname = {{Quote(known.Host!)}}, public-port = {{known.Port}}
+              public-hostname = {{Quote(advertised.Host!)}}, public-port = {{advertised.Port}}
             }
             """;
 
-        Address? Given(string key) =>
+        Address? ReadAddress(string key) =>
             Text(root.GetSection(key)) is { Length: > 0 } text ? AddressOf(root.GetSection(key), text) : null;
     }
 }

@@ -58,36 +58,36 @@ public sealed class PartitionClient
     /// <summary>
     /// Reads the partition map. The read is linearizable: it reflects all changes that completed before the call.
     /// </summary>
-    /// <param name="cancellation">Cancels the wait.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
     /// <exception cref="RaftRequestException">The map's group did not respond.</exception>
-    public async Task<PartitionMap> GetMapAsync(CancellationToken cancellation = default)
+    public async Task<PartitionMap> GetMapAsync(CancellationToken cancellationToken = default)
     {
         var query = PartitionJson.Write(new ReadMap(Known: -1));
-        return MapOf((await MapGroup.ReadAsync(query, cancellation: cancellation).ConfigureAwait(false)).Result);
+        return MapOf((await MapGroup.ReadAsync(query, cancellationToken: cancellationToken).ConfigureAwait(false)).Result);
     }
 
     /// <summary>
     /// Polls all replicas, and reports each partition's leader, load and planned changes. Takes one to two seconds.
     /// </summary>
-    /// <param name="cancellation">Cancels the wait.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
     /// <exception cref="RaftRequestException">The map's group did not respond.</exception>
-    public async Task<PartitionReport> GetStatusAsync(CancellationToken cancellation = default)
+    public async Task<PartitionReport> GetStatusAsync(CancellationToken cancellationToken = default)
     {
-        var map = await GetMapAsync(cancellation).ConfigureAwait(false);
-        return SurveyReport.Of(map, await ClientSurvey.TakeAsync(_groups, map, cancellation).ConfigureAwait(false));
+        var map = await GetMapAsync(cancellationToken).ConfigureAwait(false);
+        return SurveyReport.Of(map, await ClientSurvey.RunAsync(_groups, map, cancellationToken).ConfigureAwait(false));
     }
 
     /// <summary>Compares the replicas of one partition, as <see cref="RaftClient.VerifyReplicasAsync"/> does.</summary>
     /// <param name="partition">The partition's ID in the map.</param>
     /// <param name="source">See <see cref="Actors.Protocol.VerifyReplicas.Source"/>; none by default.</param>
-    /// <param name="cancellation">Cancels the wait, but not the check.</param>
+    /// <param name="cancellationToken">Cancels the wait, but not the check.</param>
     /// <exception cref="RaftRequestException">
     /// The partition does not exist, or there was no result within 10 minutes.
     /// </exception>
     public async Task<ConsistencyCheck> VerifyReplicasAsync(
-        int partition, ServerId source = default, CancellationToken cancellation = default)
+        int partition, ServerId source = default, CancellationToken cancellationToken = default)
     {
-        var map = await GetMapAsync(cancellation).ConfigureAwait(false);
+        var map = await GetMapAsync(cancellationToken).ConfigureAwait(false);
         var replicas = map.Find(partition)?.Replicas
             ?? throw new RaftRequestException(new InvalidRequest($"there is no partition {partition}; see raftctl partitions"));
         var group = Partition.GroupOf(_groups.Client.Group, partition);
@@ -97,7 +97,7 @@ public sealed class PartitionClient
             $"verify-{group}-{Interlocked.Increment(ref _verifications)}");
         try
         {
-            return await client.VerifyReplicasAsync(source, cancellation: cancellation).ConfigureAwait(false);
+            return await client.VerifyReplicasAsync(source, cancellationToken: cancellationToken).ConfigureAwait(false);
         }
         finally
         {
@@ -110,36 +110,36 @@ public sealed class PartitionClient
     /// background.
     /// </summary>
     /// <param name="partition">The ID of the partition to split.</param>
-    /// <param name="cancellation">Cancels the wait. The split may still start.</param>
+    /// <param name="cancellationToken">Cancels the wait. The split may still start.</param>
     /// <returns>
     /// The updated map. The operation has finished when <see cref="PartitionMap.Reshaping"/> and
     /// <see cref="PartitionMap.Move"/> are both null.
     /// </returns>
     /// <exception cref="RaftRequestException">The request was refused, or its outcome is unknown.</exception>
-    public Task<PartitionMap> SplitAsync(int partition, CancellationToken cancellation = default) =>
-        ChangeAsync(new SplitPartition(partition), cancellation);
+    public Task<PartitionMap> SplitAsync(int partition, CancellationToken cancellationToken = default) =>
+        ChangeAsync(new SplitPartition(partition), cancellationToken);
 
     /// <summary>Starts moving all slots of a partition to another one. The empty partition is retired afterwards.</summary>
     /// <param name="from">The ID of the partition to empty.</param>
     /// <param name="into">The ID of the partition that receives the slots.</param>
-    /// <param name="cancellation">Cancels the wait. The merge may still start.</param>
+    /// <param name="cancellationToken">Cancels the wait. The merge may still start.</param>
     /// <returns>
     /// The updated map. The operation has finished when <see cref="PartitionMap.Reshaping"/> and
     /// <see cref="PartitionMap.Move"/> are both null.
     /// </returns>
     /// <exception cref="RaftRequestException">The request was refused, or its outcome is unknown.</exception>
-    public Task<PartitionMap> MergeAsync(int from, int into, CancellationToken cancellation = default) =>
-        ChangeAsync(new MergePartitions(from, into), cancellation);
+    public Task<PartitionMap> MergeAsync(int from, int into, CancellationToken cancellationToken = default) =>
+        ChangeAsync(new MergePartitions(from, into), cancellationToken);
 
     /// <summary>Cancels the split or merge in progress. Slots that have already moved are not moved back.</summary>
-    /// <param name="cancellation">Cancels the wait. The request may still be applied.</param>
+    /// <param name="cancellationToken">Cancels the wait. The request may still be applied.</param>
     /// <returns>
     /// The updated map. The operation has finished when <see cref="PartitionMap.Reshaping"/> and
     /// <see cref="PartitionMap.Move"/> are both null.
     /// </returns>
     /// <exception cref="RaftRequestException">The request was refused, or its outcome is unknown.</exception>
-    public Task<PartitionMap> CancelReshapingAsync(CancellationToken cancellation = default) =>
-        ChangeAsync(new CancelReshaping(), cancellation);
+    public Task<PartitionMap> CancelReshapingAsync(CancellationToken cancellationToken = default) =>
+        ChangeAsync(new CancelReshaping(), cancellationToken);
 
     /// <summary>
     /// Drains leaders or replicas from a server, or returns it to full service. The servers carry this out in the background.
@@ -147,11 +147,11 @@ public sealed class PartitionClient
     /// </summary>
     /// <param name="server">The server's ID.</param>
     /// <param name="use">The roles that the server may have from now on.</param>
-    /// <param name="cancellation">Cancels the wait. The request may still be applied.</param>
+    /// <param name="cancellationToken">Cancels the wait. The request may still be applied.</param>
     /// <returns>The updated map.</returns>
     /// <exception cref="RaftRequestException">The request was refused, or its outcome is unknown.</exception>
-    public Task<PartitionMap> SetUseAsync(string server, ServerUse use, CancellationToken cancellation = default) =>
-        ChangeAsync(new SetUse(server, use), cancellation);
+    public Task<PartitionMap> SetUseAsync(string server, ServerUse use, CancellationToken cancellationToken = default) =>
+        ChangeAsync(new SetUse(server, use), cancellationToken);
 
     internal static PartitionClient Start(ActorSystem system, RaftClientSettings settings, string actorName)
     {
@@ -183,18 +183,18 @@ public sealed class PartitionClient
     /// Returns a proxy for a replica of a slot's partition, selected by its position in the map. It drops messages while no
     /// such replica exists.
     /// </summary>
-    internal IActorRef ReplicaOf(int slot, int place) =>
-        new WrappingRef(MapGroup.Actor, $"slot-{slot}-replica-{place}", question => new ReplicaQuestion(slot, place, question));
+    internal IActorRef ReplicaOf(int slot, int position) =>
+        new WrappingRef(MapGroup.Actor, $"slot-{slot}-replica-{position}", request => new ReplicaRequest(slot, position, request));
 
-    private static PartitionMap MapOf(object? result) => PartitionJson.Read<MapAnswer>(result) switch
+    private static PartitionMap MapOf(object? result) => PartitionJson.Read<MapResult>(result) switch
     {
         { Refusal: { } reason } => throw new RaftRequestException(new ConfigurationRefused(reason)),
-        var answer => answer.Map!,
+        var response => response.Map!,
     };
 
     private RaftClient ClientOf(int slot) => new(MapGroup, new WrappingRef(
         MapGroup.Actor, $"slot-{slot}", sent => sent is ClientRequest request ? new SlotRequest(slot, request) : sent));
 
-    private async Task<PartitionMap> ChangeAsync(MapCommand command, CancellationToken cancellation) =>
-        MapOf((await MapGroup.ApplyAsync(PartitionJson.Write(command), cancellation: cancellation).ConfigureAwait(false)).Result);
+    private async Task<PartitionMap> ChangeAsync(MapCommand command, CancellationToken cancellationToken) =>
+        MapOf((await MapGroup.ApplyAsync(PartitionJson.Write(command), cancellationToken: cancellationToken).ConfigureAwait(false)).Result);
 }

@@ -22,16 +22,16 @@ internal sealed class ChangeSignal(ImmutableArray<IActorRef> servers, Func<Task<
 {
     // A long poll is lost if its server crashes, so it is reissued after this time.
     private static readonly TimeSpan PollDuration = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(200);
 
     private readonly Lock _lock = new();
     private readonly HashSet<IActorRef> _polled = [];
-    private readonly Dictionary<int, TaskCompletionSource> _sleeping = [];
+    private readonly Dictionary<int, TaskCompletionSource> _waiters = [];
     private readonly long[] _changedAt = new long[Topics.Count];
 
     // Up to this index, any topic may have changed. Above it and below _nextIndex, _changedAt records all changes.
-    private long _unknownTo;
-    private long _next;
+    private long _untrackedUpTo;
+    private long _nextIndex;
 
     // The highest index and the newest state version that any waiting query has read, and whether two versions were
     // inconsistent.
@@ -41,27 +41,27 @@ internal sealed class ChangeSignal(ImmutableArray<IActorRef> servers, Func<Task<
 
     // Incremented when the indexes above become invalid, which ends all waits and long polls of earlier generations.
     private int _generation;
-    private int _queries;
+    private int _waitingQueries;
     private bool _isProbing;
     private bool _isClosed;
 
     /// <summary>
     /// Completes when a topic may have changed since a read, or when the caller must read again to observe a failure.
     /// </summary>
-    public async Task WaitAsync(int topic, ReadPoint read, CancellationToken cancellation)
+    public async Task WaitAsync(int topic, ReadPoint read, CancellationToken cancellationToken)
     {
-        Interlocked.Increment(ref _queries);
+        Interlocked.Increment(ref _waitingQueries);
         try
         {
             var generation = Register(read);
-            while (Sleep(topic, read.Index, generation) is { } sleep)
+            while (GetWaitTask(topic, read.Index, generation) is { } waiter)
             {
-                await sleep.WaitAsync(cancellation).ConfigureAwait(false);
+                await waiter.WaitAsync(cancellationToken).ConfigureAwait(false);
             }
         }
         finally
         {
-            Interlocked.Decrement(ref _queries);
+            Interlocked.Decrement(ref _waitingQueries);
         }
     }
 
@@ -96,27 +96,27 @@ internal sealed class ChangeSignal(ImmutableArray<IActorRef> servers, Func<Task<
         }
     }
 
-    private Task? Sleep(int topic, long index, int generation)
+    private Task? GetWaitTask(int topic, long index, int generation)
     {
         lock (_lock)
         {
-            if (generation != _generation || Math.Max(_changedAt[topic], _unknownTo) > index)
+            if (generation != _generation || Math.Max(_changedAt[topic], _untrackedUpTo) > index)
             {
                 return null;
             }
 
-            if (_next == 0)
+            if (_nextIndex == 0)
             {
-                (_unknownTo, _next) = (index, index + 1);
+                (_untrackedUpTo, _nextIndex) = (index, index + 1);
             }
 
             StartPolls();
-            if (!_sleeping.TryGetValue(topic, out var sleep))
+            if (!_waiters.TryGetValue(topic, out var waiter))
             {
-                _sleeping[topic] = sleep = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+                _waiters[topic] = waiter = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             }
 
-            return sleep.Task;
+            return waiter.Task;
         }
     }
 
@@ -136,19 +136,19 @@ internal sealed class ChangeSignal(ImmutableArray<IActorRef> servers, Func<Task<
                 }
             }
         }
-        while (KeepsProbing());
+        while (ShouldKeepProbing());
     }
 
     private async Task ProbeOnceAsync()
     {
-        var nextBefore = Volatile.Read(ref _next);
+        var nextBefore = Volatile.Read(ref _nextIndex);
         await Task.Delay(probeInterval).ConfigureAwait(false);
 
         // Capture this before the read: the result is guaranteed to include only what was known before the read began.
         (long Index, StateVersion Version) known;
         lock (_lock)
         {
-            known = (Math.Max(_highestRead, _next - 1), _newestRead);
+            known = (Math.Max(_highestRead, _nextIndex - 1), _newestRead);
         }
 
         if (await probe().ConfigureAwait(false) is not { } current)
@@ -164,22 +164,22 @@ internal sealed class ChangeSignal(ImmutableArray<IActorRef> servers, Func<Task<
                 return;
             }
 
-            if (_next == 0 || _next != nextBefore || current.Index < _next)
+            if (_nextIndex == 0 || _nextIndex != nextBefore || current.Index < _nextIndex)
             {
                 return;
             }
 
             // The log has grown, and no long poll has reported anything for a whole interval.
             WakeAll(current.Index);
-            _next = current.Index + 1;
+            _nextIndex = current.Index + 1;
         }
     }
 
-    private bool KeepsProbing()
+    private bool ShouldKeepProbing()
     {
         lock (_lock)
         {
-            return _isProbing = Volatile.Read(ref _queries) > 0 && !_isClosed;
+            return _isProbing = Volatile.Read(ref _waitingQueries) > 0 && !_isClosed;
         }
     }
 
@@ -196,11 +196,11 @@ internal sealed class ChangeSignal(ImmutableArray<IActorRef> servers, Func<Task<
         while (NextPoll(server) is var (request, generation))
         {
             // Ignore timeouts and failures. The other servers are polled too, and this one is retried.
-            var response = server.Ask<object>(request, PollDuration + (5 * Pause));
+            var response = server.Ask<object>(request, PollDuration + (5 * RetryDelay));
             await ((Task)response).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            if (!response.IsCompletedSuccessfully || !Note(await response.ConfigureAwait(false), generation))
+            if (!response.IsCompletedSuccessfully || !ProcessResponse(await response.ConfigureAwait(false), generation))
             {
-                await Task.Delay(Pause).ConfigureAwait(false);
+                await Task.Delay(RetryDelay).ConfigureAwait(false);
             }
         }
     }
@@ -209,9 +209,9 @@ internal sealed class ChangeSignal(ImmutableArray<IActorRef> servers, Func<Task<
     {
         lock (_lock)
         {
-            if (Volatile.Read(ref _queries) > 0 && !_isClosed && _next > 0)
+            if (Volatile.Read(ref _waitingQueries) > 0 && !_isClosed && _nextIndex > 0)
             {
-                return (new ReadChanges(_next, default) { Wait = PollDuration }, _generation);
+                return (new ReadChanges(_nextIndex, default) { Wait = PollDuration }, _generation);
             }
 
             _polled.Remove(server);
@@ -223,7 +223,7 @@ internal sealed class ChangeSignal(ImmutableArray<IActorRef> servers, Func<Task<
     /// Processes a poll response. Returns false if the server failed or another one was faster, in which case the poller
     /// backs off.
     /// </summary>
-    private bool Note(object response, int generation)
+    private bool ProcessResponse(object response, int generation)
     {
         lock (_lock)
         {
@@ -231,17 +231,17 @@ internal sealed class ChangeSignal(ImmutableArray<IActorRef> servers, Func<Task<
             {
                 case var _ when generation != _generation:
                     return true;
-                case ChangesRead read when read.Next > _next:
-                    foreach (var change in read.Changes.Where(change => change.Index >= _next))
+                case ChangesRead read when read.Next > _nextIndex:
+                    foreach (var change in read.Changes.Where(change => change.Index >= _nextIndex))
                     {
                         Wake(change.Key, change.Index);
                     }
 
-                    _next = read.Next;
+                    _nextIndex = read.Next;
                     return true;
-                case ChangesForgotten gap when gap.Forgotten >= _next:
-                    WakeAll(gap.Forgotten);
-                    _next = gap.Forgotten + 1;
+                case ChangesCompacted gap when gap.CompactedIndex >= _nextIndex:
+                    WakeAll(gap.CompactedIndex);
+                    _nextIndex = gap.CompactedIndex + 1;
                     return true;
                 default:
                     return response is ChangesRead { Changes.IsEmpty: true };
@@ -256,7 +256,7 @@ internal sealed class ChangeSignal(ImmutableArray<IActorRef> servers, Func<Task<
         {
             WakeAll(0);
             Array.Clear(_changedAt);
-            (_unknownTo, _next, _highestRead, _newestRead, _hasDiverged) = (0, 0, 0, default, false);
+            (_untrackedUpTo, _nextIndex, _highestRead, _newestRead, _hasDiverged) = (0, 0, 0, default, false);
             _generation++;
         }
     }
@@ -268,24 +268,24 @@ internal sealed class ChangeSignal(ImmutableArray<IActorRef> servers, Func<Task<
             WakeAll(index);
         }
 
-        foreach (var topic in Topics.In(key))
+        foreach (var topic in Topics.Decode(key))
         {
             _changedAt[topic] = index;
-            if (_sleeping.Remove(topic, out var sleep))
+            if (_waiters.Remove(topic, out var waiter))
             {
-                sleep.SetResult();
+                waiter.SetResult();
             }
         }
     }
 
     private void WakeAll(long index)
     {
-        _unknownTo = Math.Max(_unknownTo, index);
-        foreach (var sleep in _sleeping.Values)
+        _untrackedUpTo = Math.Max(_untrackedUpTo, index);
+        foreach (var waiter in _waiters.Values)
         {
-            sleep.SetResult();
+            waiter.SetResult();
         }
 
-        _sleeping.Clear();
+        _waiters.Clear();
     }
 }

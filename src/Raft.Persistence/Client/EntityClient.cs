@@ -23,21 +23,21 @@ internal sealed class EntityClient
 
     // Limits concurrent commands, so that a burst of snapshots leaves room for events in the leader's admission control.
     private readonly SemaphoreSlim _commands = new(64);
-    private long _avoidsOwnServerUntil;
+    private long _skipLocalServerUntil;
 
     /// <param name="settings">The persistence settings.</param>
     /// <param name="client">A client of the group.</param>
     /// <param name="servers">The servers to poll for changes on behalf of live queries.</param>
     /// <param name="clock">The clock for deadlines.</param>
-    /// <param name="place">The group's zero-based index among the partitions.</param>
+    /// <param name="partitionIndex">The group's zero-based index among the partitions.</param>
     /// <param name="ownServer">This process's server, which is tried first for reads; null sends them to the leader.</param>
     public EntityClient(
-        EntitySettings settings, RaftClient client, ImmutableArray<IActorRef> servers, ITimeProvider clock, int place = 0,
+        EntitySettings settings, RaftClient client, ImmutableArray<IActorRef> servers, ITimeProvider clock, int partitionIndex = 0,
         IActorRef? ownServer = null)
     {
         Settings = settings;
-        Slots = settings.Partitions > 0 ? SlotRange.Of(place, settings.Partitions) : null;
-        Name = Slots is null ? $"'{settings.Group}'" : $"'{settings.Group}' (partition {place + 1})";
+        Slots = settings.Partitions > 0 ? SlotRange.Of(partitionIndex, settings.Partitions) : null;
+        Name = Slots is null ? $"'{settings.Group}'" : $"'{settings.Group}' (partition {partitionIndex + 1})";
         Metrics = new EntityMetrics(settings.Group);
         Changes = new ChangeSignal(servers, ProbeAsync, 5 * settings.ResendAfter);
         (_client, _clock, _ownServer) = (client, clock, ownServer);
@@ -61,8 +61,8 @@ internal sealed class EntityClient
     public TimeSpan Now => _clock.HighResMonotonicClock;
 
     /// <summary>Decodes the result of a command or a query.</summary>
-    public static T AnswerOf<T>(object? result)
-        where T : EntityAnswer => Expect<T>(Decode(result));
+    public static T DecodeResult<T>(object? result)
+        where T : EntityResult => Expect<T>(Decode(result));
 
     /// <summary>Whether a read failed only because the group is temporarily unavailable.</summary>
     public static bool IsTransient(RaftPersistenceException failure) =>
@@ -71,22 +71,22 @@ internal sealed class EntityClient
     /// <summary>
     /// Sends a command on behalf of an actor, which receives exactly one <see cref="Applied"/> or <see cref="RaftFailure"/>.
     /// </summary>
-    public void Send(EntityCommand command, TimeSpan timeout, IActorRef answers) =>
-        _client.Actor.Tell(new ClientRequest(new Apply(EntityCodec.Encode(command)), timeout) { IsIdempotent = true }, answers);
+    public void Send(EntityCommand command, TimeSpan timeout, IActorRef replyTo) =>
+        _client.Actor.Tell(new ClientRequest(new Apply(EntityCodec.Encode(command)), timeout) { IsIdempotent = true }, replyTo);
 
     /// <summary>
     /// Replicates a command and returns its result. The deadline refers to <see cref="Now"/>, and defaults to
     /// <c>write-timeout</c> from now.
     /// </summary>
-    public async Task<T> ApplyAsync<T>(EntityCommand command, TimeSpan? deadline = null, CancellationToken cancellation = default)
-        where T : EntityAnswer
+    public async Task<T> ApplyAsync<T>(EntityCommand command, TimeSpan? deadline = null, CancellationToken cancellationToken = default)
+        where T : EntityResult
     {
         var end = deadline ?? (Now + Settings.WriteTimeout);
-        await _commands.WaitAsync(cancellation).ConfigureAwait(false);
+        await _commands.WaitAsync(cancellationToken).ConfigureAwait(false);
         try
         {
-            var applied = _client.ApplyIdempotentAsync(EntityCodec.Encode(command), TimeUntil(end), cancellation);
-            return AnswerOf<T>((await applied.ConfigureAwait(false)).Result);
+            var applied = _client.ApplyIdempotentAsync(EntityCodec.Encode(command), TimeUntil(end), cancellationToken);
+            return DecodeResult<T>((await applied.ConfigureAwait(false)).Result);
         }
         catch (RaftRequestException failure)
         {
@@ -102,18 +102,18 @@ internal sealed class EntityClient
     /// Runs a linearizable query and returns its result. The deadline refers to <see cref="Now"/>, and defaults to
     /// <c>read-timeout</c> from now.
     /// </summary>
-    public async Task<T> ReadAsync<T>(EntityQuery query, TimeSpan? deadline = null, CancellationToken cancellation = default)
-        where T : EntityAnswer =>
-        AnswerOf<T>((await ReadAsync(query, deadline, cancellation).ConfigureAwait(false)).Result);
+    public async Task<T> ReadAsync<T>(EntityQuery query, TimeSpan? deadline = null, CancellationToken cancellationToken = default)
+        where T : EntityResult =>
+        DecodeResult<T>((await ReadAsync(query, deadline, cancellationToken).ConfigureAwait(false)).Result);
 
     /// <summary>
     /// Runs a query within <c>read-timeout</c>, and also returns the log index and the state version that the result
     /// reflects.
     /// </summary>
-    public async Task<(T Result, ReadPoint Point)> ReadVersionedAsync<T>(EntityQuery query, CancellationToken cancellation)
-        where T : EntityAnswer
+    public async Task<(T Result, ReadPoint Point)> ReadVersionedAsync<T>(EntityQuery query, CancellationToken cancellationToken)
+        where T : EntityResult
     {
-        var read = await ReadAsync(new ReadVersioned(query), null, cancellation).ConfigureAwait(false);
+        var read = await ReadAsync(new ReadVersioned(query), null, cancellationToken).ConfigureAwait(false);
         if (Decode(read.Result) is Versioned versioned)
         {
             var version = versioned.Version with { Group = read.GroupIdentity };
@@ -121,15 +121,15 @@ internal sealed class EntityClient
         }
 
         // Servers of 0.1.0 support only the plain query. Any other refusal will recur, and is thrown then.
-        read = await ReadAsync(query, null, cancellation).ConfigureAwait(false);
-        return (AnswerOf<T>(read.Result), new ReadPoint(read.Index, null));
+        read = await ReadAsync(query, null, cancellationToken).ConfigureAwait(false);
+        return (DecodeResult<T>(read.Result), new ReadPoint(read.Index, null));
     }
 
-    private static EntityAnswer Decode(object? result)
+    private static EntityResult Decode(object? result)
     {
         try
         {
-            return EntityCodec.DecodeAnswer(result is byte[] bytes ? bytes : result as ReadOnlyMemory<byte>? ?? default);
+            return EntityCodec.DecodeResult(result is byte[] bytes ? bytes : result as ReadOnlyMemory<byte>? ?? default);
         }
         catch (MalformedMessageException error)
         {
@@ -137,52 +137,52 @@ internal sealed class EntityClient
         }
     }
 
-    private static T Expect<T>(EntityAnswer answer)
-        where T : EntityAnswer => answer switch
+    private static T Expect<T>(EntityResult response)
+        where T : EntityResult => response switch
         {
             // The outcome is unknown, because an earlier attempt may have had a different result.
             NotAccepted refusal =>
                 throw new RaftPersistenceException($"The group rejected the request: {refusal.Reason}.", Outcome.Unknown),
             T expected => expected,
-            _ => throw Unreadable(new MalformedMessageException($"it is {answer.GetType().Name} and not {typeof(T).Name}")),
+            _ => throw Unreadable(new MalformedMessageException($"it is {response.GetType().Name} and not {typeof(T).Name}")),
         };
 
     private static RaftPersistenceException Unreadable(MalformedMessageException error) =>
         new($"Failed to decode the group's response: {error.Message}. Its servers must run EntityLog.", Outcome.Unknown, error);
 
     /// <summary>Reads from this process's server if possible, and otherwise from the leader.</summary>
-    private async Task<ReadResult> ReadAsync(EntityQuery query, TimeSpan? deadline, CancellationToken cancellation)
+    private async Task<ReadResult> ReadAsync(EntityQuery query, TimeSpan? deadline, CancellationToken cancellationToken)
     {
         var timeout = deadline is { } end ? TimeUntil(end) : Settings.ReadTimeout;
         var bytes = EntityCodec.Encode(query);
-        if (_ownServer is not null && Now.Ticks >= Volatile.Read(ref _avoidsOwnServerUntil))
+        if (_ownServer is not null && Now.Ticks >= Volatile.Read(ref _skipLocalServerUntil))
         {
-            var asked = new AnswerTask(_ownServer, static _ => true);
-            _ownServer.Tell(new Read(bytes, ReadConsistency.Follower) { Timeout = Settings.ResendAfter }, asked);
-            await ((Task)asked.Answer).WaitAsync(Settings.ResendAfter, cancellation)
+            var pending = new ResponseTask(_ownServer, static _ => true);
+            _ownServer.Tell(new Read(bytes, ReadConsistency.Follower) { Timeout = Settings.ResendAfter }, pending);
+            await ((Task)pending.Response).WaitAsync(Settings.ResendAfter, cancellationToken)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            cancellation.ThrowIfCancellationRequested();
-            var answer = asked.Answer.IsCompleted ? await asked.Answer.ConfigureAwait(false) : null;
-            if (answer is ReadResult own)
+            cancellationToken.ThrowIfCancellationRequested();
+            var response = pending.Response.IsCompleted ? await pending.Response.ConfigureAwait(false) : null;
+            if (response is ReadResult own)
             {
-                Metrics.Read("own");
+                Metrics.RecordRead("own");
                 return own;
             }
 
-            if (answer is null or ReadTimedOut)
+            if (response is null or ReadTimedOut)
             {
                 // Skip the local server for a while. It may be catching up for minutes, and each page would wait for it
                 // first.
-                Volatile.Write(ref _avoidsOwnServerUntil, (Now + (5 * Settings.ResendAfter)).Ticks);
+                Volatile.Write(ref _skipLocalServerUntil, (Now + (5 * Settings.ResendAfter)).Ticks);
             }
         }
 
         try
         {
             var read = await (query is ReadVersioned
-                ? _client.ReadPageAsync(bytes, timeout, cancellation)
-                : _client.ReadAsync(bytes, ReadConsistency.Linearizable, timeout, cancellation)).ConfigureAwait(false);
-            Metrics.Read("leader");
+                ? _client.ReadPageAsync(bytes, timeout, cancellationToken)
+                : _client.ReadAsync(bytes, ReadConsistency.Linearizable, timeout, cancellationToken)).ConfigureAwait(false);
+            Metrics.RecordRead("leader");
             return read;
         }
         catch (RaftRequestException failure)
@@ -204,8 +204,8 @@ internal sealed class EntityClient
         }
     }
 
-    private TimeSpan TimeUntil(TimeSpan deadline) => deadline - Now is { Ticks: > 0 } left
-        ? left
+    private TimeSpan TimeUntil(TimeSpan deadline) => deadline - Now is { Ticks: > 0 } remaining
+        ? remaining
         : throw new RaftPersistenceException($"The deadline passed before the request could be sent to group {Name}.");
 
     private RaftPersistenceException FailureOf(RaftRequestException failure) =>

@@ -16,9 +16,9 @@ namespace Raft.Persistence.Client;
 internal sealed class EntityGroups(ImmutableArray<EntityClient> all, PartitionClient? partitions)
 {
     // A partition has three or five replicas, so at least one of any three is running while it has a majority.
-    private const int ReplicasToListenTo = 3;
+    private const int ReplicasToPoll = 3;
 
-    private static readonly TimeSpan HealthPatience = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan HealthTimeout = TimeSpan.FromSeconds(3);
 
     public ImmutableArray<EntityClient> All => all;
 
@@ -33,7 +33,7 @@ internal sealed class EntityGroups(ImmutableArray<EntityClient> all, PartitionCl
 
     public LoadedSnapshots Loaded { get; } = new();
 
-    public UnstoredNumbers Unstored { get; } = new();
+    public UnstoredSequenceNumbers Unstored { get; } = new();
 
     public static EntityGroups Start(ActorSystem system, EntitySettings settings, ImmutableArray<string> addresses)
     {
@@ -51,7 +51,7 @@ internal sealed class EntityGroups(ImmutableArray<EntityClient> all, PartitionCl
             var path = $"/user/{RaftSupervisor.NameOf(settings.Group)}";
             var own = settings.HasServer ? provider.ResolveActorRef(addresses[0] + path) : null;
             var group = RaftClient.Start(system, client, "entity-client");
-            var servers = Enumerable.Range(0, ReplicasToListenTo).Select(group.ServerAt);
+            var servers = Enumerable.Range(0, ReplicasToPoll).Select(group.ServerAt);
             return new([new(settings, group, [.. servers], system.Scheduler, ownServer: own) { Logger = system.Log }], null);
         }
 
@@ -59,11 +59,11 @@ internal sealed class EntityGroups(ImmutableArray<EntityClient> all, PartitionCl
         var router = PartitionClient.Start(system, client with { ExactlyOnce = true }, "entity-router");
         return new([.. Enumerable.Range(0, settings.Partitions).Select(PartitionAt)], router);
 
-        EntityClient PartitionAt(int place)
+        EntityClient PartitionAt(int index)
         {
-            var slots = SlotRange.Of(place, settings.Partitions);
-            var replicas = Enumerable.Range(0, ReplicasToListenTo).Select(replica => router.ReplicaOf(slots.First, replica));
-            return new EntityClient(settings, router.ForSlot(slots.First), [.. replicas], system.Scheduler, place)
+            var slots = SlotRange.Of(index, settings.Partitions);
+            var replicas = Enumerable.Range(0, ReplicasToPoll).Select(replica => router.ReplicaOf(slots.First, replica));
+            return new EntityClient(settings, router.ForSlot(slots.First), [.. replicas], system.Scheduler, index)
             {
                 Logger = system.Log,
             };
@@ -71,39 +71,39 @@ internal sealed class EntityGroups(ImmutableArray<EntityClient> all, PartitionCl
     }
 
     /// <summary>Returns the index of an entity's group in <see cref="All"/>.</summary>
-    public int PlaceOf(string entity) => all.Length == 1 ? 0 : SlotRange.PlaceOf(Slots.Of(entity), all.Length);
+    public int IndexOf(string entity) => all.Length == 1 ? 0 : SlotRange.PositionOf(Slots.Of(entity), all.Length);
 
-    public EntityClient For(string entity) => all[PlaceOf(entity)];
+    public EntityClient For(string entity) => all[IndexOf(entity)];
 
     /// <summary>Reads the statistics of each group, linearizably.</summary>
-    public Task<EntityStatistics[]> ReadStatisticsAsync(CancellationToken cancellation) =>
-        Task.WhenAll(BeginStatistics(null, cancellation));
+    public Task<EntityStatistics[]> ReadStatisticsAsync(CancellationToken cancellationToken) =>
+        Task.WhenAll(StartStatisticsReads(null, cancellationToken));
 
     /// <summary>
     /// Checks health with a linearizable read of each group, which requires a leader and a quorum. The result is degraded if
     /// only some reads succeed, because the process still serves the entities of those groups.
     /// </summary>
-    public async Task<PersistenceHealthCheckResult> CheckAsync(CancellationToken cancellation)
+    public async Task<PersistenceHealthCheckResult> CheckAsync(CancellationToken cancellationToken)
     {
-        var reads = BeginStatistics(Now + HealthPatience, cancellation);
+        var reads = StartStatisticsReads(Now + HealthTimeout, cancellationToken);
         try
         {
-            var held = await Task.WhenAll(reads).ConfigureAwait(false);
+            var statistics = await Task.WhenAll(reads).ConfigureAwait(false);
             return new PersistenceHealthCheckResult(
                 PersistenceHealthStatus.Healthy,
                 $"Group '{Settings.Group}' is responding",
                 Data: new Dictionary<string, object>
                 {
-                    ["entities"] = held.Sum(static one => one.Entities),
-                    ["last-offset"] = held.Sum(static one => one.LastPosition),
-                    ["bytes"] = held.Sum(static one => one.Bytes),
+                    ["entities"] = statistics.Sum(static one => one.Entities),
+                    ["last-offset"] = statistics.Sum(static one => one.LastPosition),
+                    ["bytes"] = statistics.Sum(static one => one.Bytes),
                 });
         }
         catch (Exception failure) when (failure is RaftPersistenceException or OperationCanceledException)
         {
-            var answers = reads.Exists(static read => read.IsCompletedSuccessfully);
+            var anySucceeded = reads.Exists(static read => read.IsCompletedSuccessfully);
             return new PersistenceHealthCheckResult(
-                answers ? PersistenceHealthStatus.Degraded : PersistenceHealthStatus.Unhealthy, failure.Message, failure);
+                anySucceeded ? PersistenceHealthStatus.Degraded : PersistenceHealthStatus.Unhealthy, failure.Message, failure);
         }
     }
 
@@ -116,6 +116,6 @@ internal sealed class EntityGroups(ImmutableArray<EntityClient> all, PartitionCl
         }
     }
 
-    private List<Task<EntityStatistics>> BeginStatistics(TimeSpan? deadline, CancellationToken cancellation) =>
-        [.. all.Select(group => group.ReadAsync<EntityStatistics>(new ReadStatistics(), deadline, cancellation))];
+    private List<Task<EntityStatistics>> StartStatisticsReads(TimeSpan? deadline, CancellationToken cancellationToken) =>
+        [.. all.Select(group => group.ReadAsync<EntityStatistics>(new ReadStatistics(), deadline, cancellationToken))];
 }

@@ -10,16 +10,16 @@ internal sealed class EntityMetrics(string group)
 
     private static readonly Meter Meter = new(MeterName, RaftTelemetry.Version);
 
-    private static readonly InstrumentAdvice<double> Moments = new()
+    private static readonly InstrumentAdvice<double> DurationBuckets = new()
     {
         HistogramBucketBoundaries = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 20],
     };
 
     private static readonly Histogram<double> WriteDuration = Meter.CreateHistogram(
-        "raft.persistence.write.duration", "s", "The time from a write's arrival at the journal until its response.", null, Moments);
+        "raft.persistence.write.duration", "s", "The time from a write's arrival at the journal until its response.", null, DurationBuckets);
 
     private static readonly Histogram<double> RecoveryDuration = Meter.CreateHistogram(
-        "raft.persistence.recovery.duration", "s", "The time taken to replay an entity's events.", null, Moments);
+        "raft.persistence.recovery.duration", "s", "The time taken to replay an entity's events.", null, DurationBuckets);
 
     private static readonly Counter<long> Events = Meter.CreateCounter<long>(
         "raft.persistence.events", "{event}", "Events that entities wrote, by result: stored, rejected, conflict or failed.");
@@ -35,15 +35,15 @@ internal sealed class EntityMetrics(string group)
 
     private readonly KeyValuePair<string, object?> _group = new("group", group);
 
-    public void Wrote(TimeSpan duration) => WriteDuration.Record(duration.TotalSeconds, _group);
+    public void RecordWrite(TimeSpan duration) => WriteDuration.Record(duration.TotalSeconds, _group);
 
-    public void Recovered(TimeSpan duration) => RecoveryDuration.Record(duration.TotalSeconds, _group);
+    public void RecordRecovery(TimeSpan duration) => RecoveryDuration.Record(duration.TotalSeconds, _group);
 
-    public void Answered(int events, string result) => Events.Add(events, _group, new("result", result));
+    public void RecordEvents(int events, string result) => Events.Add(events, _group, new("result", result));
 
-    public void SentCommand() => Commands.Add(1, _group);
+    public void RecordCommand() => Commands.Add(1, _group);
 
-    public void Read(string source) => Reads.Add(1, _group, new("source", source));
+    public void RecordRead(string source) => Reads.Add(1, _group, new("source", source));
 
-    public void Failed(string activity) => Failures.Add(1, _group, new("activity", activity));
+    public void RecordFailure(string activity) => Failures.Add(1, _group, new("activity", activity));
 }

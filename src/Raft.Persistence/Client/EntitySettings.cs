@@ -27,12 +27,12 @@ internal sealed class EntitySettings
         WriteTimeout = Duration("write-timeout");
         ReadTimeout = Duration("read-timeout");
         ResendAfter = Duration("resend-after");
-        Lanes = Read("lanes", key => _section.GetInt(key));
+        MaxBatchesInFlight = Read("lanes", key => _section.GetInt(key));
         MaxCommandBytes = GroupSections.Read(config, Group, ReadMaxCommandBytes);
         MaxWaitingBytes = Bytes("max-waiting-bytes", MaxCommandBytes, 1 << 30);
         PageBytes = Bytes("page-bytes", 1 << 10, Math.Min(MaxCommandBytes / 2, Messages.EntityLimits.MaxPageBytes));
 
-        Check(Lanes is >= 1 and <= 64, "lanes", Lanes, "use 1 to 64");
+        Check(MaxBatchesInFlight is >= 1 and <= 64, "lanes", MaxBatchesInFlight, "use 1 to 64");
         Check(
             ResendAfter < WriteTimeout && ResendAfter < ReadTimeout, "resend-after", ResendAfter,
             "must be below write-timeout and read-timeout");
@@ -57,7 +57,7 @@ internal sealed class EntitySettings
 
     public TimeSpan ResendAfter { get; }
 
-    public int Lanes { get; }
+    public int MaxBatchesInFlight { get; }
 
     public int MaxCommandBytes { get; }
 
@@ -74,11 +74,11 @@ internal sealed class EntitySettings
     /// Rejects the settings section of version 0.1. Ignoring it would start an empty group next to the existing data.
     /// </summary>
     /// <exception cref="RaftConfigurationException">The configuration has a key of that section.</exception>
-    public static void RefuseOldSection(Config config)
+    public static void ThrowIfLegacySection(Config config)
     {
         if (config.HasPath(OldPath) && config.GetValue(OldPath).GetObject()?.Items.Keys.FirstOrDefault() is { } key)
         {
-            var successor = key switch
+            var replacement = key switch
             {
                 "system" => "the Raft builder's own settings, such as Raft:ServerId, Raft:Servers and Raft:Storage:Directory",
                 "contacts" => "Raft:Servers together with Raft:ClientOnly",
@@ -87,19 +87,19 @@ internal sealed class EntitySettings
                 _ => $"{Path}.{key} in the Raft builder's settings",
             };
             throw new RaftConfigurationException(
-                $"{OldPath}.{key} was removed in version 0.2; use {successor}. CHANGELOG.md says how to keep your data.");
+                $"{OldPath}.{key} was removed in version 0.2; use {replacement}. CHANGELOG.md says how to keep your data.");
         }
     }
 
     private static int ReadMaxCommandBytes(Config group)
     {
-        var bytes = RaftSettingsReader.Bytes(group.GetConfig("raft"), "intake.max-command-bytes", 1 << 30);
+        var bytes = RaftSettingsReader.ReadByteSize(group.GetConfig("raft"), "intake.max-command-bytes", 1 << 30);
         RaftSettings.Check(bytes >= 64 << 10, "raft.intake.max-command-bytes", bytes, "entities need at least 64KiB");
         return (int)bytes;
     }
 
-    private static void Check(bool holds, string key, object value, string rule) =>
-        RaftSettings.Check(holds, $"{Path}.{key}", value, rule);
+    private static void Check(bool isValid, string key, object value, string rule) =>
+        RaftSettings.Check(isValid, $"{Path}.{key}", value, rule);
 
     private TimeSpan Duration(string key)
     {
@@ -108,10 +108,10 @@ internal sealed class EntitySettings
         return duration;
     }
 
-    private int Bytes(string key, int least, int most)
+    private int Bytes(string key, int min, int max)
     {
         var bytes = Read(key, path => _section.GetByteSize(path, 0)) ?? 0;
-        Check(bytes >= least && bytes <= most, key, bytes, $"use {least} to {most} bytes");
+        Check(bytes >= min && bytes <= max, key, bytes, $"use {min} to {max} bytes");
         return (int)bytes;
     }
 

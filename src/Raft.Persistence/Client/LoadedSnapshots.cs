@@ -10,12 +10,12 @@ namespace Raft.Persistence.Client;
 /// </summary>
 internal sealed class LoadedSnapshots
 {
-    private readonly ConditionalWeakTable<IActorRef, FindSnapshot> _asked = [];
+    private readonly ConditionalWeakTable<IActorRef, FindSnapshot> _queries = [];
 
-    public void Note(IActorRef actor, FindSnapshot question) => _asked.AddOrUpdate(actor, question);
+    public void Record(IActorRef actor, FindSnapshot query) => _queries.AddOrUpdate(actor, query);
 
     /// <summary>
     /// Removes and returns the query from an actor's last load; null if it has loaded nothing since its last replay.
     /// </summary>
-    public FindSnapshot? Take(IActorRef actor) => _asked.Remove(actor, out var question) ? question : null;
+    public FindSnapshot? Take(IActorRef actor) => _queries.Remove(actor, out var query) ? query : null;
 }

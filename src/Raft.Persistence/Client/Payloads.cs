@@ -12,13 +12,13 @@ namespace Raft.Persistence.Client;
 /// </summary>
 /// <param name="system">The application's actor system.</param>
 /// <param name="plugin">The plugin's configuration, which may name a serializer for types without a binding.</param>
-internal sealed class Payloads(ActorSystem system, Config? plugin = null)
+internal sealed class EntityPayloadSerializer(ActorSystem system, Config? plugin = null)
 {
-    private readonly string? _unbound = plugin?.GetString("serializer") is { Length: > 0 } name ? name : null;
+    private readonly string? _fallbackSerializer = plugin?.GetString("serializer") is { Length: > 0 } name ? name : null;
 
     public (int Serializer, string Manifest, byte[] Bytes) Write(object payload)
     {
-        var serializer = system.Serialization.FindSerializerFor(payload, _unbound);
+        var serializer = system.Serialization.FindSerializerFor(payload, _fallbackSerializer);
 
         // With the transport information set, actor references in the payload are serialized with their full address.
         var bytes = Serialization.WithTransport(

@@ -10,7 +10,7 @@ namespace Raft.Persistence.Client;
 internal sealed class SnapshotClient(EntityClient client)
 {
     /// <summary>Splits a snapshot into parts and sets the header's part count. The caller fills in the revisions.</summary>
-    public static IEnumerable<SaveSnapshotPart> Cut(string entity, SnapshotHeader header, ReadOnlyMemory<byte> bytes, int size)
+    public static IEnumerable<SaveSnapshotPart> Split(string entity, SnapshotHeader header, ReadOnlyMemory<byte> bytes, int size)
     {
         var change = Guid.NewGuid();
         header = header with { Parts = Math.Max(1, (bytes.Length + size - 1) / size) };
@@ -21,7 +21,7 @@ internal sealed class SnapshotClient(EntityClient client)
     public async Task SaveAsync(string entity, SnapshotHeader header, ReadOnlyMemory<byte> bytes, TimeSpan? deadline = null)
     {
         var revision = await RevisionAsync(entity, deadline).ConfigureAwait(false);
-        foreach (var part in Cut(entity, header, bytes, client.Settings.PageBytes))
+        foreach (var part in Split(entity, header, bytes, client.Settings.PageBytes))
         {
             revision = await ChangeAsync(part with { Revision = revision }, deadline).ConfigureAwait(false);
         }
@@ -37,8 +37,8 @@ internal sealed class SnapshotClient(EntityClient client)
     public async Task<(SnapshotHeader Header, byte[] Bytes)?> LoadAsync(string entity, SnapshotRange range)
     {
         var deadline = client.Now + client.Settings.ReadTimeout;
-        var find = new FindSnapshot(Checked(entity), range);
-        while (await client.ReadAsync<EntityAnswer>(find, deadline).ConfigureAwait(false) is SnapshotPart first)
+        var find = new FindSnapshot(ValidateEntity(entity), range);
+        while (await client.ReadAsync<EntityResult>(find, deadline).ConfigureAwait(false) is SnapshotPart first)
         {
             if (await ReadPartsAsync(entity, first).ConfigureAwait(false) is { } bytes)
             {
@@ -49,7 +49,7 @@ internal sealed class SnapshotClient(EntityClient client)
         return null;
     }
 
-    private static string Checked(string entity) => EntityLimits.ProblemOfEntity(entity) is { } problem
+    private static string ValidateEntity(string entity) => EntityLimits.ProblemOfEntity(entity) is { } problem
         ? throw new RaftPersistenceException($"The group cannot store this entity: {problem}.")
         : entity;
 
@@ -63,7 +63,7 @@ internal sealed class SnapshotClient(EntityClient client)
         for (var part = 1; part < first.Header.Parts; part++)
         {
             var read = new ReadSnapshotPart(entity, first.Header.Number, first.Stamp, part);
-            if (await client.ReadAsync<EntityAnswer>(read).ConfigureAwait(false) is not SnapshotPart next)
+            if (await client.ReadAsync<EntityResult>(read).ConfigureAwait(false) is not SnapshotPart next)
             {
                 return null;
             }
@@ -75,11 +75,11 @@ internal sealed class SnapshotClient(EntityClient client)
     }
 
     private async Task<long> RevisionAsync(string entity, TimeSpan? deadline) =>
-        (await client.ReadAsync<EntityState>(new ReadEntity(Checked(entity)), deadline).ConfigureAwait(false)).Revision;
+        (await client.ReadAsync<EntityState>(new ReadEntity(ValidateEntity(entity)), deadline).ConfigureAwait(false)).Revision;
 
     // Do not retry with the new revision, because that could destroy a snapshot that a later incarnation has saved.
     private async Task<long> ChangeAsync(SnapshotChange change, TimeSpan? deadline) =>
-        await client.ApplyAsync<EntityAnswer>(change, deadline).ConfigureAwait(false) is SnapshotsChanged changed
+        await client.ApplyAsync<EntityResult>(change, deadline).ConfigureAwait(false) is SnapshotsChanged changed
             ? changed.Revision
             : throw new RaftPersistenceException(
                 $"Another incarnation concurrently changed the snapshots of '{change.Entity}'.", Outcome.Unknown)

@@ -8,20 +8,20 @@ namespace Raft.Persistence.Client;
 /// event for the next snapshot. Another incarnation may store an event with that number, which the snapshot would then hide.
 /// The journal therefore records such actors here before it responds to them, and the snapshot store rejects their snapshots.
 /// </summary>
-internal sealed class UnstoredNumbers
+internal sealed class UnstoredSequenceNumbers
 {
     private readonly ConditionalWeakTable<IActorRef, Stored> _stored = [];
 
     /// <summary>Records that an actor has used sequence numbers above its last stored one.</summary>
-    public void Note(IActorRef actor, string entity, long stored) => _stored.AddOrUpdate(actor, new Stored(entity, stored));
+    public void Record(IActorRef actor, string entity, long stored) => _stored.AddOrUpdate(actor, new Stored(entity, stored));
 
     /// <summary>
     /// Removes an actor after it has recovered or its last event was stored. No other incarnation can use a lower sequence
     /// number then.
     /// </summary>
-    public void Forget(IActorRef actor) => _stored.Remove(actor);
+    public void Remove(IActorRef actor) => _stored.Remove(actor);
 
-    public bool Has(IActorRef actor, string entity, long number) =>
+    public bool IsUnstored(IActorRef actor, string entity, long number) =>
         _stored.TryGetValue(actor, out var stored) && stored.Entity == entity && number > stored.Number;
 
     private sealed record Stored(string Entity, long Number);

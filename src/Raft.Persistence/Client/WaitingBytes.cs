@@ -8,15 +8,15 @@ namespace Raft.Persistence.Client;
 internal sealed class WaitingBytes(EntityGroups groups)
 {
     private readonly long[] _byGroup = new long[groups.All.Length];
-    private long _all;
+    private long _total;
 
     /// <summary>Adds bytes to the count of the group at an index; a negative value subtracts.</summary>
-    public void Add(int place, long bytes) => (_byGroup[place], _all) = (_byGroup[place] + bytes, _all + bytes);
+    public void Add(int groupIndex, long bytes) => (_byGroup[groupIndex], _total) = (_byGroup[groupIndex] + bytes, _total + bytes);
 
-    public long Of(int place) => _byGroup[place];
+    public long Of(int groupIndex) => _byGroup[groupIndex];
 
     /// <summary>Whether the limit for a group would be exceeded after adding the given bytes.</summary>
-    public bool IsOver(int place, long more = 0) =>
-        _all + more > groups.Settings.MaxWaitingBytes
-        && _byGroup[place] + more > groups.Settings.MaxWaitingBytes / _byGroup.Length;
+    public bool ExceedsLimit(int groupIndex, long additional = 0) =>
+        _total + additional > groups.Settings.MaxWaitingBytes
+        && _byGroup[groupIndex] + additional > groups.Settings.MaxWaitingBytes / _byGroup.Length;
 }

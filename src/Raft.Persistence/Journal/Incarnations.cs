@@ -9,7 +9,7 @@ namespace Raft.Persistence.Journal;
 /// directly follows the highest stored sequence number, and nothing is recorded. An entry lives as long as its actor
 /// reference.
 /// </summary>
-internal sealed class Incarnations
+internal sealed class IncarnationTracker
 {
     private readonly ConditionalWeakTable<IActorRef, object> _known = [];
 
@@ -17,11 +17,11 @@ internal sealed class Incarnations
     /// Records the sequence number that an actor has reached. It exceeds the highest stored one after a rejected event, or
     /// after a snapshot that is ahead of the events.
     /// </summary>
-    public void Note(IActorRef actor, string entity, long counted, long highest)
+    public void RecordSequenceNumber(IActorRef actor, string entity, long lastUsed, long highest)
     {
-        if (counted > highest)
+        if (lastUsed > highest)
         {
-            _known.AddOrUpdate(actor, new Hole(entity, counted, highest));
+            _known.AddOrUpdate(actor, new Gap(entity, lastUsed, highest));
         }
         else
         {
@@ -33,21 +33,21 @@ internal sealed class Incarnations
     /// Records a failed write. The actor will stop, and its later writes must fail too, because they could otherwise be
     /// appended after another incarnation's events.
     /// </summary>
-    public void NoteFailure(OpenWrite write, RaftPersistenceException failure) =>
+    public void RecordFailure(PendingEntityWrite write, RaftPersistenceException failure) =>
         _known.AddOrUpdate(write.Actor, new Failure(write.Instance, failure));
 
-    public RaftPersistenceException? EarlierFailureOf(OpenWrite write) =>
+    public RaftPersistenceException? EarlierFailureOf(PendingEntityWrite write) =>
         Of(write) is Failure failure && failure.Instance == write.Instance ? failure.Cause : null;
 
     /// <summary>Returns the highest sequence number that a write's actor knows to be stored.</summary>
-    public long AfterOf(OpenWrite write) =>
-        Of(write) is Hole hole && hole.Entity == write.Entity && hole.Counted == write.FirstNumber - 1
-            ? hole.Highest
+    public long LastStoredNumberOf(PendingEntityWrite write) =>
+        Of(write) is Gap gap && gap.Entity == write.Entity && gap.LastUsed == write.FirstNumber - 1
+            ? gap.Highest
             : write.FirstNumber - 1;
 
-    private object? Of(OpenWrite write) => _known.TryGetValue(write.Actor, out var known) ? known : null;
+    private object? Of(PendingEntityWrite write) => _known.TryGetValue(write.Actor, out var known) ? known : null;
 
-    private sealed record Hole(string Entity, long Counted, long Highest);
+    private sealed record Gap(string Entity, long LastUsed, long Highest);
 
     private sealed record Failure(int Instance, RaftPersistenceException Cause);
 }

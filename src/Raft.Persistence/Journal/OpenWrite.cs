@@ -12,27 +12,27 @@ namespace Raft.Persistence.Journal;
 /// in sequential chunks; a chunk never splits a <c>PersistAll</c>. The journal creates it, after which only the
 /// <see cref="WriteActor"/> accesses it.
 /// </summary>
-internal sealed class OpenWrite : INoSerializationVerificationNeeded
+internal sealed class PendingEntityWrite : INoSerializationVerificationNeeded
 {
     private readonly IReadOnlyList<IPersistentEnvelope> _envelopes;
     private readonly List<(ImmutableArray<EventData> Events, int Size, Exception? Rejection)> _atoms = new(1);
     private readonly string _writer = string.Empty;
-    private readonly int _headSize;
+    private readonly int _headerSize;
     private readonly int _maxSize;
-    private int _done;
-    private int _pieceEnd;
+    private int _storedCount;
+    private int _chunkEnd;
 
     /// <param name="request">The write request.</param>
     /// <param name="encode">Adapts and serializes an event. An exception rejects the event's atomic write.</param>
     /// <param name="maxSize">The bytes available in one command.</param>
     /// <param name="arrival">The time at which the request arrived.</param>
-    public OpenWrite(WriteMessages request, Func<IPersistentRepresentation, EventData> encode, int maxSize, TimeSpan arrival)
+    public PendingEntityWrite(WriteMessages request, Func<IPersistentRepresentation, EventData> encode, int maxSize, TimeSpan arrival)
     {
         (Actor, Instance, Arrival, _maxSize) = (request.PersistentActor, request.ActorInstanceId, arrival, maxSize);
         _envelopes = request.Messages as IReadOnlyList<IPersistentEnvelope> ?? [.. request.Messages];
-        for (var place = 0; place < _envelopes.Count; place++)
+        for (var index = 0; index < _envelopes.Count; index++)
         {
-            if (_envelopes[place] is not AtomicWrite atom)
+            if (_envelopes[index] is not AtomicWrite atom)
             {
                 continue;
             }
@@ -42,7 +42,7 @@ internal sealed class OpenWrite : INoSerializationVerificationNeeded
                 // Persistent actors always set a writer ID. Two tools that set none must not be treated as the same writer.
                 _writer = EventOf(atom, 0).WriterGuid is { Length: > 0 } writer ? writer : Guid.NewGuid().ToString();
                 (Entity, FirstNumber) = (atom.PersistenceId, Math.Max(1, atom.LowestSequenceNr));
-                _headSize = EntityWrite.SizeWithoutEvents(Entity, _writer);
+                _headerSize = EntityWrite.SizeWithoutEvents(Entity, _writer);
             }
 
             Add(atom, encode);
@@ -59,7 +59,7 @@ internal sealed class OpenWrite : INoSerializationVerificationNeeded
     public string? Entity { get; set; }
 
     /// <summary>The index of the entity's group in <see cref="EntityGroups.All"/>.</summary>
-    public int Place { get; set; }
+    public int GroupIndex { get; set; }
 
     /// <summary>The first sequence number, including rejected events; 0 if there is no event.</summary>
     public long FirstNumber { get; }
@@ -73,30 +73,30 @@ internal sealed class OpenWrite : INoSerializationVerificationNeeded
     public long After { get; set; }
 
     /// <summary>The chunk to send next.</summary>
-    public EntityWrite Piece { get; private set; } = null!;
+    public EntityWrite Chunk { get; private set; } = null!;
 
-    public int PieceSize { get; private set; }
+    public int ChunkSize { get; private set; }
 
     /// <summary>The combined outcome of all attempts to send the current chunk.</summary>
     public Outcome Outcome { get; set; } = Outcome.NotDone;
 
     /// <summary>Marks the current chunk as stored and builds the next one. Returns false if everything is stored.</summary>
-    public bool NextPiece()
+    public bool NextChunk()
     {
-        After = Piece?.Events[^1].Number ?? After;
-        (_done, PieceSize, Outcome) = (_pieceEnd, _headSize, Outcome.NotDone);
-        while (_pieceEnd < _atoms.Count && PieceSize + _atoms[_pieceEnd].Size <= _maxSize)
+        After = Chunk?.Events[^1].Number ?? After;
+        (_storedCount, ChunkSize, Outcome) = (_chunkEnd, _headerSize, Outcome.NotDone);
+        while (_chunkEnd < _atoms.Count && ChunkSize + _atoms[_chunkEnd].Size <= _maxSize)
         {
-            PieceSize += _atoms[_pieceEnd++].Size;
+            ChunkSize += _atoms[_chunkEnd++].Size;
         }
 
-        if (PieceSize == _headSize)
+        if (ChunkSize == _headerSize)
         {
             return false;
         }
 
-        var events = _atoms.Count == 1 ? _atoms[0].Events : [.. _atoms[_done.._pieceEnd].SelectMany(static atom => atom.Events)];
-        Piece = new EntityWrite(Entity!, _writer, After, events);
+        var events = _atoms.Count == 1 ? _atoms[0].Events : [.. _atoms[_storedCount.._chunkEnd].SelectMany(static atom => atom.Events)];
+        Chunk = new EntityWrite(Entity!, _writer, After, events);
         return true;
     }
 
@@ -104,10 +104,10 @@ internal sealed class OpenWrite : INoSerializationVerificationNeeded
     /// Sends the actor the result of each event, in the order that Akka expects. Events of chunks that were stored are
     /// reported as successful even if a later chunk failed.
     /// </summary>
-    public void Answer(RaftPersistenceException? failure, IActorRef journal, EntityMetrics metrics)
+    public void Respond(RaftPersistenceException? failure, IActorRef journal, EntityMetrics metrics)
     {
         Actor.Tell(failure is null ? WriteMessagesSuccessful.Instance : new WriteMessagesFailed(failure, _atoms.Count), journal);
-        var place = 0;
+        var index = 0;
         for (var next = 0; next < _envelopes.Count; next++)
         {
             var envelope = _envelopes[next];
@@ -117,9 +117,9 @@ internal sealed class OpenWrite : INoSerializationVerificationNeeded
                 continue;
             }
 
-            var failed = place >= _done ? failure : null;
-            var rejection = _atoms[place++].Rejection;
-            metrics.Answered(
+            var failed = index >= _storedCount ? failure : null;
+            var rejection = _atoms[index++].Rejection;
+            metrics.RecordEvents(
                 atom.Size,
                 failed is not null ? (failed.IsConflict ? "conflict" : "failed") : rejection is null ? "stored" : "rejected");
             for (var inAtom = 0; inAtom < atom.Size; inAtom++)
@@ -135,17 +135,17 @@ internal sealed class OpenWrite : INoSerializationVerificationNeeded
     }
 
     // Access by index, because most of these lists have one event and an enumerator would be a needless allocation.
-    private static IPersistentRepresentation EventOf(AtomicWrite atom, int place) =>
-        ((IImmutableList<IPersistentRepresentation>)atom.Payload)[place];
+    private static IPersistentRepresentation EventOf(AtomicWrite atom, int index) =>
+        ((IImmutableList<IPersistentRepresentation>)atom.Payload)[index];
 
     private void Add(AtomicWrite atom, Func<IPersistentRepresentation, EventData> encode)
     {
         try
         {
             var events = new EventData[atom.Size];
-            for (var place = 0; place < events.Length; place++)
+            for (var index = 0; index < events.Length; index++)
             {
-                events[place] = encode(EventOf(atom, place));
+                events[index] = encode(EventOf(atom, index));
             }
 
             var write = new EntityWrite(Entity!, _writer, LastNumber, ImmutableCollectionsMarshal.AsImmutableArray(events));
@@ -158,7 +158,7 @@ internal sealed class OpenWrite : INoSerializationVerificationNeeded
                 throw new RaftPersistenceException($"A write of '{atom.PersistenceId}' can never be stored: {problem}.");
             }
 
-            _atoms.Add((write.Events, size - _headSize, null));
+            _atoms.Add((write.Events, size - _headerSize, null));
             Bytes += size;
         }
         catch (Exception rejection)

@@ -18,18 +18,18 @@ internal sealed class RaftJournal : WriteJournalBase
     private readonly EntityGroups _groups = RaftPersistence.Get(Context.System).Groups;
     private readonly IActorRef _self = Context.Self;
     private readonly IActorRef _writes;
-    private readonly Payloads _payloads;
+    private readonly EntityPayloadSerializer _payloads;
     private readonly Func<IPersistentRepresentation, EventData> _encode;
-    private readonly EventStream? _published;
+    private readonly EventStream? _eventStream;
 
     public RaftJournal(Config config)
     {
         var system = Context.System;
-        _payloads = new Payloads(system, config);
+        _payloads = new EntityPayloadSerializer(system, config);
         _encode = written => _payloads.Write(AdaptToJournal(written), system.Scheduler.Now.UtcTicks);
         _writes = Context.ActorOf(
             Props.Create<WriteActor>(_groups).WithDeploy(Deploy.Local).WithDispatcher(Context.Props.Dispatcher), "writes");
-        _published = system.Settings.Config.GetBoolean("akka.persistence.publish-plugin-commands") ? system.EventStream : null;
+        _eventStream = system.Settings.Config.GetBoolean("akka.persistence.publish-plugin-commands") ? system.EventStream : null;
     }
 
     protected override bool Receive(object message)
@@ -37,7 +37,7 @@ internal sealed class RaftJournal : WriteJournalBase
         switch (message)
         {
             case WriteMessages write:
-                _writes.Tell(new OpenWrite(write, _encode, _groups.Settings.MaxWriteBytes, _groups.Now));
+                _writes.Tell(new PendingEntityWrite(write, _encode, _groups.Settings.MaxWriteBytes, _groups.Now));
                 return true;
             case ReplayMessages replay:
                 _ = RecoverAsync(replay);
@@ -61,14 +61,14 @@ internal sealed class RaftJournal : WriteJournalBase
             throw new RaftPersistenceException($"The group cannot store this entity: {problem}.");
         }
 
-        var answered = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        _writes.Tell(new AwaitWrites(entity, answered), _self);
-        return answered.Task;
+        var completion = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        _writes.Tell(new AwaitWrites(entity, completion), _self);
+        return completion.Task;
     }
 
     private async Task RecoverAsync(ReplayMessages replay)
     {
-        var (actor, began) = (replay.PersistentActor, _groups.Now);
+        var (actor, startedAt) = (replay.PersistentActor, _groups.Now);
         try
         {
             // Wait for the previous incarnation's writes. If one were applied after the read, the group would refuse the new
@@ -76,14 +76,14 @@ internal sealed class RaftJournal : WriteJournalBase
             await AwaitWritesAsync(replay.PersistenceId).ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
             var highest = await ReplayAsync(replay).ConfigureAwait(false);
             _writes.Tell(new Recovered(actor, replay.PersistenceId, replay.FromSequenceNr - 1, highest), _self);
-            _groups.Unstored.Forget(actor);
-            _groups.Metrics.Recovered(_groups.Now - began);
+            _groups.Unstored.Remove(actor);
+            _groups.Metrics.RecordRecovery(_groups.Now - startedAt);
             actor.Tell(new RecoverySuccess(highest), _self);
-            _published?.Publish(replay);
+            _eventStream?.Publish(replay);
         }
         catch (Exception failure)
         {
-            _groups.Metrics.Failed("recovery");
+            _groups.Metrics.RecordFailure("recovery");
             actor.Tell(new ReplayMessagesFailure(failure), _self);
         }
     }
@@ -100,7 +100,7 @@ internal sealed class RaftJournal : WriteJournalBase
         var page = await group.ReadAsync<HistoryPage>(read).ConfigureAwait(false);
         if (await HasMissedSnapshotAsync(replay, page).ConfigureAwait(false))
         {
-            throw DeletedMeanwhile(read, page);
+            throw DeletedDuringRecovery(read, page);
         }
 
         var highest = page.Highest;
@@ -125,7 +125,7 @@ internal sealed class RaftJournal : WriteJournalBase
             page = await group.ReadAsync<HistoryPage>(read).ConfigureAwait(false);
             if (page.DeletedTo >= read.From)
             {
-                throw DeletedMeanwhile(read, page);
+                throw DeletedDuringRecovery(read, page);
             }
         }
     }
@@ -138,9 +138,9 @@ internal sealed class RaftJournal : WriteJournalBase
     private async Task<bool> HasMissedSnapshotAsync(ReplayMessages replay, HistoryPage first) =>
         _groups.Loaded.Take(replay.PersistentActor) is { } newer && newer.Entity == replay.PersistenceId
         && first.DeletedTo >= replay.FromSequenceNr
-        && await _groups.For(newer.Entity).ReadAsync<EntityAnswer>(newer).ConfigureAwait(false) is SnapshotPart;
+        && await _groups.For(newer.Entity).ReadAsync<EntityResult>(newer).ConfigureAwait(false) is SnapshotPart;
 
-    private static RaftPersistenceException DeletedMeanwhile(ReadHistory read, HistoryPage page) =>
+    private static RaftPersistenceException DeletedDuringRecovery(ReadHistory read, HistoryPage page) =>
         new($"The events of '{read.Entity}' up to {page.DeletedTo} were deleted during its recovery. Restart the actor.");
 
     private async Task DeleteAsync(DeleteMessagesTo delete)
@@ -161,11 +161,11 @@ internal sealed class RaftJournal : WriteJournalBase
             }
 
             delete.PersistentActor.Tell(new DeleteMessagesSuccess(delete.ToSequenceNr), _self);
-            _published?.Publish(delete);
+            _eventStream?.Publish(delete);
         }
         catch (RaftPersistenceException failure)
         {
-            _groups.Metrics.Failed("deletion");
+            _groups.Metrics.RecordFailure("deletion");
             delete.PersistentActor.Tell(new DeleteMessagesFailure(failure, delete.ToSequenceNr), _self);
         }
     }

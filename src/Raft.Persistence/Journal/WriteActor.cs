@@ -7,13 +7,13 @@ using Raft.Persistence.Messages;
 namespace Raft.Persistence.Journal;
 
 /// <summary>A barrier whose task completes when all earlier writes of an entity have finished.</summary>
-internal sealed record AwaitWrites(string Entity, TaskCompletionSource Answered) : INoSerializationVerificationNeeded;
+internal sealed record AwaitWrites(string Entity, TaskCompletionSource Completion) : INoSerializationVerificationNeeded;
 
 /// <summary>
 /// Reports that an actor has recovered. <c>SnapshotNumber</c> is the sequence number of the snapshot that it started from, or
 /// 0.
 /// </summary>
-internal sealed record Recovered(IActorRef Actor, string Entity, long Counted, long Highest) : INoSerializationVerificationNeeded;
+internal sealed record Recovered(IActorRef Actor, string Entity, long SnapshotNumber, long Highest) : INoSerializationVerificationNeeded;
 
 /// <summary>
 /// Batches writes, sends them to their groups and responds to the persistent actors. Each entity has one write in flight at a
@@ -24,35 +24,35 @@ internal sealed record Recovered(IActorRef Actor, string Entity, long Counted, l
 internal sealed class WriteActor(EntityGroups groups) : UntypedActor
 {
     private readonly EntitySettings _settings = groups.Settings;
-    private readonly Incarnations _incarnations = new();
-    private readonly ActorPath _name = AnswerRef.NameClient(Context.Self, "entities");
+    private readonly IncarnationTracker _incarnations = new();
+    private readonly ActorPath _name = ResponseRef.GetClientPath(Context.Self, "entities");
 
     // For each entity with a write in flight, the work queued behind that write; null if there is none.
-    private readonly Dictionary<string, Queue<object>?> _lines = [];
-    private readonly Dictionary<IActorRef, OpenWrite> _latest = new(ReferenceEqualityComparer.Instance);
-    private readonly Lanes[] _lanes = [.. groups.All.Select(static group => new Lanes(group))];
+    private readonly Dictionary<string, Queue<object>?> _entityQueues = [];
+    private readonly Dictionary<IActorRef, PendingEntityWrite> _latest = new(ReferenceEqualityComparer.Instance);
+    private readonly GroupPipeline[] _pipelines = [.. groups.All.Select(static group => new GroupPipeline(group))];
     private readonly WaitingBytes _waiting = new(groups);
 
     protected override void OnReceive(object message)
     {
         switch (message)
         {
-            case OpenWrite write:
+            case PendingEntityWrite write:
                 OnWrite(write);
                 break;
             case Flush flush:
-                OnFlush(flush.Lanes);
+                OnFlush(flush.Pipeline);
                 break;
-            case Answered { Question: Sent sent } answered:
-                sent.Lanes.Free++;
-                OnAnswered(sent.Writes, answered.Answer);
-                FlushSoon(sent.Lanes);
+            case ReplyReceived { Request: SentBatch sent } reply:
+                sent.Pipeline.AvailableBatches++;
+                OnResponse(sent.Writes, reply.Response);
+                FlushSoon(sent.Pipeline);
                 break;
             case AwaitWrites wait:
-                Join(wait.Entity, wait);
+                StartOrEnqueue(wait.Entity, wait);
                 break;
             case Recovered recovered:
-                _incarnations.Note(recovered.Actor, recovered.Entity, recovered.Counted, recovered.Highest);
+                _incarnations.RecordSequenceNumber(recovered.Actor, recovered.Entity, recovered.SnapshotNumber, recovered.Highest);
                 break;
             default:
                 Unhandled(message);
@@ -60,107 +60,107 @@ internal sealed class WriteActor(EntityGroups groups) : UntypedActor
         }
     }
 
-    private void OnWrite(OpenWrite write)
+    private void OnWrite(PendingEntityWrite write)
     {
         // Queue deferred handlers under their actor's entity, so that they cannot overtake its events.
         write.Entity ??= _latest.GetValueOrDefault(write.Actor)?.Entity ?? string.Empty;
         _latest[write.Actor] = write;
-        write.Place = groups.PlaceOf(write.Entity);
-        _waiting.Add(write.Place, write.Bytes);
-        Join(write.Entity, write);
+        write.GroupIndex = groups.IndexOf(write.Entity);
+        _waiting.Add(write.GroupIndex, write.Bytes);
+        StartOrEnqueue(write.Entity, write);
     }
 
-    private void Join(string entity, object work)
+    private void StartOrEnqueue(string entity, object work)
     {
-        if (_lines.ContainsKey(entity))
+        if (_entityQueues.ContainsKey(entity))
         {
-            (_lines[entity] ??= new Queue<object>()).Enqueue(work);
+            (_entityQueues[entity] ??= new Queue<object>()).Enqueue(work);
         }
-        else if (Begin(work))
+        else if (TryStart(work))
         {
-            _lines.Add(entity, null);
+            _entityQueues.Add(entity, null);
         }
     }
 
     /// <summary>Starts a write or barrier. Returns false if it completed immediately.</summary>
-    private bool Begin(object work)
+    private bool TryStart(object work)
     {
-        if (work is not OpenWrite write)
+        if (work is not PendingEntityWrite write)
         {
-            ((AwaitWrites)work).Answered.SetResult();
+            ((AwaitWrites)work).Completion.SetResult();
             return false;
         }
 
-        write.After = _incarnations.AfterOf(write);
-        var failure = _incarnations.EarlierFailureOf(write) ?? (write.Bytes > 0 && _waiting.IsOver(write.Place)
-            ? FailureOf(write, $"{_waiting.Of(write.Place)} bytes are already queued for it ({EntitySettings.Path}.max-waiting-bytes)")
+        write.After = _incarnations.LastStoredNumberOf(write);
+        var failure = _incarnations.EarlierFailureOf(write) ?? (write.Bytes > 0 && _waiting.ExceedsLimit(write.GroupIndex)
+            ? FailureOf(write, $"{_waiting.Of(write.GroupIndex)} bytes are already queued for it ({EntitySettings.Path}.max-waiting-bytes)")
             : null);
-        if (failure is null && write.NextPiece())
+        if (failure is null && write.NextChunk())
         {
-            MakeReady(write);
+            EnqueueReady(write);
             return true;
         }
 
-        Answer(write, failure);
+        Respond(write, failure);
         return false;
     }
 
-    private void MakeReady(OpenWrite write)
+    private void EnqueueReady(PendingEntityWrite write)
     {
-        var lanes = _lanes[write.Place];
-        lanes.Ready.Enqueue(write);
-        FlushSoon(lanes);
+        var pipeline = _pipelines[write.GroupIndex];
+        pipeline.Ready.Enqueue(write);
+        FlushSoon(pipeline);
     }
 
-    private void FlushSoon(Lanes lanes)
+    private void FlushSoon(GroupPipeline pipeline)
     {
-        if (lanes is { IsFlushDue: false, Free: > 0, Ready.Count: > 0 })
+        if (pipeline is { IsFlushDue: false, AvailableBatches: > 0, Ready.Count: > 0 })
         {
             // The flush is queued behind the writes that are already in the mailbox, so they share one command.
-            lanes.IsFlushDue = true;
-            Self.Tell(new Flush(lanes));
+            pipeline.IsFlushDue = true;
+            Self.Tell(new Flush(pipeline));
         }
     }
 
-    private void OnFlush(Lanes lanes)
+    private void OnFlush(GroupPipeline pipeline)
     {
-        lanes.IsFlushDue = false;
-        while (lanes.Free > 0 && TakeReady(lanes.Ready) is { Count: > 0 } writes)
+        pipeline.IsFlushDue = false;
+        while (pipeline.AvailableBatches > 0 && DequeueBatch(pipeline.Ready) is { Count: > 0 } writes)
         {
             // Use the oldest write's deadline; newer writes are retried if it passes. The lower bound keeps many distinct
             // deadlines from causing as many commands.
-            var left = writes.Min(static write => write.Arrival) + _settings.WriteTimeout - groups.Now;
-            lanes.Free--;
-            groups.Metrics.SentCommand();
-            lanes.Group.Send(
-                new AppendEvents([.. writes.Select(static write => write.Piece)]),
-                left > _settings.ResendAfter ? left : _settings.ResendAfter,
-                new AnswerRef(Self, new Sent(lanes, writes), _name));
+            var remaining = writes.Min(static write => write.Arrival) + _settings.WriteTimeout - groups.Now;
+            pipeline.AvailableBatches--;
+            groups.Metrics.RecordCommand();
+            pipeline.Group.Send(
+                new AppendEvents([.. writes.Select(static write => write.Chunk)]),
+                remaining > _settings.ResendAfter ? remaining : _settings.ResendAfter,
+                new ResponseRef(Self, new SentBatch(pipeline, writes), _name));
         }
     }
 
-    private List<OpenWrite> TakeReady(Queue<OpenWrite> ready)
+    private List<PendingEntityWrite> DequeueBatch(Queue<PendingEntityWrite> ready)
     {
-        var (writes, room, now) = (new List<OpenWrite>(), _settings.MaxWriteBytes, groups.Now);
-        while (ready.TryPeek(out var write) && write.PieceSize <= room)
+        var (writes, remainingBytes, now) = (new List<PendingEntityWrite>(), _settings.MaxWriteBytes, groups.Now);
+        while (ready.TryPeek(out var write) && write.ChunkSize <= remainingBytes)
         {
             ready.Dequeue();
             if (now - write.Arrival >= _settings.WriteTimeout)
             {
-                End(write, FailureOf(write, $"{EntitySettings.Path}.write-timeout elapsed while waiting for earlier writes"));
+                Complete(write, FailureOf(write, $"{EntitySettings.Path}.write-timeout elapsed while waiting for earlier writes"));
                 continue;
             }
 
             writes.Add(write);
-            room -= write.PieceSize;
+            remainingBytes -= write.ChunkSize;
         }
 
         return writes;
     }
 
-    private void OnAnswered(List<OpenWrite> writes, object answer)
+    private void OnResponse(List<PendingEntityWrite> writes, object response)
     {
-        if (answer is RaftFailure failure)
+        if (response is RaftFailure failure)
         {
             writes.ForEach(write => OnFailure(write, failure));
             return;
@@ -169,95 +169,95 @@ internal sealed class WriteActor(EntityGroups groups) : UntypedActor
         EventsAppended appended;
         try
         {
-            appended = EntityClient.AnswerOf<EventsAppended>((answer as Applied)?.Result);
+            appended = EntityClient.DecodeResult<EventsAppended>((response as Applied)?.Result);
         }
         catch (RaftPersistenceException unusable)
         {
-            writes.ForEach(write => End(write, unusable));
+            writes.ForEach(write => Complete(write, unusable));
             return;
         }
 
-        for (var place = 0; place < writes.Count; place++)
+        for (var index = 0; index < writes.Count; index++)
         {
-            OnResult(writes[place], appended.Results[place]);
+            OnResult(writes[index], appended.Results[index]);
         }
     }
 
-    private void OnFailure(OpenWrite write, RaftFailure failure)
+    private void OnFailure(PendingEntityWrite write, RaftFailure failure)
     {
         write.Outcome = failure.Outcome == Outcome.NotDone ? write.Outcome : Outcome.Unknown;
-        if (failure is DeadlinePassed && groups.Now - write.Arrival < _settings.WriteTimeout)
+        if (failure is DeadlineExceeded && groups.Now - write.Arrival < _settings.WriteTimeout)
         {
-            MakeReady(write);
+            EnqueueReady(write);
         }
         else
         {
-            End(write, FailureOf(write, failure.Message));
+            Complete(write, FailureOf(write, failure.Message));
         }
     }
 
-    private void OnResult(OpenWrite write, WriteResult result)
+    private void OnResult(PendingEntityWrite write, WriteResult result)
     {
-        switch (result.Fate)
+        switch (result.Status)
         {
-            case WriteFate.Stored when write.NextPiece():
-                MakeReady(write);
+            case EntityWriteStatus.Stored when write.NextChunk():
+                EnqueueReady(write);
                 break;
-            case WriteFate.Stored:
-                End(write, null);
+            case EntityWriteStatus.Stored:
+                Complete(write, null);
                 break;
-            case WriteFate.Invalid:
-                End(write, FailureOf(write, "its servers consider the write malformed; they may run a different version"));
+            case EntityWriteStatus.Invalid:
+                Complete(write, FailureOf(write, "its servers consider the write malformed; they may run a different version"));
                 break;
             default:
                 // Report a failure and never a rejection. After a rejection, the actor would continue with a stale state.
                 var conflict = $"Another incarnation of '{write.Entity}' has written events: the group has them up to "
                     + $"{result.Highest}, but this actor only up to {write.After}. Restart the actor.";
-                var isFinal = result.Fate == WriteFate.Refused && result.Highest > write.After;
+                var isFinal = result.Status == EntityWriteStatus.Refused && result.Highest > write.After;
                 var outcome = isFinal ? Outcome.NotDone : Outcome.Unknown;
-                End(write, new RaftPersistenceException(conflict, outcome) { IsConflict = true });
+                Complete(write, new RaftPersistenceException(conflict, outcome) { IsConflict = true });
                 break;
         }
     }
 
-    private void End(OpenWrite write, RaftPersistenceException? failure)
+    private void Complete(PendingEntityWrite write, RaftPersistenceException? failure)
     {
-        Answer(write, failure);
-        var line = _lines[write.Entity!];
-        while (line is not null && line.TryDequeue(out var next))
+        Respond(write, failure);
+        var queue = _entityQueues[write.Entity!];
+        while (queue is not null && queue.TryDequeue(out var next))
         {
-            if (Begin(next))
+            if (TryStart(next))
             {
                 return;
             }
         }
 
-        _lines.Remove(write.Entity!);
+        _entityQueues.Remove(write.Entity!);
     }
 
-    private void Answer(OpenWrite write, RaftPersistenceException? failure)
+    private void Respond(PendingEntityWrite write, RaftPersistenceException? failure)
     {
-        _waiting.Add(write.Place, -write.Bytes);
+        _waiting.Add(write.GroupIndex, -write.Bytes);
         if (_latest.GetValueOrDefault(write.Actor) == write)
         {
             _latest.Remove(write.Actor);
         }
 
-        NoteUnstored(write);
+        TrackUnstored(write);
         if (failure is not null)
         {
-            _incarnations.NoteFailure(write, failure);
+            _incarnations.RecordFailure(write, failure);
         }
         else if (write.FirstNumber > 0)
         {
-            _incarnations.Note(write.Actor, write.Entity!, write.LastNumber, write.After);
+            _incarnations.RecordSequenceNumber(write.Actor, write.Entity!, write.LastNumber, write.After);
         }
 
-        groups.Metrics.Wrote(groups.Now - write.Arrival);
-        write.Answer(failure, Context.Parent, groups.Metrics);
+        groups.Metrics.RecordWrite(groups.Now - write.Arrival);
+        write.Respond(failure, Context.Parent, groups.Metrics);
     }
 
-    private void NoteUnstored(OpenWrite write)
+    private void TrackUnstored(PendingEntityWrite write)
     {
         // A write that follows a failed one has no reliable last stored sequence number.
         if (write.FirstNumber == 0 || _incarnations.EarlierFailureOf(write) is not null)
@@ -267,16 +267,16 @@ internal sealed class WriteActor(EntityGroups groups) : UntypedActor
 
         if (write.LastNumber > write.After)
         {
-            groups.Unstored.Note(write.Actor, write.Entity!, write.After);
+            groups.Unstored.Record(write.Actor, write.Entity!, write.After);
         }
         else
         {
-            groups.Unstored.Forget(write.Actor);
+            groups.Unstored.Remove(write.Actor);
         }
     }
 
-    private RaftPersistenceException FailureOf(OpenWrite write, string reason) => new(
-        $"Group {groups.All[write.Place].Name} {(write.Outcome == Outcome.NotDone ? "has not" : "may or may not have")} stored "
+    private RaftPersistenceException FailureOf(PendingEntityWrite write, string reason) => new(
+        $"Group {groups.All[write.GroupIndex].Name} {(write.Outcome == Outcome.NotDone ? "has not" : "may or may not have")} stored "
         + $"the events of '{write.Entity}' after {write.After}: {reason}.",
         write.Outcome);
 
@@ -284,18 +284,18 @@ internal sealed class WriteActor(EntityGroups groups) : UntypedActor
     /// The ready writes of one group, and its remaining budget of batches in flight. Each group has its own, so that an
     /// unavailable group does not block the others.
     /// </summary>
-    private sealed class Lanes(EntityClient group)
+    private sealed class GroupPipeline(EntityClient group)
     {
         public EntityClient Group => group;
 
-        public Queue<OpenWrite> Ready { get; } = new();
+        public Queue<PendingEntityWrite> Ready { get; } = new();
 
-        public int Free { get; set; } = group.Settings.Lanes;
+        public int AvailableBatches { get; set; } = group.Settings.MaxBatchesInFlight;
 
         public bool IsFlushDue { get; set; }
     }
 
-    private sealed record Flush(Lanes Lanes) : INoSerializationVerificationNeeded;
+    private sealed record Flush(GroupPipeline Pipeline) : INoSerializationVerificationNeeded;
 
-    private sealed record Sent(Lanes Lanes, List<OpenWrite> Writes);
+    private sealed record SentBatch(GroupPipeline Pipeline, List<PendingEntityWrite> Writes);
 }

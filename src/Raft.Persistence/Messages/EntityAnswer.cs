@@ -1,7 +1,7 @@
 namespace Raft.Persistence.Messages;
 
 /// <summary>The status of one write after its command was applied.</summary>
-internal enum WriteFate : byte
+internal enum EntityWriteStatus : byte
 {
     /// <summary>The events are stored, by this command or by an earlier attempt.</summary>
     Stored,
@@ -23,28 +23,28 @@ internal enum WriteFate : byte
 }
 
 /// <summary>The status of a write, and its entity's highest sequence number afterwards.</summary>
-internal readonly record struct WriteResult(WriteFate Fate, long Highest);
+internal readonly record struct WriteResult(EntityWriteStatus Status, long Highest);
 
 /// <summary>The result of a command or a query. Any request may result in <see cref="NotAccepted"/>.</summary>
-internal abstract record EntityAnswer;
+internal abstract record EntityResult;
 
 /// <summary>Nothing was changed: the request is malformed, or a backup is still being restored into the group.</summary>
-internal sealed record NotAccepted(string Reason) : EntityAnswer;
+internal sealed record NotAccepted(string Reason) : EntityResult;
 
 /// <summary>One result per write, in the order of the writes.</summary>
-internal sealed record EventsAppended(ImmutableArray<WriteResult> Results) : EntityAnswer;
+internal sealed record EventsAppended(ImmutableArray<WriteResult> Results) : EntityResult;
 
 /// <summary>An entity's sequence numbers and snapshot revision. All values are 0 for an unknown entity.</summary>
 /// <param name="Highest">The highest sequence number ever stored.</param>
 /// <param name="DeletedTo">The sequence number up to which events are deleted.</param>
 /// <param name="Revision">The revision to pass in the next <see cref="SnapshotChange"/>.</param>
-internal sealed record EntityState(long Highest, long DeletedTo, long Revision) : EntityAnswer;
+internal sealed record EntityState(long Highest, long DeletedTo, long Revision) : EntityResult;
 
 /// <summary>The snapshot change was applied. The next change must pass this revision.</summary>
-internal sealed record SnapshotsChanged(long Revision) : EntityAnswer;
+internal sealed record SnapshotsChanged(long Revision) : EntityResult;
 
 /// <summary>The revision was stale, so this attempt changed nothing. Start again from part 0 with this revision.</summary>
-internal sealed record RevisionOutdated(long Revision) : EntityAnswer;
+internal sealed record RevisionOutdated(long Revision) : EntityResult;
 
 /// <summary>A page of one entity's events, ordered by sequence number.</summary>
 /// <param name="Highest">The highest sequence number that the entity ever stored.</param>
@@ -56,15 +56,15 @@ internal sealed record RevisionOutdated(long Revision) : EntityAnswer;
 /// <param name="HasMore">
 /// Whether the page reached its byte limit, so that more events may follow. Such a page is never empty.
 /// </param>
-internal sealed record HistoryPage(long Highest, long DeletedTo, ImmutableArray<StoredEvent> Events, bool HasMore) : EntityAnswer;
+internal sealed record HistoryPage(long Highest, long DeletedTo, ImmutableArray<StoredEvent> Events, bool HasMore) : EntityResult;
 
 /// <summary>
 /// One part of a snapshot. The stamp identifies the snapshot uniquely, even among snapshots with the same sequence number.
 /// </summary>
-internal sealed record SnapshotPart(SnapshotHeader Header, long Stamp, ReadOnlyMemory<byte> Bytes) : EntityAnswer;
+internal sealed record SnapshotPart(SnapshotHeader Header, long Stamp, ReadOnlyMemory<byte> Bytes) : EntityResult;
 
 /// <summary>There is no such snapshot.</summary>
-internal sealed record NoSnapshot : EntityAnswer;
+internal sealed record NoSnapshot : EntityResult;
 
 /// <summary>A page of events, ordered by position.</summary>
 /// <param name="Events">The events. A page may be empty before the end if many events were deleted.</param>
@@ -73,19 +73,19 @@ internal sealed record NoSnapshot : EntityAnswer;
 /// <paramref name="LastPosition"/> or its own <c>To</c>.
 /// </param>
 /// <param name="LastPosition">The last position that this server has assigned.</param>
-internal sealed record EventPage(ImmutableArray<StoredEvent> Events, long Reached, long LastPosition) : EntityAnswer;
+internal sealed record EventPage(ImmutableArray<StoredEvent> Events, long Reached, long LastPosition) : EntityResult;
 
 /// <summary>The position at which the last N events start. One query scans a bounded number of events.</summary>
 /// <param name="After">The events are above this position.</param>
 /// <param name="Missing">
 /// If not 0, repeat the query with this value as <c>Count</c> and <paramref name="After"/> as <c>To</c>.
 /// </param>
-internal sealed record StartFound(long After, long Missing) : EntityAnswer;
+internal sealed record StartFound(long After, long Missing) : EntityResult;
 
 /// <summary>
 /// A page of persistence IDs, and their total number. The next page starts at <c>After</c> plus this page's count.
 /// </summary>
-internal sealed record EntityPage(ImmutableArray<string> Entities, long Total) : EntityAnswer;
+internal sealed record EntityPage(ImmutableArray<string> Entities, long Total) : EntityResult;
 
 /// <summary>The size of a server's state.</summary>
 /// <param name="Entities">The number of persistence IDs.</param>
@@ -94,10 +94,10 @@ internal sealed record EntityPage(ImmutableArray<string> Entities, long Total) :
 /// <param name="Changes">
 /// The number of changes other than appended events. Together with the last position, it measures the state's progress.
 /// </param>
-internal sealed record EntityStatistics(long Entities, long LastPosition, long Bytes, long Changes) : EntityAnswer;
+internal sealed record EntityStatistics(long Entities, long LastPosition, long Bytes, long Changes) : EntityResult;
 
 /// <summary>The result of a query, and the version of the state that it has read.</summary>
-internal sealed record Versioned(StateVersion Version, EntityAnswer Result) : EntityAnswer;
+internal sealed record Versioned(StateVersion Version, EntityResult Result) : EntityResult;
 
 /// <summary>
 /// The version of a group's state. It distinguishes later states of the same group from those of a replacement group. The

@@ -14,13 +14,13 @@ internal static class EntityCodec
 
     public static byte[] Encode(EntityQuery query) => Encode(query, WriteQuery);
 
-    public static byte[] Encode(EntityAnswer answer) => Encode(answer, WriteAnswer);
+    public static byte[] Encode(EntityResult result) => Encode(result, EncodeResultBody);
 
     public static EntityCommand DecodeCommand(ReadOnlyMemory<byte> bytes) => Decode(bytes, ReadCommand);
 
     public static EntityQuery DecodeQuery(ReadOnlyMemory<byte> bytes) => Decode(bytes, ReadQuery);
 
-    public static EntityAnswer DecodeAnswer(ReadOnlyMemory<byte> bytes) => Decode(bytes, ReadAnswer);
+    public static EntityResult DecodeResult(ReadOnlyMemory<byte> bytes) => Decode(bytes, ReadResultBody);
 
     private static byte[] Encode<T>(T message, FieldWriter<T> write)
     {
@@ -188,9 +188,9 @@ internal static class EntityCodec
         _ => throw new MalformedMessageException($"{kind} is not a known kind of query"),
     };
 
-    private static void WriteAnswer(ref WireWriter writer, EntityAnswer answer)
+    private static void EncodeResultBody(ref WireWriter writer, EntityResult result)
     {
-        switch (answer)
+        switch (result)
         {
             case NotAccepted refusal:
                 writer.Byte(64);
@@ -253,7 +253,7 @@ internal static class EntityCodec
                 writer.Index(statistics.Bytes);
                 writer.Index(statistics.Changes);
                 break;
-            case WrittenOn written:
+            case WrittenSinceImport written:
                 writer.Byte(76);
                 writer.Index(written.ImportedTo);
                 break;
@@ -267,20 +267,20 @@ internal static class EntityCodec
                 writer.Id(versioned.Version.Backup);
                 writer.Index(versioned.Version.LastPosition);
                 writer.Index(versioned.Version.Changes);
-                WriteAnswer(ref writer, versioned.Result);
+                EncodeResultBody(ref writer, versioned.Result);
                 break;
             default:
-                throw new ArgumentException($"{answer.GetType().Name} has no binary encoding.", nameof(answer));
+                throw new ArgumentException($"{result.GetType().Name} has no binary encoding.", nameof(result));
         }
     }
 
-    private static EntityAnswer ReadAnswer(ref WireReader reader) => reader.Byte() switch
+    private static EntityResult ReadResultBody(ref WireReader reader) => reader.Byte() switch
     {
-        78 => new Versioned(new(reader.Id(), reader.Index(), reader.Index()), ReadPlainAnswer(reader.Byte(), ref reader)),
-        var kind => ReadPlainAnswer(kind, ref reader),
+        78 => new Versioned(new(reader.Id(), reader.Index(), reader.Index()), ReadPlainResult(reader.Byte(), ref reader)),
+        var kind => ReadPlainResult(kind, ref reader),
     };
 
-    private static EntityAnswer ReadPlainAnswer(byte kind, ref WireReader reader) => kind switch
+    private static EntityResult ReadPlainResult(byte kind, ref WireReader reader) => kind switch
     {
         64 => new NotAccepted(reader.Text()),
         65 => new EventsAppended(reader.List(EntityFields.Result)),
@@ -294,7 +294,7 @@ internal static class EntityCodec
         73 => new StartFound(reader.Index(), reader.Index()),
         74 => new EntityPage(reader.List((ref items) => items.Text()), reader.Index()),
         75 => new EntityStatistics(reader.Index(), reader.Index(), reader.Index(), reader.Index()),
-        76 => new WrittenOn(reader.Index()),
+        76 => new WrittenSinceImport(reader.Index()),
         77 => new RestoreProgress(reader.Index(), reader.Bool()),
         _ => throw new MalformedMessageException($"{kind} is not a known kind of result"),
     };

@@ -137,10 +137,10 @@ internal static class EntityFields
 
     public static void Result(this ref WireWriter writer, WriteResult result)
     {
-        writer.Byte((byte)result.Fate);
+        writer.Byte((byte)result.Status);
         writer.Index(result.Highest);
     }
 
     public static WriteResult Result(this ref WireReader reader) =>
-        new((WriteFate)reader.Choice((byte)WriteFate.Invalid, "write status"), reader.Index());
+        new((EntityWriteStatus)reader.Choice((byte)EntityWriteStatus.Invalid, "write status"), reader.Index());
 }

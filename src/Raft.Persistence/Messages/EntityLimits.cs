@@ -79,14 +79,14 @@ internal static class EntityLimits
     // UTF-8 replaces lone surrogates, so two different IDs could be encoded as the same bytes.
     private static bool HasLoneSurrogate(ReadOnlySpan<char> text)
     {
-        while (text.IndexOfAnyInRange('\uD800', '\uDFFF') is >= 0 and var place)
+        while (text.IndexOfAnyInRange('\uD800', '\uDFFF') is >= 0 and var index)
         {
-            if (Rune.DecodeFromUtf16(text[place..], out _, out var length) != OperationStatus.Done)
+            if (Rune.DecodeFromUtf16(text[index..], out _, out var length) != OperationStatus.Done)
             {
                 return true;
             }
 
-            text = text[(place + length)..];
+            text = text[(index + length)..];
         }
 
         return false;

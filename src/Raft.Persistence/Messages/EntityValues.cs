@@ -84,7 +84,7 @@ internal sealed record SnapshotRange(long MinNumber, long MaxNumber, long MinTim
 {
     public static readonly SnapshotRange All = new(0, long.MaxValue, long.MinValue, long.MaxValue);
 
-    public bool Holds(SnapshotHeader header) =>
+    public bool Contains(SnapshotHeader header) =>
         header.Number >= MinNumber && header.Number <= MaxNumber
         && header.Timestamp >= MinTimestamp && header.Timestamp <= MaxTimestamp;
 }

@@ -2,7 +2,7 @@ namespace Raft.Persistence.Messages;
 
 /// <summary>
 /// Imports events of one entity from another journal, and assigns them new positions. The result is <see cref="EntityState"/>
-/// or <see cref="WrittenOn"/>.
+/// or <see cref="WrittenSinceImport"/>.
 /// </summary>
 /// <param name="Entity">The persistence ID.</param>
 /// <param name="After">The entity's expected highest sequence number. Nothing changes if it differs.</param>
@@ -14,14 +14,14 @@ internal sealed record ImportEvents(string Entity, long After, ImmutableArray<St
 
 /// <summary>
 /// Imports one part of a snapshot from another store. The result is the same as for saving the part, or
-/// <see cref="WrittenOn"/>.
+/// <see cref="WrittenSinceImport"/>.
 /// </summary>
 internal sealed record ImportSnapshotPart(SaveSnapshotPart Save) : EntityCommand;
 
 /// <summary>
 /// Nothing was imported, because the entity has written events of its own since it was imported up to this sequence number.
 /// </summary>
-internal sealed record WrittenOn(long ImportedTo) : EntityAnswer;
+internal sealed record WrittenSinceImport(long ImportedTo) : EntityResult;
 
 /// <summary>An entity in a backup. A restore raises the entity's sequence numbers to these values.</summary>
 internal sealed record RestoredEntity(string Entity, long DeletedTo, long Highest);
@@ -48,4 +48,4 @@ internal sealed record RestoreItems(
 }
 
 /// <summary>The number of the backup's items that the group has restored, and whether the restore is complete.</summary>
-internal sealed record RestoreProgress(long Items, bool IsComplete) : EntityAnswer;
+internal sealed record RestoreProgress(long Items, bool IsComplete) : EntityResult;

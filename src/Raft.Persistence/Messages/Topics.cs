@@ -51,15 +51,15 @@ internal static class Topics
             }
         }
 
-        var (key, place) = (new byte[2 * topics.Count], 0);
+        var (key, index) = (new byte[2 * topics.Count], 0);
         foreach (var topic in topics)
         {
-            BinaryPrimitives.WriteUInt16LittleEndian(key.AsSpan(2 * place++), (ushort)topic);
+            BinaryPrimitives.WriteUInt16LittleEndian(key.AsSpan(2 * index++), (ushort)topic);
         }
 
         return key;
     }
 
-    public static IEnumerable<int> In(ReadOnlyMemory<byte> key) => Enumerable.Range(0, key.Length / 2)
-        .Select(place => BinaryPrimitives.ReadUInt16LittleEndian(key.Span[(2 * place)..]) % Count);
+    public static IEnumerable<int> Decode(ReadOnlyMemory<byte> key) => Enumerable.Range(0, key.Length / 2)
+        .Select(index => BinaryPrimitives.ReadUInt16LittleEndian(key.Span[(2 * index)..]) % Count);
 }

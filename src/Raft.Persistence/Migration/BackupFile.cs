@@ -96,10 +96,10 @@ internal sealed class BackupFile : IDisposable
     /// Returns the commands that restore the backup, skipping the items that are already restored. The items and their order
     /// depend only on the file.
     /// </summary>
-    public IEnumerable<RestoreItems> Commands(long done, int maxBytes)
+    public IEnumerable<RestoreItems> Commands(long restoredCount, int maxBytes)
     {
         var none = new RestoreItems(Id, 0, [], [], [], -1);
-        var passed = 0L;
+        var visited = 0L;
         var events = _rows.Events(null, 0).Select(static found => found.Row).OfType<EventRow>().Where(IsMissing)
             .Select(row => new StoredEvent(row.Position, _rows.NameOf(row.Entity), row.Writer, row.Data));
 
@@ -110,14 +110,14 @@ internal sealed class BackupFile : IDisposable
             .Concat(Entities(raised, static head => head.Highest))
             .Concat(Parts().Where(IsMissing).InBatches(maxBytes, SizeOf).Select(batch => none with { Parts = batch }))
             .Append(none with { EndPosition = Totals.LastPosition });
-        var after = done;
+        var after = restoredCount;
         foreach (var command in commands)
         {
             yield return command with { After = after };
             after += command.Count;
         }
 
-        bool IsMissing(object item) => ++passed > done;
+        bool IsMissing(object item) => ++visited > restoredCount;
 
         IEnumerable<RestoreItems> Entities(IEnumerable<EntityHead> heads, Func<EntityHead, long> highest) => heads
             .Where<EntityHead>(IsMissing)

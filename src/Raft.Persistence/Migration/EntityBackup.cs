@@ -27,7 +27,7 @@ public static class EntityBackup
     private const int MaxWalAttempts = 10;
 
     // Commits of another process can only be detected by polling. A server commits every 100 ms.
-    private static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(25);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(25);
 
     /// <summary>
     /// Writes an online backup from any running server. The backup is a consistent point-in-time copy, contains every write
@@ -40,7 +40,7 @@ public static class EntityBackup
     /// replica, such as <c>data/entities-16.p3/a/state</c>; the backup then contains that partition.
     /// </param>
     /// <param name="file">The backup's path. Its directory must exist, and the file must not.</param>
-    /// <param name="cancellation">Cancels the backup, leaving no file behind.</param>
+    /// <param name="cancellationToken">Cancels the backup, leaving no file behind.</param>
     /// <returns>A summary of the backup.</returns>
     /// <exception cref="StateDamagedException">
     /// The server's state is corrupt, or has diverged from the majority of replicas.
@@ -50,7 +50,7 @@ public static class EntityBackup
     /// The group does not respond, or the server's state does not match it.
     /// </exception>
     public static async Task<BackupReport> WriteAsync(
-        EntityStore group, string stateDirectory, string file, CancellationToken cancellation = default)
+        EntityStore group, string stateDirectory, string file, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(group);
         if (File.Exists(file))
@@ -58,23 +58,23 @@ public static class EntityBackup
             throw new IOException($"{file} already exists. A backup never overwrites a file; choose another name.");
         }
 
-        RefuseIfOutvoted(stateDirectory);
+        ThrowIfOutvoted(stateDirectory);
         using var source = new Database(Path.GetFullPath(Path.Combine(stateDirectory, Schema.FileName)), isReadOnly: true);
         Schema.Check(source);
         VerifyWal(source);
-        var owner = await OwnerOfAsync(group.Groups, source, cancellation).ConfigureAwait(false);
-        await AwaitAcknowledgedAsync(owner, source, cancellation).ConfigureAwait(false);
-        await RefuseIfAheadAsync(owner, source, cancellation).ConfigureAwait(false);
-        source.StopAt(cancellation);
+        var owner = await OwnerOfAsync(group.Groups, source, cancellationToken).ConfigureAwait(false);
+        await AwaitAcknowledgedAsync(owner, source, cancellationToken).ConfigureAwait(false);
+        await ThrowIfAheadAsync(owner, source, cancellationToken).ConfigureAwait(false);
+        source.InterruptOn(cancellationToken);
         try
         {
-            var totals = await Task.Run(() => BackupFile.Write(source, Path.GetFullPath(file)), cancellation)
+            var totals = await Task.Run(() => BackupFile.Write(source, Path.GetFullPath(file)), cancellationToken)
                 .ConfigureAwait(false);
             return ReportOf(group.Groups, owner, totals);
         }
-        catch (IOException stopped) when (cancellation.IsCancellationRequested)
+        catch (IOException stopped) when (cancellationToken.IsCancellationRequested)
         {
-            throw new OperationCanceledException("The backup was interrupted.", stopped, cancellation);
+            throw new OperationCanceledException("The backup was interrupted.", stopped, cancellationToken);
         }
     }
 
@@ -85,7 +85,7 @@ public static class EntityBackup
     /// </summary>
     /// <param name="group">The connection to the group. No entity may have written to it.</param>
     /// <param name="file">The backup's path.</param>
-    /// <param name="cancellation">Interrupts the restore.</param>
+    /// <param name="cancellationToken">Interrupts the restore.</param>
     /// <returns>A summary of the restored backup.</returns>
     /// <exception cref="IOException">The file cannot be read.</exception>
     /// <exception cref="InvalidDataException">
@@ -95,8 +95,8 @@ public static class EntityBackup
     /// The group is not empty, does not respond, or has a different number of partitions.
     /// </exception>
     public static async Task<BackupReport> RestoreAsync(
-        EntityStore group, string file, CancellationToken cancellation = default) =>
-        (await RestoreAsync(group, [file], cancellation).ConfigureAwait(false))[0];
+        EntityStore group, string file, CancellationToken cancellationToken = default) =>
+        (await RestoreAsync(group, [file], cancellationToken).ConfigureAwait(false))[0];
 
     /// <summary>
     /// Restores one backup per partition into a new partitioned group. A partition serves no entity until its own backup is
@@ -106,7 +106,7 @@ public static class EntityBackup
     /// The connection to the partitions. Their number must be the same as when the backups were written.
     /// </param>
     /// <param name="files">One backup of each partition, in any order.</param>
-    /// <param name="cancellation">Interrupts the restore.</param>
+    /// <param name="cancellationToken">Interrupts the restore.</param>
     /// <returns>A summary for each partition, in partition order.</returns>
     /// <exception cref="IOException">A file cannot be read.</exception>
     /// <exception cref="InvalidDataException">
@@ -116,7 +116,7 @@ public static class EntityBackup
     /// A partition is not empty or does not respond, or the files do not match the partitions.
     /// </exception>
     public static async Task<IReadOnlyList<BackupReport>> RestoreAsync(
-        EntityStore group, IEnumerable<string> files, CancellationToken cancellation = default)
+        EntityStore group, IEnumerable<string> files, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(group);
         ArgumentNullException.ThrowIfNull(files);
@@ -125,7 +125,7 @@ public static class EntityBackup
         {
             foreach (var file in files)
             {
-                await Task.Run(() => Open(groups, Path.GetFullPath(file), backups), cancellation).ConfigureAwait(false);
+                await Task.Run(() => Open(groups, Path.GetFullPath(file), backups), cancellationToken).ConfigureAwait(false);
             }
 
             if (groups.All.FirstOrDefault(one => !backups.ContainsKey(one)) is { } missing)
@@ -135,14 +135,14 @@ public static class EntityBackup
 
             // Dry run: out-of-order items change nothing, but a partition that is in use refuses them. This fails before any
             // other partition is locked for the restore.
-            await AskAllAsync(after: int.MaxValue).ConfigureAwait(false);
+            await SendToAllAsync(after: int.MaxValue).ConfigureAwait(false);
 
             // Start the restore on all partitions first, so that none looks empty to its entities while another is being
             // restored.
-            var begun = await AskAllAsync(after: 0).ConfigureAwait(false);
+            var begun = await SendToAllAsync(after: 0).ConfigureAwait(false);
             foreach (var (one, progress) in groups.All.Zip(begun))
             {
-                await FillAsync(one, backups[one], progress, cancellation).ConfigureAwait(false);
+                await RestoreGroupAsync(one, backups[one], progress, cancellationToken).ConfigureAwait(false);
             }
 
             return [.. groups.All.Select(one => ReportOf(groups, one, backups[one].Totals))];
@@ -152,8 +152,8 @@ public static class EntityBackup
             backups.Values.ToList().ForEach(static backup => backup.Dispose());
         }
 
-        Task<RestoreProgress[]> AskAllAsync(long after) => Task.WhenAll(groups.All.Select(one =>
-            one.ApplyAsync<RestoreProgress>(new RestoreItems(backups[one].Id, after, [], [], [], -1), null, cancellation)));
+        Task<RestoreProgress[]> SendToAllAsync(long after) => Task.WhenAll(groups.All.Select(one =>
+            one.ApplyAsync<RestoreProgress>(new RestoreItems(backups[one].Id, after, [], [], [], -1), null, cancellationToken)));
     }
 
     /// <summary>
@@ -177,7 +177,7 @@ public static class EntityBackup
         }
     }
 
-    private static void RefuseIfOutvoted(string stateDirectory)
+    private static void ThrowIfOutvoted(string stateDirectory)
     {
         if (new ReplicaFiles(Path.GetFullPath(Path.Combine(stateDirectory, ".."))).ReadMarks().Outvoted is { } outvoted)
         {
@@ -220,14 +220,14 @@ public static class EntityBackup
         }
     }
 
-    private static async Task FillAsync(
-        EntityClient group, BackupFile backup, RestoreProgress progress, CancellationToken cancellation)
+    private static async Task RestoreGroupAsync(
+        EntityClient group, BackupFile backup, RestoreProgress progress, CancellationToken cancellationToken)
     {
         while (!progress.IsComplete)
         {
             foreach (var command in backup.Commands(progress.Items, group.Settings.PageBytes))
             {
-                progress = await group.ApplyAsync<RestoreProgress>(command, null, cancellation).ConfigureAwait(false);
+                progress = await group.ApplyAsync<RestoreProgress>(command, null, cancellationToken).ConfigureAwait(false);
                 if (progress.Items != command.After + command.Count)
                 {
                     // A command from another run was applied in between, so resume from the group's progress.
@@ -241,7 +241,7 @@ public static class EntityBackup
     /// Finds the group that a database belongs to. A new replica records its partition with its first commit, so this may
     /// have to wait for it.
     /// </summary>
-    private static async Task<EntityClient> OwnerOfAsync(EntityGroups groups, Database source, CancellationToken cancellation)
+    private static async Task<EntityClient> OwnerOfAsync(EntityGroups groups, Database source, CancellationToken cancellationToken)
     {
         var deadline = groups.Now + groups.Settings.ReadTimeout;
         while (SlotsOf() is null && groups.Partitions is not null && StateRow.Read(source).Totals == default)
@@ -251,7 +251,7 @@ public static class EntityBackup
                 throw new RaftPersistenceException($"{source.Path} is still empty. Take the backup from a replica that has caught up.");
             }
 
-            await Task.Delay(LookInterval, cancellation).ConfigureAwait(false);
+            await Task.Delay(PollInterval, cancellationToken).ConfigureAwait(false);
         }
 
         return GroupOf(groups, SlotsOf(), source.Path);
@@ -263,32 +263,32 @@ public static class EntityBackup
     /// Rejects a database that is ahead of the group. A server applies only committed entries, so a later read of its own
     /// group must include all of them.
     /// </summary>
-    private static async Task RefuseIfAheadAsync(EntityClient group, Database source, CancellationToken cancellation)
+    private static async Task ThrowIfAheadAsync(EntityClient group, Database source, CancellationToken cancellationToken)
     {
-        var own = StateMark.Of(StateRow.Read(source).Totals);
-        var held = await group.ReadAsync<EntityStatistics>(new ReadStatistics(), null, cancellation).ConfigureAwait(false);
-        if (!new StateMark(held.LastPosition, held.Changes).Reaches(own))
+        var local = StateMark.Of(StateRow.Read(source).Totals);
+        var statistics = await group.ReadAsync<EntityStatistics>(new ReadStatistics(), null, cancellationToken).ConfigureAwait(false);
+        if (!new StateMark(statistics.LastPosition, statistics.Changes).IsAtLeast(local))
         {
             throw new RaftPersistenceException(
-                $"{source.Path} has changes that the group does not have, at offset {own.Position} of {held.LastPosition}. It "
+                $"{source.Path} has changes that the group does not have, at offset {local.Position} of {statistics.LastPosition}. It "
                 + $"belongs to another group, or predates a restore. Pass the directory of a running server.");
         }
     }
 
-    private static async Task AwaitAcknowledgedAsync(EntityClient group, Database source, CancellationToken cancellation)
+    private static async Task AwaitAcknowledgedAsync(EntityClient group, Database source, CancellationToken cancellationToken)
     {
-        var held = await group.ReadAsync<EntityStatistics>(new ReadStatistics(), null, cancellation).ConfigureAwait(false);
+        var statistics = await group.ReadAsync<EntityStatistics>(new ReadStatistics(), null, cancellationToken).ConfigureAwait(false);
         var deadline = group.Now + group.Settings.ReadTimeout;
-        while (StateMark.Of(StateRow.Read(source).Totals) is var own && !own.Reaches(new(held.LastPosition, held.Changes)))
+        while (StateMark.Of(StateRow.Read(source).Totals) is var local && !local.IsAtLeast(new(statistics.LastPosition, statistics.Changes)))
         {
             if (group.Now > deadline)
             {
                 throw new RaftPersistenceException(
-                    $"{source.Path} is lagging behind its group, at offset {own.Position} of {held.LastPosition}. Take the "
+                    $"{source.Path} is lagging behind its group, at offset {local.Position} of {statistics.LastPosition}. Take the "
                     + $"backup from a running server that has caught up.");
             }
 
-            await Task.Delay(LookInterval, cancellation).ConfigureAwait(false);
+            await Task.Delay(PollInterval, cancellationToken).ConfigureAwait(false);
         }
     }
 }

@@ -8,7 +8,7 @@ namespace Raft.Persistence.Migration;
 /// Imports one entity: first its snapshots, then its events. The progress of an earlier run is read from the group, so an
 /// import can be resumed.
 /// </summary>
-internal sealed class EntityImport(IEntitySource source, EntityClient group, string entity, CancellationToken cancellation)
+internal sealed class EntityImport(IEntitySource source, EntityClient group, string entity, CancellationToken cancellationToken)
 {
     private long _events;
     private long _snapshots;
@@ -20,7 +20,7 @@ internal sealed class EntityImport(IEntitySource source, EntityClient group, str
             var outcome = await CopyAsync().ConfigureAwait(false);
             return new ImportedEntity(entity, outcome, _events, _snapshots);
         }
-        catch (Exception failure) when (failure is not OperationCanceledException || !cancellation.IsCancellationRequested)
+        catch (Exception failure) when (failure is not OperationCanceledException || !cancellationToken.IsCancellationRequested)
         {
             throw new RaftPersistenceException(
                 $"The import stopped at '{entity}'; fix the cause and run it again. {failure.Message}", Outcome.Unknown, failure);
@@ -29,31 +29,31 @@ internal sealed class EntityImport(IEntitySource source, EntityClient group, str
 
     private async Task<ImportOutcome> CopyAsync()
     {
-        var highest = await source.HighestAsync(entity, cancellation).ConfigureAwait(false);
+        var highest = await source.HighestAsync(entity, cancellationToken).ConfigureAwait(false);
         var first = await ApplyAsync(new ImportEvents(entity, 0, [], 0)).ConfigureAwait(false);
 
         // Copy snapshots first, so that an entity whose last sequence number was imported is complete when it resumes
         // writing.
-        var answer = first is EntityState begun ? await CopySnapshotsAsync(begun.Revision).ConfigureAwait(false) ?? first : first;
-        while (answer is EntityState state && state.Highest < highest)
+        var result = first is EntityState begun ? await CopySnapshotsAsync(begun.Revision).ConfigureAwait(false) ?? first : first;
+        while (result is EntityState state && state.Highest < highest)
         {
-            answer = await CopyPageAsync(state.Highest, highest).ConfigureAwait(false);
+            result = await CopyPageAsync(state.Highest, highest).ConfigureAwait(false);
         }
 
-        return answer is WrittenOn written ? (written.ImportedTo < highest ? ImportOutcome.Conflict : ImportOutcome.WrittenOn)
-            : answer == first && _snapshots == 0 ? ImportOutcome.Unchanged
+        return result is WrittenSinceImport written ? (written.ImportedTo < highest ? ImportOutcome.Conflict : ImportOutcome.WrittenOn)
+            : result == first && _snapshots == 0 ? ImportOutcome.Unchanged
             : ImportOutcome.Copied;
     }
 
-    private async Task<EntityAnswer> CopyPageAsync(long after, long highest)
+    private async Task<EntityResult> CopyPageAsync(long after, long highest)
     {
-        EntityAnswer? answer = null;
-        var events = await source.ReadAsync(entity, after, highest, cancellation).ConfigureAwait(false);
+        EntityResult? result = null;
+        var events = await source.ReadAsync(entity, after, highest, cancellationToken).ConfigureAwait(false);
         foreach (var batch in events.InBatches(group.Settings.PageBytes, static stored => stored.Size))
         {
             var last = batch[^1].Data.Number;
-            answer = await ApplyAsync(new ImportEvents(entity, after, batch, last)).ConfigureAwait(false);
-            if ((answer as EntityState)?.Highest != last)
+            result = await ApplyAsync(new ImportEvents(entity, after, batch, last)).ConfigureAwait(false);
+            if ((result as EntityState)?.Highest != last)
             {
                 break;
             }
@@ -62,17 +62,17 @@ internal sealed class EntityImport(IEntitySource source, EntityClient group, str
         }
 
         // Import the highest sequence number even without events, so that those of deleted events are not reused.
-        return answer ?? await ApplyAsync(new ImportEvents(entity, after, [], highest)).ConfigureAwait(false);
+        return result ?? await ApplyAsync(new ImportEvents(entity, after, [], highest)).ConfigureAwait(false);
     }
 
-    private async Task<WrittenOn?> CopySnapshotsAsync(long revision)
+    private async Task<WrittenSinceImport?> CopySnapshotsAsync(long revision)
     {
         var to = long.MaxValue;
-        while (await source.LoadAsync(entity, to, cancellation).ConfigureAwait(false) is var (header, bytes))
+        while (await source.LoadAsync(entity, to, cancellationToken).ConfigureAwait(false) is var (header, bytes))
         {
             to = header.Number - 1;
             var same = new FindSnapshot(entity, new(header.Number, header.Number, header.Timestamp, header.Timestamp));
-            while (await group.ReadAsync<EntityAnswer>(same, null, cancellation).ConfigureAwait(false) is NoSnapshot)
+            while (await group.ReadAsync<EntityResult>(same, null, cancellationToken).ConfigureAwait(false) is NoSnapshot)
             {
                 switch (await SaveAsync(header, bytes, revision).ConfigureAwait(false))
                 {
@@ -84,7 +84,7 @@ internal sealed class EntityImport(IEntitySource source, EntityClient group, str
                         revision = outdated.Revision;
                         break;
                     case var other:
-                        return (WrittenOn)other;
+                        return (WrittenSinceImport)other;
                 }
             }
         }
@@ -92,14 +92,14 @@ internal sealed class EntityImport(IEntitySource source, EntityClient group, str
         return null;
     }
 
-    private async Task<EntityAnswer> SaveAsync(SnapshotHeader header, ReadOnlyMemory<byte> bytes, long revision)
+    private async Task<EntityResult> SaveAsync(SnapshotHeader header, ReadOnlyMemory<byte> bytes, long revision)
     {
-        foreach (var part in SnapshotClient.Cut(entity, header, bytes, group.Settings.PageBytes))
+        foreach (var part in SnapshotClient.Split(entity, header, bytes, group.Settings.PageBytes))
         {
-            var answer = await ApplyAsync(new ImportSnapshotPart(part with { Revision = revision })).ConfigureAwait(false);
-            if (answer is not SnapshotsChanged changed)
+            var result = await ApplyAsync(new ImportSnapshotPart(part with { Revision = revision })).ConfigureAwait(false);
+            if (result is not SnapshotsChanged changed)
             {
-                return answer;
+                return result;
             }
 
             revision = changed.Revision;
@@ -108,5 +108,5 @@ internal sealed class EntityImport(IEntitySource source, EntityClient group, str
         return new SnapshotsChanged(revision);
     }
 
-    private Task<EntityAnswer> ApplyAsync(EntityCommand command) => group.ApplyAsync<EntityAnswer>(command, null, cancellation);
+    private Task<EntityResult> ApplyAsync(EntityCommand command) => group.ApplyAsync<EntityResult>(command, null, cancellationToken);
 }

@@ -10,19 +10,19 @@ internal static class ImportedOffsets
 
     /// <summary>Starts each empty group of the target in the <see cref="OffsetEpoch"/> after the source's.</summary>
     public static async Task StartEpochAsync(
-        EntityGroups target, long sourceEpoch, bool allowsOverlap, CancellationToken cancellation)
+        EntityGroups target, long sourceEpoch, bool allowsOverlap, CancellationToken cancellationToken)
     {
         var empty = new List<EntityClient>();
-        foreach (var (group, held) in target.All.Zip(await target.ReadStatisticsAsync(cancellation).ConfigureAwait(false)))
+        foreach (var (group, statistics) in target.All.Zip(await target.ReadStatisticsAsync(cancellationToken).ConfigureAwait(false)))
         {
-            if (held is { Entities: 0, LastPosition: 0, Changes: 0 })
+            if (statistics is { Entities: 0, LastPosition: 0, Changes: 0 })
             {
                 empty.Add(group);
             }
-            else if (!allowsOverlap && OffsetEpoch.Of(held.LastPosition) == sourceEpoch)
+            else if (!allowsOverlap && OffsetEpoch.Of(statistics.LastPosition) == sourceEpoch)
             {
                 throw new RaftPersistenceException(
-                    $"Group {group.Name} already has {held.Entities} entities and offsets up to {held.LastPosition}, which a "
+                    $"Group {group.Name} already has {statistics.Entities} entities and offsets up to {statistics.LastPosition}, which a "
                     + $"query could not distinguish from the source's offsets. Import into new servers. Or, with RunAsync, "
                     + $"set {nameof(ImportOptions.AllowOverlappingOffsets)} and reset the offset of every projection "
                     + $"yourself.");
@@ -31,7 +31,7 @@ internal static class ImportedOffsets
 
         // Restoring an empty backup sets the last position, and servers of every release apply that command identically.
         var start = new RestoreItems(Guid.NewGuid(), 0, [], [], [], OffsetEpoch.StartOf(sourceEpoch + 1));
-        await Task.WhenAll(empty.Select(group => group.ApplyAsync<RestoreProgress>(start, null, cancellation)))
+        await Task.WhenAll(empty.Select(group => group.ApplyAsync<RestoreProgress>(start, null, cancellationToken)))
             .ConfigureAwait(false);
     }
 
@@ -39,7 +39,7 @@ internal static class ImportedOffsets
     /// Finds the position of the last imported event. Once the application has started writing, this differs from the group's
     /// last position, and a projection that resumed from the latter would skip the application's events.
     /// </summary>
-    public static async Task<long> FindEndAsync(EntityClient group, CancellationToken cancellation)
+    public static async Task<long> FindEndAsync(EntityClient group, CancellationToken cancellationToken)
     {
         var last = (await ReadAsync<EntityStatistics>(new ReadStatistics()).ConfigureAwait(false)).LastPosition;
         for (var to = last; to > 0;)
@@ -67,14 +67,14 @@ internal static class ImportedOffsets
         return OffsetEpoch.StartOf(OffsetEpoch.Of(last));
 
         Task<T> ReadAsync<T>(EntityQuery query)
-            where T : EntityAnswer => group.ReadAsync<T>(query, null, cancellation);
+            where T : EntityResult => group.ReadAsync<T>(query, null, cancellationToken);
 
         // Importing zero events changes nothing, but reports whether the entity has written events since its import.
         async Task<long> LastImportedAsync(IGrouping<string, StoredEvent> entity)
         {
-            var state = await group.ApplyAsync<EntityAnswer>(new ImportEvents(entity.Key, 0, [], 0), null, cancellation)
+            var state = await group.ApplyAsync<EntityResult>(new ImportEvents(entity.Key, 0, [], 0), null, cancellationToken)
                 .ConfigureAwait(false);
-            var importedTo = (state as WrittenOn)?.ImportedTo ?? long.MaxValue;
+            var importedTo = (state as WrittenSinceImport)?.ImportedTo ?? long.MaxValue;
             return entity.LastOrDefault(stored => stored.Data.Number <= importedTo)?.Position ?? 0;
         }
     }

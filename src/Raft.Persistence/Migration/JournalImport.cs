@@ -26,7 +26,7 @@ public static class JournalImport
     /// <c>AddPersistence</c> among its setups.
     /// </param>
     /// <param name="options">The source plugins and the import settings.</param>
-    /// <param name="cancellation">Interrupts the import. A later run resumes it.</param>
+    /// <param name="cancellationToken">Interrupts the import. A later run resumes it.</param>
     /// <returns>A summary of what was imported.</returns>
     /// <exception cref="ArgumentException">
     /// An option is invalid, or the source journal has event adapters configured.
@@ -36,7 +36,7 @@ public static class JournalImport
     /// offsets overlap the source's.
     /// </exception>
     public static async Task<ImportReport> RunAsync(
-        ActorSystem application, ImportOptions options, CancellationToken cancellation = default)
+        ActorSystem application, ImportOptions options, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(application);
         ArgumentNullException.ThrowIfNull(options);
@@ -48,8 +48,8 @@ public static class JournalImport
         // The lists are processed sequentially, so an entity that appears in both is never imported twice concurrently.
         var lists = new[] { source.Entities(), options.MoreEntities }.Select(list => list.Where(options.Includes));
         var target = RaftPersistence.Get(application).Groups;
-        await ImportedOffsets.StartEpochAsync(target, 0, options.AllowOverlappingOffsets, cancellation).ConfigureAwait(false);
-        return await RunAsync(source, lists, target, options.Parallelism, options.OnEntity, cancellation).ConfigureAwait(false);
+        await ImportedOffsets.StartEpochAsync(target, 0, options.AllowOverlappingOffsets, cancellationToken).ConfigureAwait(false);
+        return await RunAsync(source, lists, target, options.Parallelism, options.OnEntity, cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>
@@ -64,7 +64,7 @@ public static class JournalImport
     /// <param name="onEntity">
     /// An optional callback, invoked after each entity has been copied. Calls are never concurrent.
     /// </param>
-    /// <param name="cancellation">Interrupts the copy. A later run resumes it.</param>
+    /// <param name="cancellationToken">Interrupts the copy. A later run resumes it.</param>
     /// <returns>A summary of what was copied.</returns>
     /// <exception cref="RaftPersistenceException">
     /// An entity, named in the message, could not be read or stored. Or the target had data before its first import, so its
@@ -74,16 +74,16 @@ public static class JournalImport
         EntityStore source,
         EntityStore target,
         Action<ImportedEntity>? onEntity = null,
-        CancellationToken cancellation = default)
+        CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(source);
         ArgumentNullException.ThrowIfNull(target);
         var groups = new SourceGroups(source.Groups);
-        var held = await source.Groups.ReadStatisticsAsync(cancellation).ConfigureAwait(false);
-        var epoch = held.Max(static one => OffsetEpoch.Of(one.LastPosition));
-        await ImportedOffsets.StartEpochAsync(target.Groups, epoch, allowsOverlap: false, cancellation).ConfigureAwait(false);
+        var statistics = await source.Groups.ReadStatisticsAsync(cancellationToken).ConfigureAwait(false);
+        var epoch = statistics.Max(static one => OffsetEpoch.Of(one.LastPosition));
+        await ImportedOffsets.StartEpochAsync(target.Groups, epoch, allowsOverlap: false, cancellationToken).ConfigureAwait(false);
         return await RunAsync(
-            groups, [groups.Entities()], target.Groups, ImportOptions.DefaultParallelism, onEntity, cancellation)
+            groups, [groups.Entities()], target.Groups, ImportOptions.DefaultParallelism, onEntity, cancellationToken)
             .ConfigureAwait(false);
     }
 
@@ -96,7 +96,7 @@ public static class JournalImport
     /// <see cref="CopyAsync"/>.
     /// </param>
     /// <param name="projection">Describes the projection and how it stores its offset.</param>
-    /// <param name="cancellation">Cancels the operation. The query on the source has no other timeout.</param>
+    /// <param name="cancellationToken">Cancels the operation. The query on the source has no other timeout.</param>
     /// <returns>The offset that the projection will recover from now on.</returns>
     /// <exception cref="RaftPersistenceException">
     /// The projection has unread events in the source or has no stored offset, or the group's offsets overlap the source's;
@@ -108,12 +108,12 @@ public static class JournalImport
     /// idempotent.
     /// </remarks>
     public static Task<Offset> CarryOverAsync(
-        ActorSystem application, ImportReport report, StoredProjection projection, CancellationToken cancellation = default)
+        ActorSystem application, ImportReport report, StoredProjection projection, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(application);
         ArgumentNullException.ThrowIfNull(report);
         ArgumentNullException.ThrowIfNull(projection);
-        return new ProjectionCarryOver(application, projection, cancellation)
+        return new ProjectionCarryOver(application, projection, cancellationToken)
             .RunAsync(report.LastOffsets ?? Offset.Sequence(report.LastOffset));
     }
 
@@ -125,10 +125,10 @@ public static class JournalImport
     /// <param name="query">
     /// A SQL query that selects distinct persistence IDs, or <see langword="null"/> to query the default tables.
     /// </param>
-    /// <param name="cancellation">Cancels the query.</param>
+    /// <param name="cancellationToken">Cancels the query.</param>
     /// <returns>The persistence IDs.</returns>
     public static async IAsyncEnumerable<string> UnlistedSqlEntities(
-        DbConnection connection, string? query = null, [EnumeratorCancellation] CancellationToken cancellation = default)
+        DbConnection connection, string? query = null, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(connection);
         using var command = connection.CreateCommand();
@@ -139,8 +139,8 @@ public static class JournalImport
             EXCEPT SELECT persistence_id FROM journal WHERE deleted = '0'
             """;
         command.CommandTimeout = 0;
-        using var rows = await command.ExecuteReaderAsync(cancellation).ConfigureAwait(false);
-        while (await rows.ReadAsync(cancellation).ConfigureAwait(false))
+        using var rows = await command.ExecuteReaderAsync(cancellationToken).ConfigureAwait(false);
+        while (await rows.ReadAsync(cancellationToken).ConfigureAwait(false))
         {
             yield return rows.GetString(0);
         }
@@ -152,23 +152,23 @@ public static class JournalImport
         EntityGroups target,
         int parallelism,
         Action<ImportedEntity>? onEntity,
-        CancellationToken cancellation)
+        CancellationToken cancellationToken)
     {
-        var (report, counting) = (new ImportReport(0, 0, 0, 0, 0, 0, 0), new Lock());
-        var parallel = new ParallelOptions { MaxDegreeOfParallelism = parallelism, CancellationToken = cancellation };
+        var (report, reportLock) = (new ImportReport(0, 0, 0, 0, 0, 0, 0), new Lock());
+        var parallel = new ParallelOptions { MaxDegreeOfParallelism = parallelism, CancellationToken = cancellationToken };
         foreach (var entities in lists)
         {
             await Parallel.ForEachAsync(entities, parallel, ImportAsync).ConfigureAwait(false);
         }
 
-        var last = await Task.WhenAll(target.All.Select(group => ImportedOffsets.FindEndAsync(group, cancellation)))
+        var last = await Task.WhenAll(target.All.Select(group => ImportedOffsets.FindEndAsync(group, cancellationToken)))
             .ConfigureAwait(false);
         return report with { LastOffset = last.Sum(), LastOffsets = target.Partitions is null ? null : new(last) };
 
         async ValueTask ImportAsync(string entity, CancellationToken stop)
         {
             var imported = await new EntityImport(source, target.For(entity), entity, stop).RunAsync().ConfigureAwait(false);
-            lock (counting)
+            lock (reportLock)
             {
                 report = report.With(imported);
                 onEntity?.Invoke(imported);

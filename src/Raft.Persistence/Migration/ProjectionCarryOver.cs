@@ -13,12 +13,12 @@ namespace Raft.Persistence.Migration;
 /// <summary>
 /// Replaces the source journal's offset in an imported projection. Implements <see cref="JournalImport.CarryOverAsync"/>.
 /// </summary>
-internal sealed class ProjectionCarryOver(ActorSystem application, StoredProjection projection, CancellationToken cancellation)
+internal sealed class ProjectionCarryOver(ActorSystem application, StoredProjection projection, CancellationToken cancellationToken)
 {
     private readonly string _id = projection.PersistenceId;
     private readonly EntityClient _group = RaftPersistence.Get(application).Groups.For(projection.PersistenceId);
-    private readonly Payloads _events = new(application, application.Settings.Config.GetConfig(RaftPersistence.JournalPlugin));
-    private readonly Payloads _snapshots =
+    private readonly EntityPayloadSerializer _events = new(application, application.Settings.Config.GetConfig(RaftPersistence.JournalPlugin));
+    private readonly EntityPayloadSerializer _snapshots =
         new(application, application.Settings.Config.GetConfig(RaftPersistence.SnapshotPlugin));
 
     public async Task<Offset> RunAsync(Offset end)
@@ -26,11 +26,11 @@ internal sealed class ProjectionCarryOver(ActorSystem application, StoredProject
         if (EpochOf(end) == 0)
         {
             throw Failure(
-                $"the group had data before the import, so its offset {TextOf(end)} cannot be distinguished from an offset of "
+                $"the group had data before the import, so its offset {FormatOffset(end)} cannot be distinguished from an offset of "
                 + $"the source. Set the projection's offset yourself, or import into a new group");
         }
 
-        var state = await _group.ReadAsync<EntityState>(new ReadEntity(_id), null, cancellation).ConfigureAwait(false);
+        var state = await _group.ReadAsync<EntityState>(new ReadEntity(_id), null, cancellationToken).ConfigureAwait(false);
         var (payload, offset, snapshot) = await FindCheckpointAsync().ConfigureAwait(false);
         if (EpochOf(offset) == EpochOf(end))
         {
@@ -51,7 +51,7 @@ internal sealed class ProjectionCarryOver(ActorSystem application, StoredProject
         _ => 0,
     });
 
-    private static string TextOf(Offset offset) => offset is Sequence sequence ? $"{sequence.Value}" : $"{offset}";
+    private static string FormatOffset(Offset offset) => offset is Sequence sequence ? $"{sequence.Value}" : $"{offset}";
 
     /// <summary>
     /// Finds the offset that the projection would recover: the last one in the events after its newest snapshot, or else the
@@ -61,14 +61,14 @@ internal sealed class ProjectionCarryOver(ActorSystem application, StoredProject
     {
         Checkpoint? newest = null;
         var from = 1L;
-        var loading = new SnapshotClient(_group).LoadAsync(_id, SnapshotRange.All).WaitAsync(cancellation);
+        var loading = new SnapshotClient(_group).LoadAsync(_id, SnapshotRange.All).WaitAsync(cancellationToken);
         if (await loading.ConfigureAwait(false) is var (header, bytes))
         {
             Consider(_snapshots.Read(header.Serializer, header.Manifest, bytes), header);
             from = header.Number + 1;
         }
 
-        var pages = new PageReader(_group, NoLogger.Instance, isLive: false).HistoryAsync(_id, from, long.MaxValue, cancellation);
+        var pages = new PageReader(_group, NoLogger.Instance, isLive: false).HistoryAsync(_id, from, long.MaxValue, cancellationToken);
         await foreach (var stored in pages.SelectMany(static page => page.AsEnumerable()).ConfigureAwait(false))
         {
             Consider(_events.Read(stored).Payload, null);
@@ -92,12 +92,12 @@ internal sealed class ProjectionCarryOver(ActorSystem application, StoredProject
         var unread = await projection.SourceQuery(offset)
             .Where(envelope => envelope.PersistenceId != _id)
             .RunWith(Sink.FirstOrDefault<EventEnvelope>(), materializer)
-            .WaitAsync(cancellation)
+            .WaitAsync(cancellationToken)
             .ConfigureAwait(false);
         if (unread is not null)
         {
             throw Failure(
-                $"at offset {TextOf(offset)} it has not read event {unread.SequenceNr} of '{unread.PersistenceId}' in the "
+                $"at offset {FormatOffset(offset)} it has not read event {unread.SequenceNr} of '{unread.PersistenceId}' in the "
                 + "source. Let it read the source to the end and store its offset, then run the import again");
         }
     }
@@ -106,11 +106,11 @@ internal sealed class ProjectionCarryOver(ActorSystem application, StoredProject
     {
         var data = _events.Write(new Persistent(payload, highest + 1, _id), application.Scheduler.Now.UtcTicks);
         var append = new AppendEvents([new EntityWrite(_id, Guid.NewGuid().ToString(), highest, [data])]);
-        var appended = await _group.ApplyAsync<EventsAppended>(append, null, cancellation).ConfigureAwait(false);
-        if (appended.Results[0] is { Fate: not WriteFate.Stored } result)
+        var appended = await _group.ApplyAsync<EventsAppended>(append, null, cancellationToken).ConfigureAwait(false);
+        if (appended.Results[0] is { Status: not EntityWriteStatus.Stored } result)
         {
             throw Failure(
-                $"its event {highest + 1} was not stored ({result.Fate}), and its highest sequence number is "
+                $"its event {highest + 1} was not stored ({result.Status}), and its highest sequence number is "
                 + $"{result.Highest}. Stop the projection, check the event's size, and try again");
         }
     }
@@ -120,7 +120,7 @@ internal sealed class ProjectionCarryOver(ActorSystem application, StoredProject
         var (serializer, manifest, bytes) = _snapshots.Write(state);
         return new SnapshotClient(_group)
             .SaveAsync(_id, old with { Serializer = serializer, Manifest = manifest }, bytes)
-            .WaitAsync(cancellation);
+            .WaitAsync(cancellationToken);
     }
 
     private RaftPersistenceException Failure(string reason) => new($"Failed to carry projection '{_id}' over: {reason}.");

@@ -14,19 +14,19 @@ internal sealed class SourceGroups(EntityGroups groups) : IEntitySource
         .SelectMany(static group => new PageReader(group, NoLogger.Instance, isLive: false).EntitiesAsync())
         .SelectMany(static page => page.AsEnumerable());
 
-    public async Task<long> HighestAsync(string entity, CancellationToken cancellation) =>
-        (await groups.For(entity).ReadAsync<EntityState>(new ReadEntity(entity), null, cancellation).ConfigureAwait(false))
+    public async Task<long> HighestAsync(string entity, CancellationToken cancellationToken) =>
+        (await groups.For(entity).ReadAsync<EntityState>(new ReadEntity(entity), null, cancellationToken).ConfigureAwait(false))
         .Highest;
 
-    public async Task<StoredEvent[]> ReadAsync(string entity, long after, long to, CancellationToken cancellation)
+    public async Task<StoredEvent[]> ReadAsync(string entity, long after, long to, CancellationToken cancellationToken)
     {
         var read = new ReadHistory(entity, after + 1, to, long.MaxValue, groups.Settings.PageBytes);
-        return [.. (await groups.For(entity).ReadAsync<HistoryPage>(read, null, cancellation).ConfigureAwait(false)).Events];
+        return [.. (await groups.For(entity).ReadAsync<HistoryPage>(read, null, cancellationToken).ConfigureAwait(false)).Events];
     }
 
-    public async Task<(SnapshotHeader Header, byte[] Bytes)?> LoadAsync(string entity, long to, CancellationToken cancellation) =>
+    public async Task<(SnapshotHeader Header, byte[] Bytes)?> LoadAsync(string entity, long to, CancellationToken cancellationToken) =>
         to < 0
             ? null
             : await new SnapshotClient(groups.For(entity)).LoadAsync(entity, new SnapshotRange(0, to, 0, long.MaxValue))
-                .WaitAsync(cancellation).ConfigureAwait(false);
+                .WaitAsync(cancellationToken).ConfigureAwait(false);
 }

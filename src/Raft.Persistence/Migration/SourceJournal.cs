@@ -21,8 +21,8 @@ internal sealed class SourceJournal : IEntitySource
     private readonly IMaterializer _materializer;
     private readonly IActorRef _journal;
     private readonly IActorRef? _snapshotStore;
-    private readonly Payloads _events;
-    private readonly Payloads _snapshots;
+    private readonly EntityPayloadSerializer _events;
+    private readonly EntityPayloadSerializer _snapshots;
 
     public SourceJournal(ActorSystem system, ImportOptions options, IMaterializer materializer)
     {
@@ -44,24 +44,24 @@ internal sealed class SourceJournal : IEntitySource
         var persistence = Akka.Persistence.Persistence.Instance.Apply(system);
         (_system, _options, _materializer, _journal) = (system, options, materializer, persistence.JournalFor(options.Journal));
         _snapshotStore = options.SnapshotStore is null ? null : persistence.SnapshotStoreFor(options.SnapshotStore);
-        _events = new Payloads(system, config.GetConfig(RaftPersistence.JournalPlugin));
-        _snapshots = new Payloads(system, config.GetConfig(RaftPersistence.SnapshotPlugin));
+        _events = new EntityPayloadSerializer(system, config.GetConfig(RaftPersistence.JournalPlugin));
+        _snapshots = new EntityPayloadSerializer(system, config.GetConfig(RaftPersistence.SnapshotPlugin));
     }
 
     public IAsyncEnumerable<string> Entities() =>
         ((ICurrentPersistenceIdsQuery)_options.Queries).CurrentPersistenceIds().RunAsAsyncEnumerable(_materializer);
 
-    public async Task<long> HighestAsync(string entity, CancellationToken cancellation) =>
-        (await ReplayAsync(entity, 1, 0, cancellation).ConfigureAwait(false)).Highest;
+    public async Task<long> HighestAsync(string entity, CancellationToken cancellationToken) =>
+        (await ReplayAsync(entity, 1, 0, cancellationToken).ConfigureAwait(false)).Highest;
 
-    public async Task<StoredEvent[]> ReadAsync(string entity, long after, long to, CancellationToken cancellation)
+    public async Task<StoredEvent[]> ReadAsync(string entity, long after, long to, CancellationToken cancellationToken)
     {
-        var (events, _) = await ReplayAsync(entity, after + 1, to, cancellation).ConfigureAwait(false);
+        var (events, _) = await ReplayAsync(entity, after + 1, to, cancellationToken).ConfigureAwait(false);
         var envelopes = await ((ICurrentEventsByPersistenceIdQuery)_options.Queries)
             .CurrentEventsByPersistenceId(entity, after + 1, events is [.., var last] ? last.SequenceNr : to)
             .Take(PageEvents + 1)
             .RunWith(Sink.Seq<EventEnvelope>(), _materializer)
-            .WaitAsync(_options.Timeout, cancellation)
+            .WaitAsync(_options.Timeout, cancellationToken)
             .ConfigureAwait(false);
         if (!events.Select(static one => one.SequenceNr).SequenceEqual(envelopes.Select(static one => one.SequenceNr)))
         {
@@ -79,7 +79,7 @@ internal sealed class SourceJournal : IEntitySource
         static ImmutableArray<string> TagsOf(EventEnvelope envelope) => [.. (envelope.Tags ?? []).Order(StringComparer.Ordinal)];
     }
 
-    public async Task<(SnapshotHeader Header, byte[] Bytes)?> LoadAsync(string entity, long to, CancellationToken cancellation)
+    public async Task<(SnapshotHeader Header, byte[] Bytes)?> LoadAsync(string entity, long to, CancellationToken cancellationToken)
     {
         if (_snapshotStore is null || to < 0)
         {
@@ -87,30 +87,30 @@ internal sealed class SourceJournal : IEntitySource
         }
 
         var load = new LoadSnapshot(entity, new SnapshotSelectionCriteria(to), to);
-        var answer = await _snapshotStore.Ask(load, _options.Timeout, cancellation).ConfigureAwait(false);
-        if (answer is LoadSnapshotFailed failed)
+        var response = await _snapshotStore.Ask(load, _options.Timeout, cancellationToken).ConfigureAwait(false);
+        if (response is LoadSnapshotFailed failed)
         {
             throw new IOException($"Its snapshot cannot be loaded: {failed.Cause.Message}", failed.Cause);
         }
 
-        if (((LoadSnapshotResult)answer).Snapshot is not { Metadata: var about } found || about.SequenceNr > to)
+        if (((LoadSnapshotResult)response).Snapshot is not { Metadata: var metadata } found || metadata.SequenceNr > to)
         {
             return null;
         }
 
-        var time = about.Timestamp.Kind == DateTimeKind.Local ? about.Timestamp.ToUniversalTime() : about.Timestamp;
+        var time = metadata.Timestamp.Kind == DateTimeKind.Local ? metadata.Timestamp.ToUniversalTime() : metadata.Timestamp;
         var (serializer, manifest, bytes) = _snapshots.Write(found.Snapshot);
-        return (new SnapshotHeader(about.SequenceNr, time.Ticks, serializer, manifest, 1), bytes);
+        return (new SnapshotHeader(metadata.SequenceNr, time.Ticks, serializer, manifest, 1), bytes);
     }
 
-    private async Task<Replay> ReplayAsync(string entity, long from, long to, CancellationToken cancellation)
+    private async Task<Replay> ReplayAsync(string entity, long from, long to, CancellationToken cancellationToken)
     {
         var done = new TaskCompletionSource<Replay>(TaskCreationOptions.RunContinuationsAsynchronously);
         var collector = _system.ActorOf(Props.Create<Collector>(done));
         try
         {
             _journal.Tell(new ReplayMessages(from, to, PageEvents, entity, collector), collector);
-            return await done.Task.WaitAsync(_options.Timeout, cancellation).ConfigureAwait(false);
+            return await done.Task.WaitAsync(_options.Timeout, cancellationToken).ConfigureAwait(false);
         }
         finally
         {

@@ -19,36 +19,36 @@ internal sealed class PageReader(EntityClient client, ILoggingAdapter logger, bo
     private StateVersion _version;
 
     public async IAsyncEnumerable<ImmutableArray<StoredEvent>> HistoryAsync(
-        string entity, long from, long to, [EnumeratorCancellation] CancellationToken cancellation = default)
+        string entity, long from, long to, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         while (from <= to)
         {
             var read = new ReadHistory(entity, from, to, long.MaxValue, _pageBytes);
-            var page = await ReadAsync<HistoryPage>(read, cancellation).ConfigureAwait(false);
+            var page = await ReadAsync<HistoryPage>(read, cancellationToken).ConfigureAwait(false);
             yield return page.Events;
 
             to = isLive ? to : Math.Min(to, page.Highest);
             from = Math.Max(from, (page.HasMore ? page.Events[^1].Data.Number : page.Highest) + 1);
             if (!page.HasMore && from <= to)
             {
-                await client.Changes.WaitAsync(Topics.Of(entity), _lastRead, cancellation).ConfigureAwait(false);
+                await client.Changes.WaitAsync(Topics.Of(entity), _lastRead, cancellationToken).ConfigureAwait(false);
             }
         }
     }
 
     /// <summary>Reads the events with a tag, or all events if the tag is null.</summary>
     public async IAsyncEnumerable<ImmutableArray<StoredEvent>> EventsAsync(
-        string? tag, Offset? offset, [EnumeratorCancellation] CancellationToken cancellation = default)
+        string? tag, Offset? offset, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         var (after, to) = (Math.Max(0, (offset as Sequence)?.Value ?? 0), long.MaxValue);
         if (offset is FromEnd last)
         {
-            var end = await ReadAsync<EntityStatistics>(new ReadStatistics(), cancellation).ConfigureAwait(false);
+            var end = await ReadAsync<EntityStatistics>(new ReadStatistics(), cancellationToken).ConfigureAwait(false);
             var start = new StartFound(end.LastPosition, last.Count);
             while (start is { Missing: > 0, After: > 0 })
             {
                 var find = new FindStart(tag, start.Missing, start.After);
-                start = await ReadAsync<StartFound>(find, cancellation).ConfigureAwait(false);
+                start = await ReadAsync<StartFound>(find, cancellationToken).ConfigureAwait(false);
             }
 
             (after, to) = (start.After, isLive ? to : end.LastPosition);
@@ -57,7 +57,7 @@ internal sealed class PageReader(EntityClient client, ILoggingAdapter logger, bo
         do
         {
             var read = new ReadEvents(tag, after, to, _pageBytes);
-            var page = await ReadAsync<EventPage>(read, cancellation).ConfigureAwait(false);
+            var page = await ReadAsync<EventPage>(read, cancellationToken).ConfigureAwait(false);
             RequireOwnOffset(after, page.LastPosition);
             yield return page.Events;
 
@@ -65,26 +65,26 @@ internal sealed class PageReader(EntityClient client, ILoggingAdapter logger, bo
             if (isLive && after >= page.LastPosition)
             {
                 var topic = tag is null ? Topics.Any : Topics.Of(tag);
-                await client.Changes.WaitAsync(topic, _lastRead, cancellation).ConfigureAwait(false);
+                await client.Changes.WaitAsync(topic, _lastRead, cancellationToken).ConfigureAwait(false);
             }
         }
         while (after < to);
     }
 
     public async IAsyncEnumerable<ImmutableArray<string>> EntitiesAsync(
-        [EnumeratorCancellation] CancellationToken cancellation = default)
+        [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         for (long after = 0, to = long.MaxValue; after < to;)
         {
             var read = new ReadEntities(after, _pageBytes);
-            var page = await ReadAsync<EntityPage>(read, cancellation).ConfigureAwait(false);
+            var page = await ReadAsync<EntityPage>(read, cancellationToken).ConfigureAwait(false);
             to = isLive ? to : Math.Min(to, page.Total);
             yield return page.Entities[..(int)Math.Min(page.Entities.Length, to - after)];
 
             after += page.Entities.Length;
             if (isLive && after >= page.Total)
             {
-                await client.Changes.WaitAsync(Topics.Any, _lastRead, cancellation).ConfigureAwait(false);
+                await client.Changes.WaitAsync(Topics.Any, _lastRead, cancellationToken).ConfigureAwait(false);
             }
         }
     }
@@ -111,21 +111,21 @@ internal sealed class PageReader(EntityClient client, ILoggingAdapter logger, bo
         }
     }
 
-    private async Task<T> ReadAsync<T>(EntityQuery query, CancellationToken cancellation)
-        where T : EntityAnswer
+    private async Task<T> ReadAsync<T>(EntityQuery query, CancellationToken cancellationToken)
+        where T : EntityResult
     {
         while (true)
         {
             try
             {
-                (var result, _lastRead) = await client.ReadVersionedAsync<T>(query, cancellation).ConfigureAwait(false);
+                (var result, _lastRead) = await client.ReadVersionedAsync<T>(query, cancellationToken).ConfigureAwait(false);
                 RequireContinuation(_lastRead.Version ?? _version);
                 return result;
             }
             catch (RaftPersistenceException failure) when (isLive && EntityClient.IsTransient(failure))
             {
                 logger.Warning("A live query failed to read a page and will retry. {Reason}", failure.Message);
-                await Task.Delay(client.Settings.ResendAfter, cancellation).ConfigureAwait(false);
+                await Task.Delay(client.Settings.ResendAfter, cancellationToken).ConfigureAwait(false);
             }
         }
     }

@@ -40,9 +40,9 @@ public sealed class RaftOffset : Offset, IEquatable<RaftOffset>
     public static RaftOffset Parse(string text)
     {
         ArgumentNullException.ThrowIfNull(text);
-        return new(Array.ConvertAll(text.Split(','), PositionOf));
+        return new(Array.ConvertAll(text.Split(','), ParsePosition));
 
-        long PositionOf(string part) => long.TryParse(part, NumberStyles.None, CultureInfo.InvariantCulture, out var position)
+        long ParsePosition(string part) => long.TryParse(part, NumberStyles.None, CultureInfo.InvariantCulture, out var position)
             ? position
             : throw new FormatException($"'{text}' is not a valid offset; expected comma-separated integers, such as 4711,4690,0.");
     }

@@ -42,22 +42,22 @@ public sealed class RaftReadJournal :
 
     private readonly EntityGroups _groups;
     private readonly ILoggingAdapter _logger;
-    private readonly Payloads _payloads;
+    private readonly EntityPayloadSerializer _payloads;
     private readonly EventAdapters _adapters;
 
     // The single group whose events and persistence IDs this instance reads, or null to read all partitions.
-    private readonly EntityClient? _only;
+    private readonly EntityClient? _singleGroup;
 
     internal RaftReadJournal(ActorSystem system, Config config)
     {
         (_groups, _logger) = (RaftPersistence.Get(system).Groups, Logging.GetLogger(system, typeof(RaftReadJournal)));
-        _payloads = new Payloads(system);
+        _payloads = new EntityPayloadSerializer(system);
         _adapters = Akka.Persistence.Persistence.Instance.Apply(system).AdaptersFor(config.GetString("write-plugin"));
-        _only = _groups.Partitions is null ? _groups.All[0] : null;
+        _singleGroup = _groups.Partitions is null ? _groups.All[0] : null;
     }
 
     private RaftReadJournal(RaftReadJournal all, EntityClient only) =>
-        (_groups, _logger, _payloads, _adapters, _only) = (all._groups, all._logger, all._payloads, all._adapters, only);
+        (_groups, _logger, _payloads, _adapters, _singleGroup) = (all._groups, all._logger, all._payloads, all._adapters, only);
 
     /// <summary>Creates one read journal per partition, so that projections can process partitions in parallel.</summary>
     /// <returns>
@@ -137,7 +137,7 @@ public sealed class RaftReadJournal :
 
     private PageReader ReaderOf(EntityClient group, bool isLive) => new(group, _logger, isLive);
 
-    private Source<string, NotUsed> Ids(bool isLive) => Merged((_only is null ? _groups.All : [_only])
+    private Source<string, NotUsed> Ids(bool isLive) => Merged((_singleGroup is null ? _groups.All : [_singleGroup])
         .Select(group => SourceOf(() => ReaderOf(group, isLive).EntitiesAsync(), static page => page)));
 
     private Source<EventEnvelope, NotUsed> History(bool isLive, string persistenceId, long from, long to)
@@ -149,9 +149,9 @@ public sealed class RaftReadJournal :
     }
 
     private Source<EventEnvelope, NotUsed> Events(bool isLive, string? tag, Offset? offset) =>
-        _only is null ? EventsOfPartitions(isLive, tag, PositionsOf(offset))
+        _singleGroup is null ? EventsOfPartitions(isLive, tag, PositionsOf(offset))
         : offset is null or NoOffset or Sequence or FromEnd
-            ? SourceOf(() => ReaderOf(_only, isLive).EventsAsync(tag, offset), page => page.SelectMany(EnvelopesOf))
+            ? SourceOf(() => ReaderOf(_singleGroup, isLive).EventsAsync(tag, offset), page => page.SelectMany(EnvelopesOf))
         : throw new ArgumentException(
             $"The offset is a {offset.GetType().Name}; use NoOffset, Sequence or FromEnd.", nameof(offset));
 
@@ -168,15 +168,15 @@ public sealed class RaftReadJournal :
 
     // The offset is computed downstream of the merge, so it covers exactly the events emitted so far.
     private Source<EventEnvelope, NotUsed> EventsOfPartitions(bool isLive, string? tag, IReadOnlyList<long> after) =>
-        Merged(_groups.All.Select((group, place) => SourceOf(
-            () => ReaderOf(group, isLive).EventsAsync(tag, new Sequence(after[place])),
-            page => page.Select(stored => (Place: place, Event: stored)))))
-        .StatefulSelectMany<(int Place, StoredEvent Event), EventEnvelope, NotUsed>(() =>
+        Merged(_groups.All.Select((group, partition) => SourceOf(
+            () => ReaderOf(group, isLive).EventsAsync(tag, new Sequence(after[partition])),
+            page => page.Select(stored => (Partition: partition, Event: stored)))))
+        .StatefulSelectMany<(int Partition, StoredEvent Event), EventEnvelope, NotUsed>(() =>
         {
             long[] reached = [.. after];
             return next =>
             {
-                reached[next.Place] = next.Event.Position;
+                reached[next.Partition] = next.Event.Position;
                 return EnvelopesOf(next.Event, new RaftOffset(reached));
             };
         })

@@ -32,12 +32,12 @@ internal static class EventRules
         var highest = before?.Highest ?? 0;
         if (EntityLimits.ProblemOf(write) is not null)
         {
-            return new(WriteFate.Invalid, highest);
+            return new(EntityWriteStatus.Invalid, highest);
         }
 
         if (highest != write.After)
         {
-            return new(FateOfEarlierCopy(store.Rows, before, write), highest);
+            return new(OutcomeOfEarlierAttempt(store.Rows, before, write), highest);
         }
 
         var head = before ?? store.NewHead(write.Entity);
@@ -55,29 +55,29 @@ internal static class EventRules
             store.Change(before, head with { HasWritten = true });
         }
 
-        return new(WriteFate.Stored, head.Highest);
+        return new(EntityWriteStatus.Stored, head.Highest);
     }
 
     /// <summary>
     /// Determines whether an earlier attempt of this write was stored. A writer uses each sequence number once, so the write
     /// was stored if the event with its last sequence number has the same writer.
     /// </summary>
-    private static WriteFate FateOfEarlierCopy(IEventRows rows, EntityHead? head, EntityWrite write)
+    private static EntityWriteStatus OutcomeOfEarlierAttempt(IEventRows rows, EntityHead? head, EntityWrite write)
     {
         var last = write.Events[^1].Number;
         if (head is null || last > head.Highest)
         {
-            return WriteFate.Refused;
+            return EntityWriteStatus.Refused;
         }
 
         // Some servers may still have the deleted row, but all servers must return the same result.
         if (last <= head.DeletedTo)
         {
-            return WriteFate.Unknown;
+            return EntityWriteStatus.Unknown;
         }
 
         return rows.Stretch(head, last - 1) is [var row, ..] && row.Data.Number == last && row.Writer == write.Writer
-            ? WriteFate.Stored
-            : WriteFate.Refused;
+            ? EntityWriteStatus.Stored
+            : EntityWriteStatus.Refused;
     }
 }

@@ -9,9 +9,9 @@ namespace Raft.Persistence.Rules;
 /// </summary>
 internal static class ImportRules
 {
-    public static EntityAnswer Import(IEventStore store, ImportEvents import)
+    public static EntityResult Import(IEventStore store, ImportEvents import)
     {
-        if (ProblemOf(import) is { } problem)
+        if (Validate(import) is { } problem)
         {
             return new NotAccepted(problem);
         }
@@ -19,7 +19,7 @@ internal static class ImportRules
         var before = store.Rows.HeadOf(import.Entity);
         if (before is { HasWritten: true })
         {
-            return new WrittenOn(before.ImportedTo);
+            return new WrittenSinceImport(before.ImportedTo);
         }
 
         if ((before?.Highest ?? 0) != import.After || import.Highest == import.After)
@@ -38,12 +38,12 @@ internal static class ImportRules
         return head.ToState();
     }
 
-    public static EntityAnswer Import(IEventStore store, SaveSnapshotPart save) =>
+    public static EntityResult Import(IEventStore store, SaveSnapshotPart save) =>
         store.Rows.HeadOf(save.Entity) is { HasWritten: true } head
-            ? new WrittenOn(head.ImportedTo)
+            ? new WrittenSinceImport(head.ImportedTo)
             : SnapshotRules.Save(store, save, isImport: true);
 
-    private static string? ProblemOf(ImportEvents import)
+    private static string? Validate(ImportEvents import)
     {
         var (problem, number) = (EntityLimits.ProblemOfEntity(import.Entity), import.After);
         foreach (var stored in import.Events)

@@ -9,7 +9,7 @@ namespace Raft.Persistence.Rules;
 /// </summary>
 internal static class QueryRules
 {
-    private const int MaxRowsLookedAt = 10_000;
+    private const int MaxRowsScanned = 10_000;
 
     /// <summary>
     /// Returns whether a query reads at most one entity head, as most queries of a recovering entity do. Executing such a
@@ -24,15 +24,15 @@ internal static class QueryRules
         _ => query is ReadEntity or ReadStatistics,
     };
 
-    public static EntityAnswer Answer(IEventRows rows, EntityQuery query) => query switch
+    public static EntityResult Execute(IEventRows rows, EntityQuery query) => query switch
     {
         _ when rows.Totals.IsRestoring => RestoreRules.Unfinished,
         ReadVersioned read =>
-            new Versioned(new(rows.Totals.Backup, rows.Totals.LastPosition, rows.Totals.Changes), Answer(rows, read.Query)),
+            new Versioned(new(rows.Totals.Backup, rows.Totals.LastPosition, rows.Totals.Changes), Execute(rows, read.Query)),
         ReadEntity read => rows.HeadOf(read.Entity).ToState(),
         ReadHistory read => rows.HeadOf(read.Entity) is { } head ? History(rows, head, read) : new HistoryPage(0, 0, [], false),
         FindSnapshot { Range: var range } find =>
-            Part(rows, find.Entity, range.MinNumber, range.MaxNumber, 0, row => range.Holds(row.Header)),
+            Part(rows, find.Entity, range.MinNumber, range.MaxNumber, 0, row => range.Contains(row.Header)),
         ReadSnapshotPart read => Part(rows, read.Entity, read.Number, read.Number, read.Part, row => row.Stamp == read.Stamp),
         ReadEvents read => Events(rows, read),
         FindStart find => Start(rows, find),
@@ -72,7 +72,7 @@ internal static class QueryRules
         HistoryPage End(bool hasMore) => new(head.Highest, head.DeletedTo, page.Items, hasMore);
     }
 
-    private static EntityAnswer Part(
+    private static EntityResult Part(
         IEventRows rows, string entity, long lowest, long highest, int part, Func<SnapshotRow, bool> isWanted) =>
         rows.HeadOf(entity) is { } head
         && rows.Snapshots(head.Id, lowest, highest).FirstOrDefault(isWanted) is { } row
@@ -84,11 +84,11 @@ internal static class QueryRules
     {
         var page = new Page<StoredEvent>(read.MaxBytes);
         var end = Math.Min(read.To, rows.Totals.LastPosition);
-        var lookedAt = 0;
+        var scanned = 0;
         foreach (var (position, row) in rows.Events(read.Tag, read.After).TakeWhile(found => found.Position <= end))
         {
             var stored = row is null ? null : new StoredEvent(position, rows.NameOf(row.Entity), row.Writer, row.Data);
-            if (++lookedAt > MaxRowsLookedAt || (stored is not null && !page.TryAdd(stored, stored.Size)))
+            if (++scanned > MaxRowsScanned || (stored is not null && !page.TryAdd(stored, stored.Size)))
             {
                 return new EventPage(page.Items, position - 1, rows.Totals.LastPosition);
             }
@@ -104,11 +104,11 @@ internal static class QueryRules
             return new StartFound(Math.Min(find.To, rows.Totals.LastPosition), 0);
         }
 
-        var (missing, lookedAt) = (find.Count, 0);
-        foreach (var (position, isDeleted) in rows.PositionsDown(find.Tag, find.To))
+        var (missing, scanned) = (find.Count, 0);
+        foreach (var (position, isDeleted) in rows.PositionsDescending(find.Tag, find.To))
         {
             missing -= isDeleted ? 0 : 1;
-            if (missing == 0 || ++lookedAt == MaxRowsLookedAt)
+            if (missing == 0 || ++scanned == MaxRowsScanned)
             {
                 return new StartFound(position - 1, missing);
             }
@@ -120,7 +120,7 @@ internal static class QueryRules
     private static EntityPage Entities(IEventRows rows, ReadEntities read)
     {
         var page = new Page<string>(read.MaxBytes);
-        foreach (var head in rows.Heads(read.After).Take(MaxRowsLookedAt))
+        foreach (var head in rows.Heads(read.After).Take(MaxRowsScanned))
         {
             if (!page.TryAdd(head.Name, EntityLimits.SizeOf(head.Name)))
             {

@@ -17,7 +17,7 @@ internal static class RestoreRules
     // Leaves room for the positions of events appended after the restore.
     private const long MaxPosition = long.MaxValue / 2;
 
-    public static EntityAnswer Restore(IEventStore store, RestoreItems items)
+    public static EntityResult Restore(IEventStore store, RestoreItems items)
     {
         var totals = store.Totals;
         var isEmpty = totals == default;
@@ -32,12 +32,12 @@ internal static class RestoreRules
             return new RestoreProgress(totals.RestoredItems, isComplete);
         }
 
-        if ((ProblemOfEntities(items) ?? ProblemOfEvents(store.Rows, items) ?? ProblemOfParts(store.Rows, items)) is { } problem)
+        if ((ValidateEntities(items) ?? ValidateEvents(store.Rows, items) ?? ValidateParts(store.Rows, items)) is { } problem)
         {
             return new NotAccepted(problem);
         }
 
-        Take(store, items);
+        StoreItems(store, items);
         store.Totals = store.Totals with
         {
             LastPosition = Math.Max(store.Totals.LastPosition, items.EndPosition),
@@ -49,7 +49,7 @@ internal static class RestoreRules
         return new RestoreProgress(store.Totals.RestoredItems, !store.Totals.IsRestoring);
     }
 
-    private static void Take(IEventStore store, RestoreItems items)
+    private static void StoreItems(IEventStore store, RestoreItems items)
     {
         foreach (var entity in items.Entities)
         {
@@ -71,7 +71,7 @@ internal static class RestoreRules
         }
     }
 
-    private static string? ProblemOfEntities(RestoreItems items) =>
+    private static string? ValidateEntities(RestoreItems items) =>
         items.Count > Math.Max(items.Entities.Length, Math.Max(items.Events.Length, items.Parts.Length))
             ? "the items are of several kinds"
             : items.Entities
@@ -80,7 +80,7 @@ internal static class RestoreRules
                     : EntityLimits.ProblemOfEntity(entity.Entity))
                 .FirstOrDefault(static problem => problem is not null);
 
-    private static string? ProblemOfEvents(IEventRows rows, RestoreItems items)
+    private static string? ValidateEvents(IEventRows rows, RestoreItems items)
     {
         var numbers = new Dictionary<string, long>();
         var position = rows.Totals.LastPosition;
@@ -101,7 +101,7 @@ internal static class RestoreRules
         return Math.Max(position, items.EndPosition) > MaxPosition ? $"a position is above {MaxPosition}" : null;
     }
 
-    private static string? ProblemOfParts(IEventRows rows, RestoreItems items)
+    private static string? ValidateParts(IEventRows rows, RestoreItems items)
     {
         var nextParts = new Dictionary<string, int>();
         foreach (var part in items.Parts)

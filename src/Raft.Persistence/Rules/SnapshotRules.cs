@@ -8,7 +8,7 @@ namespace Raft.Persistence.Rules;
 /// </summary>
 internal static class SnapshotRules
 {
-    public static EntityAnswer Save(IEventStore store, SaveSnapshotPart save, bool isImport = false)
+    public static EntityResult Save(IEventStore store, SaveSnapshotPart save, bool isImport = false)
     {
         if (EntityLimits.ProblemOf(save) is { } problem)
         {
@@ -16,9 +16,9 @@ internal static class SnapshotRules
         }
 
         var before = store.Rows.HeadOf(save.Entity);
-        if (AnswerIfLate(before, save) is { } answer)
+        if (CheckRevision(before, save) is { } result)
         {
-            return answer;
+            return result;
         }
 
         if (save.Part > 0 && (before?.NextPart != save.Part || before.LastChange != save.Change))
@@ -42,15 +42,15 @@ internal static class SnapshotRules
             head = head with { Unfinished = 0, NextPart = 0 };
         }
 
-        return Conclude(store, before, head, save);
+        return AdvanceRevision(store, before, head, save);
     }
 
-    public static EntityAnswer Delete(IEventStore store, DeleteSnapshotRange delete)
+    public static EntityResult Delete(IEventStore store, DeleteSnapshotRange delete)
     {
         var head = store.Rows.HeadOf(delete.Entity);
-        if (AnswerIfLate(head, delete) is { } answer)
+        if (CheckRevision(head, delete) is { } result)
         {
-            return answer;
+            return result;
         }
 
         if (head is null)
@@ -59,10 +59,10 @@ internal static class SnapshotRules
         }
 
         Remove(store, head, delete.Range);
-        return Conclude(store, head, DropUnfinished(store, head) with { HasWritten = true }, delete);
+        return AdvanceRevision(store, head, DropUnfinished(store, head) with { HasWritten = true }, delete);
     }
 
-    private static EntityAnswer? AnswerIfLate(EntityHead? head, SnapshotChange change)
+    private static EntityResult? CheckRevision(EntityHead? head, SnapshotChange change)
     {
         var revision = head?.Revision ?? 0;
         return revision == change.Revision ? null
@@ -72,7 +72,7 @@ internal static class SnapshotRules
 
     private static void Remove(IEventStore store, EntityHead head, SnapshotRange range)
     {
-        foreach (var row in store.Rows.Snapshots(head.Id, range.MinNumber, range.MaxNumber).Where(row => range.Holds(row.Header)))
+        foreach (var row in store.Rows.Snapshots(head.Id, range.MinNumber, range.MaxNumber).Where(row => range.Contains(row.Header)))
         {
             store.Remove(row);
         }
@@ -88,7 +88,7 @@ internal static class SnapshotRules
         return head with { Unfinished = 0, NextPart = 0 };
     }
 
-    private static SnapshotsChanged Conclude(IEventStore store, EntityHead? before, EntityHead head, SnapshotChange change)
+    private static SnapshotsChanged AdvanceRevision(IEventStore store, EntityHead? before, EntityHead head, SnapshotChange change)
     {
         store.Change(before, head with { Revision = head.Revision + 1, LastChange = change.Change });
         return new SnapshotsChanged(head.Revision + 1);

@@ -15,15 +15,15 @@ internal sealed class RaftSnapshotStore : UntypedActor
 {
     private readonly EntityGroups _groups = RaftPersistence.Get(Context.System).Groups;
     private readonly bool _publishes = Context.System.Settings.Config.GetBoolean("akka.persistence.publish-plugin-commands");
-    private readonly Payloads _payloads;
+    private readonly EntityPayloadSerializer _payloads;
 
     // One queue per entity. The request at the head of each queue is in progress.
-    private readonly Dictionary<string, Queue<Work>> _lines = [];
+    private readonly Dictionary<string, Queue<Work>> _queues = [];
     private readonly WaitingBytes _waiting;
 
     public RaftSnapshotStore(Config config)
     {
-        _payloads = new Payloads(Context.System, config);
+        _payloads = new EntityPayloadSerializer(Context.System, config);
         _waiting = new WaitingBytes(_groups);
     }
 
@@ -53,8 +53,8 @@ internal sealed class RaftSnapshotStore : UntypedActor
                     message, delete.PersistenceId, RangeOf(criteria, long.MaxValue),
                     new DeleteSnapshotsSuccess(criteria), cause => new DeleteSnapshotsFailure(criteria, cause));
                 break;
-            case Ended ended:
-                OnEnded(ended.Work, ended.Answer);
+            case WorkCompleted completed:
+                OnWorkCompleted(completed.Work, completed.Response);
                 break;
             case CheckSnapshotStoreHealth check:
                 _groups.CheckAsync(check.CancellationToken)
@@ -82,7 +82,7 @@ internal sealed class RaftSnapshotStore : UntypedActor
         var time = save.Metadata.Timestamp == default ? Context.System.Scheduler.Now.UtcDateTime : save.Metadata.Timestamp;
         try
         {
-            if (_groups.Unstored.Has(Sender, entity, number))
+            if (_groups.Unstored.IsUnstored(Sender, entity, number))
             {
                 throw new RaftPersistenceException(
                     $"The snapshot of '{entity}' has the sequence number {number} of an event that was not stored, so it "
@@ -92,15 +92,15 @@ internal sealed class RaftSnapshotStore : UntypedActor
             // Serialize now rather than when the request is dequeued, because many actors pass a state object that they keep
             // mutating.
             var (serializer, manifest, bytes) = _payloads.Write(save.Snapshot);
-            var place = _groups.PlaceOf(entity);
-            if (_waiting.IsOver(place, bytes.Length))
+            var partition = _groups.IndexOf(entity);
+            if (_waiting.ExceedsLimit(partition, bytes.Length))
             {
                 throw new RaftPersistenceException(
-                    $"The snapshot of '{entity}' has {bytes.Length} bytes, and {_waiting.Of(place)} bytes are already queued; "
+                    $"The snapshot of '{entity}' has {bytes.Length} bytes, and {_waiting.Of(partition)} bytes are already queued; "
                     + $"{EntitySettings.Path}.max-waiting-bytes allows {_groups.Settings.MaxWaitingBytes}.");
             }
 
-            Join(new Work(entity, Sender, SaveAsync, Failure) { Bytes = bytes.Length });
+            Enqueue(new Work(entity, Sender, SaveAsync, Failure) { Bytes = bytes.Length });
 
             async Task<object> SaveAsync()
             {
@@ -111,7 +111,7 @@ internal sealed class RaftSnapshotStore : UntypedActor
         }
         catch (Exception failure)
         {
-            Join(new Work(entity, Sender, () => Task.FromException<object>(failure), Failure));
+            Enqueue(new Work(entity, Sender, () => Task.FromException<object>(failure), Failure));
         }
 
         object Failure(Exception cause) => new SaveSnapshotFailure(new SnapshotMetadata(entity, number, time), cause);
@@ -120,7 +120,7 @@ internal sealed class RaftSnapshotStore : UntypedActor
     private void OnDelete(object request, string entity, SnapshotRange range, object success, Func<Exception, object> failure)
     {
         var (deadline, published) = (Deadline, _publishes ? Context.System.EventStream : null);
-        Join(new Work(entity, Sender, DeleteAsync, failure));
+        Enqueue(new Work(entity, Sender, DeleteAsync, failure));
 
         async Task<object> DeleteAsync()
         {
@@ -133,13 +133,13 @@ internal sealed class RaftSnapshotStore : UntypedActor
     private void OnLoad(LoadSnapshot load, IActorRef actor)
     {
         var range = RangeOf(load.Criteria, load.ToSequenceNr);
-        Join(new Work(load.PersistenceId, actor, LoadAndNoteAsync, static cause => new LoadSnapshotFailed(cause)));
+        Enqueue(new Work(load.PersistenceId, actor, LoadAndRecordAsync, static cause => new LoadSnapshotFailed(cause)));
 
-        async Task<object> LoadAndNoteAsync()
+        async Task<object> LoadAndRecordAsync()
         {
             var loaded = await LoadAsync(load, range).ConfigureAwait(false);
             var newer = range with { MinNumber = (loaded.Snapshot?.Metadata.SequenceNr + 1) ?? range.MinNumber };
-            _groups.Loaded.Note(actor, new FindSnapshot(load.PersistenceId, newer));
+            _groups.Loaded.Record(actor, new FindSnapshot(load.PersistenceId, newer));
             return loaded;
         }
     }
@@ -157,31 +157,31 @@ internal sealed class RaftSnapshotStore : UntypedActor
             new SelectedSnapshot(metadata, _payloads.Read(header.Serializer, header.Manifest, bytes)), load.ToSequenceNr);
     }
 
-    private void Join(Work work)
+    private void Enqueue(Work work)
     {
-        _waiting.Add(_groups.PlaceOf(work.Entity), work.Bytes);
-        if (!_lines.TryGetValue(work.Entity, out var line))
+        _waiting.Add(_groups.IndexOf(work.Entity), work.Bytes);
+        if (!_queues.TryGetValue(work.Entity, out var queue))
         {
-            _lines[work.Entity] = line = new Queue<Work>(1);
+            _queues[work.Entity] = queue = new Queue<Work>(1);
             _ = RunAsync(work, Self);
         }
 
-        line.Enqueue(work);
+        queue.Enqueue(work);
     }
 
-    private void OnEnded(Work work, object answer)
+    private void OnWorkCompleted(Work work, object response)
     {
-        _waiting.Add(_groups.PlaceOf(work.Entity), -work.Bytes);
-        work.Asker.Tell(answer);
-        var line = _lines[work.Entity];
-        line.Dequeue();
-        if (line.TryPeek(out var next))
+        _waiting.Add(_groups.IndexOf(work.Entity), -work.Bytes);
+        work.ReplyTo.Tell(response);
+        var queue = _queues[work.Entity];
+        queue.Dequeue();
+        if (queue.TryPeek(out var next))
         {
             _ = RunAsync(next, Self);
         }
         else
         {
-            _lines.Remove(work.Entity);
+            _queues.Remove(work.Entity);
         }
     }
 
@@ -189,19 +189,19 @@ internal sealed class RaftSnapshotStore : UntypedActor
     {
         try
         {
-            self.Tell(new Ended(work, await work.Run().ConfigureAwait(false)), self);
+            self.Tell(new WorkCompleted(work, await work.Run().ConfigureAwait(false)), self);
         }
         catch (Exception failure)
         {
-            _groups.Metrics.Failed("snapshot");
-            self.Tell(new Ended(work, work.Failure(failure)), self);
+            _groups.Metrics.RecordFailure("snapshot");
+            self.Tell(new WorkCompleted(work, work.Failure(failure)), self);
         }
     }
 
-    private sealed record Work(string Entity, IActorRef Asker, Func<Task<object>> Run, Func<Exception, object> Failure)
+    private sealed record Work(string Entity, IActorRef ReplyTo, Func<Task<object>> Run, Func<Exception, object> Failure)
     {
         public int Bytes { get; init; }
     }
 
-    private sealed record Ended(Work Work, object Answer) : INoSerializationVerificationNeeded;
+    private sealed record WorkCompleted(Work Work, object Response) : INoSerializationVerificationNeeded;
 }

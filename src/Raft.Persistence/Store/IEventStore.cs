@@ -36,7 +36,7 @@ internal interface IEventRows
     /// <summary>
     /// Enumerates the positions of the events with a tag (null for all events), in descending order from a given position.
     /// </summary>
-    IEnumerable<(long Position, bool IsDeleted)> PositionsDown(string? tag, long from);
+    IEnumerable<(long Position, bool IsDeleted)> PositionsDescending(string? tag, long from);
 
     /// <summary>
     /// Enumerates an entity's snapshots in an inclusive range of sequence numbers, in descending order. The caller may remove

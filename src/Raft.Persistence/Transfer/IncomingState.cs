@@ -11,7 +11,7 @@ namespace Raft.Persistence.Transfer;
 internal sealed class IncomingState(IEventStore store) : IStateMachineRestore
 {
     private TransferBegin? _begin;
-    private StateMark _own;
+    private StateMark _localMark;
     private SnapshotMerge? _snapshots;
     private long _items;
     private bool _hasEnded;
@@ -29,7 +29,7 @@ internal sealed class IncomingState(IEventStore store) : IStateMachineRestore
 
         for (; reader.Remaining > 0; _items++)
         {
-            Take(TransferFormat.Read(ref reader));
+            ApplyItem(TransferFormat.Read(ref reader));
         }
     }
 
@@ -57,7 +57,7 @@ internal sealed class IncomingState(IEventStore store) : IStateMachineRestore
         }
     }
 
-    private void Take(object item)
+    private void ApplyItem(object item)
     {
         if (_hasEnded || (_begin is null) != (item is TransferBegin) || (item is TransferEnd end && end.Items != _items))
         {
@@ -66,7 +66,7 @@ internal sealed class IncomingState(IEventStore store) : IStateMachineRestore
 
         if (item is SnapshotRow snapshot)
         {
-            _snapshots?.Take(snapshot);
+            _snapshots?.Merge(snapshot);
             return;
         }
 
@@ -82,10 +82,10 @@ internal sealed class IncomingState(IEventStore store) : IStateMachineRestore
                 store.Put(before, head);
                 _snapshots = head.Revision > (before?.Revision ?? 0) ? new SnapshotMerge(store, before, head) : null;
                 break;
-            case PartRow part when part.Stamp > _own.Stamp:
+            case PartRow part when part.Stamp > _localMark.Stamp:
                 store.Add(part);
                 break;
-            case EventRow row when row.Position > _own.Position:
+            case EventRow row when row.Position > _localMark.Position:
                 store.Add(row);
                 break;
             case TransferEnd:
@@ -105,12 +105,12 @@ internal sealed class IncomingState(IEventStore store) : IStateMachineRestore
             store.Clear();
         }
 
-        _own = StateMark.Of(store.Totals);
-        if (!_own.Reaches(begin.From) || !StateMark.Of(begin.Totals).Reaches(_own))
+        _localMark = StateMark.Of(store.Totals);
+        if (!_localMark.IsAtLeast(begin.From) || !StateMark.Of(begin.Totals).IsAtLeast(_localMark))
         {
             throw new InvalidDataException(
                 $"The state transfer covers the changes from {begin.From} to {StateMark.Of(begin.Totals)}, but the local "
-                    + $"state is at {_own}.");
+                    + $"state is at {_localMark}.");
         }
     }
 }

@@ -37,7 +37,7 @@ internal sealed class OutgoingState(EventView view, StateMark from) : ICanonical
 
     public IEnumerable<ReadOnlyMemory<byte>> Blocks()
     {
-        using var items = Counted(Items(view.Rows)).GetEnumerator();
+        using var items = WithEndItem(Items(view.Rows)).GetEnumerator();
         while (items.MoveNext())
         {
             yield return NextBlock(items);
@@ -71,7 +71,7 @@ internal sealed class OutgoingState(EventView view, StateMark from) : ICanonical
         return writer.ToArray();
     }
 
-    private static IEnumerable<object?> Counted(IEnumerable<object?> items)
+    private static IEnumerable<object?> WithEndItem(IEnumerable<object?> items)
     {
         var count = 0L;
         foreach (var item in items)

@@ -12,24 +12,24 @@ internal sealed class SnapshotMerge(IEventStore store, EntityHead? before, Entit
 
     // The stamp of the local partially saved snapshot. It counts as abandoned unless it is still incomplete on the sender, or
     // the sender has completed it.
-    private long _givenUp = before is null || before.Unfinished == head.Unfinished ? 0 : before.Unfinished;
+    private long _abandonedStamp = before is null || before.Unfinished == head.Unfinished ? 0 : before.Unfinished;
 
-    public void Take(SnapshotRow row)
+    public void Merge(SnapshotRow row)
     {
         if (!RemoveDownTo(row.Header.Number, except: row.Stamp))
         {
             store.Add(row);
         }
 
-        _givenUp = _givenUp == row.Stamp ? 0 : _givenUp;
+        _abandonedStamp = _abandonedStamp == row.Stamp ? 0 : _abandonedStamp;
     }
 
     public void End()
     {
         RemoveDownTo(0, except: 0);
-        if (_givenUp != 0)
+        if (_abandonedStamp != 0)
         {
-            store.RemoveParts(_givenUp);
+            store.RemoveParts(_abandonedStamp);
         }
     }
 
@@ -39,17 +39,17 @@ internal sealed class SnapshotMerge(IEventStore store, EntityHead? before, Entit
     /// <returns>Whether the snapshot with that stamp exists locally.</returns>
     private bool RemoveDownTo(long number, long except)
     {
-        var isHere = false;
-        foreach (var own in store.Rows.Snapshots(head.Id, number, _highest))
+        var exists = false;
+        foreach (var local in store.Rows.Snapshots(head.Id, number, _highest))
         {
-            isHere |= own.Stamp == except;
-            if (own.Stamp != except)
+            exists |= local.Stamp == except;
+            if (local.Stamp != except)
             {
-                store.Remove(own);
+                store.Remove(local);
             }
         }
 
         _highest = number - 1;
-        return isHere;
+        return exists;
     }
 }

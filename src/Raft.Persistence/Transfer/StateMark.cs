@@ -24,7 +24,7 @@ internal readonly record struct StateMark(long Position, long Stamp)
             ? mark
             : default;
 
-    public bool Reaches(StateMark other) => Position >= other.Position && Stamp >= other.Stamp;
+    public bool IsAtLeast(StateMark other) => Position >= other.Position && Stamp >= other.Stamp;
 
     public byte[] ToBytes()
     {

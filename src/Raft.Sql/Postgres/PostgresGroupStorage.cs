@@ -35,21 +35,21 @@ internal sealed class PostgresGroupStorage : GroupStorage
         string group,
         ServerId server,
         NpgsqlConnectionStringBuilder target,
-        string place,
+        string location,
         NpgsqlConnection lockConnection,
         SqlPlugins plugins)
         : base(group, server)
     {
-        Place = place;
+        Location = location;
         _lock = lockConnection;
         _plugins = plugins;
         _database = new DataOptions().UseConnectionString(ProviderName.PostgreSQL15, target.ConnectionString);
     }
 
-    public override string Place { get; }
+    public override string Location { get; }
 
     public static PostgresGroupStorage Open(RaftStorageSettings settings, string group, ServerId server, SqlPlugins plugins) =>
-        Open(settings, group, server, plugins, MakeTables);
+        Open(settings, group, server, plugins, CreateTables);
 
     /// <summary>Opens the existing storage of a stopped server, without creating tables.</summary>
     public static PostgresGroupStorage OpenExisting(
@@ -67,16 +67,16 @@ internal sealed class PostgresGroupStorage : GroupStorage
     private static PostgresGroupStorage Open(
         RaftStorageSettings settings, string group, ServerId server, SqlPlugins plugins, Action<NpgsqlConnection> prepare)
     {
-        var target = Complete(settings.ConnectionString);
-        var place = $"database {target.Database ?? target.Username} at {target.Host}:{target.Port}";
+        var target = WithDefaults(settings.ConnectionString);
+        var location = $"database {target.Database ?? target.Username} at {target.Host}:{target.Port}";
         var connection = new NpgsqlConnection(LockConnectionString(target));
         try
         {
             connection.Open();
-            RequireDurability(connection, place);
-            Acquire(connection, group, server, place);
+            RequireDurability(connection, location);
+            AcquireLock(connection, group, server, location);
             prepare(connection);
-            return new PostgresGroupStorage(group, server, target, place, connection, plugins);
+            return new PostgresGroupStorage(group, server, target, location, connection, plugins);
         }
         catch (Exception error)
         {
@@ -84,7 +84,7 @@ internal sealed class PostgresGroupStorage : GroupStorage
             if (error is DbException or SocketException or TimeoutException or IOException)
             {
                 throw new RaftConfigurationException(
-                    $"raft.storage.connection-string: {place}: {error.Message.TrimEnd('.')}; check that the database server "
+                    $"raft.storage.connection-string: {location}: {error.Message.TrimEnd('.')}; check that the database server "
                     + $"is running, that the connection string is correct, and that the user may create tables there",
                     error);
             }
@@ -107,11 +107,11 @@ internal sealed class PostgresGroupStorage : GroupStorage
 
     /// <inheritdoc />
     protected override string SetUpJournal(string pluginId, bool sharesThreads) =>
-        _plugins.Journal(pluginId, ProviderName.PostgreSQL15, _database);
+        _plugins.RegisterJournal(pluginId, ProviderName.PostgreSQL15, _database);
 
     /// <inheritdoc />
     protected override string SetUpSnapshots(string pluginId, bool sharesThreads) =>
-        _plugins.Snapshots(pluginId, ProviderName.PostgreSQL15, _database);
+        _plugins.RegisterSnapshotStore(pluginId, ProviderName.PostgreSQL15, _database);
 
     /// <summary>Opens a read-only connection.</summary>
     private NpgsqlConnection OpenReader()
@@ -140,7 +140,7 @@ internal sealed class PostgresGroupStorage : GroupStorage
     /// instead of 0.5 ms per write), and stop an unresponsive database from blocking a write for longer than the journal's
     /// circuit breaker timeout.
     /// </summary>
-    internal static NpgsqlConnectionStringBuilder Complete(string connectionString)
+    internal static NpgsqlConnectionStringBuilder WithDefaults(string connectionString)
     {
         try
         {
@@ -200,7 +200,7 @@ internal sealed class PostgresGroupStorage : GroupStorage
         }.ConnectionString;
     }
 
-    private static void RequireDurability(NpgsqlConnection connection, string place)
+    private static void RequireDurability(NpgsqlConnection connection, string location)
     {
         using var command = new NpgsqlCommand(
             "SELECT current_setting('fsync'), current_setting('synchronous_commit'), pg_is_in_recovery()", connection);
@@ -211,7 +211,7 @@ internal sealed class PostgresGroupStorage : GroupStorage
         if (reader.GetBoolean(2))
         {
             throw new RaftConfigurationException(
-                $"raft.storage.connection-string: {place} is a read-only standby; connect to the primary");
+                $"raft.storage.connection-string: {location} is a read-only standby; connect to the primary");
         }
 
         void Require(string setting, bool holds)
@@ -219,13 +219,13 @@ internal sealed class PostgresGroupStorage : GroupStorage
             if (!holds)
             {
                 throw new RaftConfigurationException(
-                    $"raft.storage.connection-string: {place} runs with {setting}=off, and could lose an acknowledged write; "
+                    $"raft.storage.connection-string: {location} runs with {setting}=off, and could lose an acknowledged write; "
                     + $"set {setting}=on there");
             }
         }
     }
 
-    private static void Acquire(NpgsqlConnection connection, string group, ServerId server, string place)
+    private static void AcquireLock(NpgsqlConnection connection, string group, ServerId server, string location)
     {
         var key = LockKey(PersistenceIdOf(group, server));
         Execute(
@@ -242,7 +242,7 @@ internal sealed class PostgresGroupStorage : GroupStorage
         catch (PostgresException held) when (held.SqlState == PostgresErrorCodes.LockNotAvailable)
         {
             throw new JournalInUseException(
-                $"{Owner(connection, key)} runs server {server} of group {group} on {place}; stop it first, "
+                $"{DescribeLockHolder(connection, key)} runs server {server} of group {group} on {location}; stop it first, "
                 + "or give this server an id or a database of its own (raft.server-id, raft.storage.connection-string)",
                 held);
         }
@@ -250,7 +250,7 @@ internal sealed class PostgresGroupStorage : GroupStorage
         Execute(connection, "SET lock_timeout = 0");
     }
 
-    private static string Owner(NpgsqlConnection connection, long key)
+    private static string DescribeLockHolder(NpgsqlConnection connection, long key)
     {
         using var command = new NpgsqlCommand(
             """
@@ -279,7 +279,7 @@ internal sealed class PostgresGroupStorage : GroupStorage
 
     // Runs under a lock, because CREATE TABLE IF NOT EXISTS fails when two sessions run it concurrently. The statement is
     // skipped if the tables exist, because it requires the CREATE privilege even then.
-    private static void MakeTables(NpgsqlConnection connection)
+    private static void CreateTables(NpgsqlConnection connection)
     {
         using var transaction = connection.BeginTransaction();
         Execute(

@@ -74,9 +74,9 @@ internal sealed class SqliteDatabase
     }
 
     /// <summary>Verifies that the database is readable, if the file exists.</summary>
-    /// <param name="leavesNoTrace">Whether the check must not create or modify any file next to the database.</param>
+    /// <param name="isStrictlyReadOnly">Whether the check must not create or modify any file next to the database.</param>
     /// <exception cref="RaftConfigurationException">The database cannot be read.</exception>
-    public void CheckReadable(bool leavesNoTrace)
+    public void CheckReadable(bool isStrictlyReadOnly)
     {
         if (!System.IO.File.Exists(File))
         {
@@ -85,8 +85,8 @@ internal sealed class SqliteDatabase
 
         try
         {
-            using var copy = leavesNoTrace ? SqliteReadOnlyFile.Open(File) : null;
-            using var reader = leavesNoTrace ? null : OpenReader(File);
+            using var copy = isStrictlyReadOnly ? SqliteReadOnlyFile.Open(File) : null;
+            using var reader = isStrictlyReadOnly ? null : OpenReader(File);
             using var command = (reader ?? copy!.Connection).CreateCommand();
             command.CommandText = "SELECT COUNT(*) FROM sqlite_master";
             command.ExecuteScalar();

@@ -9,7 +9,7 @@ namespace Raft.Sql.Sqlite;
 /// <summary>A Raft journal stored in a SQLite file and accessed through Akka.Persistence.Sql.</summary>
 internal sealed class SqliteJournal : IJournalFiles
 {
-    private const string Advice = ": restore it, or remove this server's data and let it rejoin the group";
+    private const string Remedy = ": restore it, or remove this server's data and let it rejoin the group";
 
     private readonly string _directory;
     private readonly string _persistenceId;
@@ -17,62 +17,62 @@ internal sealed class SqliteJournal : IJournalFiles
     private readonly SqlPlugins _plugins;
     private readonly SqliteDatabase _database;
     private SqliteReadOnlyFile? _readOnlyFile;
-    private SqliteMarker? _marker;
+    private SqliteMarkUpdater? _marker;
 
     public SqliteJournal(string directory, string persistenceId, bool isReadOnly, SqlPlugins plugins)
     {
         (_directory, _persistenceId, _isReadOnly, _plugins) = (directory, persistenceId, isReadOnly, plugins);
-        _database = new SqliteDatabase(Path.Combine(directory, KeptJournal.Database));
+        _database = new SqliteDatabase(Path.Combine(directory, JournalDirectory.DatabaseFileName));
     }
 
     /// <inheritdoc />
-    public string Place => _database.File;
+    public string Location => _database.File;
 
-    private SqliteReadOnlyFile ReadOnlyFile => _readOnlyFile ??= SqliteReadOnlyFile.Open(Place);
+    private SqliteReadOnlyFile ReadOnlyFile => _readOnlyFile ??= SqliteReadOnlyFile.Open(Location);
 
     /// <inheritdoc />
     public string SetUp(string pluginId, bool sharesThreads) =>
-        _plugins.Journal(pluginId, ProviderName.SQLiteMS, _database.Options);
+        _plugins.RegisterJournal(pluginId, ProviderName.SQLiteMS, _database.Options);
 
     /// <inheritdoc />
-    public string? Damage()
+    public string? FindDamage()
     {
         var confirmed = ConfirmedMark.Read(_directory, _persistenceId);
-        if (SqliteJournalCheck.ProblemOfFiles(Place) is { } problem)
+        if (SqliteJournalCheck.FindFileProblem(Location) is { } problem)
         {
-            return problem + Advice;
+            return problem + Remedy;
         }
 
-        if (!File.Exists(Place))
+        if (!File.Exists(Location))
         {
-            return confirmed > 0 ? ConfirmedMark.Lost(Place, 0, confirmed) + Advice : null;
+            return confirmed > 0 ? ConfirmedMark.DataLossMessage(Location, 0, confirmed) + Remedy : null;
         }
 
         try
         {
-            using var reader = _isReadOnly ? null : SqliteDatabase.OpenReader(Place);
+            using var reader = _isReadOnly ? null : SqliteDatabase.OpenReader(Location);
             var connection = reader ?? ReadOnlyFile.Connection;
-            return SqliteJournalCheck.Problem(connection, Place, _persistenceId, confirmed) is { } damage
-                ? damage + Advice
+            return SqliteJournalCheck.FindProblem(connection, Location, _persistenceId, confirmed) is { } damage
+                ? damage + Remedy
                 : null;
         }
         catch (SqliteException unusable)
         {
-            return $"{Place} cannot be used ({unusable.Message}){Advice}";
+            return $"{Location} cannot be used ({unusable.Message}){Remedy}";
         }
     }
 
     /// <inheritdoc />
-    public void Begin()
+    public void PrepareForWriting()
     {
         _database.Prepare(Schema.SqliteJournal);
-        _marker = SqliteMarker.Begin(Place, _directory, _persistenceId);
+        _marker = SqliteMarkUpdater.Start(Location, _directory, _persistenceId);
     }
 
     /// <inheritdoc />
     public long LastSequenceNr()
     {
-        using var reader = SqliteDatabase.OpenReader(Place);
+        using var reader = SqliteDatabase.OpenReader(Location);
         return SqliteJournalCheck.LastSequenceNr(reader, _persistenceId);
     }
 
@@ -81,7 +81,7 @@ internal sealed class SqliteJournal : IJournalFiles
     {
         // Until the write-ahead log is checkpointed, SQLite needs auxiliary files next to the database and creates them, so
         // read-only mode cannot use a plain connection.
-        using var reader = _isReadOnly ? null : SqliteDatabase.OpenReader(Place);
+        using var reader = _isReadOnly ? null : SqliteDatabase.OpenReader(Location);
         foreach (var row in JournalTable.Read(reader ?? ReadOnlyFile.Connection, _persistenceId))
         {
             yield return row;

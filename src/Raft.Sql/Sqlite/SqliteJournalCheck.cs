@@ -16,29 +16,29 @@ internal static class SqliteJournalCheck
     /// </summary>
     /// <param name="file">The path of the database file.</param>
     /// <returns>A description of the problem, or null if there is none.</returns>
-    public static string? ProblemOfFiles(string file)
+    public static string? FindFileProblem(string file)
     {
         var log = file + "-wal";
         return !File.Exists(file) && File.Exists(log) && new FileInfo(log).Length > 0
             ? $"{log} exists, but {file} is missing"
-            : WriteAheadLogCheck.Problem(log);
+            : WriteAheadLogCheck.FindDamage(log);
     }
 
     /// <summary>Checks the integrity and completeness of an open database.</summary>
     /// <param name="connection">A connection to the database.</param>
-    /// <param name="place">The database's location, for messages.</param>
+    /// <param name="location">The database's location, for messages.</param>
     /// <param name="persistenceId">The journal's persistence ID.</param>
     /// <param name="confirmed">
     /// The sequence number that the journal must at least reach (<see cref="ConfirmedMark"/>).
     /// </param>
     /// <returns>A description of the problem, or null if there is none.</returns>
-    public static string? Problem(SqliteConnection connection, string place, string persistenceId, long confirmed)
+    public static string? FindProblem(SqliteConnection connection, string location, string persistenceId, long confirmed)
     {
         try
         {
             if (Scalar<string>(connection, "PRAGMA integrity_check(1)") is var found && found != "ok")
             {
-                return $"{place} is damaged: {found?.ReplaceLineEndings(" ")}";
+                return $"{location} is damaged: {found?.ReplaceLineEndings(" ")}";
             }
 
             var last = 0L;
@@ -47,22 +47,22 @@ internal static class SqliteJournalCheck
             if (Scalar<long>(connection, table) > 0)
             {
                 last = LastSequenceNr(connection, persistenceId);
-                if (Scalar<long>(connection, DeletedInBetween, persistenceId) is > 0 and var row)
+                if (Scalar<long>(connection, DeletedAfterLiveRowQuery, persistenceId) is > 0 and var row)
                 {
-                    return $"{place} is damaged: event {row} is marked as deleted, but an earlier one is not";
+                    return $"{location} is damaged: event {row} is marked as deleted, but an earlier one is not";
                 }
             }
             else if (Scalar<string>(connection, "SELECT MIN(name) FROM sqlite_master") is { } other)
             {
-                return $"{place} has no table {JournalTable.Name}, but contains {other.ReplaceLineEndings(" ")}: it is "
+                return $"{location} has no table {JournalTable.Name}, but contains {other.ReplaceLineEndings(" ")}: it is "
                     + $"damaged, or it is not a journal";
             }
 
-            return last < confirmed ? ConfirmedMark.Lost(place, last, confirmed) : null;
+            return last < confirmed ? ConfirmedMark.DataLossMessage(location, last, confirmed) : null;
         }
         catch (Exception unreadable) when (unreadable is SqliteException or InvalidCastException)
         {
-            return $"{place} cannot be used ({unreadable.Message})";
+            return $"{location} cannot be used ({unreadable.Message})";
         }
     }
 
@@ -75,7 +75,7 @@ internal static class SqliteJournalCheck
             $"SELECT COALESCE(MAX(sequence_number), 0) FROM {JournalTable.Name} WHERE persistence_id = @id",
             persistenceId);
 
-    private static string DeletedInBetween => $"""
+    private static string DeletedAfterLiveRowQuery => $"""
         SELECT COALESCE(MAX(sequence_number), 0) FROM {JournalTable.Name}
             WHERE persistence_id = @id AND deleted <> 0 AND sequence_number >
             (SELECT MIN(sequence_number) FROM {JournalTable.Name} WHERE persistence_id = @id AND deleted = 0)

@@ -8,7 +8,7 @@ namespace Raft.Sql.Sqlite;
 /// its own connection, which sees only the fsynced part of the write-ahead log. Updates never overlap, so a hung disk blocks
 /// at most one thread of the process-wide thread pool.
 /// </summary>
-internal sealed class SqliteMarker : IDisposable
+internal sealed class SqliteMarkUpdater : IDisposable
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
 
@@ -17,22 +17,22 @@ internal sealed class SqliteMarker : IDisposable
     private readonly string _persistenceId;
     private readonly ConfirmedMark _mark;
     private readonly Timer _timer;
-    private bool _isEnded;
+    private bool _isDisposed;
 
-    private SqliteMarker(SqliteConnection connection, string directory, string persistenceId)
+    private SqliteMarkUpdater(SqliteConnection connection, string directory, string persistenceId)
     {
         (_connection, _persistenceId) = (connection, persistenceId);
-        _mark = ConfirmedMark.Begin(directory, persistenceId, SqliteJournalCheck.LastSequenceNr(connection, persistenceId));
-        _timer = new Timer(_ => Mark(isLast: false), null, Interval, Timeout.InfiniteTimeSpan);
+        _mark = ConfirmedMark.Create(directory, persistenceId, SqliteJournalCheck.LastSequenceNr(connection, persistenceId));
+        _timer = new Timer(_ => UpdateMark(isLast: false), null, Interval, Timeout.InfiniteTimeSpan);
     }
 
     /// <summary>Starts updating the mark, beginning with the current last committed sequence number.</summary>
-    public static SqliteMarker Begin(string file, string directory, string persistenceId)
+    public static SqliteMarkUpdater Start(string file, string directory, string persistenceId)
     {
         var connection = SqliteDatabase.OpenReader(file);
         try
         {
-            return new SqliteMarker(connection, directory, persistenceId);
+            return new SqliteMarkUpdater(connection, directory, persistenceId);
         }
         catch
         {
@@ -43,15 +43,15 @@ internal sealed class SqliteMarker : IDisposable
 
     public void Dispose()
     {
-        Mark(isLast: true);
+        UpdateMark(isLast: true);
         _timer.Dispose();
     }
 
-    private void Mark(bool isLast)
+    private void UpdateMark(bool isLast)
     {
         lock (_gate)
         {
-            if (_isEnded)
+            if (_isDisposed)
             {
                 return;
             }
@@ -63,11 +63,11 @@ internal sealed class SqliteMarker : IDisposable
                     var last = SqliteJournalCheck.LastSequenceNr(_connection, _persistenceId);
                     if (isLast)
                     {
-                        _mark.Seal(last);
+                        _mark.RecordAndSync(last);
                     }
                     else
                     {
-                        _mark.Note(last);
+                        _mark.Record(last);
                     }
                 }
             }
@@ -79,7 +79,7 @@ internal sealed class SqliteMarker : IDisposable
 
             if (isLast)
             {
-                _isEnded = true;
+                _isDisposed = true;
                 _mark.Dispose();
                 _connection.Dispose();
             }

@@ -14,13 +14,13 @@ internal sealed class SqliteSnapshots(string file, bool isReadOnly, SqlPlugins p
 
     /// <inheritdoc />
     public string SetUp(string pluginId, bool sharesThreads) =>
-        plugins.Snapshots(pluginId, ProviderName.SQLiteMS, _database.Options);
+        plugins.RegisterSnapshotStore(pluginId, ProviderName.SQLiteMS, _database.Options);
 
     /// <inheritdoc />
     public void Check() => _database.CheckReadable(isReadOnly);
 
     /// <inheritdoc />
-    public void Begin() => _database.Prepare(Schema.SqliteSnapshots);
+    public void PrepareForWriting() => _database.Prepare(Schema.SqliteSnapshots);
 
     public void Dispose()
     {

@@ -18,7 +18,7 @@ internal static class WriteAheadLogCheck
     /// <summary>Checks a write-ahead log for damaged committed frames.</summary>
     /// <param name="path">The path of the write-ahead log. No connection of this process may have it open.</param>
     /// <returns>A description of the damage, or null if the file is intact or does not exist.</returns>
-    public static string? Problem(string path)
+    public static string? FindDamage(string path)
     {
         if (!File.Exists(path))
         {
@@ -26,11 +26,11 @@ internal static class WriteAheadLogCheck
         }
 
         using var file = new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
-        return Problem(file) is { } problem ? $"{path}: {problem}" : null;
+        return FindDamage(file) is { } problem ? $"{path}: {problem}" : null;
     }
 
-    /// <inheritdoc cref="Problem(string)"/>
-    public static string? Problem(Stream file)
+    /// <inheritdoc cref="FindDamage(string)"/>
+    public static string? FindDamage(Stream file)
     {
         var header = new byte[HeaderBytes];
         if (file.ReadAtLeast(header, header.Length, throwOnEndOfStream: false) < header.Length)
@@ -40,9 +40,9 @@ internal static class WriteAheadLogCheck
 
         var magic = BinaryPrimitives.ReadUInt32BigEndian(header);
         var isBigEndian = magic == BigEndianMagic;
-        var sum = Sum(header.AsSpan(0, 24), default, isBigEndian);
+        var sum = Checksum(header.AsSpan(0, 24), default, isBigEndian);
         if (magic is not (LittleEndianMagic or BigEndianMagic)
-            || sum != Stored(header.AsSpan(24))
+            || sum != ReadChecksum(header.AsSpan(24))
             || PageBytes(header) is not { } pageBytes)
         {
             // SQLite fsyncs the header before it writes the first frame.
@@ -52,24 +52,24 @@ internal static class WriteAheadLogCheck
         }
 
         var frame = new byte[FrameHeaderBytes + pageBytes];
-        var (number, broken, isCommitted) = (0L, 0L, false);
+        var (number, firstDamagedFrame, isCommitted) = (0L, 0L, false);
         while (file.ReadAtLeast(frame, frame.Length, throwOnEndOfStream: false) == frame.Length)
         {
             number++;
-            var isOfThisRound = frame.AsSpan(8, 8).SequenceEqual(header.AsSpan(16, 8));
-            var next = Sum(frame.AsSpan(FrameHeaderBytes), Sum(frame.AsSpan(0, 8), sum, isBigEndian), isBigEndian);
-            var isIntact = isOfThisRound && next == Stored(frame.AsSpan(16));
-            if (isIntact && broken > 0 && isCommitted)
+            var hasCurrentSalt = frame.AsSpan(8, 8).SequenceEqual(header.AsSpan(16, 8));
+            var next = Checksum(frame.AsSpan(FrameHeaderBytes), Checksum(frame.AsSpan(0, 8), sum, isBigEndian), isBigEndian);
+            var isIntact = hasCurrentSalt && next == ReadChecksum(frame.AsSpan(16));
+            if (isIntact && firstDamagedFrame > 0 && isCommitted)
             {
-                return $"frame {broken} is damaged, and frame {number} was written after it had been committed";
+                return $"frame {firstDamagedFrame} is damaged, and frame {number} was written after it had been committed";
             }
 
-            broken = broken == 0 && !isIntact ? number : broken;
-            isCommitted |= broken > 0 && isOfThisRound && BinaryPrimitives.ReadUInt32BigEndian(frame.AsSpan(4)) != 0;
+            firstDamagedFrame = firstDamagedFrame == 0 && !isIntact ? number : firstDamagedFrame;
+            isCommitted |= firstDamagedFrame > 0 && hasCurrentSalt && BinaryPrimitives.ReadUInt32BigEndian(frame.AsSpan(4)) != 0;
 
             // Continue from the checksum stored in this frame rather than the computed one, so that frames after a damaged
             // one can still be verified.
-            sum = Stored(frame.AsSpan(16));
+            sum = ReadChecksum(frame.AsSpan(16));
         }
 
         return null;
@@ -80,10 +80,10 @@ internal static class WriteAheadLogCheck
             ? (int)bytes
             : null;
 
-    private static (uint, uint) Stored(ReadOnlySpan<byte> bytes) =>
+    private static (uint, uint) ReadChecksum(ReadOnlySpan<byte> bytes) =>
         (BinaryPrimitives.ReadUInt32BigEndian(bytes), BinaryPrimitives.ReadUInt32BigEndian(bytes[4..]));
 
-    private static (uint, uint) Sum(ReadOnlySpan<byte> bytes, (uint First, uint Second) sum, bool isBigEndian)
+    private static (uint, uint) Checksum(ReadOnlySpan<byte> bytes, (uint First, uint Second) sum, bool isBigEndian)
     {
         var (first, second) = sum;
         for (; bytes.Length >= 8; bytes = bytes[8..])

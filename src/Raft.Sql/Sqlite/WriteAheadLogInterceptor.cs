@@ -24,14 +24,14 @@ internal sealed class WriteAheadLogInterceptor(string? schema) : ConnectionInter
 
     private const long SynchronousFull = 2;
 
-    private volatile bool _isGone;
+    private volatile bool _isFileMissing;
 
-    public override void ConnectionOpening(ConnectionEventData eventData, DbConnection connection) => RefuseWhenGone(connection);
+    public override void ConnectionOpening(ConnectionEventData eventData, DbConnection connection) => ThrowIfFileMissing(connection);
 
     public override Task ConnectionOpeningAsync(
         ConnectionEventData eventData, DbConnection connection, CancellationToken cancellationToken)
     {
-        RefuseWhenGone(connection);
+        ThrowIfFileMissing(connection);
         return Task.CompletedTask;
     }
 
@@ -47,11 +47,11 @@ internal sealed class WriteAheadLogInterceptor(string? schema) : ConnectionInter
     /// <summary>
     /// Throws if an irreplaceable file has disappeared, so that SQLite does not create an empty one at its path.
     /// </summary>
-    private void RefuseWhenGone(DbConnection connection)
+    private void ThrowIfFileMissing(DbConnection connection)
     {
-        if (_isGone && schema is null)
+        if (_isFileMissing && schema is null)
         {
-            throw Gone(connection, "the server stays unavailable until you stop it, restore the file, and start it again");
+            throw FileMissingError(connection, "the server stays unavailable until you stop it, restore the file, and start it again");
         }
     }
 
@@ -59,9 +59,9 @@ internal sealed class WriteAheadLogInterceptor(string? schema) : ConnectionInter
     {
         if (connection is SqliteConnection sqlite && SqliteFileCheck.HasMoved(sqlite))
         {
-            _isGone = true;
+            _isFileMissing = true;
             SqliteConnection.ClearPool(sqlite);
-            throw Gone(
+            throw FileMissingError(
                 connection,
                 schema is null
                     ? "all further writes are rejected"
@@ -69,7 +69,7 @@ internal sealed class WriteAheadLogInterceptor(string? schema) : ConnectionInter
         }
 
         Prepare(connection);
-        if (_isGone)
+        if (_isFileMissing)
         {
             using var command = connection.CreateCommand();
             command.CommandText = schema;
@@ -77,8 +77,8 @@ internal sealed class WriteAheadLogInterceptor(string? schema) : ConnectionInter
         }
     }
 
-    private static IOException Gone(DbConnection connection, string what) =>
-        new($"{connection.DataSource} was deleted, moved or replaced while this server was running: {what}");
+    private static IOException FileMissingError(DbConnection connection, string consequence) =>
+        new($"{connection.DataSource} was deleted, moved or replaced while this server was running: {consequence}");
 
     /// <summary>Sets the durability pragmas and verifies that they took effect.</summary>
     /// <exception cref="RaftConfigurationException">The database did not accept the pragmas.</exception>

@@ -25,7 +25,7 @@ internal sealed class SqlPlugins
 
     /// <summary>Registers a journal plugin.</summary>
     /// <returns>The HOCON content of the plugin's section.</returns>
-    public string Journal(string pluginId, string providerName, DataOptions database)
+    public string RegisterJournal(string pluginId, string providerName, DataOptions database)
     {
         _databases[pluginId] = database;
         return $$"""
@@ -46,7 +46,7 @@ internal sealed class SqlPlugins
 
     /// <summary>Registers a snapshot store plugin.</summary>
     /// <returns>The HOCON content of the plugin's section.</returns>
-    public string Snapshots(string pluginId, string providerName, DataOptions database)
+    public string RegisterSnapshotStore(string pluginId, string providerName, DataOptions database)
     {
         _databases[pluginId] = database;
         return $$"""

@@ -5,12 +5,12 @@ using System.Runtime.ExceptionServices;
 namespace Raft.TestKit.Checking;
 
 /// <summary>Runs code as if on a different server: on another thread, with another culture, and after a delay.</summary>
-internal static class AnotherServer
+internal static class ForeignEnvironment
 {
-    private static readonly CultureInfo Foreign = MakeForeign();
+    private static readonly CultureInfo Foreign = CreateForeign();
 
     /// <summary>Runs a function after a delay, and returns its result or rethrows its exception.</summary>
-    public static T Run<T>(TimeSpan later, Func<T> run)
+    public static T Run<T>(TimeSpan delay, Func<T> run)
     {
         var result = default(T);
         ExceptionDispatchInfo? thrown = null;
@@ -29,14 +29,14 @@ internal static class AnotherServer
 
         // Wait, so that a state machine that reads a clock sees a different time.
         var start = Stopwatch.GetTimestamp();
-        SpinWait.SpinUntil(() => Stopwatch.GetElapsedTime(start) >= later);
+        SpinWait.SpinUntil(() => Stopwatch.GetElapsedTime(start) >= delay);
         thread.Start();
         thread.Join();
         thrown?.Throw();
         return result!;
     }
 
-    private static CultureInfo MakeForeign()
+    private static CultureInfo CreateForeign()
     {
         try
         {

@@ -4,7 +4,7 @@ using Raft.Actors.StateMachine;
 namespace Raft.TestKit.Checking;
 
 /// <summary>Wraps one instance of the state machine under test, and calls it as a Raft server would.</summary>
-internal sealed class Instance(Subject subject, IStateMachine machine)
+internal sealed class MachineInstance(MachineUnderTest subject, IStateMachine machine)
 {
     private static readonly DateTimeOffset Epoch = new(2026, 1, 1, 0, 0, 0, TimeSpan.Zero);
 
@@ -22,7 +22,7 @@ internal sealed class Instance(Subject subject, IStateMachine machine)
         var entry = ToCommand(index, command);
         try
         {
-            return ValueText.Of(machine.Apply(in entry));
+            return ValueFormatter.Format(machine.Apply(in entry));
         }
         catch (Exception thrown)
         {
@@ -33,7 +33,7 @@ internal sealed class Instance(Subject subject, IStateMachine machine)
     /// <summary>Applies a batch of commands starting at a log index, and returns the formatted results.</summary>
     public string[] ApplyBatch(int index, IEnumerable<object> commands)
     {
-        Command[] entries = [.. commands.Select((command, place) => ToCommand(index + place, command))];
+        Command[] entries = [.. commands.Select((command, offset) => ToCommand(index + offset, command))];
         var results = new object?[entries.Length];
         try
         {
@@ -44,17 +44,17 @@ internal sealed class Instance(Subject subject, IStateMachine machine)
             throw new ThrownByMachineException("ApplyBatch", index, thrown);
         }
 
-        return Array.ConvertAll(results, ValueText.Of);
+        return Array.ConvertAll(results, ValueFormatter.Format);
     }
 
     /// <summary>Captures the observable state: query results, fields and a snapshot.</summary>
     /// <param name="index">The index of the last applied command.</param>
-    public Sight Look(int index)
+    public StateObservation Observe(int index)
     {
-        var answers = subject.Queries.Select(query => ($"answer to {ValueText.Of(query)}", Ask(query)));
-        var fields = ValueText.FieldsOf(machine, subject.IgnoredFields)
+        var queryResults = subject.Queries.Select(query => ($"answer to {ValueFormatter.Format(query)}", Query(query)));
+        var fields = ValueFormatter.FormatFields(machine, subject.IgnoredFields)
             .Select(static field => ($"field {field.Name}", field.Text));
-        return new Sight([.. answers, .. fields], TakeSnapshot(index, static () => { }));
+        return new StateObservation([.. queryResults, .. fields], TakeSnapshot(index, static () => { }));
     }
 
     /// <summary>Takes a snapshot and reads all of its blocks.</summary>
@@ -120,8 +120,8 @@ internal sealed class Instance(Subject subject, IStateMachine machine)
     /// <summary>Replaces the state with that of a snapshot.</summary>
     /// <param name="blocks">The snapshot's blocks.</param>
     /// <param name="index">The index of the last command included in the snapshot.</param>
-    /// <param name="isOnTrial">Whether to only validate the blocks, as a leader does before a manual restore.</param>
-    public void Restore(ImmutableArray<byte[]> blocks, int index, bool isOnTrial = false)
+    /// <param name="isDryRun">Whether to only validate the blocks, as a leader does before a manual restore.</param>
+    public void Restore(ImmutableArray<byte[]> blocks, int index, bool isDryRun = false)
     {
         try
         {
@@ -136,7 +136,7 @@ internal sealed class Instance(Subject subject, IStateMachine machine)
                     Array.Fill(buffer, (byte)0xEE);
                 }
 
-                if (isOnTrial)
+                if (isDryRun)
                 {
                     restore.Check();
                     return;
@@ -154,11 +154,11 @@ internal sealed class Instance(Subject subject, IStateMachine machine)
     }
 
     /// <summary>Runs a query, and returns the formatted result or exception.</summary>
-    public string Ask(object query)
+    public string Query(object query)
     {
         try
         {
-            return ValueText.Of(machine.Query(query is byte[] bytes ? new ReadOnlyMemory<byte>(bytes) : query));
+            return ValueFormatter.Format(machine.Query(query is byte[] bytes ? new ReadOnlyMemory<byte>(bytes) : query));
         }
         catch (Exception thrown)
         {
@@ -189,15 +189,15 @@ internal sealed class Instance(Subject subject, IStateMachine machine)
 internal sealed record StateHash(string Format, string Hash);
 
 /// <summary>Wraps an exception that the state machine threw where it must not.</summary>
-/// <param name="where">The operation that threw.</param>
+/// <param name="operation">The operation that threw.</param>
 /// <param name="index">The index of the command that threw, or of the last command applied before the operation.</param>
 /// <param name="cause">The state machine's exception.</param>
-internal sealed class ThrownByMachineException(string where, int index, Exception cause)
+internal sealed class ThrownByMachineException(string operation, int index, Exception cause)
     : Exception($"{cause.GetType().Name}: {cause.Message}", cause)
 {
-    public string Where => where;
+    public string Operation => operation;
 
-    public bool IsFromApply => where.StartsWith("Apply", StringComparison.Ordinal);
+    public bool IsFromApply => operation.StartsWith("Apply", StringComparison.Ordinal);
 
     public int Index => index;
 }

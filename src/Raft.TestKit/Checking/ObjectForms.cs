@@ -10,14 +10,14 @@ namespace Raft.TestKit.Checking;
 /// as the library serializes it (<c>Shop.Reserve {"Item":"nail"}</c>) or an enum with its numeric values (<c>enum Shop.Size
 /// {"Small":0}</c>).
 /// </summary>
-internal sealed class ObjectForms
+internal sealed class JsonShapes
 {
     private const string Enumeration = "enum ";
 
     private readonly JsonContract _contract = new();
 
     /// <summary>Creates an instance for the types of the current release.</summary>
-    public ObjectForms(IEnumerable<Type> types)
+    public JsonShapes(IEnumerable<Type> types)
     {
         foreach (var type in types)
         {
@@ -40,29 +40,29 @@ internal sealed class ObjectForms
     }
 
     /// <summary>Returns a sample's shape: its property paths without their values.</summary>
-    public static string FormOf(string line) =>
-        IsEnumeration(line) ? line : Parse(line) is var (name, json) ? string.Join(' ', Places(name, json).Distinct()) : line;
+    public static string ShapeOf(string line) =>
+        IsEnumeration(line) ? line : Parse(line) is var (name, json) ? string.Join(' ', PropertyPaths(name, json).Distinct()) : line;
 
     /// <summary>
     /// Returns the paths of the properties whose values do not survive a round trip through the current release.
     /// </summary>
-    /// <param name="place">The path of the object.</param>
+    /// <param name="path">The path of the object.</param>
     /// <param name="before">The object as an earlier release wrote it.</param>
     /// <param name="now">The object as the current release writes it after reading it.</param>
-    public static IEnumerable<string> Lost(string place, JsonElement before, JsonElement? now) =>
+    public static IEnumerable<string> FindLostProperties(string path, JsonElement before, JsonElement? now) =>
         before.ValueKind == JsonValueKind.Null ? []
-        : now is not { } kept || kept.ValueKind != before.ValueKind ? [place]
+        : now is not { } kept || kept.ValueKind != before.ValueKind ? [path]
         : before.ValueKind switch
         {
-            JsonValueKind.Object => before.EnumerateObject().SelectMany(property => Lost(
-                $"{place}.{property.Name}", property.Value, kept.TryGetProperty(property.Name, out var same) ? same : null)),
-            JsonValueKind.Array => before.EnumerateArray().SelectMany((element, index) => Lost(
-                place, element, index < kept.GetArrayLength() ? kept[index] : null)),
-            _ => JsonElement.DeepEquals(before, kept) || IsSameMoment(before, kept) ? [] : [place],
+            JsonValueKind.Object => before.EnumerateObject().SelectMany(property => FindLostProperties(
+                $"{path}.{property.Name}", property.Value, kept.TryGetProperty(property.Name, out var same) ? same : null)),
+            JsonValueKind.Array => before.EnumerateArray().SelectMany((element, index) => FindLostProperties(
+                path, element, index < kept.GetArrayLength() ? kept[index] : null)),
+            _ => JsonElement.DeepEquals(before, kept) || IsSameInstant(before, kept) ? [] : [path],
         };
 
     /// <summary>Returns the paths of the non-nullable properties that are null in an object.</summary>
-    public IEnumerable<string> Nulls(string place, object value)
+    public IEnumerable<string> FindUnexpectedNulls(string path, object value)
     {
         if (value is string)
         {
@@ -71,21 +71,21 @@ internal sealed class ObjectForms
 
         if (value is IEnumerable many)
         {
-            return many.Cast<object?>().OfType<object>().SelectMany(element => Nulls(place, element));
+            return many.Cast<object?>().OfType<object>().SelectMany(element => FindUnexpectedNulls(path, element));
         }
 
-        return _contract.InfoOf(value.GetType()).Properties.SelectMany(property => property.Get!(value) switch
+        return _contract.GetTypeInfo(value.GetType()).Properties.SelectMany(property => property.Get!(value) switch
         {
-            { } content => Nulls($"{place}.{property.Name}", content),
+            { } content => FindUnexpectedNulls($"{path}.{property.Name}", content),
             null when property.AssociatedParameter?.IsNullable ?? property.IsSetNullable => [],
-            null => [$"{place}.{property.Name}"],
+            null => [$"{path}.{property.Name}"],
         });
     }
 
     /// <summary>
     /// Reports enum members whose numeric value has changed, which would change the meaning of existing log entries.
     /// </summary>
-    public IEnumerable<string> FlawsOfEnumeration(string line)
+    public IEnumerable<string> FindEnumChanges(string line)
     {
         var (name, before) = Parse(line[Enumeration.Length..]);
         if (_contract.Types.FirstOrDefault(type => type.IsEnum && type.FullName == name) is not { } type)
@@ -109,17 +109,17 @@ internal sealed class ObjectForms
     /// Returns whether two strings denote the same instant. A DateTime that was changed to a DateTimeOffset writes +00:00
     /// instead of Z.
     /// </summary>
-    private static bool IsSameMoment(JsonElement before, JsonElement now) =>
+    private static bool IsSameInstant(JsonElement before, JsonElement now) =>
         before.ValueKind == JsonValueKind.String
         && before.TryGetDateTimeOffset(out var was) && now.TryGetDateTimeOffset(out var moment) && was == moment;
 
     private static Dictionary<string, decimal> NumbersOf(Type type) => Enum.GetNames(type).ToDictionary(
         static name => name, name => Convert.ToDecimal(Enum.Parse(type, name), CultureInfo.InvariantCulture));
 
-    private static IEnumerable<string> Places(string place, JsonElement json) => json.ValueKind switch
+    private static IEnumerable<string> PropertyPaths(string path, JsonElement json) => json.ValueKind switch
     {
-        JsonValueKind.Object => json.EnumerateObject().SelectMany(property => Places($"{place}.{property.Name}", property.Value)),
-        JsonValueKind.Array => json.EnumerateArray().SelectMany(element => Places(place, element)),
-        _ => [place],
+        JsonValueKind.Object => json.EnumerateObject().SelectMany(property => PropertyPaths($"{path}.{property.Name}", property.Value)),
+        JsonValueKind.Array => json.EnumerateArray().SelectMany(element => PropertyPaths(path, element)),
+        _ => [path],
     };
 }

@@ -28,7 +28,7 @@ internal sealed class Recording(string file, Func<IStateMachine> factory, IReadO
     private readonly List<string> _applied = [];
 
     /// <summary>Applies the commands and writes the file, unless the state machine throws.</summary>
-    public Flaw? Write() => Catch(() =>
+    public CheckFailure? Write() => Catch(() =>
     {
         var instance = Start(version: null);
         List<string> lines = [JsonSerializer.Serialize(HeaderOf(instance), Options)];
@@ -44,7 +44,7 @@ internal sealed class Recording(string file, Func<IStateMachine> factory, IReadO
     });
 
     /// <summary>Replays the file, and returns its first difference; null if there is none.</summary>
-    public Flaw? Compare() => Catch(() =>
+    public CheckFailure? Compare() => Catch(() =>
     {
         var lines = File.ReadAllLines(file);
         var header = Parse<Header>(lines.FirstOrDefault() ?? string.Empty);
@@ -54,13 +54,13 @@ internal sealed class Recording(string file, Func<IStateMachine> factory, IReadO
             Recorded by {header.Build} on {header.Runtime} ({file}).
             Replayed by {now.Build} on {now.Runtime}.
             """;
-        Flaw? otherFormat = null;
+        CheckFailure? otherFormat = null;
         foreach (var recorded in lines.Skip(1).Select(Parse<Step>))
         {
             var replayed = Apply(instance, recorded.Payload, recorded.Command);
             if (DifferencesOf(recorded, replayed).ToList() is [_, ..] differences)
             {
-                return new Flaw("it differs from the recording", $"After {LastCommand}", differences, $"""
+                return new CheckFailure("it differs from the recording", $"After {LastCommand}", differences, $"""
                     {origins}
                     Replicas would diverge during the upgrade. Restore the old behavior, or put the new one behind a version
                     (IVersionedStateMachine). If only the result's type has changed, delete the file to record it again.
@@ -69,10 +69,10 @@ internal sealed class Recording(string file, Func<IStateMachine> factory, IReadO
 
             if (recorded.State is { Format: var format } && replayed.State?.Format != format)
             {
-                otherFormat ??= new Flaw(
+                otherFormat ??= new CheckFailure(
                     "its results equal the recording, but its state cannot be compared",
                     $"After {LastCommand}",
-                    [$"the format is {ValueText.Of(replayed.State?.Format)}, but {ValueText.Of(format)} was recorded"],
+                    [$"the format is {ValueFormatter.Format(replayed.State?.Format)}, but {ValueFormatter.Format(format)} was recorded"],
                     $"{origins}\nIf the format was changed intentionally, delete the file to record it again.");
             }
         }
@@ -80,7 +80,7 @@ internal sealed class Recording(string file, Func<IStateMachine> factory, IReadO
         return otherFormat;
     });
 
-    private string LastCommand => Flaw.NameOf(_applied, _applied.Count);
+    private string LastCommand => CheckFailure.DescribeCommand(_applied, _applied.Count);
 
     private static IEnumerable<string> DifferencesOf(Step recorded, Step replayed)
     {
@@ -96,7 +96,7 @@ internal sealed class Recording(string file, Func<IStateMachine> factory, IReadO
         }
     }
 
-    private static Header HeaderOf(Instance instance)
+    private static Header HeaderOf(MachineInstance instance)
     {
         var assembly = instance.Type.Assembly;
         var version = assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion;
@@ -106,24 +106,24 @@ internal sealed class Recording(string file, Func<IStateMachine> factory, IReadO
             instance.Version);
     }
 
-    private Instance Start(int? version) => new Subject(factory, [], [], null, version) { ComparesSnapshots = false }.Start();
+    private MachineInstance Start(int? version) => new MachineUnderTest(factory, [], [], null, version) { ComparesSnapshots = false }.Start();
 
     /// <summary>
     /// Decodes and applies a command. It is decoded even while recording, so that the state machine receives exactly what a
     /// server would pass to it.
     /// </summary>
-    private Step Apply(Instance instance, PayloadFormat format, string text)
+    private Step Apply(MachineInstance instance, PayloadFormat format, string text)
     {
         var bytes = format == PayloadFormat.Json ? Encoding.UTF8.GetBytes(text) : Convert.FromBase64String(text);
         var command = _codec.Decode(new EncodedPayload(format, bytes))!;
-        _applied.Add(ValueText.Of(command));
+        _applied.Add(ValueFormatter.Format(command));
         return new Step(format, text, instance.Apply(_applied.Count, command), instance.Hash(_applied.Count));
     }
 
     private static T Parse<T>(string line) =>
         JsonSerializer.Deserialize<T>(line, Options) ?? throw new JsonException("a line is null");
 
-    private Flaw? Catch(Func<Flaw?> run)
+    private CheckFailure? Catch(Func<CheckFailure?> run)
     {
         try
         {
@@ -131,11 +131,11 @@ internal sealed class Recording(string file, Func<IStateMachine> factory, IReadO
         }
         catch (ThrownByMachineException thrown)
         {
-            return Flaw.Thrown(_applied, thrown);
+            return CheckFailure.FromException(_applied, thrown);
         }
         catch (Exception error) when (error is JsonException or PayloadException)
         {
-            return new Flaw(
+            return new CheckFailure(
                 $"{file} is not a recording that this build can read",
                 $"After {_applied.Count} commands",
                 [error.Message],

@@ -6,23 +6,23 @@ namespace Raft.TestKit.Checking;
 /// <param name="Factory">Creates the state machine.</param>
 /// <param name="Queries">The queries that reveal its state.</param>
 /// <param name="IgnoredFields">The fields to exclude from comparisons.</param>
-/// <param name="Begin">The blocks of the initial snapshot, or null to start empty.</param>
+/// <param name="InitialSnapshot">The blocks of the initial snapshot, or null to start empty.</param>
 /// <param name="Version">The group version, or null for the highest that the state machine supports.</param>
-internal sealed record Subject(
+internal sealed record MachineUnderTest(
     Func<IStateMachine> Factory,
     IReadOnlyList<object> Queries,
     IReadOnlyCollection<string> IgnoredFields,
-    ImmutableArray<byte[]>? Begin,
+    ImmutableArray<byte[]>? InitialSnapshot,
     int? Version)
 {
     /// <summary>Whether equal states must produce identical snapshots.</summary>
     public required bool ComparesSnapshots { get; init; }
 
     /// <summary>Creates an instance in the initial state.</summary>
-    public Instance Start()
+    public MachineInstance Start()
     {
         var instance = StartEmpty();
-        if (Begin is { } blocks)
+        if (InitialSnapshot is { } blocks)
         {
             instance.Restore(blocks, 0);
         }
@@ -31,12 +31,12 @@ internal sealed record Subject(
     }
 
     /// <summary>Creates an empty instance.</summary>
-    public Instance StartEmpty() => new(this, InMemory(Factory()));
+    public MachineInstance StartEmpty() => new(this, RequireInMemory(Factory()));
 
     /// <summary>
     /// Rejects a durable state machine, because the checks compare fields, which do not reflect state on disk.
     /// </summary>
-    public static IStateMachine InMemory(IStateMachine machine) => machine is IDurableStateMachine
+    public static IStateMachine RequireInMemory(IStateMachine machine) => machine is IDurableStateMachine
         ? throw new NotSupportedException(
             $"{machine.GetType().Name} keeps its state on disk; test it in a RaftTestGroup with a StateDirectory")
         : machine;

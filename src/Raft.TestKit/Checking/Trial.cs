@@ -2,94 +2,94 @@ namespace Raft.TestKit.Checking;
 
 /// <summary>
 /// Applies a list of commands in three ways, which must all produce the same results and state: one at a time; in batches in
-/// an <see cref="AnotherServer"/> (slightly later, on another thread and with another culture); and with snapshots taken and
+/// an <see cref="ForeignEnvironment"/> (slightly later, on another thread and with another culture); and with snapshots taken and
 /// restored in between.
 /// </summary>
 /// <param name="subject">The state machine under test.</param>
 /// <param name="describe">Formats a command for failure messages.</param>
-internal sealed class Trial(Subject subject, Func<object, string> describe)
+internal sealed class DeterminismCheck(MachineUnderTest subject, Func<object, string> describe)
 {
-    private const int MostSnapshots = 16;
-    private const int CommandsBesideASnapshot = 3;
+    private const int ExpectedSnapshots = 16;
+    private const int CommandsDuringSnapshot = 3;
 
     // Longer than the resolution of the system clocks.
-    private static readonly TimeSpan ALittleLater = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan ClockDelay = TimeSpan.FromMilliseconds(20);
 
     /// <summary>The results and final state of the reference run of the most recent command list.</summary>
-    public (string[] Answers, Sight End) Seen { get; private set; } = ([], new Sight([], []));
+    public (string[] Results, StateObservation End) Reference { get; private set; } = ([], new StateObservation([], []));
 
     /// <summary>Runs all checks on a list of commands.</summary>
     /// <returns>The first failure, or null if all checks pass.</returns>
-    public Flaw? Run(IReadOnlyList<object> commands)
+    public CheckFailure? Run(IReadOnlyList<object> commands)
     {
         var names = new Lazy<string[]>(() => [.. commands.Select(describe)]);
         try
         {
             var first = subject.Start();
-            Seen = ([.. commands.Select((command, place) => first.Apply(place + 1, command))], first.Look(commands.Count));
-            return OnAnotherServer(commands, names) ?? ThroughSnapshots(commands, names)
+            Reference = ([.. commands.Select((command, place) => first.Apply(place + 1, command))], first.Observe(commands.Count));
+            return CheckInForeignEnvironment(commands, names) ?? CheckSnapshots(commands, names)
                 ?? (first.Hash(commands.Count) is null ? null : CompareHashes(commands, names));
         }
         catch (ThrownByMachineException thrown)
         {
-            return Flaw.Thrown(names.Value, thrown);
+            return CheckFailure.FromException(names.Value, thrown);
         }
     }
 
-    private Flaw? OnAnotherServer(IReadOnlyList<object> commands, Lazy<string[]> names)
+    private CheckFailure? CheckInForeignEnvironment(IReadOnlyList<object> commands, Lazy<string[]> names)
     {
-        var (answers, end) = AnotherServer.Run(ALittleLater, () =>
+        var (results, end) = ForeignEnvironment.Run(ClockDelay, () =>
         {
             var second = subject.Start();
-            var answers = new List<string>();
-            while (answers.Count < commands.Count)
+            var results = new List<string>();
+            while (results.Count < commands.Count)
             {
-                var size = 1 + (answers.Count % 5);
-                answers.AddRange(second.ApplyBatch(answers.Count + 1, commands.Skip(answers.Count).Take(size)));
+                var size = 1 + (results.Count % 5);
+                results.AddRange(second.ApplyBatch(results.Count + 1, commands.Skip(results.Count).Take(size)));
             }
 
-            return (answers, second.Look(commands.Count));
+            return (results, second.Observe(commands.Count));
         });
-        for (var place = 0; place < commands.Count; place++)
+        for (var position = 0; position < commands.Count; position++)
         {
-            if (answers[place] != Seen.Answers[place])
+            if (results[position] != Reference.Results[position])
             {
-                var (one, other) = TextDifference.Between(Seen.Answers[place], answers[place]);
-                return IsNotDeterministic(
-                    $"At {Flaw.NameOf(names.Value, place + 1)}", [$"returned {one} on one instance, {other} on the other"]);
+                var (one, other) = TextDifference.Between(Reference.Results[position], results[position]);
+                return NondeterminismFailure(
+                    $"At {CheckFailure.DescribeCommand(names.Value, position + 1)}", [$"returned {one} on one instance, {other} on the other"]);
             }
         }
 
-        var differences = Seen.End.Against(
+        var differences = Reference.End.CompareWith(
             end, subject.ComparesSnapshots, static (what, one, other) => $"{what}: {one} on one instance, {other} on the other");
-        return differences.Count == 0 ? null : IsNotDeterministic("After the last command", differences);
+        return differences.Count == 0 ? null : NondeterminismFailure("After the last command", differences);
     }
 
-    private Flaw? ThroughSnapshots(IReadOnlyList<object> commands, Lazy<string[]> names)
+    private CheckFailure? CheckSnapshots(IReadOnlyList<object> commands, Lazy<string[]> names)
     {
         var random = new Random(commands.Count);
         var instance = subject.Start();
         var restoredAt = 0;
         for (var index = 1; index <= commands.Count; index++)
         {
-            var answer = instance.Apply(index, commands[index - 1]);
-            if (answer != Seen.Answers[index - 1])
+            var result = instance.Apply(index, commands[index - 1]);
+            if (result != Reference.Results[index - 1])
             {
-                var (one, other) = TextDifference.Between(answer, Seen.Answers[index - 1]);
-                var here = $"At {Flaw.NameOf(names.Value, index)}";
+                var (one, other) = TextDifference.Between(result, Reference.Results[index - 1]);
+                var location = $"At {CheckFailure.DescribeCommand(names.Value, index)}";
                 return restoredAt == 0
-                    ? IsNotDeterministic(here, [$"returned {one} on one instance, {other} on the other"])
-                    : Forgets(
-                        $"{here}, after restoring the snapshot of {Flaw.NameOf(names.Value, restoredAt)}",
+                    ? NondeterminismFailure(location, [$"returned {one} on one instance, {other} on the other"])
+                    : IncompleteSnapshotFailure(
+                        $"{location}, after restoring the snapshot of {CheckFailure.DescribeCommand(names.Value, restoredAt)}",
                         [$"returned {one}, not {other}"]);
             }
 
-            if (index == commands.Count || random.Next(commands.Count) < MostSnapshots)
+            if (index == commands.Count || random.Next(commands.Count) < ExpectedSnapshots)
             {
                 var restored = subject.StartEmpty();
-                if (Restore(instance, restored, index, commands, names) is { } flaw)
+                if (Restore(instance, restored, index, commands, names) is { } failure)
                 {
-                    return flaw;
+                    return failure;
                 }
 
                 (instance, restoredAt) = (restored, index);
@@ -101,17 +101,17 @@ internal sealed class Trial(Subject subject, Func<object, string> describe)
 
     /// <summary>
     /// Compares the canonical snapshots of an instance that only applies commands with those of an instance, run in an
-    /// <see cref="AnotherServer"/>, that restores snapshots at random points. The latter's snapshots are read only after the
+    /// <see cref="ForeignEnvironment"/>, that restores snapshots at random points. The latter's snapshots are read only after the
     /// next command has been applied.
     /// </summary>
-    private Flaw? CompareHashes(IReadOnlyList<object> commands, Lazy<string[]> names)
+    private CheckFailure? CompareHashes(IReadOnlyList<object> commands, Lazy<string[]> names)
     {
         var replayed = HashesOf(commands, restores: false);
-        var restored = AnotherServer.Run(TimeSpan.Zero, () => HashesOf(commands, restores: true));
+        var restored = ForeignEnvironment.Run(TimeSpan.Zero, () => HashesOf(commands, restores: true));
         return replayed.Keys.FirstOrDefault(index => replayed[index] != restored[index]) is > 0 and var first
-            ? new Flaw(
+            ? new CheckFailure(
                 "its canonical snapshot differs between equal states",
-                $"After {Flaw.NameOf(names.Value, first)}",
+                $"After {CheckFailure.DescribeCommand(names.Value, first)}",
                 [$"{replayed[first]} after a replay, {restored[first]} after restores"],
                 """
                 Replicas would report a divergence and repair one another needlessly. CanonicalBlocks must not depend on the order
@@ -126,7 +126,7 @@ internal sealed class Trial(Subject subject, Func<object, string> describe)
         for (var index = 1; index <= commands.Count; index++)
         {
             instance.Apply(index, commands[index - 1]);
-            if (index < commands.Count && random.Next(commands.Count) >= MostSnapshots)
+            if (index < commands.Count && random.Next(commands.Count) >= ExpectedSnapshots)
             {
                 continue;
             }
@@ -152,15 +152,15 @@ internal sealed class Trial(Subject subject, Func<object, string> describe)
     /// Takes a snapshot while commands continue, as a server does, and restores it into both an empty and a non-empty
     /// instance.
     /// </summary>
-    private Flaw? Restore(
-        Instance instance, Instance fresh, int index, IReadOnlyList<object> commands, Lazy<string[]> names)
+    private CheckFailure? Restore(
+        MachineInstance instance, MachineInstance fresh, int index, IReadOnlyList<object> commands, Lazy<string[]> names)
     {
-        var here = Flaw.NameOf(names.Value, index);
-        var before = instance.Look(index);
+        var location = CheckFailure.DescribeCommand(names.Value, index);
+        var before = instance.Observe(index);
         var last = index;
         var blocks = instance.TakeSnapshot(index, () =>
         {
-            if (last < Math.Min(commands.Count, index + CommandsBesideASnapshot))
+            if (last < Math.Min(commands.Count, index + CommandsDuringSnapshot))
             {
                 instance.Apply(++last, commands[last - 1]);
             }
@@ -168,9 +168,9 @@ internal sealed class Trial(Subject subject, Func<object, string> describe)
         var read = before with { Snapshot = blocks };
         if (Differences(before, read) is [_, ..] shown)
         {
-            return new Flaw(
+            return new CheckFailure(
                 "its snapshot changes while it is read",
-                $"The snapshot of {here} was read twice: once on its own, and once while later commands were applied",
+                $"The snapshot of {location} was read twice: once on its own, and once while later commands were applied",
                 shown,
                 """
                 Commands continue to be applied while a snapshot is read.
@@ -178,36 +178,36 @@ internal sealed class Trial(Subject subject, Func<object, string> describe)
                 """);
         }
 
-        var untouched = instance.Look(last);
-        instance.Restore(blocks, index, isOnTrial: true);
-        if (Differences(untouched, instance.Look(last)) is [_, ..] changed)
+        var untouched = instance.Observe(last);
+        instance.Restore(blocks, index, isDryRun: true);
+        if (Differences(untouched, instance.Observe(last)) is [_, ..] changed)
         {
-            return new Flaw(
+            return new CheckFailure(
                 "an abandoned restore changes its state",
-                $"The snapshot of {here} was added and then disposed without Complete",
+                $"The snapshot of {location} was added and then disposed without Complete",
                 changed,
                 "Only IStateMachineRestore.Complete may change the state. Buffer the restored data until then.");
         }
 
         fresh.Restore(blocks, index);
-        if (Differences(before, fresh.Look(index)) is [_, ..] forgotten)
+        if (Differences(before, fresh.Observe(index)) is [_, ..] missing)
         {
-            return Forgets($"After restoring the snapshot of {here}", forgotten);
+            return IncompleteSnapshotFailure($"After restoring the snapshot of {location}", missing);
         }
 
         instance.Restore(blocks, index);
-        return Differences(before, instance.Look(index)) is [_, ..] left
-            ? new Flaw(
+        return Differences(before, instance.Observe(index)) is [_, ..] left
+            ? new CheckFailure(
                 "a restore keeps part of the old state",
-                $"After restoring the snapshot of {here} over a later state",
+                $"After restoring the snapshot of {location} over a later state",
                 left,
                 "IStateMachineRestore.Complete must replace the whole state, not add to it.")
             : null;
     }
 
-    private static Flaw IsNotDeterministic(string place, IReadOnlyList<string> what) => new(
+    private static CheckFailure NondeterminismFailure(string location, IReadOnlyList<string> what) => new(
         "it is not deterministic: two instances that applied the same commands differ",
-        place,
+        location,
         what,
         """
         The second instance ran slightly later, on another thread with another culture, and received the commands in batches.
@@ -215,15 +215,15 @@ internal sealed class Trial(Subject subject, Func<object, string> describe)
         no Guid.NewGuid, no culture, no order of a HashSet or Dictionary.
         """);
 
-    private static Flaw Forgets(string place, IReadOnlyList<string> what) => new(
+    private static CheckFailure IncompleteSnapshotFailure(string location, IReadOnlyList<string> what) => new(
         "its snapshot does not contain its whole state",
-        place,
+        location,
         what,
         """
         The snapshot omits this value, or the restore does not read it.
         If a field is not part of the state (a cache, a diagnostic counter), list it in IgnoredFields.
         """);
 
-    private IReadOnlyList<string> Differences(Sight expected, Sight found) => expected.Against(
+    private IReadOnlyList<string> Differences(StateObservation expected, StateObservation found) => expected.CompareWith(
         found, subject.ComparesSnapshots, static (what, before, after) => $"{what} is {after}, not {before}");
 }

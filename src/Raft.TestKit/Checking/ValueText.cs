@@ -11,17 +11,17 @@ namespace Raft.TestKit.Checking;
 /// Formats an object graph as a string, for comparison and display. Equal values produce the same string in every process and
 /// culture, regardless of the order of dictionaries and sets.
 /// </summary>
-internal sealed class ValueText
+internal sealed class ValueFormatter
 {
-    private const int DeepestLevel = 32;
+    private const int MaxDepth = 32;
 
     private readonly StringBuilder _text = new();
-    private readonly HashSet<object> _within = new(ReferenceEqualityComparer.Instance);
+    private readonly HashSet<object> _ancestors = new(ReferenceEqualityComparer.Instance);
 
     /// <summary>Formats a value.</summary>
-    public static string Of(object? value)
+    public static string Format(object? value)
     {
-        var writer = new ValueText();
+        var writer = new ValueFormatter();
         writer.Write(value);
         return writer._text.ToString();
     }
@@ -30,13 +30,13 @@ internal sealed class ValueText
     /// Formats each field of an object, including inherited ones, under its source-code name. Ignored fields are not
     /// traversed, because they may reference a large part of the application.
     /// </summary>
-    public static IEnumerable<(string Name, string Text)> FieldsOf(object value, IReadOnlyCollection<string> ignored) =>
+    public static IEnumerable<(string Name, string Text)> FormatFields(object value, IReadOnlyCollection<string> ignored) =>
         Fields(value.GetType())
             .Where(field => !ignored.Contains(NameOf(field)))
-            .Select(field => (NameOf(field), Of(field.GetValue(value))));
+            .Select(field => (NameOf(field), Format(field.GetValue(value))));
 
     /// <summary>Formats bytes as a quoted string if they are printable UTF-8, and as hexadecimal otherwise.</summary>
-    public static string Of(ReadOnlySpan<byte> bytes)
+    public static string Format(ReadOnlySpan<byte> bytes)
     {
         if (!bytes.IsEmpty && Utf8.IsValid(bytes) && Encoding.UTF8.GetString(bytes) is var text && !text.Any(char.IsControl))
         {
@@ -76,13 +76,13 @@ internal sealed class ValueText
                 _text.Append(number.ToString(null, CultureInfo.InvariantCulture));
                 break;
             case byte[] bytes:
-                _text.Append(Of(bytes.AsSpan()));
+                _text.Append(Format(bytes.AsSpan()));
                 break;
             case ReadOnlyMemory<byte> bytes:
-                _text.Append(Of(bytes.Span));
+                _text.Append(Format(bytes.Span));
                 break;
             case Memory<byte> bytes:
-                _text.Append(Of(bytes.Span));
+                _text.Append(Format(bytes.Span));
                 break;
             default:
                 WriteObject(value);
@@ -92,7 +92,7 @@ internal sealed class ValueText
 
     private void WriteObject(object value)
     {
-        if (!_within.Add(value) || _within.Count > DeepestLevel)
+        if (!_ancestors.Add(value) || _ancestors.Count > MaxDepth)
         {
             _text.Append('…');
             return;
@@ -102,7 +102,7 @@ internal sealed class ValueText
         {
             WriteItems(items);
         }
-        else if (IsOfFramework(value.GetType()) && value is not ITuple && !IsPair(value.GetType()))
+        else if (IsFrameworkType(value.GetType()) && value is not ITuple && !IsPair(value.GetType()))
         {
             _text.Append(value);
         }
@@ -111,7 +111,7 @@ internal sealed class ValueText
             WriteFields(value);
         }
 
-        _within.Remove(value);
+        _ancestors.Remove(value);
     }
 
     private void WriteItems(IEnumerable items)
@@ -124,7 +124,7 @@ internal sealed class ValueText
             _text.Length = start;
             return text;
         }).ToList();
-        if (HasNoOrder(items.GetType()))
+        if (IsUnordered(items.GetType()))
         {
             texts.Sort(StringComparer.Ordinal);
         }
@@ -143,7 +143,7 @@ internal sealed class ValueText
             return;
         }
 
-        if (!IsOfFramework(type))
+        if (!IsFrameworkType(type))
         {
             _text.Append(type.Name).Append(' ');
         }
@@ -163,7 +163,7 @@ internal sealed class ValueText
     private static bool IsPair(Type type) =>
         type.IsGenericType && type.GetGenericTypeDefinition() == typeof(KeyValuePair<,>);
 
-    private static bool HasNoOrder(Type type) => type.GetInterfaces().Any(static face => face.IsGenericType
+    private static bool IsUnordered(Type type) => type.GetInterfaces().Any(static face => face.IsGenericType
         && (face.GetGenericTypeDefinition() == typeof(IReadOnlyDictionary<,>)
             || face.GetGenericTypeDefinition() == typeof(IReadOnlySet<>)));
 
@@ -171,7 +171,7 @@ internal sealed class ValueText
     /// Returns whether a type belongs to .NET or Akka. The private fields of such types (loggers, locks, connections) are not
     /// compared.
     /// </summary>
-    private static bool IsOfFramework(Type type) => type.Assembly.GetName().Name is { } name
+    private static bool IsFrameworkType(Type type) => type.Assembly.GetName().Name is { } name
         && (name.StartsWith("System", StringComparison.Ordinal)
             || name.StartsWith("Microsoft.", StringComparison.Ordinal)
             || name.StartsWith("Akka", StringComparison.Ordinal));

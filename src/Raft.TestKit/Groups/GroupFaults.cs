@@ -13,21 +13,21 @@ internal sealed class GroupFaults
     private readonly SimulatedWorld _world;
     private readonly SimulatedGroup _group;
     private readonly SeededRandom _random;
-    private readonly List<string> _struck = [];
-    private bool _isOver;
+    private readonly List<string> _injected = [];
+    private bool _isStopped;
 
     public GroupFaults(SimulatedWorld world, SimulatedGroup group)
     {
         (_world, _group) = (world, group);
         _random = SeededRandom.Stream(world.Seed, "faults");
-        StrikeLater();
+        ScheduleNextFault();
     }
 
     /// <summary>Whether the faults include killing servers.</summary>
-    public bool Kills { get; init; } = true;
+    public bool KillsServers { get; init; } = true;
 
     /// <summary>Human-readable descriptions of the faults injected so far.</summary>
-    public IReadOnlyList<string> Struck => _struck;
+    public IReadOnlyList<string> Injected => _injected;
 
     /// <summary>
     /// Derives a group's configuration from a seed: fast or slow network and disks, and small, frequent snapshots.
@@ -55,72 +55,72 @@ internal sealed class GroupFaults
     }
 
     /// <summary>Stops injecting faults, and heals all current ones.</summary>
-    public void End()
+    public void Stop()
     {
-        _isOver = true;
+        _isStopped = true;
         foreach (var server in _group.Servers)
         {
             _group.Reconnect(server);
             _group.Start(server);
             server.Disk.Stall(0);
-            server.Life!.PausedUntil = 0;
+            server.Incarnation!.PausedUntil = 0;
         }
     }
 
-    private void StrikeLater() => _world.Schedule(_random.Around(TimeSpan.FromSeconds(1)), null, () =>
+    private void ScheduleNextFault() => _world.Schedule(_random.Around(TimeSpan.FromSeconds(1)), null, () =>
     {
-        if (!_isOver)
+        if (!_isStopped)
         {
-            Strike(_group.Servers[_random.Next(_group.Servers.Count)]);
-            StrikeLater();
+            InjectFault(_group.Servers[_random.Next(_group.Servers.Count)]);
+            ScheduleNextFault();
         }
     });
 
-    private void Strike(SimulatedServer server)
+    private void InjectFault(SimulatedServer server)
     {
         var duration = _random.Between(TimeSpan.FromMilliseconds(50), TimeSpan.FromSeconds(4));
         var until = _world.Now + duration.Ticks;
         switch (_random.Next(6))
         {
-            case 0 when Kills:
-                Note($"{server.Id} is killed", duration);
+            case 0 when KillsServers:
+                Record($"{server.Id} is killed", duration);
                 _group.Kill(server);
-                Later(duration, () => _group.Start(server));
+                ScheduleRecovery(duration, () => _group.Start(server));
                 break;
             case 1:
-                Note($"{server.Id} is isolated", duration);
+                Record($"{server.Id} is isolated", duration);
                 _group.Isolate(server);
-                Later(duration, () => _group.Reconnect(server));
+                ScheduleRecovery(duration, () => _group.Reconnect(server));
                 break;
             case 2 when server.IsUp:
-                Note($"{server.Id} is paused", duration);
-                server.Life!.PausedUntil = until;
+                Record($"{server.Id} is paused", duration);
+                server.Incarnation!.PausedUntil = until;
                 break;
             case 3:
-                Note($"the disk of {server.Id} hangs", duration);
+                Record($"the disk of {server.Id} hangs", duration);
                 server.Disk.Stall(until);
                 break;
-            case 4 when Kills && _random.Chance(0.3):
-                Note("all servers are killed", duration);
+            case 4 when KillsServers && _random.Chance(0.3):
+                Record("all servers are killed", duration);
                 _group.Servers.ForEach(_group.Kill);
-                Later(duration, () => _group.Servers.ForEach(_group.Start));
+                ScheduleRecovery(duration, () => _group.Servers.ForEach(_group.Start));
                 break;
             case 5 when server.IsUp:
-                Note($"{server.Id} takes a snapshot", TimeSpan.Zero);
+                Record($"{server.Id} takes a snapshot", TimeSpan.Zero);
                 _group.Ask(server, new TakeSnapshot(), static _ => { });
                 break;
         }
     }
 
-    private void Later(TimeSpan delay, Action action) => _world.Schedule(delay, null, () =>
+    private void ScheduleRecovery(TimeSpan delay, Action action) => _world.Schedule(delay, null, () =>
     {
-        if (!_isOver)
+        if (!_isStopped)
         {
             action();
         }
     });
 
-    private void Note(string what, TimeSpan duration) => _struck.Add(string.Create(
+    private void Record(string what, TimeSpan duration) => _injected.Add(string.Create(
         CultureInfo.InvariantCulture,
         $"{_world.Elapsed.TotalSeconds:F2} s: {what}{(duration > TimeSpan.Zero ? $" for {duration.TotalSeconds:F2} s" : "")}"));
 }

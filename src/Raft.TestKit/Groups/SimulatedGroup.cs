@@ -59,7 +59,7 @@ internal sealed class SimulatedGroup
     {
         (_world, _plan, _factory) = (world, plan, factory);
         _codec = RaftSerialization.CodecOf(world.System);
-        Network = new SimulatedNetwork(world) { Faults = plan.Network, Said = static (_, _, _) => { }, Crash = Kill };
+        Network = new SimulatedNetwork(world) { Faults = plan.Network, OnSend = static (_, _, _) => { }, Crash = Kill };
         Servers = [.. Enumerable.Range(1, plan.Servers + plan.Spares).Select(number => NewServer(new ServerId($"n{number}")))];
         _configuration = new Configuration(
             [.. Servers.Take(plan.Servers).Select(static server => new Server(server.Id, server.Address, Suffrage.Voter))]);
@@ -76,7 +76,7 @@ internal sealed class SimulatedGroup
         .MaxBy(static server => server.Observe()!.Value.Term);
 
     /// <summary>Whether the leader has committed its whole log, and every running, connected server has applied it.</summary>
-    public bool IsAtRest => Leader?.Observe() is { InFlight: 0 } leader && leader.CommitIndex == leader.Log.LastIndex
+    public bool HasConverged => Leader?.Observe() is { InFlight: 0 } leader && leader.CommitIndex == leader.Log.LastIndex
         && Servers.TrueForAll(server =>
             !server.IsUp || _isolated.Contains(server) || server.Observe()?.LastApplied == leader.CommitIndex);
 
@@ -88,8 +88,8 @@ internal sealed class SimulatedGroup
             return;
         }
 
-        var life = new Life($"{server.Id}-{++server.Lives}", server.ClockRate, server.ClockOffset);
-        server.Begin(_world, life, new RaftEnvironment(
+        var incarnation = new Incarnation($"{server.Id}-{++server.IncarnationCount}", server.ClockRate, server.ClockOffset);
+        server.Start(_world, incarnation, new RaftEnvironment(
             new RaftSettings
             {
                 Group = "test",
@@ -98,10 +98,10 @@ internal sealed class SimulatedGroup
                 Snapshots = _plan.Snapshots with { Plugin = GroupPlan.SnapshotPlugin },
                 Integrity = _plan.Integrity,
             },
-            Network.ResolverOf(server, life),
+            Network.ResolverOf(server, incarnation),
             () => server.StateMachine = _factory(server),
             _codec,
-            SeededRandom.Stream(_world.Seed, life.Name).Next(int.MaxValue))
+            SeededRandom.Stream(_world.Seed, incarnation.Name).Next(int.MaxValue))
         {
             Changes = _plan.NewFeed(server),
             StateDirectory = () => _plan.DeleteState is null ? CreateStateDirectory(server) : "simulated",
@@ -114,8 +114,8 @@ internal sealed class SimulatedGroup
     {
         if (server.IsUp)
         {
-            _world.Note(server.Life!, "is killed");
-            server.End(_world);
+            _world.RecordEvent(server.Incarnation!, "is killed");
+            server.Crash(_world);
 
             // A real process would have its files closed on exit.
             (server.StateMachine as IDurableStateMachine)?.Dispose();
@@ -143,18 +143,18 @@ internal sealed class SimulatedGroup
     {
         if (_isolated.Remove(server))
         {
-            EachLink(server, Network.Mend);
+            EachLink(server, Network.Heal);
         }
     }
 
     /// <summary>
     /// Sends a client request to a server. The callback is never invoked if the request or the response is lost.
     /// </summary>
-    public void Ask(SimulatedServer server, IRaftRequest request, Action<object> onAnswer) => Network.Request(
-        server, request, new ClientRef(_world, Network, $"client-{++_requests}", onAnswer), static _ => { });
+    public void Ask(SimulatedServer server, IRaftRequest request, Action<object> onResponse) => Network.Request(
+        server, request, new ClientRef(_world, Network, $"client-{++_requests}", onResponse), static _ => { });
 
     /// <summary>Describes the state of each server, for failure messages.</summary>
-    public string InWords() => string.Join("; ", Servers.Select(server => server.Observe() is { } state
+    public string Describe() => string.Join("; ", Servers.Select(server => server.Observe() is { } state
         ? $"{server.Id} is {state.Role} in term {state.Term}, has applied {state.LastApplied} of {state.Log.LastIndex} entries"
             + (_isolated.Contains(server) ? ", and is isolated" : string.Empty)
         : $"{server.Id} is {(server.IsUp ? "starting" : "down")}"));
@@ -174,7 +174,7 @@ internal sealed class SimulatedGroup
         }
     }
 
-    private void Kill(Life life) => Kill(Servers.Find(server => server.Life == life)!);
+    private void Kill(Incarnation incarnation) => Kill(Servers.Find(server => server.Incarnation == incarnation)!);
 
     private SimulatedServer NewServer(ServerId id)
     {

@@ -7,26 +7,26 @@ namespace Raft.TestKit.Groups;
 internal sealed class TestClient<TCommand, TResult>(Func<IRaftRequest, TimeSpan, object> ask) : IRaftGroup<TCommand, TResult>
     where TCommand : notnull
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(10);
 
-    public Task<TResult> ApplyAsync(TCommand command, TimeSpan? timeout = null, CancellationToken cancellation = default) =>
-        Run(() => RaftGroup<TCommand, TResult>.Typed<TResult>(
-            ((Applied)Ask(new Apply(command), timeout, cancellation)).Result, Outcome.Done));
+    public Task<TResult> ApplyAsync(TCommand command, TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
+        Run(() => RaftGroup<TCommand, TResult>.CastResult<TResult>(
+            ((Applied)Ask(new Apply(command), timeout, cancellationToken)).Result, Outcome.Done));
 
-    public Task<TAnswer> ReadAsync<TAnswer>(
+    public Task<TQueryResult> ReadAsync<TQueryResult>(
         object query,
         ReadConsistency consistency = ReadConsistency.Linearizable,
         TimeSpan? timeout = null,
-        CancellationToken cancellation = default) =>
-        Run(() => RaftGroup<TCommand, TResult>.Typed<TAnswer>(
-            ((ReadResult)Ask(new Read(query, consistency), timeout, cancellation)).Result, Outcome.NotDone));
+        CancellationToken cancellationToken = default) =>
+        Run(() => RaftGroup<TCommand, TResult>.CastResult<TQueryResult>(
+            ((ReadResult)Ask(new Read(query, consistency), timeout, cancellationToken)).Result, Outcome.NotDone));
 
-    private object Ask(IRaftRequest request, TimeSpan? timeout, CancellationToken cancellation)
+    private object Ask(IRaftRequest request, TimeSpan? timeout, CancellationToken cancellationToken)
     {
-        cancellation.ThrowIfCancellationRequested();
-        return ask(request, timeout ?? Patience) is var answer && answer is RaftFailure failure
+        cancellationToken.ThrowIfCancellationRequested();
+        return ask(request, timeout ?? DefaultTimeout) is var response && response is RaftFailure failure
             ? throw new RaftRequestException(failure)
-            : answer;
+            : response;
     }
 
     private static Task<T> Run<T>(Func<T> run)

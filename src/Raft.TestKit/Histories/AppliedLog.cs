@@ -12,7 +12,7 @@ internal sealed class AppliedLog(Func<object, string> describe)
     private readonly SortedDictionary<long, AppliedEntry> _entries = [];
 
     /// <summary>The first failure found, or null if there is none.</summary>
-    public Flaw? Flaw { get; private set; }
+    public CheckFailure? Failure { get; private set; }
 
     /// <summary>The applied commands, in log order.</summary>
     public IEnumerable<AppliedEntry> Entries => _entries.Values;
@@ -21,10 +21,10 @@ internal sealed class AppliedLog(Func<object, string> describe)
     public int Restores { get; set; }
 
     /// <summary>Formats a command or query. Raw bytes are normalized to <c>byte[]</c> first.</summary>
-    public string Describe(object asked) => describe(asked is ReadOnlyMemory<byte> bytes ? bytes.ToArray() : asked);
+    public string Describe(object request) => describe(request is ReadOnlyMemory<byte> bytes ? bytes.ToArray() : request);
 
     /// <summary>Records a failure, unless one has already been recorded.</summary>
-    public void Report(Flaw flaw) => Flaw ??= flaw;
+    public void Report(CheckFailure failure) => Failure ??= failure;
 
     /// <summary>The entry at an index, if a server has applied it.</summary>
     public AppliedEntry? Find(long index) => _entries.GetValueOrDefault(index);
@@ -33,9 +33,9 @@ internal sealed class AppliedLog(Func<object, string> describe)
     public void Apply(string server, IStateMachine machine, ReadOnlySpan<Command> commands, Span<object?> results)
     {
         var texts = new string[commands.Length];
-        for (var place = 0; place < texts.Length; place++)
+        for (var offset = 0; offset < texts.Length; offset++)
         {
-            texts[place] = Describe(commands[place].Value ?? commands[place].Bytes);
+            texts[offset] = Describe(commands[offset].Value ?? commands[offset].Bytes);
         }
 
         try
@@ -47,7 +47,7 @@ internal sealed class AppliedLog(Func<object, string> describe)
             var entries = texts.Length == 1
                 ? $"entry {commands[0].Index}"
                 : $"one of the entries {commands[0].Index} to {commands[^1].Index}";
-            Report(new Flaw(
+            Report(new CheckFailure(
                 "Apply must not throw",
                 $"At {entries} ({string.Join("; ", texts)})",
                 [$"{server} threw {thrown.GetType().Name}: {thrown.Message}"],
@@ -56,17 +56,17 @@ internal sealed class AppliedLog(Func<object, string> describe)
             throw;
         }
 
-        for (var place = 0; place < texts.Length; place++)
+        for (var offset = 0; offset < texts.Length; offset++)
         {
-            var command = commands[place];
-            var answer = ValueText.Of(results[place]);
+            var command = commands[offset];
+            var result = ValueFormatter.Format(results[offset]);
             Compare(new AppliedEntry(
-                command.Index, server, texts[place], answer, model => ValueText.Of(model.Apply(in command))));
+                command.Index, server, texts[offset], result, model => ValueFormatter.Format(model.Apply(in command))));
         }
     }
 
     /// <summary>Notifies a server's state machine of a configuration entry, and records the entry.</summary>
-    public void Show(string server, IConfigurationObserver machine, long index, Configuration configuration)
+    public void ApplyConfiguration(string server, IConfigurationObserver machine, long index, Configuration configuration)
     {
         machine.OnConfiguration(index, configuration);
         Compare(new AppliedEntry(index, server, "a configuration", string.Empty, model =>
@@ -78,13 +78,13 @@ internal sealed class AppliedLog(Func<object, string> describe)
 
     private void Compare(AppliedEntry entry)
     {
-        if (_entries.TryAdd(entry.Index, entry) || _entries[entry.Index] is not { } first || first.Answer == entry.Answer)
+        if (_entries.TryAdd(entry.Index, entry) || _entries[entry.Index] is not { } first || first.Result == entry.Result)
         {
             return;
         }
 
-        var (one, other) = TextDifference.Between(first.Answer, entry.Answer);
-        Report(new Flaw(
+        var (one, other) = TextDifference.Between(first.Result, entry.Result);
+        Report(new CheckFailure(
             "its replicas differ",
             $"At entry {entry.Index} ({entry.Text})",
             [$"{first.Server} returned {one}, {entry.Server} returned {other}"],
@@ -97,6 +97,6 @@ internal sealed class AppliedLog(Func<object, string> describe)
 /// <param name="Index">The entry's log index.</param>
 /// <param name="Server">The server that applied it first.</param>
 /// <param name="Text">The formatted command.</param>
-/// <param name="Answer">The formatted result.</param>
+/// <param name="Result">The formatted result.</param>
 /// <param name="Replay">Applies the entry to another state machine, and returns the formatted result.</param>
-internal sealed record AppliedEntry(long Index, string Server, string Text, string Answer, Func<IStateMachine, string> Replay);
+internal sealed record AppliedEntry(long Index, string Server, string Text, string Result, Func<IStateMachine, string> Replay);

@@ -7,14 +7,14 @@ namespace Raft.TestKit.Histories;
 /// <summary>A result that a client received.</summary>
 /// <param name="Index">For a command, its log index. For a query, the last index applied to the state that served it.</param>
 /// <param name="Text">The formatted command or query.</param>
-/// <param name="Answer">The formatted result.</param>
+/// <param name="Result">The formatted result.</param>
 /// <param name="Query">The query, or null for a command.</param>
-internal sealed record ToldAnswer(long Index, string Text, string Answer, object? Query);
+internal sealed record ObservedResult(long Index, string Text, string Result, object? Query);
 
 /// <summary>Simulated clients that send commands and queries, and record the results.</summary>
 internal sealed class RecordedClients
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(3);
 
     private readonly SimulatedWorld _world;
     private readonly SimulatedGroup _group;
@@ -23,7 +23,7 @@ internal sealed class RecordedClients
     private readonly Func<object> _next;
     private readonly IReadOnlyList<object> _queries;
     private long _latest;
-    private bool _isOver;
+    private bool _isStopped;
 
     public RecordedClients(
         SimulatedWorld world, SimulatedGroup group, AppliedLog log, Func<object> next, IReadOnlyList<object> queries)
@@ -32,44 +32,44 @@ internal sealed class RecordedClients
         _random = SeededRandom.Stream(world.Seed, "clients");
         for (var client = 0; client < 3; client++)
         {
-            Think(default);
+            ScheduleNextRequest(default);
         }
     }
 
     /// <summary>All results that the clients have received.</summary>
-    public List<ToldAnswer> Told { get; } = [];
+    public List<ObservedResult> Results { get; } = [];
 
     /// <summary>Stops sending requests.</summary>
-    public void End() => _isOver = true;
+    public void Stop() => _isStopped = true;
 
-    private void Think(ServerId leader) => _world.Schedule(_random.Around(TimeSpan.FromMilliseconds(50)), null, () =>
+    private void ScheduleNextRequest(ServerId leader) => _world.Schedule(_random.Around(TimeSpan.FromMilliseconds(50)), null, () =>
     {
-        if (!_isOver)
+        if (!_isStopped)
         {
-            Ask(leader);
+            SendRequest(leader);
         }
     });
 
-    private void Ask(ServerId leader)
+    private void SendRequest(ServerId leader)
     {
         var server = _group.Servers.Find(server => server.Id == leader) ?? _group.Servers[_random.Next(_group.Servers.Count)];
         var query = _queries.Count > 0 && _random.Chance(0.3) ? _queries[_random.Next(_queries.Count)] : null;
-        var asked = query ?? _next();
+        var payload = query ?? _next();
         var earliest = _latest;
         var isDone = false;
-        _group.Ask(server, query is null ? new Apply(asked) : new Read(query), answer =>
+        _group.Ask(server, query is null ? new Apply(payload) : new Read(query), response =>
         {
-            Hear(answer, asked, query, earliest);
-            GoOn(answer is NotLeader other ? other.LeaderId : answer is RaftFailure ? default : server.Id);
+            RecordResponse(response, payload, query, earliest);
+            Continue(response is NotLeader other ? other.LeaderId : response is RaftFailure ? default : server.Id);
         });
-        _world.Schedule(Patience, null, () => GoOn(default));
+        _world.Schedule(RequestTimeout, null, () => Continue(default));
 
-        void GoOn(ServerId next)
+        void Continue(ServerId next)
         {
             if (!isDone)
             {
                 isDone = true;
-                Think(next);
+                ScheduleNextRequest(next);
             }
         }
     }
@@ -78,36 +78,36 @@ internal sealed class RecordedClients
     /// Records a result and checks real-time order: a request sent after another one completed must come after it in the log.
     /// Given that, the history is linearizable if replaying the log reproduces the results.
     /// </summary>
-    private void Hear(object answer, object asked, object? query, long earliest)
+    private void RecordResponse(object response, object payload, object? query, long earliest)
     {
-        var told = answer switch
+        var observed = response switch
         {
-            Applied applied => new ToldAnswer(applied.Index, _log.Describe(asked), ValueText.Of(applied.Result), null),
-            ReadResult read => new ToldAnswer(read.Index, _log.Describe(asked), ValueText.Of(read.Result), query),
+            Applied applied => new ObservedResult(applied.Index, _log.Describe(payload), ValueFormatter.Format(applied.Result), null),
+            ReadResult read => new ObservedResult(read.Index, _log.Describe(payload), ValueFormatter.Format(read.Result), query),
             _ => null,
         };
-        if (told is null)
+        if (observed is null)
         {
-            if (answer is RaftFailure { IsPermanent: true } and not StateMachineFailed)
+            if (response is RaftFailure { IsPermanent: true } and not StateMachineFailed)
             {
-                _log.Report(new Flaw(
-                    "the group permanently refuses a request", $"At {_log.Describe(asked)}", [((RaftFailure)answer).Message],
+                _log.Report(new CheckFailure(
+                    "the group permanently refuses a request", $"At {_log.Describe(payload)}", [((RaftFailure)response).Message],
                     "A real group would refuse it too."));
             }
 
             return;
         }
 
-        if (told.Index < earliest || (query is null && told.Index == earliest))
+        if (observed.Index < earliest || (query is null && observed.Index == earliest))
         {
-            _log.Report(new Flaw(
+            _log.Report(new CheckFailure(
                 "the history is not linearizable",
-                $"At entry {told.Index} ({told.Text})",
+                $"At entry {observed.Index} ({observed.Text})",
                 [$"entry {earliest} had completed before this request was sent"],
                 "This is a bug in RaftAkka, not in your state machine. Please report it."));
         }
 
-        _latest = Math.Max(_latest, told.Index);
-        Told.Add(told);
+        _latest = Math.Max(_latest, observed.Index);
+        Results.Add(observed);
     }
 }

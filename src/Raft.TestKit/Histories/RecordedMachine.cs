@@ -35,7 +35,7 @@ internal sealed class RecordedMachine(string server, IStateMachine machine, Appl
     {
         if (machine is IConfigurationObserver observer)
         {
-            log.Show(server, observer, index, configuration);
+            log.ApplyConfiguration(server, observer, index, configuration);
         }
     }
 

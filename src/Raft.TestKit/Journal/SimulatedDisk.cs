@@ -45,7 +45,7 @@ internal sealed class SimulatedDisk
     private readonly List<PendingWrite> _pending = [];
     private readonly string _name;
     private long _busyUntil;
-    private long _readers;
+    private long _replays;
 
     public SimulatedDisk(SimulatedWorld world, string name)
     {
@@ -91,7 +91,7 @@ internal sealed class SimulatedDisk
     public long LostWrites { get; private set; }
 
     /// <summary>Crashes an incarnation. Called while a write is in flight.</summary>
-    public required Action<Life> Crash { get; init; }
+    public required Action<Incarnation> Crash { get; init; }
 
     /// <summary>Called just before an event becomes durable.</summary>
     public required Action<IJournalEvent> BecomesDurable { get; init; }
@@ -106,7 +106,7 @@ internal sealed class SimulatedDisk
     /// Whether a late write became durable after the last replay. The node has then not seen everything on the disk, and its
     /// next write fails.
     /// </summary>
-    public bool IsAheadOfItsReader { get; private set; }
+    public bool HasUnreplayedWrite { get; private set; }
 
     /// <summary>
     /// The number of writes that became durable late, or were refused because their sequence number was taken.
@@ -120,22 +120,22 @@ internal sealed class SimulatedDisk
         WritesMayComeLate ? TimeSpan.Zero : new(Math.Max(0, Math.Max(_busyUntil, StalledUntil) - _world.Now));
 
     /// <summary>Randomly chooses the outcome of the next write.</summary>
-    public WriteFate DrawFate()
+    public SimulatedWriteOutcome DrawOutcome()
     {
         if (IsFailing)
         {
-            return WriteFate.Fails;
+            return SimulatedWriteOutcome.Fails;
         }
 
         if (_random.Chance(Faults.FailRate))
         {
             return _random.Chance(0.5)
-                ? WriteFate.Fails
-                : WritesMayComeLate && _random.Chance(0.5) ? WriteFate.FailsAndIsWrittenLate
-                : WriteFate.FailsButIsWritten;
+                ? SimulatedWriteOutcome.Fails
+                : WritesMayComeLate && _random.Chance(0.5) ? SimulatedWriteOutcome.FailsAndIsWrittenLate
+                : SimulatedWriteOutcome.FailsButIsWritten;
         }
 
-        return _random.Chance(Faults.RejectRate) ? WriteFate.IsRejected : WriteFate.Succeeds;
+        return _random.Chance(Faults.RejectRate) ? SimulatedWriteOutcome.IsRejected : SimulatedWriteOutcome.Succeeds;
     }
 
     /// <summary>Stalls the journal and the snapshot store until the given virtual time.</summary>
@@ -145,55 +145,55 @@ internal sealed class SimulatedDisk
     public TimeSpan DrawDelay() => _random.Between(TimeSpan.FromMicroseconds(20), TimeSpan.FromMilliseconds(2));
 
     /// <summary>Preloads events before the server first starts.</summary>
-    public void BeginWith(IEnumerable<IJournalEvent> events) =>
-        Store(new PendingWrite([.. events.Select((change, place) => ToRow(new Persistent(change, place + 1)))]));
+    public void Preload(IEnumerable<IJournalEvent> events) =>
+        Store(new PendingWrite([.. events.Select((change, offset) => ToRow(new Persistent(change, offset + 1)))]));
 
     /// <summary>Starts a write.</summary>
-    public PendingWrite Write(Life life, ImmutableArray<IPersistentRepresentation> events, WriteFate fate)
+    public PendingWrite Write(Incarnation incarnation, ImmutableArray<IPersistentRepresentation> events, SimulatedWriteOutcome outcome)
     {
         var start = Math.Max(Math.Max(_world.Now, _busyUntil), StalledUntil);
-        var takes = _random.Between(Faults.WriteTime / 5, Faults.WriteTime * 2);
+        var duration = _random.Between(Faults.WriteTime / 5, Faults.WriteTime * 2);
         if (_random.Chance(Faults.SlowWriteRate))
         {
-            takes += _random.Between(TimeSpan.Zero, Faults.SlowWriteTime);
+            duration += _random.Between(TimeSpan.Zero, Faults.SlowWriteTime);
         }
 
         var crash = CrashAtNextWrite;
         CrashAtNextWrite = CrashPoint.None;
-        if (crash == CrashPoint.BeforeItIsMade)
+        if (crash == CrashPoint.BeforeDurable)
         {
-            _world.Schedule(takes, life, () => Crash(life));
+            _world.Schedule(duration, incarnation, () => Crash(incarnation));
             return new PendingWrite([]) { DurableIn = TimeSpan.MaxValue };
         }
 
-        var durableIn = new TimeSpan(start + takes.Ticks - _world.Now);
-        var write = new PendingWrite([.. events.Select(ToRow)]) { DurableIn = durableIn, Reader = _readers };
-        var madeIn = durableIn;
-        if (WritesMayComeLate && (durableIn > BreakerTimeout || fate == WriteFate.FailsAndIsWrittenLate))
+        var durableIn = new TimeSpan(start + duration.Ticks - _world.Now);
+        var write = new PendingWrite([.. events.Select(ToRow)]) { DurableIn = durableIn, ReplayCount = _replays };
+        var storedIn = durableIn;
+        if (WritesMayComeLate && (durableIn > BreakerTimeout || outcome == SimulatedWriteOutcome.FailsAndIsWrittenLate))
         {
             // A late write does not delay subsequent writes.
-            madeIn += _random.Between(TimeSpan.Zero, TimeSpan.FromSeconds(4));
+            storedIn += _random.Between(TimeSpan.Zero, TimeSpan.FromSeconds(4));
         }
         else
         {
-            _busyUntil = start + takes.Ticks;
+            _busyUntil = start + duration.Ticks;
         }
 
         _pending.Add(write);
-        _world.Schedule(madeIn, null, () =>
+        _world.Schedule(storedIn, null, () =>
         {
             if (_pending.Remove(write))
             {
                 Store(write);
-                if (crash == CrashPoint.BeforeItIsAnswered)
+                if (crash == CrashPoint.BeforeAcknowledged)
                 {
-                    Crash(life);
+                    Crash(incarnation);
                 }
             }
         });
         if (_random.Chance(Faults.CrashRate))
         {
-            _world.Schedule(_random.Between(TimeSpan.Zero, durableIn + TimeSpan.FromMilliseconds(1)), life, () => Crash(life));
+            _world.Schedule(_random.Between(TimeSpan.Zero, durableIn + TimeSpan.FromMilliseconds(1)), incarnation, () => Crash(incarnation));
         }
 
         return write;
@@ -202,16 +202,16 @@ internal sealed class SimulatedDisk
     /// <summary>Records the start of a journal replay.</summary>
     public void BeginReading()
     {
-        _readers++;
-        IsAheadOfItsReader = false;
+        _replays++;
+        HasUnreplayedWrite = false;
     }
 
     /// <summary>Deletes the events up to a sequence number, in one transaction.</summary>
     /// <returns>The time until the deletion completes.</returns>
-    public TimeSpan Delete(Life life, long toSequenceNr)
+    public TimeSpan Delete(Incarnation incarnation, long toSequenceNr)
     {
-        var takes = _random.Between(Faults.WriteTime / 5, Faults.WriteTime * 2);
-        _world.Schedule(takes, life, () =>
+        var duration = _random.Between(Faults.WriteTime / 5, Faults.WriteTime * 2);
+        _world.Schedule(duration, incarnation, () =>
         {
             if (_world.Trace.KeepsText)
             {
@@ -225,19 +225,19 @@ internal sealed class SimulatedDisk
         });
         if (_random.Chance(Faults.CrashRate))
         {
-            _world.Schedule(_random.Between(TimeSpan.Zero, takes * 2), life, () => Crash(life));
+            _world.Schedule(_random.Between(TimeSpan.Zero, duration * 2), incarnation, () => Crash(incarnation));
         }
 
-        return takes;
+        return duration;
     }
 
     /// <summary>Handles a process crash: a prefix of the writes in flight becomes durable, and the others are lost.</summary>
     public void OnCrash()
     {
-        var made = Faults.LosesWritesInACrash || _random.Chance(0.5) ? 0 : _random.Next(_pending.Count + 1);
+        var survivors = Faults.LosesWritesInACrash || _random.Chance(0.5) ? 0 : _random.Next(_pending.Count + 1);
         for (var i = 0; i < _pending.Count; i++)
         {
-            if (i < made)
+            if (i < survivors)
             {
                 Store(_pending[i]);
             }
@@ -289,15 +289,15 @@ internal sealed class SimulatedDisk
         {
             write.IsRefused = true;
             LateWrites++;
-            Note($"  disk refuses #{write.Rows[0].SequenceNr}: it has another one");
+            TraceLine($"  disk refuses #{write.Rows[0].SequenceNr}: it has another one");
             return;
         }
 
-        if (write.Reader != _readers)
+        if (write.ReplayCount != _replays)
         {
-            IsAheadOfItsReader = true;
+            HasUnreplayedWrite = true;
             LateWrites++;
-            Note("  a late write is made");
+            TraceLine("  a late write is made");
         }
 
         foreach (var row in write.Rows)
@@ -335,7 +335,7 @@ internal sealed class SimulatedDisk
         }
     }
 
-    private void Note(string what)
+    private void TraceLine(string what)
     {
         if (_world.Trace.KeepsText)
         {
@@ -368,7 +368,7 @@ internal sealed class PendingWrite(ImmutableArray<Row> rows)
     public TimeSpan DurableIn { get; init; }
 
     /// <summary>The number of journal replays that had started when the write started.</summary>
-    public long Reader { get; init; }
+    public long ReplayCount { get; init; }
 
     /// <summary>Whether the write was refused because its sequence number was taken.</summary>
     public bool IsRefused { get; set; }
@@ -383,14 +383,14 @@ internal enum CrashPoint
     None,
 
     /// <summary>Before the write is durable, so it is lost.</summary>
-    BeforeItIsMade,
+    BeforeDurable,
 
     /// <summary>After the write is durable, but before it is acknowledged.</summary>
-    BeforeItIsAnswered,
+    BeforeAcknowledged,
 }
 
 /// <summary>The outcome of a simulated write.</summary>
-internal enum WriteFate
+internal enum SimulatedWriteOutcome
 {
     Succeeds,
 

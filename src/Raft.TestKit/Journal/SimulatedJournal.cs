@@ -34,43 +34,43 @@ internal sealed class SimulatedJournal : WriteJournalBase
 
     private void Write(WriteMessages write)
     {
-        var life = _world.LifeOf(write.PersistentActor.Path);
-        if (!life.IsAlive)
+        var incarnation = _world.IncarnationOf(write.PersistentActor.Path);
+        if (!incarnation.IsAlive)
         {
             return;
         }
 
-        var disk = _disks.Of(life);
+        var disk = _disks.Of(incarnation);
         var writes = PreparePersistentBatch(write.Messages).ToArray();
         if (writes.Length == 0)
         {
-            Answer(life, TimeSpan.Zero, write, static () => null, isRejected: false);
+            Respond(incarnation, TimeSpan.Zero, write, static () => null, isRejected: false);
             return;
         }
 
-        var fate = disk.DrawFate();
-        if (fate == WriteFate.IsRejected)
+        var writeOutcome = disk.DrawOutcome();
+        if (writeOutcome == SimulatedWriteOutcome.IsRejected)
         {
-            Answer(
-                life,
+            Respond(
+                incarnation,
                 disk.DrawDelay(),
                 write,
                 static () => new SimulatedFaultException("the disk rejects a write"),
                 isRejected: true);
         }
-        else if (fate == WriteFate.Fails)
+        else if (writeOutcome == SimulatedWriteOutcome.Fails)
         {
-            Answer(life, disk.DrawDelay(), write, static () => new SimulatedFaultException("a write fails"), isRejected: false);
+            Respond(incarnation, disk.DrawDelay(), write, static () => new SimulatedFaultException("a write fails"), isRejected: false);
         }
         else
         {
             var events = writes.SelectMany(
                 static atomic => (IImmutableList<IPersistentRepresentation>)atomic.Payload).ToImmutableArray();
-            var made = disk.Write(life, events, fate);
-            if (made.DurableIn > SimulatedDisk.BreakerTimeout)
+            var pending = disk.Write(incarnation, events, writeOutcome);
+            if (pending.DurableIn > SimulatedDisk.BreakerTimeout)
             {
-                Answer(
-                    life,
+                Respond(
+                    incarnation,
                     SimulatedDisk.BreakerTimeout,
                     write,
                     static () => new SimulatedFaultException("a write takes too long"),
@@ -78,24 +78,24 @@ internal sealed class SimulatedJournal : WriteJournalBase
             }
             else
             {
-                Answer(
-                    life,
-                    made.DurableIn + disk.DrawDelay(),
+                Respond(
+                    incarnation,
+                    pending.DurableIn + disk.DrawDelay(),
                     write,
-                    () => made.IsRefused ? new SimulatedFaultException("the journal holds another event of this number")
-                        : fate == WriteFate.Succeeds ? null
+                    () => pending.IsRefused ? new SimulatedFaultException("the journal holds another event of this number")
+                        : writeOutcome == SimulatedWriteOutcome.Succeeds ? null
                         : new SimulatedFaultException("a write fails, says the disk"),
                     isRejected: false);
             }
         }
     }
 
-    private void Answer(Life life, TimeSpan delay, WriteMessages write, Func<Exception?> outcome, bool isRejected)
+    private void Respond(Incarnation incarnation, TimeSpan delay, WriteMessages write, Func<Exception?> outcome, bool isRejected)
     {
         var self = Self;
         var node = write.PersistentActor;
         var instance = write.ActorInstanceId;
-        _world.Schedule(delay, life, () =>
+        _world.Schedule(delay, incarnation, () =>
         {
             var fault = outcome();
             node.Tell(
@@ -113,10 +113,10 @@ internal sealed class SimulatedJournal : WriteJournalBase
 
                 foreach (var persistent in (IImmutableList<IPersistentRepresentation>)atomic.Payload)
                 {
-                    object answer = fault is null ? new WriteMessageSuccess(persistent, instance)
+                    object response = fault is null ? new WriteMessageSuccess(persistent, instance)
                         : isRejected ? new WriteMessageRejected(persistent, fault, instance)
                         : new WriteMessageFailure(persistent, fault, instance);
-                    node.Tell(answer, persistent.Sender);
+                    node.Tell(response, persistent.Sender);
                 }
             }
         });
@@ -124,37 +124,37 @@ internal sealed class SimulatedJournal : WriteJournalBase
 
     private void Delete(DeleteMessagesTo delete)
     {
-        var life = _world.LifeOf(delete.PersistentActor.Path);
-        if (!life.IsAlive)
+        var incarnation = _world.IncarnationOf(delete.PersistentActor.Path);
+        if (!incarnation.IsAlive)
         {
             return;
         }
 
-        var disk = _disks.Of(life);
+        var disk = _disks.Of(incarnation);
         var (node, self) = (delete.PersistentActor, Self);
-        if (disk.DrawFate() == WriteFate.Succeeds)
+        if (disk.DrawOutcome() == SimulatedWriteOutcome.Succeeds)
         {
-            var doneIn = disk.Delete(life, delete.ToSequenceNr) + disk.DrawDelay();
-            _world.Schedule(doneIn, life, () => node.Tell(new DeleteMessagesSuccess(delete.ToSequenceNr), self));
+            var doneIn = disk.Delete(incarnation, delete.ToSequenceNr) + disk.DrawDelay();
+            _world.Schedule(doneIn, incarnation, () => node.Tell(new DeleteMessagesSuccess(delete.ToSequenceNr), self));
         }
         else
         {
             var fault = new SimulatedFaultException("events cannot be deleted");
-            _world.Schedule(disk.DrawDelay(), life, () => node.Tell(new DeleteMessagesFailure(fault, delete.ToSequenceNr), self));
+            _world.Schedule(disk.DrawDelay(), incarnation, () => node.Tell(new DeleteMessagesFailure(fault, delete.ToSequenceNr), self));
         }
     }
 
     private void Replay(ReplayMessages replay)
     {
-        var life = _world.LifeOf(replay.PersistentActor.Path);
-        if (!life.IsAlive)
+        var incarnation = _world.IncarnationOf(replay.PersistentActor.Path);
+        if (!incarnation.IsAlive)
         {
             return;
         }
 
-        var disk = _disks.Of(life);
+        var disk = _disks.Of(incarnation);
         var node = replay.PersistentActor;
-        _world.Schedule(disk.ReadableIn + disk.DrawDelay(), life, () =>
+        _world.Schedule(disk.ReadableIn + disk.DrawDelay(), incarnation, () =>
         {
             if (disk.IsFailing)
             {
@@ -183,6 +183,6 @@ internal sealed class SimulatedFaultException(string message) : Exception(messag
     /// Returns whether the simulation caused an exception: either an injected fault, or an Akka.Persistence recovery timeout
     /// in a process that was frozen during replay (seed 731015718). The supervisor restarts such a node.
     /// </summary>
-    public static bool IsMade(Exception cause) =>
+    public static bool IsInjected(Exception cause) =>
         cause.GetBaseException() is SimulatedFaultException or RecoveryTimedOutException;
 }

@@ -26,23 +26,23 @@ internal sealed class SimulatedSnapshots(SimulatedWorld world, string name)
     public SeededRandom Random => _random;
 
     /// <summary>Schedules a save or a deletion, and returns its duration.</summary>
-    public TimeSpan Change(Life life, DiskFaults faults, Action change)
+    public TimeSpan Change(Incarnation incarnation, DiskFaults faults, Action change)
     {
-        var takes = _random.Between(faults.WriteTime / 5, faults.WriteTime * 2);
+        var duration = _random.Between(faults.WriteTime / 5, faults.WriteTime * 2);
         if (_random.Chance(faults.SlowWriteRate))
         {
-            takes += _random.Between(TimeSpan.Zero, faults.SlowWriteTime);
+            duration += _random.Between(TimeSpan.Zero, faults.SlowWriteTime);
         }
 
         _pending.Add(change);
-        world.Schedule(takes, null, () =>
+        world.Schedule(duration, null, () =>
         {
             if (_pending.Remove(change))
             {
                 change();
             }
         });
-        return takes;
+        return duration;
     }
 
     public void Store(long sequenceNr, string manifest, byte[] bytes)
@@ -67,13 +67,13 @@ internal sealed class SimulatedSnapshots(SimulatedWorld world, string name)
     /// </summary>
     public (long SequenceNr, string Manifest, byte[] Bytes)? FindAtOrBelow(long sequenceNr)
     {
-        var place = _rows.Count - 1;
-        while (place >= 0 && _rows.GetKeyAtIndex(place) > sequenceNr)
+        var index = _rows.Count - 1;
+        while (index >= 0 && _rows.GetKeyAtIndex(index) > sequenceNr)
         {
-            place--;
+            index--;
         }
 
-        return place < 0 ? null : (_rows.Keys[place], _rows.Values[place].Manifest, _rows.Values[place].Bytes);
+        return index < 0 ? null : (_rows.Keys[index], _rows.Values[index].Manifest, _rows.Values[index].Bytes);
     }
 
     /// <summary>Handles a process crash: each change in flight is randomly applied or lost.</summary>
@@ -131,13 +131,13 @@ internal sealed class SimulatedSnapshotStore : UntypedActor
 
     protected override void OnReceive(object message)
     {
-        var life = _world.LifeOf(Sender.Path);
-        if (!life.IsAlive)
+        var incarnation = _world.IncarnationOf(Sender.Path);
+        if (!incarnation.IsAlive)
         {
             return;
         }
 
-        var disk = _disks.Of(life);
+        var disk = _disks.Of(incarnation);
         switch (message)
         {
             case SaveSnapshot save:
@@ -146,16 +146,16 @@ internal sealed class SimulatedSnapshotStore : UntypedActor
                 var manifest = serializer.Manifest(save.Snapshot);
                 _world.Trace.Mix(Digest.Of(bytes));
                 Change(
-                    life, disk, () => disk.Snapshots.Store(save.Metadata.SequenceNr, manifest, bytes),
+                    incarnation, disk, () => disk.Snapshots.Store(save.Metadata.SequenceNr, manifest, bytes),
                     new SaveSnapshotSuccess(save.Metadata), cause => new SaveSnapshotFailure(save.Metadata, cause));
                 break;
             case DeleteSnapshot delete:
                 Change(
-                    life, disk, () => disk.Snapshots.Remove(delete.Metadata.SequenceNr),
+                    incarnation, disk, () => disk.Snapshots.Remove(delete.Metadata.SequenceNr),
                     new DeleteSnapshotSuccess(delete.Metadata), cause => new DeleteSnapshotFailure(delete.Metadata, cause));
                 break;
             case LoadSnapshot load:
-                Load(life, disk, load);
+                Load(incarnation, disk, load);
                 break;
             default:
                 Unhandled(message);
@@ -163,7 +163,7 @@ internal sealed class SimulatedSnapshotStore : UntypedActor
         }
     }
 
-    private void Change(Life life, SimulatedDisk disk, Action change, object success, Func<Exception, object> failure)
+    private void Change(Incarnation incarnation, SimulatedDisk disk, Action change, object success, Func<Exception, object> failure)
     {
         var snapshots = disk.Snapshots;
         var (sender, self) = (Sender, Self);
@@ -177,28 +177,28 @@ internal sealed class SimulatedSnapshotStore : UntypedActor
 
             _world.Schedule(
                 disk.DrawDelay(),
-                life,
+                incarnation,
                 () => sender.Tell(failure(new SimulatedFaultException("the snapshot store fails")), self));
             return;
         }
 
         var stalled = new TimeSpan(Math.Max(0, disk.Snapshots.StalledUntil - _world.Now));
-        var takes = snapshots.Change(life, disk.Faults, change) + stalled;
+        var duration = snapshots.Change(incarnation, disk.Faults, change) + stalled;
         if (snapshots.Random.Chance(disk.Faults.CrashRate))
         {
             _world.Schedule(
-                snapshots.Random.Between(TimeSpan.Zero, takes + TimeSpan.FromMilliseconds(1)), life, () => disk.Crash(life));
+                snapshots.Random.Between(TimeSpan.Zero, duration + TimeSpan.FromMilliseconds(1)), incarnation, () => disk.Crash(incarnation));
         }
 
-        _world.Schedule(takes + disk.DrawDelay(), life, () => sender.Tell(success, self));
+        _world.Schedule(duration + disk.DrawDelay(), incarnation, () => sender.Tell(success, self));
     }
 
-    private void Load(Life life, SimulatedDisk disk, LoadSnapshot load)
+    private void Load(Incarnation incarnation, SimulatedDisk disk, LoadSnapshot load)
     {
         var (sender, self) = (Sender, Self);
         _world.Schedule(
             disk.DrawDelay() + new TimeSpan(Math.Max(0, disk.Snapshots.StalledUntil - _world.Now)),
-            life,
+            incarnation,
             () => sender.Tell(Read(disk, load), self));
     }
 

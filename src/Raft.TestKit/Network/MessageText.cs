@@ -28,7 +28,7 @@ internal static class MessageText
         Apply
         {
             Session: { } session,
-        } => $"Apply in session {session.SessionId} #{session.Sequence} from {session.LowestUnanswered} on",
+        } => $"Apply in session {session.SessionId} #{session.Sequence} from {session.LowestPendingSequence} on",
         SessionRegistered or SessionKeptAlive or SessionClosed or KeepSessionAlive or CloseSession => message.ToString()!,
         Applied applied => $"Applied {applied.Index}/{applied.Term}",
         ReadResult result => $"ReadResult at {result.Index}",

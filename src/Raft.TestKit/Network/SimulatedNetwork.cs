@@ -51,13 +51,13 @@ internal sealed class SimulatedNetwork(SimulatedWorld world)
     /// <summary>
     /// Called for each peer message that a server sends, with the name of the target actor if the message is a response.
     /// </summary>
-    public required Action<SimulatedServer, IPeerMessage, string?> Said { get; set; }
+    public required Action<SimulatedServer, IPeerMessage, string?> OnSend { get; set; }
 
     /// <summary>A one-shot action that runs when the first matching message is sent.</summary>
-    public (Func<SimulatedServer, IPeerMessage, bool> IsMeant, Action Then)? OnceSent { get; set; }
+    public (Func<SimulatedServer, IPeerMessage, bool> Matches, Action Then)? OnceSent { get; set; }
 
     /// <summary>Crashes an incarnation in the middle of a message handler.</summary>
-    public required Action<Life> Crash { get; init; }
+    public required Action<Incarnation> Crash { get; init; }
 
     public long Delivered { get; private set; }
 
@@ -71,23 +71,23 @@ internal sealed class SimulatedNetwork(SimulatedWorld world)
 
     public void Add(SimulatedServer server) => _servers.Add(server.Id, server);
 
-    public IPeerResolver ResolverOf(SimulatedServer server, Life life) => new Resolver(this, server, life);
+    public IPeerResolver ResolverOf(SimulatedServer server, Incarnation incarnation) => new Resolver(this, server, incarnation);
 
     /// <summary>Starts the coalesced heartbeat actor of a server's process, connected to this network.</summary>
-    public IActorRef StartPulse(SimulatedServer server, Life life) => life.Pulse = world.Spawn(
-        life,
-        PulseActor.Props(
-            process => new Link(this, server, life, _servers[new ServerId(process.Host!)], null, process.ToString()),
+    public IActorRef StartCoalescedHeartbeat(SimulatedServer server, Incarnation incarnation) => incarnation.CoalescedHeartbeat = world.Spawn(
+        incarnation,
+        CoalescedHeartbeatActor.Props(
+            process => new Link(this, server, incarnation, _servers[new ServerId(process.Host!)], null, process.ToString()),
             dispatcher: string.Empty),
         "pulse");
 
     public void Cut(ServerId from, ServerId to) => _cuts[(from, to)] = _cuts.GetValueOrDefault((from, to)) + 1;
 
     /// <summary>Removes one cut from a link.</summary>
-    public void Mend(ServerId from, ServerId to) => _cuts[(from, to)] = Math.Max(0, _cuts.GetValueOrDefault((from, to)) - 1);
+    public void Heal(ServerId from, ServerId to) => _cuts[(from, to)] = Math.Max(0, _cuts.GetValueOrDefault((from, to)) - 1);
 
     /// <summary>Removes all cuts, drop rules and delays from all links.</summary>
-    public void MendAll()
+    public void HealAll()
     {
         OnceSent = null;
         _cuts.Clear();
@@ -110,7 +110,7 @@ internal sealed class SimulatedNetwork(SimulatedWorld world)
     /// <summary>
     /// Sends a client request to the supervisor of whichever incarnation of the server is running when it arrives.
     /// </summary>
-    public void Request(SimulatedServer server, IRaftRequest request, IActorRef client, Action<Life> arrives)
+    public void Request(SimulatedServer server, IRaftRequest request, IActorRef client, Action<Incarnation> onArrival)
     {
         if (IsLost())
         {
@@ -122,37 +122,37 @@ internal sealed class SimulatedNetwork(SimulatedWorld world)
 
         void Arrive()
         {
-            if (server.Life is { IsAlive: true } life && !Waits(life, Arrive))
+            if (server.Incarnation is { IsAlive: true } incarnation && !DeferIfFrozen(incarnation, Arrive))
             {
-                arrives(life);
-                Tell(life, (IRaftRequest)envelope.Read(), client);
+                onArrival(incarnation);
+                Tell(incarnation, (IRaftRequest)envelope.Read(), client);
             }
         }
     }
 
     /// <summary>Delivers a request from within the server's own process, bypassing the network.</summary>
-    public void Tell(Life life, IRaftRequest request, IActorRef client)
+    public void Tell(Incarnation incarnation, IRaftRequest request, IActorRef client)
     {
-        life.IsStopping |= request is Shutdown;
-        SupervisorOf(life).Tell(request, client);
+        incarnation.IsStopping |= request is Shutdown;
+        SupervisorOf(incarnation).Tell(request, client);
     }
 
     /// <summary>Sends a server's response to a client.</summary>
-    public void Answer(Life? from, object answer, Action<object> receive)
+    public void Respond(Incarnation? from, object response, Action<object> receive)
     {
         if (from is not { IsAlive: true } || !MayStillSend(from) || IsLost())
         {
             return;
         }
 
-        var envelope = Serialize(answer);
+        var envelope = Serialize(response);
         world.Schedule(DrawDelay(), null, () => receive(envelope.Read()));
     }
 
     private void Send(
-        SimulatedServer from, Life life, SimulatedServer to, Target? target, object message, IActorRef sender, bool isThere)
+        SimulatedServer from, Incarnation incarnation, SimulatedServer to, Target? target, object message, IActorRef sender, bool isAddressCurrent)
     {
-        if (!life.IsAlive || !MayStillSend(life))
+        if (!incarnation.IsAlive || !MayStillSend(incarnation))
         {
             return;
         }
@@ -161,17 +161,17 @@ internal sealed class SimulatedNetwork(SimulatedWorld world)
         var peerMessage = message as IPeerMessage;
         if (peerMessage is not null)
         {
-            Said(from, peerMessage, target?.Actor.Path.Name);
+            OnSend(from, peerMessage, target?.Actor.Path.Name);
         }
 
-        var isOfClient = message is ForwardedRequest or IRaftReply;
-        if (!isThere || IsLostInCut(from, to, isOfClient)
+        var isClientTraffic = message is ForwardedRequest or IRaftReply;
+        if (!isAddressCurrent || IsLostInCut(from, to, isClientTraffic)
             || (peerMessage is not null && IsDropped(from.Id, to.Id, peerMessage)) || IsLost())
         {
             return;
         }
 
-        if (peerMessage is not null && OnceSent is { } once && once.IsMeant(to, peerMessage))
+        if (peerMessage is not null && OnceSent is { } once && once.Matches(to, peerMessage))
         {
             OnceSent = null;
             once.Then();
@@ -181,28 +181,28 @@ internal sealed class SimulatedNetwork(SimulatedWorld world)
 
         // Client traffic is never duplicated: a forwarded request that was delivered twice would be applied twice, and TCP
         // does not duplicate.
-        var copies = !isOfClient && _random.Chance(Faults.DuplicationRate) ? 2 : 1;
+        var copies = !isClientTraffic && _random.Chance(Faults.DuplicationRate) ? 2 : 1;
         for (var copy = 0; copy < copies; copy++)
         {
             world.Schedule(
                 DrawDelay() + _delays.GetValueOrDefault((from.Id, to.Id)),
                 null,
-                () => Deliver(from, life, to, target, envelope, sender, isOfClient));
+                () => Deliver(from, incarnation, to, target, envelope, sender, isClientTraffic));
         }
     }
 
     private void Deliver(
         SimulatedServer from,
-        Life sendingLife,
+        Incarnation senderIncarnation,
         SimulatedServer to,
         Target? target,
         Envelope envelope,
         IActorRef sender,
-        bool isOfClient)
+        bool isClientTraffic)
     {
-        if (to.Life is not { IsAlive: true } life || (target is not null && target.Life != life)
-            || IsLostInCut(from, to, isOfClient)
-            || Waits(life, () => Deliver(from, sendingLife, to, target, envelope, sender, isOfClient)))
+        if (to.Incarnation is not { IsAlive: true } incarnation || (target is not null && target.Incarnation != incarnation)
+            || IsLostInCut(from, to, isClientTraffic)
+            || DeferIfFrozen(incarnation, () => Deliver(from, senderIncarnation, to, target, envelope, sender, isClientTraffic)))
         {
             return;
         }
@@ -215,37 +215,37 @@ internal sealed class SimulatedNetwork(SimulatedWorld world)
         }
 
         // A client's reference needs no link, because it already sends every response over the simulated network.
-        var answerTo = sender.IsNobody() || sender is ClientRef
+        var replyTo = sender.IsNobody() || sender is ClientRef
             ? sender
-            : new Link(this, to, life, from, new Target(sender, sendingLife));
-        var receiver = message is Pulse ? life.Pulse! : target?.Actor ?? NodeOf(life);
-        receiver.Tell(message, answerTo);
+            : new Link(this, to, incarnation, from, new Target(sender, senderIncarnation));
+        var receiver = message is CoalescedHeartbeat ? incarnation.CoalescedHeartbeat! : target?.Actor ?? NodeOf(incarnation);
+        receiver.Tell(message, replyTo);
     }
 
     /// <summary>If the receiver is frozen, reschedules the delivery for when it resumes and returns true.</summary>
-    private bool Waits(Life life, Action arrive)
+    private bool DeferIfFrozen(Incarnation incarnation, Action arrive)
     {
-        if (life.FrozenUntil <= world.Now)
+        if (incarnation.FrozenUntil <= world.Now)
         {
             return false;
         }
 
-        world.Schedule(new TimeSpan(life.FrozenUntil - world.Now) + DrawDelay(), null, arrive);
+        world.Schedule(new TimeSpan(incarnation.FrozenUntil - world.Now) + DrawDelay(), null, arrive);
         return true;
     }
 
-    private IActorRef SupervisorOf(Life life) => Provider.ResolveActorRef(world.Paths.Supervisor(life));
+    private IActorRef SupervisorOf(Incarnation incarnation) => Provider.ResolveActorRef(world.Paths.Supervisor(incarnation));
 
-    private IActorRef NodeOf(Life life) => Provider.ResolveActorRef(world.Paths.Node(life));
+    private IActorRef NodeOf(Incarnation incarnation) => Provider.ResolveActorRef(world.Paths.Node(incarnation));
 
     private bool IsDropped(ServerId from, ServerId to, IPeerMessage message) =>
         (!OnlyCandidate.IsNone && from != OnlyCandidate && message is (RequestPreVote or RequestVote))
         || _drops.Exists(drop => drop.From == from && drop.To == to && drop.IsDropped(message));
 
-    private bool IsLostInCut(SimulatedServer from, SimulatedServer to, bool isOfClient)
+    private bool IsLostInCut(SimulatedServer from, SimulatedServer to, bool isClientTraffic)
     {
         var isCut = IsCut(from.Id, to.Id);
-        Lost += isCut && isOfClient ? 1 : 0;
+        Lost += isCut && isClientTraffic ? 1 : 0;
         return isCut;
     }
 
@@ -266,14 +266,14 @@ internal sealed class SimulatedNetwork(SimulatedWorld world)
     /// Counts down to a scheduled mid-handler crash, which happens before this message is sent. Returns whether the
     /// incarnation is still alive.
     /// </summary>
-    private bool MayStillSend(Life life)
+    private bool MayStillSend(Incarnation incarnation)
     {
-        if (life.SendsUntilCrash > 0 && --life.SendsUntilCrash == 0)
+        if (incarnation.SendsUntilCrash > 0 && --incarnation.SendsUntilCrash == 0)
         {
-            Crash(life);
+            Crash(incarnation);
         }
 
-        return life.IsAlive;
+        return incarnation.IsAlive;
     }
 
     private Envelope Serialize(object message)
@@ -293,12 +293,12 @@ internal sealed class SimulatedNetwork(SimulatedWorld world)
     }
 
     /// <summary>An actor that awaits a response, and the incarnation that it belongs to.</summary>
-    private sealed record Target(IActorRef Actor, Life Life);
+    private sealed record Target(IActorRef Actor, Incarnation Incarnation);
 
-    private sealed class Resolver(SimulatedNetwork network, SimulatedServer self, Life life) : IPeerResolver
+    private sealed class Resolver(SimulatedNetwork network, SimulatedServer self, Incarnation incarnation) : IPeerResolver
     {
         public IActorRef Resolve(Server server) =>
-            new Link(network, self, life, network._servers[server.Id], null, server.Address);
+            new Link(network, self, incarnation, network._servers[server.Id], null, server.Address);
     }
 
     /// <summary>
@@ -307,7 +307,7 @@ internal sealed class SimulatedNetwork(SimulatedWorld world)
     private sealed class Link(
         SimulatedNetwork network,
         SimulatedServer from,
-        Life life,
+        Incarnation incarnation,
         SimulatedServer to,
         Target? target,
         string? address = null) : MinimalActorRef
@@ -317,7 +317,7 @@ internal sealed class SimulatedNetwork(SimulatedWorld world)
         public override IActorRefProvider Provider => network.Provider;
 
         protected override void TellInternal(object message, IActorRef sender) =>
-            network.Send(from, life, to, target, message, sender, address is null || address == to.Address);
+            network.Send(from, incarnation, to, target, message, sender, address is null || address == to.Address);
     }
 }
 
@@ -326,9 +326,9 @@ internal sealed class SimulatedNetwork(SimulatedWorld world)
 /// <param name="network">The network that carries the responses.</param>
 /// <param name="name">The client's name.</param>
 /// <param name="receive">Called when a response reaches the client.</param>
-/// <param name="said">Called when a server sends a response, which may still be lost.</param>
+/// <param name="onSend">Called when a server sends a response, which may still be lost.</param>
 internal sealed class ClientRef(
-    SimulatedWorld world, SimulatedNetwork network, string name, Action<object> receive, Action? said = null) : MinimalActorRef
+    SimulatedWorld world, SimulatedNetwork network, string name, Action<object> receive, Action? onSend = null) : MinimalActorRef
 {
     public override ActorPath Path { get; } = new RootActorPath(new Address("akka.simulation", "client")) / "user" / name;
 
@@ -336,7 +336,7 @@ internal sealed class ClientRef(
 
     protected override void TellInternal(object message, IActorRef sender)
     {
-        said?.Invoke();
-        network.Answer(world.Running, message, receive);
+        onSend?.Invoke();
+        network.Respond(world.Running, message, receive);
     }
 }

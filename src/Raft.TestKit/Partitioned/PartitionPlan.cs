@@ -13,11 +13,11 @@ internal sealed record PartitionPlan(int Servers, int Partitions)
 
     public int Zones { get; init; } = 1;
 
-    public int PieceBytes { get; init; } = 32 * 1024;
+    public int ChunkBytes { get; init; } = 32 * 1024;
 
     public PartitionSettings Settings { get; init; } = new();
 
-    public TimeSpan RestAfter { get; init; } = TimeSpan.FromSeconds(2);
+    public TimeSpan QuiesceAfter { get; init; } = TimeSpan.FromSeconds(2);
 
     public NetworkFaults Network { get; init; } = new();
 

@@ -20,7 +20,7 @@ internal sealed class PartitionedState
     public const string Name = "state";
 
     private readonly SortedDictionary<int, (SimulatedNetwork Network, List<SimulatedServer> Servers)> _groups = [];
-    private readonly Dictionary<Life, (int Partition, SimulatedServer Server)> _nodes = [];
+    private readonly Dictionary<Incarnation, (int Partition, SimulatedServer Server)> _nodes = [];
     private readonly List<(ServerId From, ServerId To)> _cuts = [];
     private readonly SeededRandom _random;
     private readonly Func<SeededRandom, IStateMachine> _newSlot;
@@ -42,9 +42,9 @@ internal sealed class PartitionedState
             .. Enumerable.Range(1, plan.Servers)
                 .Select(number => new SimulatedProcess(this, new ServerId($"n{number}"), $"zone-{number % plan.Zones}")),
         ];
-        Founders = new([.. Processes.SkipLast(plan.Spare).Select(static process => new Server(process.Id, process.Address))]);
+        InitialConfiguration = new([.. Processes.SkipLast(plan.Spare).Select(static process => new Server(process.Id, process.Address))]);
         world.Stepped = OnStepped;
-        Processes.ForEach(static process => process.Begin());
+        Processes.ForEach(static process => process.StartProcess());
     }
 
     public SimulatedWorld World { get; }
@@ -56,7 +56,7 @@ internal sealed class PartitionedState
 
     public List<SimulatedProcess> Processes { get; }
 
-    public Configuration Founders { get; }
+    public Configuration InitialConfiguration { get; }
 
     /// <summary>The newest partition map that any server has applied.</summary>
     public PartitionMap Map { get; private set; } = new();
@@ -67,9 +67,9 @@ internal sealed class PartitionedState
     /// Whether the partitions have converged to the map, and every group member is a voter on the disk that it currently has.
     /// </summary>
     public bool IsSettled => Map is { Owners.IsEmpty: false, Reshaping: null, Move: null }
-        && IsWhole(Partition.OfMap, null)
-        && Map.Partitions.All(one => one.IsFounded && !Map.IsUnused(one.Id) && one.Replicas.Length == one.Wanted.Length
-            && IsWhole(one.Id, one.Wanted));
+        && HasFullMembership(Partition.MapId, null)
+        && Map.Partitions.All(one => one.IsBootstrapped && !Map.IsUnused(one.Id) && one.Replicas.Length == one.Wanted.Length
+            && HasFullMembership(one.Id, one.Wanted));
 
     public SimulatedNetwork NetworkOf(int partition) => GroupOf(partition).Network;
 
@@ -82,9 +82,9 @@ internal sealed class PartitionedState
 
     public IStateMachine NewSlot() => _newSlot(_random);
 
-    public bool IsNode(Life life) => _nodes.ContainsKey(life);
+    public bool IsNode(Incarnation incarnation) => _nodes.ContainsKey(incarnation);
 
-    public void Watch(Life life, int partition, SimulatedServer server) => _nodes[life] = (partition, server);
+    public void Watch(Incarnation incarnation, int partition, SimulatedServer server) => _nodes[incarnation] = (partition, server);
 
     public void MountEmptyDisk(SimulatedServer server)
     {
@@ -100,11 +100,11 @@ internal sealed class PartitionedState
         server.Mount(disk, World.Now);
     }
 
-    public (Life Life, IActorRef Actor) Spawn(string name, Props props)
+    public (Incarnation Incarnation, IActorRef Actor) Spawn(string name, Props props)
     {
-        var life = new Life($"{name}-{++_names}", 1, TimeSpan.Zero);
-        World.Begin(life);
-        return (life, World.System.ActorOf(props, life.Name));
+        var incarnation = new Incarnation($"{name}-{++_names}", 1, TimeSpan.Zero);
+        World.Register(incarnation);
+        return (incarnation, World.System.ActorOf(props, incarnation.Name));
     }
 
     /// <summary>Starts a real client outside the servers, and returns a function that sends a request through it.</summary>
@@ -112,14 +112,14 @@ internal sealed class PartitionedState
     {
         var (groups, codec) = (GroupsFrom(default), RaftSerialization.CodecOf(World.System));
         var router = Spawn("router", Props.Create(() => new RouterActor(groups, codec))).Actor;
-        return (request, then) => router.Tell(request, new Wire(World, router.Path, (answer, _) => then(answer)));
+        return (request, then) => router.Tell(request, new CallbackActorRef(World, router.Path, (response, _) => then(response)));
     }
 
     public GroupAccess GroupsFrom(ServerId from) => new(
         new RaftClientSettings
         {
             Group = Name,
-            Contacts = [.. Founders.Servers.Select(static server => server.Address)],
+            Contacts = [.. InitialConfiguration.Servers.Select(static server => server.Address)],
             AttemptTimeout = TimeSpan.FromMilliseconds(500),
             Timeout = TimeSpan.FromSeconds(3),
         },
@@ -132,38 +132,38 @@ internal sealed class PartitionedState
         _groups.Values.ToList().ForEach(group => group.Network.Cut(from, to));
     }
 
-    public void Mend(ServerId from, ServerId to)
+    public void HealLink(ServerId from, ServerId to)
     {
         _cuts.Remove((from, to));
-        _groups.Values.ToList().ForEach(group => group.Network.Mend(from, to));
+        _groups.Values.ToList().ForEach(group => group.Network.Heal(from, to));
     }
 
     /// <summary>Heals all faults.</summary>
     public void Heal()
     {
         _isHealed = true;
-        _cuts.ToList().ForEach(cut => Mend(cut.From, cut.To));
+        _cuts.ToList().ForEach(cut => HealLink(cut.From, cut.To));
         _groups.Values.ToList().ForEach(static group => group.Network.Faults = new NetworkFaults());
         Processes.ForEach(static process => process.Pause(TimeSpan.Zero, withNodes: true));
-        Processes.ForEach(static process => process.Begin());
+        Processes.ForEach(static process => process.StartProcess());
     }
 
-    private bool IsWhole(int partition, IEnumerable<string>? wanted) =>
+    private bool HasFullMembership(int partition, IEnumerable<string>? wanted) =>
         LeaderOf(partition)?.Observe() is { Configuration: var configuration }
         && (wanted is null || wanted.Select(static id => new ServerId(id)).ToHashSet().SetEquals(configuration.Voters))
         && configuration.Servers.All(member => !member.RegainsVote
             && (member.Journal.IsNone || ServerOf(partition, member.Id).Disk.Durable.Journal == member.Journal));
 
-    private Wire Connect(ServerId from, int partition, SimulatedServer to)
+    private CallbackActorRef Connect(ServerId from, int partition, SimulatedServer to)
     {
         var (network, path) = (NetworkOf(partition), new RootActorPath(to.AkkaAddress));
-        return new Wire(World, path, (request, asker) =>
+        return new CallbackActorRef(World, path, (request, sender) =>
         {
-            var answers = new ClientRef(World, network, "client", answer =>
+            var replyTo = new ClientRef(World, network, "client", response =>
             {
                 if (!network.IsCut(to.Id, from))
                 {
-                    asker?.Tell(answer, new Wire(World, path, static (_, _) => { }));
+                    sender?.Tell(response, new CallbackActorRef(World, path, static (_, _) => { }));
                 }
             });
             var isLate = !_isHealed && !from.IsNone && request is not GetStatus && _random.Chance(Plan.LateRate);
@@ -171,7 +171,7 @@ internal sealed class PartitionedState
             {
                 World.Schedule(
                     isLate ? _random.Around(TimeSpan.FromSeconds(3)) : TimeSpan.Zero, null,
-                    () => network.Request(to, (IRaftRequest)request, answers, static _ => { }));
+                    () => network.Request(to, (IRaftRequest)request, replyTo, static _ => { }));
             }
         });
     }
@@ -180,7 +180,7 @@ internal sealed class PartitionedState
     {
         if (!_groups.TryGetValue(partition, out var group))
         {
-            var network = new SimulatedNetwork(World) { Said = static (_, _, _) => { }, Crash = static _ => { } };
+            var network = new SimulatedNetwork(World) { OnSend = static (_, _, _) => { }, Crash = static _ => { } };
             network.Faults = _isHealed ? new NetworkFaults() : Plan.Network;
             _groups[partition] = group = (network, Processes.ConvertAll(static process => new SimulatedServer(process.Id, 1)));
             group.Servers.ForEach(MountEmptyDisk);
@@ -191,9 +191,9 @@ internal sealed class PartitionedState
         return group;
     }
 
-    private void OnStepped(Life life, string path)
+    private void OnStepped(Incarnation incarnation, string path)
     {
-        if (_nodes.TryGetValue(life, out var node))
+        if (_nodes.TryGetValue(incarnation, out var node))
         {
             if (node.Server.StateMachine is MapMachine map && map.Map.Generation > Map.Generation)
             {

@@ -17,37 +17,37 @@ namespace Raft.TestKit.Partitioned;
 /// </summary>
 internal sealed class SimulatedProcess(PartitionedState state, ServerId id, string zone) : IReplicas
 {
-    private readonly List<Life> _own = [];
-    private IActorRef? _pulse;
+    private readonly List<Incarnation> _incarnations = [];
+    private IActorRef? _coalescedHeartbeat;
 
     public ServerId Id => id;
 
-    public string Address => state.ServerOf(Partition.OfMap, id).Address;
+    public string Address => state.ServerOf(Partition.MapId, id).Address;
 
-    public bool IsUp => _own.Count > 0;
+    public bool IsUp => _incarnations.Count > 0;
 
     public IEnumerable<SimulatedServer> Running => state.ServersOf(id).Where(static server => server.IsUp);
 
-    public void Begin()
+    public void StartProcess()
     {
         if (IsUp)
         {
             return;
         }
 
-        Start(Partition.OfMap, state.Founders.Contains(id) ? state.Founders : Configuration.Empty, static () => new MapMachine());
+        Start(Partition.MapId, state.InitialConfiguration.Contains(id) ? state.InitialConfiguration : Configuration.Empty, static () => new MapMachine());
         var environment = new ServerEnvironment(
             id.Value, Address, state.Plan.Partitions, state.Plan.Settings with { Zone = zone }, state.GroupsFrom(id), this,
-            state.Plan.PieceBytes);
-        _own.Add(state.Spawn($"{id}-keeper", Props.Create(() => new KeeperActor(environment))).Life);
-        _own.Add(state.Spawn($"{id}-planner", Props.Create(() => new PlannerActor(environment))).Life);
+            state.Plan.ChunkBytes);
+        _incarnations.Add(state.Spawn($"{id}-keeper", Props.Create(() => new ReplicaManagerActor(environment))).Incarnation);
+        _incarnations.Add(state.Spawn($"{id}-planner", Props.Create(() => new PlannerActor(environment))).Incarnation);
     }
 
     public void Kill()
     {
-        _own.ForEach(state.World.End);
-        _own.Clear();
-        Running.ToList().ForEach(server => server.End(state.World));
+        _incarnations.ForEach(state.World.End);
+        _incarnations.Clear();
+        Running.ToList().ForEach(server => server.Crash(state.World));
     }
 
     public void LoseDisk()
@@ -61,19 +61,19 @@ internal sealed class SimulatedProcess(PartitionedState state, ServerId id, stri
     /// </summary>
     public void Pause(TimeSpan time, bool withNodes)
     {
-        foreach (var life in withNodes ? _own.Concat(Running.Select(static server => server.Life!)) : _own)
+        foreach (var incarnation in withNodes ? _incarnations.Concat(Running.Select(static server => server.Incarnation!)) : _incarnations)
         {
-            life.PausedUntil = state.World.Now + time.Ticks;
+            incarnation.PausedUntil = state.World.Now + time.Ticks;
         }
     }
 
-    public void RequireOwn(PartitionMap map)
+    public void VerifyOwnership(PartitionMap map)
     {
         // A simulation has only one map.
     }
 
-    public void Start(PartitionMap map, int partition, Configuration founders) => Start(
-        partition, founders, () => new PartitionMachine(state.NewSlot, RaftSerialization.CodecOf(state.World.System)));
+    public void Start(PartitionMap map, int partition, Configuration initialConfiguration) => Start(
+        partition, initialConfiguration, () => new PartitionMachine(state.NewSlot, RaftSerialization.CodecOf(state.World.System)));
 
     public void Discard(PartitionMap map, int partition)
     {
@@ -82,15 +82,15 @@ internal sealed class SimulatedProcess(PartitionedState state, ServerId id, stri
         {
             // A real node would be stopped, and the coalesced heartbeat actor would be notified. Here its actors simply never
             // run again, so send the notification explicitly.
-            var node = ((ExtendedActorSystem)state.World.System).Provider.ResolveActorRef(state.World.Paths.Node(server.Life!));
-            _pulse!.Tell(EndRests.Instance, node);
-            server.End(state.World);
+            var node = ((ExtendedActorSystem)state.World.System).Provider.ResolveActorRef(state.World.Paths.Node(server.Incarnation!));
+            _coalescedHeartbeat!.Tell(UnregisterQuiescence.Instance, node);
+            server.Crash(state.World);
         }
 
         state.MountEmptyDisk(server);
     }
 
-    private void Start(int partition, Configuration founders, Func<IStateMachine> factory)
+    private void Start(int partition, Configuration initialConfiguration, Func<IStateMachine> factory)
     {
         var server = state.ServerOf(partition, id);
         if (server.IsUp)
@@ -98,32 +98,32 @@ internal sealed class SimulatedProcess(PartitionedState state, ServerId id, stri
             return;
         }
 
-        var life = new Life($"{id}-p{partition}-{++server.Lives}", 1, TimeSpan.Zero);
+        var incarnation = new Incarnation($"{id}-p{partition}-{++server.IncarnationCount}", 1, TimeSpan.Zero);
         var settings = new RaftSettings
         {
             Group = Partition.GroupOf(PartitionedState.Name, partition),
-            Kind = partition == Partition.OfMap ? GroupKind.Map : GroupKind.Ordinary,
+            Kind = partition == Partition.MapId ? GroupKind.Map : GroupKind.Ordinary,
             ServerId = id,
-            InitialConfiguration = founders,
+            InitialConfiguration = initialConfiguration,
             Membership = new() { CatchUpBytesPerSecond = state.Plan.Settings.MaxBytesPerSecond },
             Snapshots = state.Plan.Snapshots,
-            RestAfter = state.Plan.RestAfter,
+            QuiesceAfter = state.Plan.QuiesceAfter,
             Integrity = new() { ScrubInterval = TimeSpan.Zero },
         };
-        if (partition == Partition.OfMap)
+        if (partition == Partition.MapId)
         {
-            _pulse = state.NetworkOf(partition).StartPulse(server, life);
+            _coalescedHeartbeat = state.NetworkOf(partition).StartCoalescedHeartbeat(server, incarnation);
         }
 
-        state.Watch(life, partition, server);
-        server.Begin(state.World, life, new RaftEnvironment(
+        state.Watch(incarnation, partition, server);
+        server.Start(state.World, incarnation, new RaftEnvironment(
             settings,
-            state.NetworkOf(partition).ResolverOf(server, life),
+            state.NetworkOf(partition).ResolverOf(server, incarnation),
             () => server.StateMachine = factory(),
             RaftSerialization.CodecOf(state.World.System),
-            SeededRandom.Stream(state.World.Seed, life.Name).Next(int.MaxValue))
+            SeededRandom.Stream(state.World.Seed, incarnation.Name).Next(int.MaxValue))
         {
-            Pulse = _pulse,
+            CoalescedHeartbeat = _coalescedHeartbeat,
         });
     }
 }

@@ -29,9 +29,9 @@ internal sealed class SimulatedServer(ServerId id, double clockRate)
     public TimeSpan ClockOffset { get; set; }
 
     /// <summary>The current incarnation, or the last one if the server is down.</summary>
-    public Life? Life { get; set; }
+    public Incarnation? Incarnation { get; set; }
 
-    public int Lives { get; set; }
+    public int IncarnationCount { get; set; }
 
     /// <summary>The command version that the state machine supports, starting with the next incarnation.</summary>
     public int SupportedVersion { get; set; }
@@ -40,7 +40,7 @@ internal sealed class SimulatedServer(ServerId id, double clockRate)
     public IStateMachine? StateMachine { get; set; }
 
     /// <summary>Whether this server's state machine can apply poison commands, on which other servers throw.</summary>
-    public bool TakesPoison { get; set; }
+    public bool AppliesPoisonCommands { get; set; }
 
     /// <summary>The number of times that the server's address has changed.</summary>
     public int Moves { get; set; }
@@ -51,7 +51,7 @@ internal sealed class SimulatedServer(ServerId id, double clockRate)
     /// <summary>The server's current address, as an Akka address.</summary>
     public Address AkkaAddress => new("akka.tcp", "raft", id.Value, 4053 + Moves);
 
-    public bool IsUp => Life is { IsAlive: true };
+    public bool IsUp => Incarnation is { IsAlive: true };
 
     /// <summary>The virtual time before which the server must not be restarted.</summary>
     public long DownUntil { get; set; }
@@ -63,38 +63,38 @@ internal sealed class SimulatedServer(ServerId id, double clockRate)
 
     /// <summary>Starts the actors of a new incarnation.</summary>
     /// <param name="world">The simulated world.</param>
-    /// <param name="life">The new incarnation.</param>
+    /// <param name="incarnation">The new incarnation.</param>
     /// <param name="environment">
     /// The node's environment. This method adds the parts that are common to all simulations.
     /// </param>
-    public void Begin(SimulatedWorld world, Life life, RaftEnvironment environment)
+    public void Start(SimulatedWorld world, Incarnation incarnation, RaftEnvironment environment)
     {
-        Life = life;
-        world.Begin(life);
-        JournalDisks.Of(world.System).Attach(life, Disk);
-        world.Note(life, "starts");
-        var identities = SeededRandom.Stream(world.Seed, $"{life.Name} identities");
+        Incarnation = incarnation;
+        world.Register(incarnation);
+        JournalDisks.Of(world.System).Attach(incarnation, Disk);
+        world.RecordEvent(incarnation, "starts");
+        var identities = SeededRandom.Stream(world.Seed, $"{incarnation.Name} identities");
         var supervisor = world.System.ActorOf(
             RaftSupervisor.Props(environment with
             {
-                Observer = node => life.Node = node,
+                Observer = node => incarnation.Node = node,
                 Software = "simulated",
                 NewIdentity = () => new UInt128(identities.NextBits(), identities.NextBits()),
             }),
-            life.Name);
-        world.Paths.Add(life, supervisor.Path);
+            incarnation.Name);
+        world.Paths.Add(incarnation, supervisor.Path);
     }
 
     /// <summary>Crashes the server's process.</summary>
-    public void End(SimulatedWorld world)
+    public void Crash(SimulatedWorld world)
     {
-        world.End(Life!);
+        world.End(Incarnation!);
         Disk.OnCrash();
     }
 
     /// <summary>Returns the node's current state, or null while it is down or replaying its journal.</summary>
     public NodeObservation? Observe() =>
-        Life is { IsAlive: true, Node: { } node } && node.Observe() is { Role: not RaftRole.Recovering } observation
+        Incarnation is { IsAlive: true, Node: { } node } && node.Observe() is { Role: not RaftRole.Recovering } observation
             ? observation
             : null;
 
@@ -117,9 +117,9 @@ internal sealed class SimulatedServer(ServerId id, double clockRate)
     public void StepClock(TimeSpan by)
     {
         ClockOffset += by;
-        if (Life is { } life)
+        if (Incarnation is { } incarnation)
         {
-            life.ClockOffset = ClockOffset;
+            incarnation.ClockOffset = ClockOffset;
         }
     }
 }

@@ -27,9 +27,9 @@ internal static class Digest
             hash = Mix(hash, word);
         }
 
-        foreach (var rest in bytes[(words.Length * sizeof(ulong))..])
+        foreach (var trailingByte in bytes[(words.Length * sizeof(ulong))..])
         {
-            hash = (hash ^ rest) * Prime;
+            hash = (hash ^ trailingByte) * Prime;
         }
 
         return hash;

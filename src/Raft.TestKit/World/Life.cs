@@ -6,9 +6,9 @@ namespace Raft.TestKit.World;
 /// One incarnation of a server's process, from start to crash. It owns all volatile state. After it has ended, its actors'
 /// mailboxes never run, its timers never fire, and its messages are dropped.
 /// </summary>
-internal sealed class Life
+internal sealed class Incarnation
 {
-    public Life(string name, double clockRate, TimeSpan clockOffset)
+    public Incarnation(string name, double clockRate, TimeSpan clockOffset)
     {
         Name = name;
         Key = Digest.Of(name);
@@ -52,7 +52,7 @@ internal sealed class Life
     public RaftNode? Node { get; set; }
 
     /// <summary>The process's coalesced heartbeat actor, or null if its groups never quiesce.</summary>
-    public IActorRef? Pulse { get; set; }
+    public IActorRef? CoalescedHeartbeat { get; set; }
 
     public override string ToString() => Name;
 }

@@ -40,7 +40,7 @@ internal sealed class SimulatedDispatcher : MessageDispatcher
 
     public override void Attach(ActorCell cell)
     {
-        Note(cell);
+        RecordOwner(cell);
         base.Attach(cell);
     }
 
@@ -56,13 +56,13 @@ internal sealed class SimulatedDispatcher : MessageDispatcher
 
     public override void Dispatch(ActorCell cell, Envelope envelope)
     {
-        Note(cell);
+        RecordOwner(cell);
         base.Dispatch(cell, envelope);
     }
 
     public override void SystemDispatch(ActorCell cell, SystemMessage message)
     {
-        Note(cell);
+        RecordOwner(cell);
         base.SystemDispatch(cell, message);
     }
 
@@ -71,12 +71,12 @@ internal sealed class SimulatedDispatcher : MessageDispatcher
     {
         if (run is Mailbox mailbox && _owners.TryGetValue(mailbox, out var owner))
         {
-            _world.MakeReady(owner.Life, owner.Path, owner.Key, run);
+            _world.MarkReady(owner.Incarnation, owner.Path, owner.Key, run);
         }
         else
         {
-            var life = _world.Running ?? _world.Outside;
-            _world.MakeReady(life, Id, Digest.Mix(life.Key, (ulong)_tasks++), run);
+            var incarnation = _world.Running ?? _world.Outside;
+            _world.MarkReady(incarnation, Id, Digest.Mix(incarnation.Key, (ulong)_tasks++), run);
         }
     }
 
@@ -87,7 +87,7 @@ internal sealed class SimulatedDispatcher : MessageDispatcher
     /// <summary>
     /// Records the owner of a cell's mailbox. Called wherever a cell appears, because the root guardian is never attached.
     /// </summary>
-    private void Note(ActorCell cell)
+    private void RecordOwner(ActorCell cell)
     {
         if (cell.Mailbox is { } mailbox && !_owners.ContainsKey(mailbox))
         {
@@ -96,9 +96,9 @@ internal sealed class SimulatedDispatcher : MessageDispatcher
             path = path.StartsWith("/system/EventStreamUnsubscriber-", StringComparison.Ordinal)
                 ? "/system/EventStreamUnsubscriber"
                 : path;
-            _owners[mailbox] = new Owner(_world.LifeOf(cell.Self.Path), path, Digest.Of(path));
+            _owners[mailbox] = new Owner(_world.IncarnationOf(cell.Self.Path), path, Digest.Of(path));
         }
     }
 
-    private sealed record Owner(Life Life, string Path, ulong Key);
+    private sealed record Owner(Incarnation Incarnation, string Path, ulong Key);
 }

@@ -22,21 +22,21 @@ internal sealed class SimulatedScheduler(Config config, ILoggingAdapter log) : S
 
     protected override void InternalScheduleTellOnce(
         TimeSpan delay, ICanTell receiver, object message, IActorRef sender, ICancelable cancelable) =>
-        _world.ScheduleTimer(delay, null, _world.LifeOf(receiver), cancelable, () => receiver.Tell(message, sender));
+        _world.ScheduleTimer(delay, null, _world.IncarnationOf(receiver), cancelable, () => receiver.Tell(message, sender));
 
     protected override void InternalScheduleTellRepeatedly(
         TimeSpan initialDelay, TimeSpan interval, ICanTell receiver, object message, IActorRef sender, ICancelable cancelable) =>
-        _world.ScheduleTimer(initialDelay, interval, _world.LifeOf(receiver), cancelable, () => receiver.Tell(message, sender));
+        _world.ScheduleTimer(initialDelay, interval, _world.IncarnationOf(receiver), cancelable, () => receiver.Tell(message, sender));
 
     protected override void InternalScheduleOnce(TimeSpan delay, Action action, ICancelable cancelable) =>
-        _world.ScheduleTimer(delay, null, _world.LifeOf((ICanTell?)null), cancelable, action);
+        _world.ScheduleTimer(delay, null, _world.IncarnationOf((ICanTell?)null), cancelable, action);
 
     protected override void InternalScheduleOnce(TimeSpan delay, IRunnable action, ICancelable cancelable) =>
         InternalScheduleOnce(delay, action.Run, cancelable);
 
     protected override void InternalScheduleRepeatedly(
         TimeSpan initialDelay, TimeSpan interval, Action action, ICancelable cancelable) =>
-        _world.ScheduleTimer(initialDelay, interval, _world.LifeOf((ICanTell?)null), cancelable, action);
+        _world.ScheduleTimer(initialDelay, interval, _world.IncarnationOf((ICanTell?)null), cancelable, action);
 
     protected override void InternalScheduleRepeatedly(
         TimeSpan initialDelay, TimeSpan interval, IRunnable action, ICancelable cancelable) =>

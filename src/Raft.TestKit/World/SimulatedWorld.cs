@@ -18,17 +18,17 @@ namespace Raft.TestKit.World;
 /// </remarks>
 internal sealed class SimulatedWorld
 {
-    private const long LongestSleep = 100 * TimeSpan.TicksPerMillisecond;
+    private const long PauseRecheckInterval = 100 * TimeSpan.TicksPerMillisecond;
 
     // Far above what a healthy simulation needs. A message storm fails the run with an error before it exhausts memory.
-    private const int MostEvents = 1_000_000;
+    private const int MaxPendingEvents = 1_000_000;
 
     [ThreadStatic]
     private static SimulatedWorld? _current;
 
     private readonly PriorityQueue<Event, (long Due, long Sequence)> _events = new();
     private readonly List<ReadyMailbox> _ready = [];
-    private readonly Dictionary<string, Life> _lives = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, Incarnation> _incarnations = new(StringComparer.Ordinal);
     private readonly SeededRandom _random;
     private int _thread = Environment.CurrentManagedThreadId;
     private long _sequence;
@@ -66,7 +66,7 @@ internal sealed class SimulatedWorld
 
     public Trace Trace { get; }
 
-    public LifePaths Paths { get; } = new();
+    public IncarnationPaths Paths { get; } = new();
 
     /// <summary>Virtual time, in ticks of 100 ns.</summary>
     public long Now { get; private set; }
@@ -77,84 +77,84 @@ internal sealed class SimulatedWorld
     /// The maximum virtual time that one mailbox run takes. Larger values build up longer queues, and so explore more
     /// interleavings.
     /// </summary>
-    public TimeSpan LongestTurn { get; set; } = TimeSpan.FromMicroseconds(20);
+    public TimeSpan MaxTurnDuration { get; set; } = TimeSpan.FromMicroseconds(20);
 
     /// <summary>The maximum lateness of a timer. Akka's timer wheel ticks every 10 ms.</summary>
-    public TimeSpan LatestTimer { get; set; } = TimeSpan.FromMilliseconds(10);
+    public TimeSpan MaxTimerLateness { get; set; } = TimeSpan.FromMilliseconds(10);
 
     /// <summary>The incarnation whose mailbox or timer is currently running.</summary>
-    public Life? Running { get; private set; }
+    public Incarnation? Running { get; private set; }
 
     /// <summary>
     /// The pseudo-incarnation that owns everything outside the servers: the actor system's own actors, including the journal.
     /// </summary>
-    public Life Outside { get; } = new("outside", 1, TimeSpan.Zero);
+    public Incarnation Outside { get; } = new("outside", 1, TimeSpan.Zero);
 
     /// <summary>Called after each mailbox run, with the actor's incarnation and path.</summary>
-    public Action<Life, string>? Stepped { get; set; }
+    public Action<Incarnation, string>? Stepped { get; set; }
 
     /// <summary>Called for each log event.</summary>
-    public Action<Life?, LogEvent>? Logged { get; set; }
+    public Action<Incarnation?, LogEvent>? Logged { get; set; }
 
     public long Steps { get; private set; }
 
     /// <summary>Schedules an action. It is skipped if its incarnation has ended by then.</summary>
-    public void Schedule(TimeSpan delay, Life? life, Action action, ICancelable? cancelable = null)
+    public void Schedule(TimeSpan delay, Incarnation? incarnation, Action action, ICancelable? cancelable = null)
     {
         CheckThread();
-        _events.Enqueue(new Event(action, life, cancelable), (Now + Math.Max(0, delay.Ticks), _sequence++));
+        _events.Enqueue(new Event(action, incarnation, cancelable), (Now + Math.Max(0, delay.Ticks), _sequence++));
     }
 
     /// <summary>
     /// Schedules an actor's timer by its incarnation's clock, late by up to one tick of Akka's timer wheel.
     /// </summary>
-    public void ScheduleTimer(TimeSpan delay, TimeSpan? interval, Life life, ICancelable? cancelable, Action action)
+    public void ScheduleTimer(TimeSpan delay, TimeSpan? interval, Incarnation incarnation, ICancelable? cancelable, Action action)
     {
-        var real = (delay / life.ClockRate) + _random.Between(TimeSpan.Zero, LatestTimer);
-        Schedule(real, life, Fire, cancelable);
+        var real = (delay / incarnation.ClockRate) + _random.Between(TimeSpan.Zero, MaxTimerLateness);
+        Schedule(real, incarnation, Fire, cancelable);
 
         void Fire()
         {
             action();
             if (interval is { } next && cancelable is not { IsCancellationRequested: true })
             {
-                ScheduleTimer(next, next, life, cancelable, action);
+                ScheduleTimer(next, next, incarnation, cancelable, action);
             }
         }
     }
 
-    public void Begin(Life life) => _lives[life.Name] = life;
+    public void Register(Incarnation incarnation) => _incarnations[incarnation.Name] = incarnation;
 
     /// <summary>Starts an additional top-level actor for an incarnation.</summary>
-    public IActorRef Spawn(Life life, Props props, string name)
+    public IActorRef Spawn(Incarnation incarnation, Props props, string name)
     {
-        _lives[$"{life.Name}-{name}"] = life;
-        return System.ActorOf(props, $"{life.Name}-{name}");
+        _incarnations[$"{incarnation.Name}-{name}"] = incarnation;
+        return System.ActorOf(props, $"{incarnation.Name}-{name}");
     }
 
     /// <summary>
     /// Ends an incarnation. If this happens in the middle of a handler, the handler's remaining effects are not observable.
     /// </summary>
-    public void End(Life life)
+    public void End(Incarnation incarnation)
     {
-        life.IsAlive = false;
-        _ready.RemoveAll(ready => ready.Life == life);
+        incarnation.IsAlive = false;
+        _ready.RemoveAll(ready => ready.Incarnation == incarnation);
     }
 
     /// <summary>Returns the incarnation that an actor belongs to.</summary>
-    public Life LifeOf(ActorPath path)
+    public Incarnation IncarnationOf(ActorPath path)
     {
         var elements = path.Elements;
-        return elements.Count >= 2 && elements[0] == "user" && _lives.TryGetValue(elements[1], out var life) ? life : Outside;
+        return elements.Count >= 2 && elements[0] == "user" && _incarnations.TryGetValue(elements[1], out var incarnation) ? incarnation : Outside;
     }
 
-    public Life LifeOf(ICanTell? receiver) => receiver is IActorRef actor ? LifeOf(actor.Path) : Running ?? Outside;
+    public Incarnation IncarnationOf(ICanTell? receiver) => receiver is IActorRef actor ? IncarnationOf(actor.Path) : Running ?? Outside;
 
     /// <summary>Adds a mailbox that has pending messages to the ready list.</summary>
-    public void MakeReady(Life life, string path, ulong key, IRunnable mailbox)
+    public void MarkReady(Incarnation incarnation, string path, ulong key, IRunnable mailbox)
     {
         CheckThread();
-        if (!life.IsAlive)
+        if (!incarnation.IsAlive)
         {
             return;
         }
@@ -176,7 +176,7 @@ internal sealed class SimulatedWorld
             }
         }
 
-        _ready.Insert(low, new ReadyMailbox(key, life, path, mailbox));
+        _ready.Insert(low, new ReadyMailbox(key, incarnation, path, mailbox));
     }
 
     /// <summary>Runs the simulation until a point in virtual time, or until a condition holds.</summary>
@@ -204,12 +204,12 @@ internal sealed class SimulatedWorld
     public void MoveToThisThread() => _thread = Environment.CurrentManagedThreadId;
 
     /// <summary>Records an event of an incarnation in the trace hash and, if enabled, in the trace text.</summary>
-    public void Note(Life life, string what)
+    public void RecordEvent(Incarnation incarnation, string what)
     {
-        Trace.Mix(Digest.Of(what, life.Key));
+        Trace.Mix(Digest.Of(what, incarnation.Key));
         if (Trace.KeepsText)
         {
-            Trace.Line(Now, life.Name, what);
+            Trace.Line(Now, incarnation.Name, what);
         }
     }
 
@@ -222,13 +222,13 @@ internal sealed class SimulatedWorld
             return false;
         }
 
-        if (_events.Count > MostEvents)
+        if (_events.Count > MaxPendingEvents)
         {
             throw new InvalidOperationException(
                 $"message storm: after {Steps} steps, at {Elapsed}, {_events.Count} messages and timers are pending");
         }
 
-        FireWhatIsDue();
+        FireDueEvents();
         var next = PickReady();
         if (next >= 0)
         {
@@ -246,25 +246,25 @@ internal sealed class SimulatedWorld
         return true;
     }
 
-    private void FireWhatIsDue()
+    private void FireDueEvents()
     {
-        while (_events.TryPeek(out var happening, out var due) && due.Due <= Now)
+        while (_events.TryPeek(out var scheduled, out var due) && due.Due <= Now)
         {
             _events.Dequeue();
-            if (happening.Life is { IsAlive: false } || happening.Cancelable is { IsCancellationRequested: true })
+            if (scheduled.Incarnation is { IsAlive: false } || scheduled.Cancelable is { IsCancellationRequested: true })
             {
                 continue;
             }
 
-            if (happening.Life is { } life && life.PausedUntil > Now)
+            if (scheduled.Incarnation is { } incarnation && incarnation.PausedUntil > Now)
             {
                 // Recheck periodically, because the pause may be lifted early (seed 413340041).
-                _events.Enqueue(happening, (Math.Min(life.PausedUntil, Now + LongestSleep), _sequence++));
+                _events.Enqueue(scheduled, (Math.Min(incarnation.PausedUntil, Now + PauseRecheckInterval), _sequence++));
                 continue;
             }
 
-            Running = happening.Life;
-            happening.Action();
+            Running = scheduled.Incarnation;
+            scheduled.Action();
             Running = null;
         }
     }
@@ -276,15 +276,15 @@ internal sealed class SimulatedWorld
         Steps++;
         Trace.Mix((ulong)Now);
         Trace.Mix(turn.Key);
-        Running = turn.Life;
+        Running = turn.Incarnation;
         turn.Mailbox.Run();
-        if (turn.Life.IsAlive)
+        if (turn.Incarnation.IsAlive)
         {
-            Stepped?.Invoke(turn.Life, turn.Path);
+            Stepped?.Invoke(turn.Incarnation, turn.Path);
         }
 
         Running = null;
-        Now += _random.Between(5, LongestTurn.Ticks);
+        Now += _random.Between(5, MaxTurnDuration.Ticks);
     }
 
     private int PickReady()
@@ -297,7 +297,7 @@ internal sealed class SimulatedWorld
         for (var attempt = 0; attempt < 4; attempt++)
         {
             var index = _ready.Count == 1 ? 0 : _random.Next(_ready.Count);
-            if (_ready[index].Life.PausedUntil <= Now)
+            if (_ready[index].Incarnation.PausedUntil <= Now)
             {
                 return index;
             }
@@ -305,14 +305,14 @@ internal sealed class SimulatedWorld
 
         for (var index = 0; index < _ready.Count; index++)
         {
-            if (_ready[index].Life.PausedUntil <= Now)
+            if (_ready[index].Incarnation.PausedUntil <= Now)
             {
                 return index;
             }
         }
 
         // All ready mailboxes are paused. Schedule an event for the earliest resume time, so that the clock advances to it.
-        Schedule(new TimeSpan(_ready.Min(static ready => ready.Life.PausedUntil) - Now), null, static () => { });
+        Schedule(new TimeSpan(_ready.Min(static ready => ready.Incarnation.PausedUntil) - Now), null, static () => { });
         return -1;
     }
 
@@ -325,9 +325,9 @@ internal sealed class SimulatedWorld
         }
     }
 
-    private readonly record struct Event(Action Action, Life? Life, ICancelable? Cancelable);
+    private readonly record struct Event(Action Action, Incarnation? Incarnation, ICancelable? Cancelable);
 
-    private readonly record struct ReadyMailbox(ulong Key, Life Life, string Path, IRunnable Mailbox);
+    private readonly record struct ReadyMailbox(ulong Key, Incarnation Incarnation, string Path, IRunnable Mailbox);
 }
 
 /// <summary>An actor system setup through which components that Akka instantiates find the world.</summary>
@@ -339,13 +339,13 @@ internal sealed class WorldSetup(SimulatedWorld world) : Setup
 /// <summary>
 /// Caches the actor paths of each incarnation, which are expensive to build and are needed for every message.
 /// </summary>
-internal sealed class LifePaths
+internal sealed class IncarnationPaths
 {
-    private readonly Dictionary<Life, (ActorPath Supervisor, ActorPath Node)> _paths = [];
+    private readonly Dictionary<Incarnation, (ActorPath Supervisor, ActorPath Node)> _paths = [];
 
-    public void Add(Life life, ActorPath supervisor) => _paths[life] = (supervisor, supervisor / RaftSupervisor.NodeName);
+    public void Add(Incarnation incarnation, ActorPath supervisor) => _paths[incarnation] = (supervisor, supervisor / RaftSupervisor.NodeName);
 
-    public ActorPath Supervisor(Life life) => _paths[life].Supervisor;
+    public ActorPath Supervisor(Incarnation incarnation) => _paths[incarnation].Supervisor;
 
-    public ActorPath Node(Life life) => _paths[life].Node;
+    public ActorPath Node(Incarnation incarnation) => _paths[incarnation].Node;
 }

@@ -20,7 +20,7 @@ internal sealed class Trace(bool keepsText)
     public void Mix(ulong word) => Hash = Digest.Mix(Hash, word);
 
     /// <summary>Appends a line of text. Call it only if <see cref="KeepsText"/> is true.</summary>
-    public void Line(long ticks, string who, string what) => _text
-        .Append(CultureInfo.InvariantCulture, $"{(double)ticks / TimeSpan.TicksPerSecond,12:F6}  {who,-7} {what}")
+    public void Line(long ticks, string source, string text) => _text
+        .Append(CultureInfo.InvariantCulture, $"{(double)ticks / TimeSpan.TicksPerSecond,12:F6}  {source,-7} {text}")
         .Append('\n');
 }

@@ -15,7 +15,7 @@ internal static class CompareCommand
     // On a busy machine, leadership may move away from the process that hosts the clients, so a run is retried.
     private const int Attempts = 3;
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(60);
 
     public static async Task<int> RunAsync(string[] options)
     {
@@ -65,13 +65,13 @@ internal static class CompareCommand
                 Side.Ours("ours", nodes, hocon) with { Load = load },
                 Side.Ours("theirs", nodes, $"raft.storage.journal = {journal}", against) with { Load = load },
             ];
-        var about = TimeSpan.FromSeconds(rounds * sides.Length * workloads.Length * (seconds + warmUp + 3));
+        var estimatedDuration = TimeSpan.FromSeconds(rounds * sides.Length * workloads.Length * (seconds + warmUp + 3));
         Console.WriteLine(
             $"{nodes} processes on loopback each, clients in the leader's process; ours with journal {journal} and default "
                 + $"timeouts, an fsync per commit on both sides");
         Console.WriteLine(
-            $"{rounds} rounds of {seconds} s after {warmUp} s of warm-up: about {about.TotalMinutes:0} minutes, done about "
-                + $"{DateTime.Now + about:HH:mm}");
+            $"{rounds} rounds of {seconds} s after {warmUp} s of warm-up: about {estimatedDuration.TotalMinutes:0} minutes, done about "
+                + $"{DateTime.Now + estimatedDuration:HH:mm}");
 
         var comparison = new Comparison(journal, nodes, seconds, [.. sides.Select(static side => side.Name)]);
         var directory = line.Directory("compare");
@@ -112,14 +112,14 @@ internal static class CompareCommand
             group.StartAll();
             var leader = await group.LeaderAsync();
             var load = $"{side.Load} {workload.Clients} {workload.Bytes} {workload.PercentReads} 0";
-            await leader.AskAsync($"{load} {warmUp}", TimeSpan.FromSeconds(warmUp) + Patience);
+            await leader.AskAsync($"{load} {warmUp}", TimeSpan.FromSeconds(warmUp) + ResponseTimeout);
             var before = group.ProcessorTime;
             var result = WorkloadResult.Decode(
-                await leader.AskAsync($"{load} {seconds}", TimeSpan.FromSeconds(seconds) + Patience));
+                await leader.AskAsync($"{load} {seconds}", TimeSpan.FromSeconds(seconds) + ResponseTimeout));
             var used = group.ProcessorTime - before;
             if (workload is { Key: "1" } && group is NodeGroup ours && side.Name == comparison.Ours)
             {
-                comparison.Floors.Add(await FloorOf(ours, leader, workload.Bytes));
+                comparison.Floors.Add(await MeasureFloorAsync(ours, leader, workload.Bytes));
             }
 
             return new Run(side.Name, workload.Key, result, null)
@@ -140,20 +140,20 @@ internal static class CompareCommand
     /// Measures the lower bound of a single client's commit latency, in the same processes and immediately after that
     /// client's run.
     /// </summary>
-    private static async Task<FloorResult> FloorOf(NodeGroup group, NodeProcess leader, int bytes)
+    private static async Task<FloorResult> MeasureFloorAsync(NodeGroup group, NodeProcess leader, int bytes)
     {
         const int Seconds = 2;
         var follower = group.AddressOf((group.IndexOf(leader) + 1) % group.Count);
-        var roundTrip = WorkloadResult.Decode(await leader.AskAsync($"round-trip {follower} {bytes} {Seconds}", Patience));
-        var append = WorkloadResult.Decode(await leader.AskAsync($"append {FileOf(leader)} {bytes} {Seconds}", Patience));
+        var roundTrip = WorkloadResult.Decode(await leader.AskAsync($"round-trip {follower} {bytes} {Seconds}", ResponseTimeout));
+        var append = WorkloadResult.Decode(await leader.AskAsync($"append {FileOf(leader)} {bytes} {Seconds}", ResponseTimeout));
         var ports = new List<string>();
         foreach (var node in group.Running.Where(node => node != leader))
         {
-            ports.Add(await node.AskAsync($"follow {FileOf(node)} {bytes}", Patience));
+            ports.Add(await node.AskAsync($"follow {FileOf(node)} {bytes}", ResponseTimeout));
         }
 
         var quorum = WorkloadResult.Decode(
-            await leader.AskAsync($"lead {FileOf(leader)} {bytes} {Seconds} {string.Join(' ', ports)}", Patience));
+            await leader.AskAsync($"lead {FileOf(leader)} {bytes} {Seconds} {string.Join(' ', ports)}", ResponseTimeout));
         return new FloorResult(roundTrip.P50, append.P50, quorum.P50);
 
         string FileOf(NodeProcess node) => Path.Combine(group.DirectoryOf(group.IndexOf(node)), "floor");

@@ -13,7 +13,7 @@ internal sealed record ComparedWorkload(string Key, string Name, int Clients, in
     private const int SmallCommand = 256;
 
     /// <summary>The workloads that are compared by default.</summary>
-    private static readonly ComparedWorkload[] Usual =
+    private static readonly ComparedWorkload[] Defaults =
     [
         new("1", "1 client", 1, SmallCommand),
         new("64", "64 clients", 64, SmallCommand),
@@ -24,14 +24,14 @@ internal sealed record ComparedWorkload(string Key, string Name, int Clients, in
     ];
 
     /// <summary>Additional client counts for the curve of throughput versus outstanding requests.</summary>
-    private static readonly ComparedWorkload[] Further =
+    private static readonly ComparedWorkload[] CurvePoints =
         [.. ((int[])[4, 16, 256, 4096, 10_000]).Select(
             static clients => new ComparedWorkload($"{clients}", $"{clients} outstanding", clients, SmallCommand))];
 
     public bool IsOnCurve => Bytes == SmallCommand && PercentReads == 0;
 
     public static IEnumerable<string> Keys =>
-        [.. Usual.Concat(Further).Select(static workload => workload.Key), "usual", "curve"];
+        [.. Defaults.Concat(CurvePoints).Select(static workload => workload.Key), "usual", "curve"];
 
     /// <summary>Parses a comma-separated list of workload keys.</summary>
     /// <exception cref="UsageException">A key is unknown.</exception>
@@ -39,11 +39,11 @@ internal sealed record ComparedWorkload(string Key, string Name, int Clients, in
 
     private static IEnumerable<ComparedWorkload> Named(string key) => key switch
     {
-        "usual" => Usual,
-        "curve" => Usual.Concat(Further)
+        "usual" => Defaults,
+        "curve" => Defaults.Concat(CurvePoints)
             .Where(static workload => workload.IsOnCurve)
             .OrderBy(static workload => workload.Clients),
-        _ => Usual.Concat(Further).FirstOrDefault(workload => workload.Key == key) is { } workload
+        _ => Defaults.Concat(CurvePoints).FirstOrDefault(workload => workload.Key == key) is { } workload
             ? [workload]
             : throw new UsageException($"--workloads {key}: use one or more of {string.Join(",", Keys)}"),
     };

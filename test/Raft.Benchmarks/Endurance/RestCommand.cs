@@ -9,7 +9,7 @@ namespace Raft.Benchmarks.Endurance;
 /// Runs many idle groups in three processes, and measures their startup time, resource usage, wake latency, and failover time
 /// after a process is killed.
 /// </summary>
-internal static class RestCommand
+internal static class QuiescenceCommand
 {
     private const int Servers = 3;
     private const int WokenPerServer = 30;
@@ -18,8 +18,8 @@ internal static class RestCommand
     /// <summary>
     /// The delay before measuring, after which the JIT compilation triggered by the elections has finished.
     /// </summary>
-    private static readonly TimeSpan Settling = TimeSpan.FromSeconds(20);
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan SettleDelay = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromMinutes(2);
 
     public static async Task<int> RunAsync(string[] options)
     {
@@ -39,9 +39,9 @@ internal static class RestCommand
         Console.WriteLine($"\n{groups} group(s) in each of {Servers} processes");
         var clock = Stopwatch.StartNew();
         processes.StartAll();
-        var led = await AwaitLeadersAsync(processes, groups, every: TimeSpan.FromMilliseconds(500));
-        Console.WriteLine($"all have a leader {clock.Elapsed.TotalSeconds:0.0} s after the start: {string.Join('+', led)}");
-        await ShowUseAsync(processes, time);
+        var leaderCounts = await AwaitLeadersAsync(processes, groups, every: TimeSpan.FromMilliseconds(500));
+        Console.WriteLine($"all have a leader {clock.Elapsed.TotalSeconds:0.0} s after the start: {string.Join('+', leaderCounts)}");
+        await PrintResourceUsageAsync(processes, time);
 
         var woken = new List<double>();
         foreach (var node in processes.Running)
@@ -56,31 +56,31 @@ internal static class RestCommand
                 + $"{woken.Max():0.0}");
         }
 
-        var victim = led.Index().MaxBy(static server => server.Item);
+        var victim = leaderCounts.Index().MaxBy(static server => server.Item);
         clock.Restart();
         processes.Kill(victim.Index);
         await AwaitLeadersAsync(processes, groups, every: TimeSpan.FromMilliseconds(100));
         Console.WriteLine($"kill -9 of the leader of {victim.Item} group(s): all have a leader after {clock.Elapsed.TotalSeconds:0.00} s");
-        await ShowUseAsync(processes, time);
+        await PrintResourceUsageAsync(processes, time);
     }
 
     private static async Task<double[]> AwaitLeadersAsync(NodeGroup processes, int groups, TimeSpan every)
     {
-        for (var clock = Stopwatch.StartNew(); clock.Elapsed < Patience; await Task.Delay(every))
+        for (var clock = Stopwatch.StartNew(); clock.Elapsed < WaitTimeout; await Task.Delay(every))
         {
-            var led = await Task.WhenAll(processes.Running.Select(static async node => (await NumbersAsync(node, "groups"))[0]));
-            if (led.Sum() == groups)
+            var leaderCounts = await Task.WhenAll(processes.Running.Select(static async node => (await NumbersAsync(node, "groups"))[0]));
+            if (leaderCounts.Sum() == groups)
             {
-                return led;
+                return leaderCounts;
             }
         }
 
-        throw new TimeoutException($"some groups have no leader after {Patience}");
+        throw new TimeoutException($"some groups have no leader after {WaitTimeout}");
     }
 
-    private static async Task ShowUseAsync(NodeGroup processes, TimeSpan time)
+    private static async Task PrintResourceUsageAsync(NodeGroup processes, TimeSpan time)
     {
-        await Task.Delay(Settling);
+        await Task.Delay(SettleDelay);
         var before = processes.Running.Select(static node => node.ProcessorTime).ToArray();
         var clock = Stopwatch.StartNew();
         await Task.Delay(time);
@@ -90,13 +90,13 @@ internal static class RestCommand
         {
             // Read the resident memory first, because measuring the heap forces a garbage collection.
             var resident = node.WorkingSet / MiB;
-            var (resting, heap) = ((await NumbersAsync(node, "groups"))[1], (await NumbersAsync(node, "memory"))[0]);
-            Console.WriteLine($"  {resident:0} MiB resident, {heap:0} on the heap; {resting} groups quiescent");
+            var (quiescent, heap) = ((await NumbersAsync(node, "groups"))[1], (await NumbersAsync(node, "memory"))[0]);
+            Console.WriteLine($"  {resident:0} MiB resident, {heap:0} on the heap; {quiescent} groups quiescent");
         }
     }
 
-    private static async Task<double[]> NumbersAsync(NodeProcess node, string question) =>
-        Array.ConvertAll((await node.AskAsync(question, Patience)).Split(' ', StringSplitOptions.RemoveEmptyEntries), Parse);
+    private static async Task<double[]> NumbersAsync(NodeProcess node, string request) =>
+        Array.ConvertAll((await node.AskAsync(request, WaitTimeout)).Split(' ', StringSplitOptions.RemoveEmptyEntries), Parse);
 
     private static double Parse(string number) => double.Parse(number, CultureInfo.InvariantCulture);
 }

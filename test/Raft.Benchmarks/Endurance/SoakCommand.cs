@@ -74,7 +74,7 @@ internal static class SoakCommand
 
     private static void Write(string path, List<Row> rows)
     {
-        File.WriteAllLines($"{path}.csv", [Row.Heads, .. rows.Select(static row => row.Cells)]);
+        File.WriteAllLines($"{path}.csv", [Row.Header, .. rows.Select(static row => row.Cells)]);
         var svg = new SvgPicture();
         string[] points = [.. rows.Select((row, i) => i % Math.Max(1, rows.Count / 10) == 0 ? $"{row.Minute}" : "")];
         svg.AddChart(
@@ -98,7 +98,7 @@ internal static class SoakCommand
 
     private sealed record Row(int Minute, double OperationsPerSecond, double P50, double P99, double Memory, double Files)
     {
-        public const string Heads = "minute,commands per second,p50 ms,p99 ms,most resident memory MiB,files per server MiB";
+        public const string Header = "minute,commands per second,p50 ms,p99 ms,most resident memory MiB,files per server MiB";
 
         public string Cells => string.Create(
             CultureInfo.InvariantCulture, $"{Minute},{OperationsPerSecond:0},{P50:0.000},{P99:0.000},{Memory:0.0},{Files:0.0}");

@@ -29,10 +29,10 @@ internal sealed class BenchmarkEntity(string id) : UntypedPersistentActor
         switch (message)
         {
             case WriteEvents write when _milliseconds.Count < write.Count && !write.Stop.IsCancellationRequested:
-                var begun = Stopwatch.GetTimestamp();
+                var startedAt = Stopwatch.GetTimestamp();
                 Persist(Payload, _ =>
                 {
-                    _milliseconds.Add(Stopwatch.GetElapsedTime(begun).TotalMilliseconds);
+                    _milliseconds.Add(Stopwatch.GetElapsedTime(startedAt).TotalMilliseconds);
                     Self.Tell(write, Sender);
                 });
                 break;

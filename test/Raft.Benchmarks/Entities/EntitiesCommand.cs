@@ -9,12 +9,12 @@ namespace Raft.Benchmarks.Entities;
 /// </summary>
 internal static class EntitiesCommand
 {
-    public static async Task<int> RunAsync(string[] typed)
+    public static async Task<int> RunAsync(string[] arguments)
     {
         var options = new CommandOptions(
-            "entities", typed, "directory", "seconds", "warm-up", "rounds", "entities", "events", "beside", "hocon");
+            "entities", arguments, "directory", "seconds", "warm-up", "rounds", "entities", "events", "beside", "hocon");
         var seconds = options.Number("seconds", 5);
-        var (most, events) = (options.Number("entities", 1000), options.Number("events", 100));
+        var (maxEntities, events) = (options.Number("entities", 1000), options.Number("events", 100));
         var (directory, beside) = (options.Directory("entities"), options.Text("beside", "leader"));
         if (beside is not ("leader" or "follower"))
         {
@@ -23,35 +23,35 @@ internal static class EntitiesCommand
 
         using var ours = new EntityProcesses(directory, options.Text("hocon", string.Empty));
         using var postgres = new PostgresServer(Path.Combine(directory, "postgres"));
-        using var theirs = new EntityProcesses($"{directory}-sql", string.Empty, postgres.ConnectionString);
+        using var baseline = new EntityProcesses($"{directory}-sql", string.Empty, postgres.ConnectionString);
         ours.StartAll();
         var leader = await ours.LeaderAsync();
         Journal[] sides =
         [
             new(ours.Running.First(node => (node == leader) == (beside == "leader")), () => ours.ProcessorTime),
-            new(theirs.Start(0), () => theirs.ProcessorTime + postgres.ProcessorTime),
+            new(baseline.Start(0), () => baseline.ProcessorTime + postgres.ProcessorTime),
         ];
         foreach (var side in sides)
         {
             await side.WriteAsync("warm", 64, int.MaxValue, options.Number("warm-up", 10));
-            await side.WriteAsync("history", most, events, 600);
-            await side.RecoverAsync(most, events);
+            await side.WriteAsync("history", maxEntities, events, 600);
+            await side.RecoverAsync(maxEntities, events);
         }
 
         var rounds = options.Number("rounds", 3);
         Console.WriteLine($"Events of 256 B; our entities run in the {beside}'s process. Medians of {rounds} rounds.\n");
         Console.WriteLine("| | ours | PostgreSQL | ours : theirs | of each round |\n|---|---|---|---|---|");
-        foreach (var count in new[] { 1, 64, most }.Distinct())
+        foreach (var count in new[] { 1, 64, maxEntities }.Distinct())
         {
-            var pairs = await InTurnAsync((side, round) => side.WriteAsync($"w{count}-{round}", count, int.MaxValue, seconds));
+            var pairs = await AlternateAsync((side, round) => side.WriteAsync($"w{count}-{round}", count, int.MaxValue, seconds));
             Print($"{count} writing: events/s", pairs, static run => run.Result.OperationsPerSecond, "N0");
             Print("p50, ms", pairs, static run => run.Result.P50, "N2");
             Print("p99, ms", pairs, static run => run.Result.P99, "N2");
             Print("CPU time per event, us", pairs, static run => run.Processor.TotalMicroseconds / run.Result.Operations, "N0");
         }
 
-        var recoveries = await InTurnAsync((side, _) => side.RecoverAsync(most, events));
-        Print($"recovery of {most} with {events} events: events/s", recoveries, time => most * events / time.TotalSeconds, "N0");
+        var recoveries = await AlternateAsync((side, _) => side.RecoverAsync(maxEntities, events));
+        Print($"recovery of {maxEntities} with {events} events: events/s", recoveries, time => maxEntities * events / time.TotalSeconds, "N0");
         if (await ours.LeaderAsync() != leader)
         {
             Console.WriteLine("\nThe leader changed during the benchmark: run it again.");
@@ -61,7 +61,7 @@ internal static class EntitiesCommand
         return 0;
 
         // The sides take turns going first.
-        async Task<List<T[]>> InTurnAsync<T>(Func<Journal, int, Task<T>> measure)
+        async Task<List<T[]>> AlternateAsync<T>(Func<Journal, int, Task<T>> measure)
         {
             var pairs = new List<T[]>();
             for (var round = 0; round < rounds; round++)

@@ -20,7 +20,7 @@ namespace Raft.Benchmarks.Entities;
 /// </summary>
 internal sealed class EntityNode(ActorSystem system)
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan AskTimeout = TimeSpan.FromMinutes(5);
 
     private IActorRef[] _entities = [];
 
@@ -28,7 +28,7 @@ internal sealed class EntityNode(ActorSystem system)
 
     public static async Task<int> RunAsync(string hocon)
     {
-        var answers = Console.Out;
+        var output = Console.Out;
         Console.SetOut(Console.Error);
         var config = ConfigurationFactory.ParseString(hocon);
         await using var runtime = config.HasPath("raft")
@@ -42,7 +42,7 @@ internal sealed class EntityNode(ActorSystem system)
         var node = new EntityNode(system);
         while (Console.ReadLine() is { } line and not "quit")
         {
-            answers.WriteLine(node.AnswerAsync(line.Split(' ')).GetAwaiter().GetResult());
+            output.WriteLine(node.ExecuteAsync(line.Split(' ')).GetAwaiter().GetResult());
         }
 
         await system.Terminate();
@@ -51,12 +51,12 @@ internal sealed class EntityNode(ActorSystem system)
 
     private static int Parse(string number) => int.Parse(number, CultureInfo.InvariantCulture);
 
-    private async Task<string> AnswerAsync(string[] words) => words switch
+    private async Task<string> ExecuteAsync(string[] words) => words switch
     {
         ["status"] => new NodeStatus(await RoleAsync(), 0, 0, 0, 0, 0).Encode(),
         ["start", var prefix, var count] => $"{await StartAsync(prefix, Parse(count))}",
         ["write", var events, var seconds] => (await WriteAsync(Parse(events), Parse(seconds))).Encode(),
-        ["stop"] => $"{(await Task.WhenAll(_entities.Select(static entity => entity.GracefulStop(Patience)))).Length}",
+        ["stop"] => $"{(await Task.WhenAll(_entities.Select(static entity => entity.GracefulStop(AskTimeout)))).Length}",
         ["append", var entities, var number] => (await AppendAsync(Parse(entities), Parse(number))).Encode(),
         ["position"] => $"{await OwnPositionAsync()}",
         ["memory"] => $"{Environment.WorkingSet >> 20} MiB (peak {Process.GetCurrentProcess().PeakWorkingSet64 >> 20} MiB, "
@@ -65,22 +65,22 @@ internal sealed class EntityNode(ActorSystem system)
     };
 
     private async Task<string> RoleAsync() =>
-        await Server.Ask(new GetStatus(), Patience) is RaftStatus status ? status.Role.ToString() : "Starting";
+        await Server.Ask(new GetStatus(), AskTimeout) is RaftStatus status ? status.Role.ToString() : "Starting";
 
     /// <summary>Starts entities, and returns the total number of events that they recovered.</summary>
     private async Task<long> StartAsync(string prefix, int count)
     {
         _entities =
             [.. Enumerable.Range(0, count).Select(one => system.ActorOf(Props.Create<BenchmarkEntity>($"{prefix}-{one}")))];
-        return (await Task.WhenAll(_entities.Select(static entity => entity.Ask<long>(new CountRecovered(), Patience)))).Sum();
+        return (await Task.WhenAll(_entities.Select(static entity => entity.Ask<long>(new CountRecovered(), AskTimeout)))).Sum();
     }
 
     private async Task<WorkloadResult> WriteAsync(int events, int seconds)
     {
         using var stop = new CancellationTokenSource(TimeSpan.FromSeconds(seconds));
         var (write, clock) = (new WriteEvents(events, stop.Token), Stopwatch.StartNew());
-        var patience = Patience + TimeSpan.FromSeconds(seconds);
-        var latencies = await Task.WhenAll(_entities.Select(entity => entity.Ask<List<double>>(write, patience)));
+        var timeout = AskTimeout + TimeSpan.FromSeconds(seconds);
+        var latencies = await Task.WhenAll(_entities.Select(entity => entity.Ask<List<double>>(write, timeout)));
         return WorkloadResult.Of(latencies.SelectMany(static own => own), 0, clock.Elapsed.TotalSeconds);
     }
 
@@ -94,13 +94,13 @@ internal sealed class EntityNode(ActorSystem system)
         var data = new EventData(number, DateTime.UtcNow.Ticks, 4, string.Empty, string.Empty, BenchmarkEntity.Payload, []);
         var commands = Enumerable.Range(0, entities).Shuffle().Chunk(500).ToArray();
         var latencies = new double[commands.Length];
-        await Parallel.ForAsync(0, commands.Length, new ParallelOptions { MaxDegreeOfParallelism = 4 }, async (place, stop) =>
+        await Parallel.ForAsync(0, commands.Length, new ParallelOptions { MaxDegreeOfParallelism = 4 }, async (index, stop) =>
         {
-            var begun = clock.Elapsed;
-            var writes = commands[place].Select(one => new EntityWrite($"entity-{one}", writer, number - 1, [data]));
+            var startedAt = clock.Elapsed;
+            var writes = commands[index].Select(one => new EntityWrite($"entity-{one}", writer, number - 1, [data]));
             var appended = await group.ApplyAsync<EventsAppended>(new AppendEvents([.. writes]), null, stop);
-            latencies[place] = appended.Results.All(static result => result.Fate == WriteFate.Stored)
-                ? (clock.Elapsed - begun).TotalMilliseconds
+            latencies[index] = appended.Results.All(static result => result.Status == EntityWriteStatus.Stored)
+                ? (clock.Elapsed - startedAt).TotalMilliseconds
                 : throw new InvalidOperationException("the group refused a write");
         });
         return WorkloadResult.Of(latencies, 0, clock.Elapsed.TotalSeconds) with { Operations = entities };
@@ -111,8 +111,8 @@ internal sealed class EntityNode(ActorSystem system)
     /// read.
     /// </summary>
     private async Task<long> OwnPositionAsync() =>
-        await Server.Ask(new Read(EntityCodec.Encode(new ReadStatistics()), ReadConsistency.Follower), Patience)
+        await Server.Ask(new Read(EntityCodec.Encode(new ReadStatistics()), ReadConsistency.Follower), AskTimeout)
             is ReadResult read
-            ? EntityClient.AnswerOf<EntityStatistics>(read.Result).LastPosition
+            ? EntityClient.DecodeResult<EntityStatistics>(read.Result).LastPosition
             : -1;
 }

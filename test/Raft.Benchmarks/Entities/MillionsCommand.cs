@@ -10,11 +10,11 @@ namespace Raft.Benchmarks.Entities;
 /// </summary>
 internal static class MillionsCommand
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromHours(1);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromHours(1);
 
-    public static async Task<int> RunAsync(string[] typed)
+    public static async Task<int> RunAsync(string[] arguments)
     {
-        var options = new CommandOptions("millions", typed, "directory", "entities", "events", "hocon");
+        var options = new CommandOptions("millions", arguments, "directory", "entities", "events", "hocon");
         var (entities, events) = (options.Number("entities", 1_000_000), options.Number("events", 10));
         using var group = new EntityProcesses(options.Directory("millions"), options.Text("hocon", string.Empty));
         group.StartAll();
@@ -24,7 +24,7 @@ internal static class MillionsCommand
         Console.WriteLine("| events | events/s | slowest command | a follower's files | its memory |\n|---|---|---|---|---|");
         for (var number = 1; number <= events; number++)
         {
-            var result = WorkloadResult.Decode(await leader.AskAsync($"append {entities} {number}", Patience));
+            var result = WorkloadResult.Decode(await leader.AskAsync($"append {entities} {number}", WaitTimeout));
             Console.WriteLine($"| {entities * number:N0} | {result.OperationsPerSecond:N0} | {result.Max:N0} ms | {Files()} | "
                 + $"{await group[follower].AskAsync("memory")} |");
         }
@@ -62,10 +62,10 @@ internal static class MillionsCommand
         async Task<TimeSpan> AwaitAllEventsAsync(NodeProcess node)
         {
             var clock = Stopwatch.StartNew();
-            using var giveUp = new CancellationTokenSource(Patience);
+            using var timeout = new CancellationTokenSource(WaitTimeout);
             while (await node.AskAsync("position") != $"{entities * events}")
             {
-                await Task.Delay(50, giveUp.Token);
+                await Task.Delay(50, timeout.Token);
             }
 
             return clock.Elapsed;

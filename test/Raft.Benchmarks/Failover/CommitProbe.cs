@@ -10,7 +10,7 @@ namespace Raft.Benchmarks.Failover;
 internal sealed class CommitProbe(Func<byte[], Task<bool>> tryCommit)
 {
     // A shorter pause would take a significant share of a core away from the election.
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(5);
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(5);
 
     private readonly byte[] _command = new byte[256];
     private int _probe;
@@ -37,7 +37,7 @@ internal sealed class CommitProbe(Func<byte[], Task<bool>> tryCommit)
                 return Stopwatch.GetTimestamp();
             }
 
-            await Task.Delay(Pause);
+            await Task.Delay(RetryDelay);
         }
 
         return 0;

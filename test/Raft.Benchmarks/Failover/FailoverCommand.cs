@@ -15,15 +15,15 @@ internal static class FailoverCommand
     private const int Servers = 3;
 
     /// <summary>The delay before the first kill, by which all servers have precompiled the election code.</summary>
-    private static readonly TimeSpan FirstRest = TimeSpan.FromSeconds(12);
+    private static readonly TimeSpan WarmUpDelay = TimeSpan.FromSeconds(12);
 
     /// <summary>
     /// The delay between a server's restart and the next kill, by which the server has caught up and precompiled the election
     /// code.
     /// </summary>
-    private static readonly TimeSpan Rest = TimeSpan.FromSeconds(8);
-    private static readonly TimeSpan Longest = TimeSpan.FromSeconds(60);
-    private static readonly TimeSpan LookAgain = TimeSpan.FromMilliseconds(5);
+    private static readonly TimeSpan RecoveryDelay = TimeSpan.FromSeconds(8);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(5);
 
     public static async Task<int> RunAsync(string[] options)
     {
@@ -64,7 +64,7 @@ internal static class FailoverCommand
                 groups[i]!.StartAll();
             }
 
-            await Task.Delay(FirstRest);
+            await Task.Delay(WarmUpDelay);
             for (var time = 1; time <= times; time++)
             {
                 for (var i = 0; i < sides.Length; i++)
@@ -111,20 +111,20 @@ internal static class FailoverCommand
         await StartProbesAsync(usesClient ? others : []);
         var firstAt = await FirstCommitAsync(others);
         group.Start(leader);
-        await JoinedAsync(group, leader);
+        await AwaitCatchUpAsync(group, leader);
         return Stopwatch.GetElapsedTime(killedAt, firstAt).TotalMilliseconds;
     }
 
     private static Task<string[]> StartProbesAsync(NodeProcess[] nodes) =>
-        Task.WhenAll(nodes.Select(static node => node.AskAsync("probe", Longest)));
+        Task.WhenAll(nodes.Select(static node => node.AskAsync("probe", WaitTimeout)));
 
     private static async Task<long> FirstCommitAsync(NodeProcess[] nodes)
     {
-        for (var clock = Stopwatch.StartNew(); clock.Elapsed < Longest; await Task.Delay(LookAgain))
+        for (var clock = Stopwatch.StartNew(); clock.Elapsed < WaitTimeout; await Task.Delay(PollInterval))
         {
             foreach (var node in nodes)
             {
-                var firstAt = long.Parse(await node.AskAsync("probed", Longest), CultureInfo.InvariantCulture);
+                var firstAt = long.Parse(await node.AskAsync("probed", WaitTimeout), CultureInfo.InvariantCulture);
                 if (firstAt > 0)
                 {
                     return firstAt;
@@ -132,22 +132,22 @@ internal static class FailoverCommand
             }
         }
 
-        throw new TimeoutException($"nothing was committed within {Longest.TotalSeconds:0} s of killing the leader");
+        throw new TimeoutException($"nothing was committed within {WaitTimeout.TotalSeconds:0} s of killing the leader");
     }
 
     /// <summary>Waits until a restarted server has caught up with the leader.</summary>
-    private static async Task JoinedAsync(ProcessGroup group, int index)
+    private static async Task AwaitCatchUpAsync(ProcessGroup group, int index)
     {
         var target = (await (await group.LeaderAsync()).StatusAsync()).LastApplied;
-        for (var clock = Stopwatch.StartNew(); clock.Elapsed < Longest; await Task.Delay(20))
+        for (var clock = Stopwatch.StartNew(); clock.Elapsed < WaitTimeout; await Task.Delay(20))
         {
             if ((await group[index].StatusAsync()).LastApplied >= target)
             {
-                await Task.Delay(Rest);
+                await Task.Delay(RecoveryDelay);
                 return;
             }
         }
 
-        throw new TimeoutException($"server n{index + 1} did not catch up within {Longest.TotalSeconds:0} s of its restart");
+        throw new TimeoutException($"server n{index + 1} did not catch up within {WaitTimeout.TotalSeconds:0} s of its restart");
     }
 }

@@ -13,7 +13,7 @@ internal static class FloodCommand
     private const int Servers = 3;
     private const double MiB = 1024 * 1024;
 
-    private static readonly TimeSpan LookEvery = TimeSpan.FromMilliseconds(5);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(5);
 
     public static async Task<int> RunAsync(string[] options)
     {
@@ -49,7 +49,7 @@ internal static class FloodCommand
         var result = FloodResult.Decode(await flood);
         var after = await leader.StatusAsync();
         Print(
-            $"sent in {result.ToldIn:0.0} s, completed in {result.AnsweredIn:0.0} s: {result.Applied} Applied, "
+            $"sent in {result.SentIn:0.0} s, completed in {result.CompletedIn:0.0} s: {result.Applied} Applied, "
                 + $"{result.Overloaded} Overloaded, {result.Others} others, "
                 + $"{commands / 2 * 2 - result.Applied - result.Overloaded - result.Others} without a response");
         Print(
@@ -78,7 +78,7 @@ internal static class FloodCommand
                 longest = Math.Max(longest, double.Parse(await follower.AskAsync("contact"), CultureInfo.InvariantCulture));
             }
 
-            await Task.Delay(LookEvery);
+            await Task.Delay(PollInterval);
         }
 
         return longest;

@@ -7,8 +7,8 @@ namespace Raft.Benchmarks.Flood;
 
 /// <summary>The measurements of a flood in the leader's process. Sizes are in bytes, and times in seconds.</summary>
 internal sealed record FloodResult(
-    double ToldIn,
-    double AnsweredIn,
+    double SentIn,
+    double CompletedIn,
     long Applied,
     long Overloaded,
     long Others,
@@ -19,13 +19,13 @@ internal sealed record FloodResult(
 {
     public string Encode() => string.Create(
         CultureInfo.InvariantCulture,
-        $"{ToldIn:R} {AnsweredIn:R} {Applied} {Overloaded} {Others} {HeapBefore} {HeapPeak} {WorkingSetPeak} {HeapAfter}");
+        $"{SentIn:R} {CompletedIn:R} {Applied} {Overloaded} {Others} {HeapBefore} {HeapPeak} {WorkingSetPeak} {HeapAfter}");
 
     public static FloodResult Decode(string text)
     {
         var parts = text.Split(' ');
-        long At(int place) => long.Parse(parts[place], CultureInfo.InvariantCulture);
-        double Time(int place) => double.Parse(parts[place], CultureInfo.InvariantCulture);
+        long At(int index) => long.Parse(parts[index], CultureInfo.InvariantCulture);
+        double Time(int index) => double.Parse(parts[index], CultureInfo.InvariantCulture);
         return new FloodResult(Time(0), Time(1), At(2), At(3), At(4), At(5), At(6), At(7), At(8));
     }
 }
@@ -37,8 +37,8 @@ internal static class FloodLoad
 {
     private const int Senders = 2;
 
-    private static readonly TimeSpan SampleEvery = TimeSpan.FromMilliseconds(10);
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan SampleInterval = TimeSpan.FromMilliseconds(10);
+    private static readonly TimeSpan CompletionTimeout = TimeSpan.FromMinutes(5);
 
     public static async Task<FloodResult> RunAsync(ActorSystem system, IActorRef raft, int commands, int bytes)
     {
@@ -50,23 +50,23 @@ internal static class FloodLoad
         var counting = Enumerable.Range(0, Senders).Select(_ =>
         {
             var finished = new TaskCompletionSource<Counts>(TaskCreationOptions.RunContinuationsAsynchronously);
-            return (Sender: system.ActorOf(Props.Create(() => new AnswerCounter(each, finished))), Finished: finished.Task);
+            return (Sender: system.ActorOf(Props.Create(() => new ResponseCounter(each, finished))), Finished: finished.Task);
         }).ToArray();
         await Task.WhenAll(counting.Select(
-            counter => Task.Factory.StartNew(() => Tell(raft, counter.Sender, each, bytes), TaskCreationOptions.LongRunning)));
-        var toldIn = clock.Elapsed;
-        var counts = await Task.WhenAll(counting.Select(static counter => counter.Finished)).WaitAsync(Patience);
-        var answeredIn = clock.Elapsed;
+            counter => Task.Factory.StartNew(() => SendCommands(raft, counter.Sender, each, bytes), TaskCreationOptions.LongRunning)));
+        var sentIn = clock.Elapsed;
+        var counts = await Task.WhenAll(counting.Select(static counter => counter.Finished)).WaitAsync(CompletionTimeout);
+        var completedIn = clock.Elapsed;
         await measured.CancelAsync();
         var (heap, workingSet) = await peaks;
         return new FloodResult(
-            toldIn.TotalSeconds, answeredIn.TotalSeconds, counts.Sum(static count => count.Applied),
+            sentIn.TotalSeconds, completedIn.TotalSeconds, counts.Sum(static count => count.Applied),
             counts.Sum(static count => count.Overloaded), counts.Sum(static count => count.Others),
             heapBefore, heap, workingSet, GC.GetTotalMemory(forceFullCollection: true));
     }
 
     /// <summary>Sends the commands, each with its own buffer, as a real high-volume client would.</summary>
-    private static void Tell(IActorRef raft, IActorRef sender, int commands, int bytes)
+    private static void SendCommands(IActorRef raft, IActorRef sender, int commands, int bytes)
     {
         for (var number = 0; number < commands; number++)
         {
@@ -83,7 +83,7 @@ internal static class FloodLoad
             process.Refresh();
             heap = Math.Max(heap, GC.GetTotalMemory(forceFullCollection: false));
             workingSet = Math.Max(workingSet, process.WorkingSet64);
-            await Task.Delay(SampleEvery, CancellationToken.None);
+            await Task.Delay(SampleInterval, CancellationToken.None);
         }
 
         return (heap, workingSet);
@@ -91,7 +91,7 @@ internal static class FloodLoad
 
     private sealed record Counts(long Applied, long Overloaded, long Others);
 
-    private sealed class AnswerCounter(int expected, TaskCompletionSource<Counts> finished) : UntypedActor
+    private sealed class ResponseCounter(int expected, TaskCompletionSource<Counts> finished) : UntypedActor
     {
         private long _applied;
         private long _overloaded;

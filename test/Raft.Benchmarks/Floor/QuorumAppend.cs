@@ -47,20 +47,20 @@ internal static class QuorumAppend
             socket.Connect(IPAddress.Loopback, port);
             return socket;
         })];
-        var answers = new long[followers.Length];
+        var ackCounts = new long[followers.Length];
         var latencies = new List<double>();
         using var file = new AppendedFile(path, bytes);
-        var (clock, answer) = (Stopwatch.StartNew(), new byte[64]);
+        var (clock, ackBuffer) = (Stopwatch.StartNew(), new byte[64]);
         for (var appends = 1L; clock.Elapsed.TotalSeconds < seconds; appends++)
         {
             var startedAt = Stopwatch.GetTimestamp();
             Array.ForEach(followers, follower => follower.Send(file.Block));
             file.Append();
-            while (answers.Count(answered => answered >= appends) < followers.Length / 2)
+            while (ackCounts.Count(acked => acked >= appends) < followers.Length / 2)
             {
                 var readable = followers.ToList();
                 Socket.Select(readable, null, null, TimeSpan.FromSeconds(seconds));
-                readable.ForEach(follower => answers[Array.IndexOf(followers, follower)] += follower.Receive(answer));
+                readable.ForEach(follower => ackCounts[Array.IndexOf(followers, follower)] += follower.Receive(ackBuffer));
             }
 
             latencies.Add(Stopwatch.GetElapsedTime(startedAt).TotalMilliseconds);
@@ -70,7 +70,7 @@ internal static class QuorumAppend
         foreach (var follower in followers)
         {
             follower.Shutdown(SocketShutdown.Send);
-            while (follower.Receive(answer) > 0)
+            while (follower.Receive(ackBuffer) > 0)
             {
                 // Drain the remaining acknowledgments of a slow follower.
             }

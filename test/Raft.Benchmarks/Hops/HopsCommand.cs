@@ -15,17 +15,17 @@ internal static class HopsCommand
 
     public static async Task<int> RunAsync(string[] options)
     {
-        var line = new CommandOptions("hops", options, "seconds", "journal", "directory");
-        var seconds = (int)line.Number("seconds", 5);
+        var commandLine = new CommandOptions("hops", options, "seconds", "journal", "directory");
+        var seconds = (int)commandLine.Number("seconds", 5);
         Console.WriteLine($"one Apply of {Bytes} B, step by step; each step measured in isolation, in this process");
         Console.WriteLine($"{"step",-66}{"us",9}{"B allocated",13}");
-        foreach (var step in await StepsOfAnApply.MeasureAsync(Bytes))
+        foreach (var step in await ApplySteps.MeasureAsync(Bytes))
         {
             Print(step.Name, step.Microseconds, step.Allocated);
         }
 
         using var group = new NodeGroup(
-            line.Directory("hops"), Servers, $"raft.storage.journal = {line.Text("journal", "segments")}");
+            commandLine.Directory("hops"), Servers, $"raft.storage.journal = {commandLine.Text("journal", "segments")}");
         group.StartAll();
         var leader = await group.LeaderAsync();
         await leader.AskAsync($"mixed 64 {Bytes} 0 0 {seconds}");
@@ -45,20 +45,20 @@ internal static class HopsCommand
             await leader.AskAsync($"mixed {clients} {Bytes} 0 0 {seconds}");
             var (leaderBefore, followerBefore) = (await ResourcesAsync(leader), await ResourcesAsync(follower));
             var result = WorkloadResult.Decode(await leader.AskAsync($"mixed {clients} {Bytes} 0 0 {seconds}"));
-            var (ofLeader, ofFollower) =
+            var (leaderUsage, followerUsage) =
                 ((await ResourcesAsync(leader)).Since(leaderBefore), (await ResourcesAsync(follower)).Since(followerBefore));
             Console.WriteLine(string.Create(
                 CultureInfo.InvariantCulture,
                 $"{$"{clients} client(s): processor time and allocation per command",-66}"
                     + $"{result.P50 * 1000,9:0}{result.OperationsPerSecond,13:0}"
-                    + $"{ofLeader.Microseconds / result.Operations,11:0.0}{ofLeader.Allocated / result.Operations,10:0}"
-                    + $"{ofFollower.Microseconds / result.Operations,13:0.0}{ofFollower.Allocated / result.Operations,12:0}"));
+                    + $"{leaderUsage.Microseconds / result.Operations,11:0.0}{leaderUsage.Allocated / result.Operations,10:0}"
+                    + $"{followerUsage.Microseconds / result.Operations,13:0.0}{followerUsage.Allocated / result.Operations,12:0}"));
         }
 
         return 0;
     }
 
-    private static async Task<Resources> ResourcesAsync(NodeProcess node) => Resources.Decode(await node.AskAsync("resources"));
+    private static async Task<ProcessResourceUsage> ResourcesAsync(NodeProcess node) => ProcessResourceUsage.Decode(await node.AskAsync("resources"));
 
     private static void Print(string step, double microseconds, double? allocated) => Console.WriteLine(string.Create(
         CultureInfo.InvariantCulture, $"{step,-66}{microseconds,9:0.00}{allocated,13:0}"));

@@ -16,11 +16,11 @@ namespace Raft.Benchmarks.Hops;
 internal sealed record Step(string Name, double Microseconds, double Allocated);
 
 /// <summary>Measures each step of an Apply in isolation, in execution order.</summary>
-internal static class StepsOfAnApply
+internal static class ApplySteps
 {
     private const int Batch = 64;
 
-    private static readonly TimeSpan Enough = TimeSpan.FromMilliseconds(400);
+    private static readonly TimeSpan MeasurementDuration = TimeSpan.FromMilliseconds(400);
 
     public static async Task<IReadOnlyList<Step>> MeasureAsync(int bytes)
     {
@@ -32,7 +32,7 @@ internal static class StepsOfAnApply
         {
             await HopAsync(system, "mailbox: client to node, node to replicator (one hop)", ""),
             Measure($"command: encode", Encode(bytes)),
-            Measure($"admission: check capacity, accept, commit, release", Intake(system, bytes)),
+            Measure($"admission: check capacity, accept, commit, release", Admission(system, bytes)),
             Measure($"log: append one entry and publish a view", LogAppend(bytes)),
             Measure($"log: slice of {Batch} entries for a replicator", Slice(bytes)),
             Measure($"journal queue: add one entry, begin, complete", Queue(bytes)),
@@ -62,25 +62,25 @@ internal static class StepsOfAnApply
         return steps;
     }
 
-    private static Step Measure(string name, Action once)
+    private static Step Measure(string name, Action operation)
     {
         // The first run is a warm-up, after which the JIT has fully optimized the code.
-        _ = Run(once);
-        var (count, elapsed, allocated) = Run(once);
+        _ = Run(operation);
+        var (count, elapsed, allocated) = Run(operation);
         return new Step(name, elapsed.TotalMicroseconds / count, (double)allocated / count);
     }
 
-    private static (long Count, TimeSpan Elapsed, long Allocated) Run(Action once)
+    private static (long Count, TimeSpan Elapsed, long Allocated) Run(Action operation)
     {
         const int Stride = 100;
         var count = 0L;
         var allocatedBefore = GC.GetAllocatedBytesForCurrentThread();
         var clock = Stopwatch.StartNew();
-        while (clock.Elapsed < Enough)
+        while (clock.Elapsed < MeasurementDuration)
         {
             for (var i = 0; i < Stride; i++)
             {
-                once();
+                operation();
             }
 
             count += Stride;
@@ -95,23 +95,23 @@ internal static class StepsOfAnApply
     /// </summary>
     private static async Task<Step> HopAsync(ActorSystem system, string name, string dispatcher)
     {
-        const int Turns = 20_000;
+        const int RoundTrips = 20_000;
         var props = Props.Create(static () => new Echo());
         var echo = system.ActorOf(dispatcher.Length > 0 ? props.WithDispatcher(dispatcher) : props);
-        await PingAsync(system, echo, Turns);
+        await PingAsync(system, echo, RoundTrips);
         var allocatedBefore = GC.GetTotalAllocatedBytes(precise: true);
         var clock = Stopwatch.StartNew();
-        await PingAsync(system, echo, Turns);
+        await PingAsync(system, echo, RoundTrips);
         var elapsed = clock.Elapsed;
-        var hops = 2.0 * Turns;
+        var hops = 2.0 * RoundTrips;
         return new Step(
             name, elapsed.TotalMicroseconds / hops, (GC.GetTotalAllocatedBytes(precise: true) - allocatedBefore) / hops);
     }
 
-    private static Task PingAsync(ActorSystem system, IActorRef echo, int turns)
+    private static Task PingAsync(ActorSystem system, IActorRef echo, int roundTrips)
     {
         var finished = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        system.ActorOf(Props.Create(() => new Pinger(echo, turns, finished)));
+        system.ActorOf(Props.Create(() => new Pinger(echo, roundTrips, finished)));
         return finished.Task;
     }
 
@@ -122,36 +122,36 @@ internal static class StepsOfAnApply
         return () => codec.Encode(command);
     }
 
-    private static Action Intake(ActorSystem system, int bytes)
+    private static Action Admission(ActorSystem system, int bytes)
     {
-        var proposals = new ProposalQueue(new IntakeSettings());
+        var proposals = new ProposalQueue(new AdmissionSettings());
         var client = system.ActorOf(Props.Create(static () => new Echo()));
         var data = SampleEntries.Payload(bytes);
         var index = 0L;
         return () =>
         {
             var proposal = new Proposal(EntryKind.Command, data, default, client);
-            if (proposals.HasRoomFor(proposal))
+            if (proposals.HasCapacityFor(proposal))
             {
                 proposals.Accept(++index, proposal);
                 proposals.Commit(index);
-                proposals.Applied(index);
+                proposals.OnApplied(index);
             }
         };
     }
 
     private static Action LogAppend(int bytes)
     {
-        const int Kept = 10_000;
+        const int RetainedEntries = 10_000;
         var log = new RaftLog();
         var data = SampleEntries.Payload(bytes);
         return () =>
         {
             log.Append(SampleEntries.Entry(log.LastIndex + 1, data));
             _ = log.View;
-            if (log.LastIndex - log.BaseIndex > 2 * Kept)
+            if (log.LastIndex - log.BaseIndex > 2 * RetainedEntries)
             {
-                log.CompactTo(log.LastIndex - Kept);
+                log.CompactTo(log.LastIndex - RetainedEntries);
             }
         };
     }
@@ -170,7 +170,7 @@ internal static class StepsOfAnApply
         return () =>
         {
             queue.Add(entry);
-            queue.TryBegin(TimeSpan.Zero, out _);
+            queue.TryBeginWrite(TimeSpan.Zero, out _);
             queue.Complete();
         };
     }
@@ -198,15 +198,15 @@ internal static class StepsOfAnApply
         protected override void OnReceive(object message) => Sender.Tell(message);
     }
 
-    private sealed class Pinger(IActorRef echo, int turns, TaskCompletionSource finished) : UntypedActor
+    private sealed class Pinger(IActorRef echo, int roundTrips, TaskCompletionSource finished) : UntypedActor
     {
-        private int _left = turns;
+        private int _remaining = roundTrips;
 
         protected override void PreStart() => echo.Tell(this);
 
         protected override void OnReceive(object message)
         {
-            if (--_left > 0)
+            if (--_remaining > 0)
             {
                 echo.Tell(this);
                 return;

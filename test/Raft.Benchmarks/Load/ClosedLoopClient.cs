@@ -12,7 +12,7 @@ internal sealed class ClosedLoopClient : UntypedActor, IWithTimers
     /// <summary>
     /// The delay after a failure. Without it, immediate retries would saturate the CPU while there is no leader.
     /// </summary>
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(20);
 
     private readonly IActorRef _raft;
     private readonly Func<IRaftRequest> _next;
@@ -40,12 +40,12 @@ internal sealed class ClosedLoopClient : UntypedActor, IWithTimers
     protected override void OnReceive(object message)
     {
         var now = Stopwatch.GetTimestamp();
-        var isFailed = message is not (Applied or ReadResult or Tick.PauseEnds);
+        var isFailed = message is not (Applied or ReadResult or Tick.RetryDue);
         if (isFailed)
         {
             _failures++;
         }
-        else if (message is not Tick.PauseEnds && _sentAt >= _measureFrom)
+        else if (message is not Tick.RetryDue && _sentAt >= _measureFrom)
         {
             _latencies.Add(Stopwatch.GetElapsedTime(_sentAt, now).TotalMilliseconds);
         }
@@ -59,7 +59,7 @@ internal sealed class ClosedLoopClient : UntypedActor, IWithTimers
 
         if (isFailed)
         {
-            Timers.StartSingleTimer(Tick.PauseEnds, Tick.PauseEnds, Pause);
+            Timers.StartSingleTimer(Tick.RetryDue, Tick.RetryDue, RetryDelay);
             return;
         }
 
@@ -75,7 +75,7 @@ internal sealed class ClosedLoopClient : UntypedActor, IWithTimers
 
     private enum Tick
     {
-        PauseEnds,
+        RetryDue,
     }
 }
 

@@ -10,10 +10,10 @@ internal static class LoadCommand
 
     public static async Task<int> RunAsync(string[] options)
     {
-        var line = new CommandOptions("load", options, "seconds", "journal", "directory");
-        var seconds = line.Number("seconds", 8);
-        var journal = line.Text("journal", "sql");
-        using var group = new NodeGroup(line.Directory("load"), Servers, $"raft.storage.journal = {journal}");
+        var commandLine = new CommandOptions("load", options, "seconds", "journal", "directory");
+        var seconds = commandLine.Number("seconds", 8);
+        var journal = commandLine.Text("journal", "sql");
+        using var group = new NodeGroup(commandLine.Directory("load"), Servers, $"raft.storage.journal = {journal}");
         group.StartAll();
         var leader = await group.LeaderAsync();
         Console.WriteLine(

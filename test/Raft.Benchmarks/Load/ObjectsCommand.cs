@@ -17,32 +17,32 @@ internal static class ObjectsCommand
     // Long enough for JIT compilation to finish.
     private const int WarmUpSeconds = 10;
 
-    private static readonly (string Name, PayloadFormat Format)[] Forms =
+    private static readonly (string Name, PayloadFormat Format)[] Formats =
         [("bytes", PayloadFormat.Bytes), ("json", PayloadFormat.Json), ("hyperion", PayloadFormat.Hyperion)];
 
     public static async Task<int> RunAsync(string[] options)
     {
-        var line = new CommandOptions("objects", options, "seconds", "rounds", "directory");
-        var (seconds, rounds) = (line.Number("seconds", 10), line.Number("rounds", 3));
+        var commandLine = new CommandOptions("objects", options, "seconds", "rounds", "directory");
+        var (seconds, rounds) = (commandLine.Number("seconds", 10), commandLine.Number("rounds", 3));
         Console.WriteLine($"{Servers} processes on loopback, clients in the leader's process, medians of {rounds} rounds");
         Console.WriteLine($"{"clients",-9}{"commands",-10}{"bytes",7}{"ops/s",10}{"p50 ms",9}{"p99 ms",9}{"cpu us",9}");
         foreach (var clients in (int[])[1, 64, 1024])
         {
-            var runs = Forms.ToDictionary(static form => form.Name, static _ => new List<Run>());
+            var runs = Formats.ToDictionary(static form => form.Name, static _ => new List<Run>());
             for (var round = 0; round < rounds; round++)
             {
-                foreach (var (name, format) in Forms)
+                foreach (var (name, format) in Formats)
                 {
-                    runs[name].Add(await MeasureAsync(line.Directory("objects"), clients, format, seconds));
+                    runs[name].Add(await MeasureAsync(commandLine.Directory("objects"), clients, format, seconds));
                 }
             }
 
-            foreach (var (name, format) in Forms)
+            foreach (var (name, format) in Formats)
             {
                 double Median(Func<Run, double> figure) => Comparison.Median(runs[name].Select(figure));
                 Console.WriteLine(string.Create(
                     CultureInfo.InvariantCulture,
-                    $"{clients,-9}{name,-10}{LengthIn(format),7}{Median(static run => run.Result.OperationsPerSecond),10:0}"
+                    $"{clients,-9}{name,-10}{GetEncodedLength(format),7}{Median(static run => run.Result.OperationsPerSecond),10:0}"
                         + $"{Median(static run => run.Result.P50),9:0.00}{Median(static run => run.Result.P99),9:0.00}"
                         + $"{Median(static run => run.Microseconds),9:0.0}"));
             }
@@ -51,7 +51,7 @@ internal static class ObjectsCommand
         return 0;
     }
 
-    private static int LengthIn(PayloadFormat format) => new PayloadCodec(
+    private static int GetEncodedLength(PayloadFormat format) => new PayloadCodec(
         [typeof(Booking), typeof(Position)], formats: format == PayloadFormat.Bytes ? PayloadFormat.Json : format)
         .Encode(Booking.Sample).Length;
 
@@ -64,17 +64,17 @@ internal static class ObjectsCommand
             """);
         group.StartAll();
         var leader = await group.LeaderAsync();
-        await leader.AskAsync($"run {clients} {LengthIn(format)} {WarmUpSeconds}");
-        var (from, before) = ((await leader.StatusAsync()).CommitIndex, await UsedAsync());
+        await leader.AskAsync($"run {clients} {GetEncodedLength(format)} {WarmUpSeconds}");
+        var (from, before) = ((await leader.StatusAsync()).CommitIndex, await GetCpuMicrosecondsAsync());
         var result = WorkloadResult.Decode(await leader.AskAsync(
-            string.Create(CultureInfo.InvariantCulture, $"run {clients} {LengthIn(format)} {seconds}")));
+            string.Create(CultureInfo.InvariantCulture, $"run {clients} {GetEncodedLength(format)} {seconds}")));
         var commands = (await leader.StatusAsync()).CommitIndex - from;
-        return new Run(result, (await UsedAsync() - before) / commands);
+        return new Run(result, (await GetCpuMicrosecondsAsync() - before) / commands);
 
-        async Task<double> UsedAsync()
+        async Task<double> GetCpuMicrosecondsAsync()
         {
             var used = await Task.WhenAll(group.Running.Select(static node => node.AskAsync("resources")));
-            return used.Sum(static one => Resources.Decode(one).Microseconds);
+            return used.Sum(static one => ProcessResourceUsage.Decode(one).Microseconds);
         }
     }
 

@@ -16,11 +16,11 @@ internal static class ReadsCommand
 
     public static async Task<int> RunAsync(string[] options)
     {
-        var line = new CommandOptions("reads", options, "seconds", "journal", "directory");
-        var seconds = line.Number("seconds", 8);
-        var journal = line.Text("journal", "sql");
+        var commandLine = new CommandOptions("reads", options, "seconds", "journal", "directory");
+        var seconds = commandLine.Number("seconds", 8);
+        var journal = commandLine.Text("journal", "sql");
         using var group = new NodeGroup(
-            line.Directory("reads"), Servers, $"raft.storage.journal = {journal}\nraft.reads.lease = on");
+            commandLine.Directory("reads"), Servers, $"raft.storage.journal = {journal}\nraft.reads.lease = on");
         group.StartAll();
         var leader = await group.LeaderAsync();
         Console.WriteLine(

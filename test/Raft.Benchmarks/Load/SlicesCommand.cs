@@ -13,18 +13,18 @@ internal static class SlicesCommand
 
     public static async Task<int> RunAsync(string[] options)
     {
-        var line = new CommandOptions("slices", options, "seconds", "directory");
+        var commandLine = new CommandOptions("slices", options, "seconds", "directory");
         Console.WriteLine($"{"keeps",-10}{"as",-8}{"commands",10}{"kept MiB",10}{"heap MiB",10}");
         foreach (var (oneIn, copies) in ((int, bool)[])[(1, false), (1, true), (100, false), (100, true)])
         {
-            using var group = new NodeGroup(line.Directory("slices"), servers: 3, $"""
+            using var group = new NodeGroup(commandLine.Directory("slices"), servers: 3, $"""
                 benchmark.keeps-one-in = {oneIn}
                 benchmark.copies = {(copies ? "on" : "off")}
                 raft.snapshots.trailing-entries = 0
                 """);
             group.StartAll();
             var leader = await group.LeaderAsync();
-            await leader.AskAsync($"run 1024 {Bytes} {line.Number("seconds", 5)}");
+            await leader.AskAsync($"run 1024 {Bytes} {commandLine.Number("seconds", 5)}");
 
             // After a snapshot, the log no longer references any of the commands.
             var follower = group.Running.First(node => node != leader);

@@ -48,7 +48,7 @@ internal sealed record WorkloadResult(
     public static WorkloadResult Decode(string text)
     {
         var parts = text.Split(' ');
-        double At(int place) => double.Parse(parts[place], CultureInfo.InvariantCulture);
+        double At(int index) => double.Parse(parts[index], CultureInfo.InvariantCulture);
         return new WorkloadResult(
             long.Parse(parts[0], CultureInfo.InvariantCulture), long.Parse(parts[1], CultureInfo.InvariantCulture), At(2),
             At(3), At(4), At(5), At(6), At(7));

@@ -33,7 +33,7 @@ public class BatchBenchmarks
             _queue.Add(entry);
         }
 
-        _queue.TryBegin(TimeSpan.Zero, out var events);
+        _queue.TryBeginWrite(TimeSpan.Zero, out var events);
         _queue.Complete();
         return events.Length;
     }

@@ -36,9 +36,9 @@ public class EntityLogBenchmarks
         {
             var after = _number++;
             var data = new EventData(_number, DateTime.UtcNow.Ticks, 4, string.Empty, string.Empty, BenchmarkEntity.Payload, []);
-            foreach (var some in _entities.Chunk(100))
+            foreach (var batch in _entities.Chunk(100))
             {
-                var append = new AppendEvents([.. some.Select(one => new EntityWrite(one.Name, one.Writer, after, [data]))]);
+                var append = new AppendEvents([.. batch.Select(one => new EntityWrite(one.Name, one.Writer, after, [data]))]);
                 _log.Apply(new Command(++_index, 1, EntityCodec.Encode(append), null, default, 0));
             }
         }

@@ -7,7 +7,7 @@ namespace Raft.Benchmarks.Micro;
 /// <summary>Benchmarks the in-memory log: appends by the node, and slices that a replicator takes from a log view.</summary>
 public class LogBenchmarks
 {
-    private const int Kept = 10_000;
+    private const int RetainedEntries = 10_000;
 
     private readonly EncodedPayload _data = SampleEntries.Payload(256);
     private readonly RaftLog _log = new();
@@ -28,9 +28,9 @@ public class LogBenchmarks
             _log.Append(SampleEntries.Entry(_log.LastIndex + 1, _data));
         }
 
-        if (_log.LastIndex - _log.BaseIndex > 2 * Kept)
+        if (_log.LastIndex - _log.BaseIndex > 2 * RetainedEntries)
         {
-            _log.CompactTo(_log.LastIndex - Kept);
+            _log.CompactTo(_log.LastIndex - RetainedEntries);
         }
 
         return _log.View.LastIndex;

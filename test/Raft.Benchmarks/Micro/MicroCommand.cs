@@ -15,7 +15,7 @@ internal static class MicroCommand
 {
     public static int Run(string[] options)
     {
-        var line = new CommandOptions("micro", options, "filter", "directory");
+        var commandLine = new CommandOptions("micro", options, "filter", "directory");
 
         // Run in process, because BenchmarkDotNet's generated project would have to restore and rebuild all of our projects.
         var config = ManualConfig.CreateEmpty()
@@ -24,13 +24,13 @@ internal static class MicroCommand
             .AddColumnProvider(DefaultColumnProviders.Instance)
             .AddExporter(MarkdownExporter.GitHub)
             .AddLogger(ConsoleLogger.Default)
-            .WithArtifactsPath(line.Directory("micro"));
+            .WithArtifactsPath(commandLine.Directory("micro"));
         Type[] benchmarks =
         [
             typeof(SerializerBenchmarks), typeof(LogBenchmarks), typeof(BatchBenchmarks), typeof(QuorumBenchmarks),
             typeof(EntityLogBenchmarks),
         ];
-        var summaries = BenchmarkSwitcher.FromTypes(benchmarks).Run(["--filter", line.Text("filter", "*")], config);
+        var summaries = BenchmarkSwitcher.FromTypes(benchmarks).Run(["--filter", commandLine.Text("filter", "*")], config);
         return summaries.Any(
             static summary => summary.HasCriticalValidationErrors || summary.Reports.Any(static report => !report.Success))
             ? 1

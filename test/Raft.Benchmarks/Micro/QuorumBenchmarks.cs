@@ -31,7 +31,7 @@ public class QuorumBenchmarks
     }
 
     [Benchmark]
-    public bool CountAnAnswer() => _commitment.Match(_servers[(int)(_index % Servers)], ++_index);
+    public bool CountResponse() => _commitment.Match(_servers[(int)(_index % Servers)], ++_index);
 
     [Benchmark]
     public int ConfirmReads()
@@ -41,10 +41,10 @@ public class QuorumBenchmarks
             _reads.Add(i);
         }
 
-        var round = _reads.Begin();
+        var round = _reads.StartRound();
         foreach (var server in _servers)
         {
-            _reads.Answer(server, round);
+            _reads.Acknowledge(server, round);
         }
 
         return _reads.TakeConfirmed(_servers).Count;

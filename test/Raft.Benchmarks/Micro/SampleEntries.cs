@@ -8,11 +8,11 @@ namespace Raft.Benchmarks.Micro;
 /// <summary>Sample log entries for the Apply step measurements and the microbenchmarks.</summary>
 internal static class SampleEntries
 {
-    private const long SomeTime = 1_700_000_000_000;
+    private const long SampleTimestamp = 1_700_000_000_000;
 
     public static EncodedPayload Payload(int bytes) => new(PayloadFormat.Bytes, new byte[bytes]);
 
-    public static LogEntry Entry(long index, EncodedPayload data) => new(index, 1, EntryKind.Command, data, default, SomeTime);
+    public static LogEntry Entry(long index, EncodedPayload data) => new(index, 1, EntryKind.Command, data, default, SampleTimestamp);
 
     public static ImmutableArray<LogEntry> Of(int count, int bytes)
     {

@@ -20,16 +20,16 @@ internal sealed class PartitionNode(RaftClient group, PartitionClient? client, P
 {
     private const string Name = "bench";
 
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromMinutes(1);
     private static readonly string[] Keys = [.. Enumerable.Range(0, 8192).Select(static number => $"key-{number}")];
 
     // An ordinary group has the same name, and therefore the same ID, as the partition map's group would have.
-    private readonly Dictionary<int, string[]> _keys = Keys.GroupBy(key => map?.Owners[Slots.Of(key)] ?? Partition.OfMap)
+    private readonly Dictionary<int, string[]> _keys = Keys.GroupBy(key => map?.Owners[Slots.Of(key)] ?? Partition.MapId)
         .ToDictionary(static keys => keys.Key, static keys => keys.ToArray());
 
     public static async Task<int> RunAsync(string[] settings)
     {
-        SlowSync.HeedPreloading();
+        SlowSync.UsePreloadedLibrary();
         var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
         builder.Configuration.AddCommandLine(settings);
         var partitions = builder.Configuration.GetValue<int>("Partitions");
@@ -39,15 +39,15 @@ internal sealed class PartitionNode(RaftClient group, PartitionClient? client, P
         using var host = builder.Build();
         await host.StartAsync();
         var client = partitions > 0 ? host.Services.GetRequiredService<PartitionClient>() : null;
-        var map = client is null ? null : await AwaitBeginningAsync(client);
+        var map = client is null ? null : await WaitUntilReadyAsync(client);
         var node = new PartitionNode(client?.MapGroup ?? host.Services.GetRequiredService<RaftClient>(), client, map);
-        while (await Console.In.ReadLineAsync() is { } line && line != "quit")
+        while (await Console.In.ReadLineAsync() is { } commandLine && commandLine != "quit")
         {
-            Console.WriteLine(line.Split(' ') switch
+            Console.WriteLine(commandLine.Split(' ') switch
             {
-                ["leads"] => string.Join(' ', await node.LedAsync()),
-                ["write", .. var words] => await PartitionClients.RunAsync(words, node.WriteAsync),
-                _ => $"unknown command {line}",
+                ["leads"] => string.Join(' ', await node.GetLedPartitionsAsync()),
+                ["write", .. var arguments] => await PartitionClients.RunAsync(arguments, node.WriteAsync),
+                _ => $"unknown command {commandLine}",
             });
         }
 
@@ -55,25 +55,25 @@ internal sealed class PartitionNode(RaftClient group, PartitionClient? client, P
         return 0;
     }
 
-    private static async Task<PartitionMap> AwaitBeginningAsync(PartitionClient client)
+    private static async Task<PartitionMap> WaitUntilReadyAsync(PartitionClient client)
     {
         for (var slot = 0; slot < Slots.Count; slot += Slots.Count / 16)
         {
-            await client.ForSlot(slot).ReadAsync(ReadOnlyMemory<byte>.Empty, timeout: Patience);
+            await client.ForSlot(slot).ReadAsync(ReadOnlyMemory<byte>.Empty, timeout: RequestTimeout);
         }
 
         return await client.GetMapAsync();
     }
 
-    private async Task<List<int>> LedAsync()
+    private async Task<List<int>> GetLedPartitionsAsync()
     {
         var led = new List<int>();
         var system = ((ActorRefWithCell)group.Actor).Underlying.System;
         foreach (var id in _keys.Keys)
         {
             var path = system.ActorSelection($"/user/{RaftSupervisor.NameOf(Partition.GroupOf(Name, id))}");
-            if ((await path.Ask<ActorIdentity>(new Identify(null), Patience)).Subject is { } replica
-                && await replica.Ask<object>(new GetStatus(), Patience) is RaftStatus { Role: RaftRole.Leader })
+            if ((await path.Ask<ActorIdentity>(new Identify(null), RequestTimeout)).Subject is { } replica
+                && await replica.Ask<object>(new GetStatus(), RequestTimeout) is RaftStatus { Role: RaftRole.Leader })
             {
                 led.Add(id);
             }

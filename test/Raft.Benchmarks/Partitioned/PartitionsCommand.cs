@@ -10,27 +10,27 @@ namespace Raft.Benchmarks.Partitioned;
 /// Compares our partitions with Kommander's and with one ordinary group, and measures failover after a kill
 /// (docs/performance.md).
 /// </summary>
-internal sealed class PartitionsCommand(CommandOptions line)
+internal sealed class PartitionsCommand(CommandOptions commandLine)
 {
     private const int Servers = 3;
 
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromMinutes(5);
 
-    private readonly string _directory = line.Directory("partitions");
-    private readonly string _hocon = line.Text("hocon", string.Empty);
-    private readonly long _rounds = line.Number("rounds", 1);
-    private readonly long _seconds = line.Number("seconds", 6);
-    private readonly long _warmUp = line.Number("warm-up", 12);
-    private readonly long _clients = line.Number("clients", 64) is var clients && clients % 8 == 0
+    private readonly string _directory = commandLine.Directory("partitions");
+    private readonly string _hocon = commandLine.Text("hocon", string.Empty);
+    private readonly long _rounds = commandLine.Number("rounds", 1);
+    private readonly long _seconds = commandLine.Number("seconds", 6);
+    private readonly long _warmUp = commandLine.Number("warm-up", 12);
+    private readonly long _clients = commandLine.Number("clients", 64) is var clients && clients % 8 == 0
         ? clients
         : throw new UsageException($"--clients {clients}: use a multiple of 8");
 
     public static async Task<int> RunAsync(string[] options)
     {
-        var line = new CommandOptions(
+        var commandLine = new CommandOptions(
             "partitions", options, "only", "clients", "seconds", "warm-up", "rounds", "hocon", "directory");
-        var command = new PartitionsCommand(line);
-        foreach (var part in line.Text("only", "kommander,fast-disk,slow-disk,kill").Split(','))
+        var command = new PartitionsCommand(commandLine);
+        foreach (var part in commandLine.Text("only", "kommander,fast-disk,slow-disk,kill").Split(','))
         {
             using var disk = part == "slow-disk" ? new SlowSync() : null;
             await (part switch
@@ -46,21 +46,21 @@ internal sealed class PartitionsCommand(CommandOptions line)
     }
 
     /// <summary>Waits until each partition has one leader, and returns the partitions that each running server leads.</summary>
-    private static async Task<string[][]> LeadersAsync(ProcessGroup group, int partitions, bool mustBeEven = false)
+    private static async Task<string[][]> LeadersAsync(ProcessGroup group, int partitions, bool mustBeBalanced = false)
     {
-        for (var clock = Stopwatch.StartNew(); clock.Elapsed < Patience; await Task.Delay(mustBeEven ? 200 : 20))
+        for (var clock = Stopwatch.StartNew(); clock.Elapsed < WaitTimeout; await Task.Delay(mustBeBalanced ? 200 : 20))
         {
             var led = await Task.WhenAll(group.Running.Select(
-                static async node => (await node.AskAsync("leads", Patience)).Split(' ', StringSplitOptions.RemoveEmptyEntries)));
+                static async node => (await node.AskAsync("leads", WaitTimeout)).Split(' ', StringSplitOptions.RemoveEmptyEntries)));
             var counts = Array.ConvertAll(led, static ids => ids.Length);
             if (counts.Sum() == partitions && led.SelectMany(static ids => ids).Distinct().Count() == partitions
-                && (!mustBeEven || counts.Max() - counts.Min() <= 1))
+                && (!mustBeBalanced || counts.Max() - counts.Min() <= 1))
             {
                 return led;
             }
         }
 
-        throw new TimeoutException($"the leaders were not {(mustBeEven ? "even" : "elected")} after {Patience}");
+        throw new TimeoutException($"the leaders were not {(mustBeBalanced ? "even" : "elected")} after {WaitTimeout}");
     }
 
     private static string Counts(string[][] led) => string.Join('+', led.Select(static ids => ids.Length));
@@ -71,7 +71,7 @@ internal sealed class PartitionsCommand(CommandOptions line)
         {
             await CompareAsync(
                 $"Partitions: {partitions}",
-                [Place.AtLeaders],
+                [ClientPlacement.AtLeaders],
                 new("ours", partitions, () => new PartitionProcesses(_directory, Servers, partitions, _hocon)),
                 new("Kommander", partitions, () => new KommanderGroup(_directory, Servers, partitions)),
                 new("Kommander, coalescing", partitions, () => new KommanderGroup(_directory, Servers, partitions, true)));
@@ -82,7 +82,7 @@ internal sealed class PartitionsCommand(CommandOptions line)
     {
         var runs = await CompareAsync(
             disk is null ? "Disk at full speed" : $"{SlowSync.Milliseconds} ms per fsync",
-            [Place.AtLeaders, Place.Anywhere],
+            [ClientPlacement.AtLeaders, ClientPlacement.Anywhere],
             new("8 partitions", 8, () => new PartitionProcesses(_directory, Servers, 8, _hocon, disk)),
             new("one group", 1, () => new PartitionProcesses(_directory, Servers, 0, _hocon, disk)));
         if (disk is not null && runs.Exists(static run => run.Median < SlowSync.Milliseconds))
@@ -91,7 +91,7 @@ internal sealed class PartitionsCommand(CommandOptions line)
         }
     }
 
-    private async Task<List<Measurement>> CompareAsync(string title, Place[] places, params Contender[] sides)
+    private async Task<List<Measurement>> CompareAsync(string title, ClientPlacement[] placements, params Contender[] sides)
     {
         Console.WriteLine($"\n{title}; {Servers} processes, {_clients} clients, {PartitionClients.Bytes} B, {_seconds} s each");
         Console.WriteLine($"{"side",-23}{"clients",-11}{"leaders",-8}{"ops/s",8}{"cpu us",8}{"p50 ms",8}{"failed",8}");
@@ -102,47 +102,47 @@ internal sealed class PartitionsCommand(CommandOptions line)
             {
                 using var group = side.Create();
                 group.StartAll();
-                await LeadersAsync(group, side.Partitions, mustBeEven: group is PartitionProcesses);
-                foreach (var place in places)
+                await LeadersAsync(group, side.Partitions, mustBeBalanced: group is PartitionProcesses);
+                foreach (var placement in placements)
                 {
-                    await MeasureAsync(group, side, place, place == places[0] ? _warmUp : (_warmUp + 1) / 2);
-                    var run = await MeasureAsync(group, side, place, _seconds);
+                    await MeasureAsync(group, side, placement, placement == placements[0] ? _warmUp : (_warmUp + 1) / 2);
+                    var run = await MeasureAsync(group, side, placement, _seconds);
                     runs.Add(run);
                     Console.WriteLine(
-                        $"{side.Name,-23}{place,-11}{run.Leaders,-8}{run.PerSecond,8:0}{run.Microseconds,8:0}"
+                        $"{side.Name,-23}{placement,-11}{run.Leaders,-8}{run.PerSecond,8:0}{run.Microseconds,8:0}"
                         + $"{run.Median,8:0.0}{run.Failures,8}");
                 }
             }
         }
 
-        foreach (var theirs in runs.Where(run => run.Side != sides[0]).GroupBy(static run => (run.Side.Name, run.Place)))
+        foreach (var otherRuns in runs.Where(run => run.Side != sides[0]).GroupBy(static run => (run.Side.Name, run.Place)))
         {
-            var ours = runs.FindAll(run => run.Side == sides[0] && run.Place == theirs.Key.Place);
-            var throughput = Comparison.Median(ours.Zip(theirs, static (one, other) => one.PerSecond / other.PerSecond));
-            var time = Comparison.Median(ours.Zip(theirs, static (one, other) => one.Microseconds / other.Microseconds));
+            var baselineRuns = runs.FindAll(run => run.Side == sides[0] && run.Place == otherRuns.Key.Place);
+            var throughput = Comparison.Median(baselineRuns.Zip(otherRuns, static (one, other) => one.PerSecond / other.PerSecond));
+            var time = Comparison.Median(baselineRuns.Zip(otherRuns, static (one, other) => one.Microseconds / other.Microseconds));
             Console.WriteLine(
-                $"{sides[0].Name} / {theirs.Key.Name}, {theirs.Key.Place}: {throughput:0.00} in ops/s, {time:0.00} in cpu us");
+                $"{sides[0].Name} / {otherRuns.Key.Name}, {otherRuns.Key.Place}: {throughput:0.00} in ops/s, {time:0.00} in cpu us");
         }
 
         return runs;
     }
 
-    private async Task<Measurement> MeasureAsync(ProcessGroup group, Contender side, Place place, long seconds)
+    private async Task<Measurement> MeasureAsync(ProcessGroup group, Contender side, ClientPlacement placement, long seconds)
     {
         var led = await LeadersAsync(group, side.Partitions);
         var before = group.ProcessorTime;
-        var answers = await Task.WhenAll(group.Running.Select((node, index) => node.AskAsync(place == Place.Anywhere
+        var responses = await Task.WhenAll(group.Running.Select((node, index) => node.AskAsync(placement == ClientPlacement.Anywhere
             ? $"write {seconds} {(_clients + index) / Servers} {PartitionClients.AnyPartition}"
             : $"write {seconds} {_clients / side.Partitions} {string.Join(' ', led[index])}".TrimEnd())));
-        var taken = group.ProcessorTime - before;
-        var results = answers.SelectMany(static answer => answer.Split('|', StringSplitOptions.RemoveEmptyEntries))
+        var cpuTime = group.ProcessorTime - before;
+        var results = responses.SelectMany(static response => response.Split('|', StringSplitOptions.RemoveEmptyEntries))
             .Select(WorkloadResult.Decode).ToList();
         return new Measurement(
             side,
-            place,
+            placement,
             Counts(led),
             results.Sum(static result => result.OperationsPerSecond),
-            taken.TotalMicroseconds / results.Sum(static result => result.Operations),
+            cpuTime.TotalMicroseconds / results.Sum(static result => result.Operations),
             Comparison.Median(results.Select(static result => result.P50)),
             results.Sum(static result => result.Failures));
     }
@@ -153,22 +153,22 @@ internal sealed class PartitionsCommand(CommandOptions line)
         using var group = new PartitionProcesses(_directory, servers: 5, Count, _hocon);
         Console.WriteLine($"\nkill -9 of the server with the most leaders; {Count} quiescent partitions, {group.Count} processes");
         group.StartAll();
-        var led = await LeadersAsync(group, Count, mustBeEven: true);
+        var led = await LeadersAsync(group, Count, mustBeBalanced: true);
         for (var round = 0; round < _rounds; round++)
         {
             var victim = led.Index().MaxBy(static server => server.Item.Length).Index;
             var clock = Stopwatch.StartNew();
             group.Kill(victim);
-            var rest = await LeadersAsync(group, Count);
+            var ledAfterKill = await LeadersAsync(group, Count);
             Console.WriteLine($"{Counts(led)}: failover completed {clock.Elapsed.TotalSeconds:0.00} s after n{victim + 1} was killed");
             clock.Restart();
             group.Start(victim);
-            led = await LeadersAsync(group, Count, mustBeEven: true);
-            Console.WriteLine($"{Counts(rest)}: rebalanced to {Counts(led)} {clock.Elapsed.TotalSeconds:0.0} s after the server restarted");
+            led = await LeadersAsync(group, Count, mustBeBalanced: true);
+            Console.WriteLine($"{Counts(ledAfterKill)}: rebalanced to {Counts(led)} {clock.Elapsed.TotalSeconds:0.0} s after the server restarted");
         }
     }
 
-    private enum Place
+    private enum ClientPlacement
     {
         /// <summary>Each client writes to one partition, and runs in the process of that partition's leader.</summary>
         AtLeaders,
@@ -180,5 +180,5 @@ internal sealed class PartitionsCommand(CommandOptions line)
     private sealed record Contender(string Name, int Partitions, Func<ProcessGroup> Create);
 
     private sealed record Measurement(
-        Contender Side, Place Place, string Leaders, double PerSecond, double Microseconds, double Median, long Failures);
+        Contender Side, ClientPlacement Place, string Leaders, double PerSecond, double Microseconds, double Median, long Failures);
 }

@@ -51,7 +51,7 @@ internal sealed class SlowSync : IDisposable
     /// Resolves libc imports through the preloaded library. A server must call this first, because by default .NET looks up
     /// imports directly in libc and bypasses LD_PRELOAD.
     /// </summary>
-    public static void HeedPreloading() => NativeLibrary.SetDllImportResolver(
+    public static void UsePreloadedLibrary() => NativeLibrary.SetDllImportResolver(
         typeof(RaftExtension).Assembly, static (name, _, _) => name == "libc" ? NativeLibrary.GetMainProgramHandle() : 0);
 
     public void Dispose() => File.Delete(Library);

@@ -13,7 +13,7 @@ namespace Raft.Benchmarks.Peers;
 /// </summary>
 internal sealed class DotNextNode
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan CommitTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan PauseWithoutLeader = TimeSpan.FromMilliseconds(20);
 
     private readonly RaftCluster _cluster;
@@ -27,7 +27,7 @@ internal sealed class DotNextNode
         _probe = new CommitProbe(TryCommitAsync);
     }
 
-    private bool Leads => !_cluster.LeadershipToken.IsCancellationRequested;
+    private bool IsLeader => !_cluster.LeadershipToken.IsCancellationRequested;
 
     /// <summary>
     /// Runs the server. The arguments are the directory, the server's index, the bounds of the election timeout, and the
@@ -54,18 +54,18 @@ internal sealed class DotNextNode
         await using var cluster = new RaftCluster(configuration) { AuditTrail = log };
         await cluster.StartAsync(CancellationToken.None);
         var node = new DotNextNode(cluster, counter);
-        while (await Console.In.ReadLineAsync() is { } line && line != "quit")
+        while (await Console.In.ReadLineAsync() is { } commandLine && commandLine != "quit")
         {
-            Console.WriteLine(await node.AnswerAsync(line.Split(' ')));
+            Console.WriteLine(await node.HandleCommandAsync(commandLine.Split(' ')));
         }
 
         await cluster.StopAsync(CancellationToken.None);
         return 0;
     }
 
-    private async Task<string> AnswerAsync(string[] command) => command switch
+    private async Task<string> HandleCommandAsync(string[] command) => command switch
     {
-        ["status"] => new NodeStatus(Leads ? "Leader" : "Follower", _cluster.Term, 0, _counter.Count, 0, 0).Encode(),
+        ["status"] => new NodeStatus(IsLeader ? "Leader" : "Follower", _cluster.Term, 0, _counter.Count, 0, 0).Encode(),
         ["mixed", var clients, var bytes, var reads, var warmUp, var seconds] =>
             (await AwaitingClients.RunAsync(
                 Parse(clients),
@@ -105,7 +105,7 @@ internal sealed class DotNextNode
             when (failure is InvalidOperationException or OperationCanceledException or TimeoutException
                 or QuorumUnreachableException)
         {
-            if (!Leads)
+            if (!IsLeader)
             {
                 await Task.Delay(PauseWithoutLeader);
             }
@@ -116,15 +116,15 @@ internal sealed class DotNextNode
 
     private async Task<bool> TryCommitAsync(byte[] command)
     {
-        if (!Leads)
+        if (!IsLeader)
         {
             return false;
         }
 
         try
         {
-            using var patience = new CancellationTokenSource(Patience);
-            await _cluster.ReplicateAsync(command, token: patience.Token);
+            using var timeout = new CancellationTokenSource(CommitTimeout);
+            await _cluster.ReplicateAsync(command, token: timeout.Token);
             return true;
         }
         catch (Exception failure)

@@ -26,7 +26,7 @@ internal sealed class KommanderNode
     private const int Partition = 1;
 
     // Higher than any workload needs. Kommander rejects commands beyond its default limits (2048 and 4096).
-    private const int MostOutstanding = 16 * 1024;
+    private const int MaxOutstanding = 16 * 1024;
 
     private static readonly TimeSpan PauseWithoutLeader = TimeSpan.FromMilliseconds(20);
 
@@ -60,12 +60,12 @@ internal sealed class KommanderNode
             new HybridLogicalClock(),
             logger);
         var node = new KommanderNode(raft);
-        await using var listener = Listener(raft, port);
+        await using var listener = CreateWebHost(raft, port);
         await listener.StartAsync();
         await raft.JoinCluster();
         while (await Console.In.ReadLineAsync() is { } line && line != "quit")
         {
-            Console.WriteLine(await node.AnswerAsync(line.Split(' ')));
+            Console.WriteLine(await node.HandleCommandAsync(line.Split(' ')));
         }
 
         return 0;
@@ -84,18 +84,18 @@ internal sealed class KommanderNode
         GrpcEnableAppendLogsCoalescing = coalesces,
         GrpcScheme = "http://",
         TransportSecurity = new RaftTransportSecurityOptions { RequireTls = false },
-        MaxQueuedClientProposalsPerPartition = MostOutstanding,
-        MaxWalQueueDepthPerPartition = MostOutstanding,
+        MaxQueuedClientProposalsPerPartition = MaxOutstanding,
+        MaxWalQueueDepthPerPartition = MaxOutstanding,
 
         // With the default of 10, Kommander treats followers as lagging as soon as more commands are outstanding, and resends
         // entries that they already have. 1024 outstanding commands took ten times as long.
-        BackfillThreshold = MostOutstanding,
+        BackfillThreshold = MaxOutstanding,
     };
 
     private static RaftNode AddressOf(int port) =>
         new(string.Create(CultureInfo.InvariantCulture, $"{IPAddress.Loopback}:{port}"));
 
-    private static WebApplication Listener(RaftManager raft, int port)
+    private static WebApplication CreateWebHost(RaftManager raft, int port)
     {
         var builder = WebApplication.CreateSlimBuilder();
 
@@ -109,12 +109,12 @@ internal sealed class KommanderNode
         return listener;
     }
 
-    private async Task<string> AnswerAsync(string[] command) => command switch
+    private async Task<string> HandleCommandAsync(string[] command) => command switch
     {
         ["status"] => (await StatusAsync()).Encode(),
-        ["leads"] => string.Join(' ', await LedAsync()),
-        ["write", .. var words] =>
-            await PartitionClients.RunAsync(words, (partition, write) => TryAsync(WriteAsync(partition, write))),
+        ["leads"] => string.Join(' ', await GetLedPartitionsAsync()),
+        ["write", .. var arguments] =>
+            await PartitionClients.RunAsync(arguments, (partition, write) => TryAsync(WriteAsync(partition, write))),
         ["mixed", var clients, var bytes, var reads, var warmUp, var seconds] =>
             (await AwaitingClients.RunAsync(
                 Parse(clients),
@@ -137,7 +137,7 @@ internal sealed class KommanderNode
         0,
         0);
 
-    private async Task<List<int>> LedAsync()
+    private async Task<List<int>> GetLedPartitionsAsync()
     {
         var led = new List<int>();
         foreach (var partition in Enumerable.Range(Partition, _raft.Configuration.InitialPartitions))
@@ -153,13 +153,13 @@ internal sealed class KommanderNode
 
     private static async Task<bool> TryAsync(Task<bool> request)
     {
-        var isDone = await request;
-        if (!isDone)
+        var succeeded = await request;
+        if (!succeeded)
         {
             await Task.Delay(PauseWithoutLeader);
         }
 
-        return isDone;
+        return succeeded;
     }
 
     private async Task<bool> ReadAsync()

@@ -24,10 +24,10 @@ namespace Raft.Benchmarks.Processes;
 internal sealed class BenchmarkNode
 {
     private const double WarmUpSeconds = 2;
-    private const int OwnKeys = 1000;
+    private const int LoadKeyCount = 1000;
 
-    private static readonly TimeSpan LongTime = TimeSpan.FromMinutes(10);
-    private static readonly TimeSpan ProbeTime = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan AskTimeout = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(5);
 
     private readonly ActorSystem _system;
     private readonly IActorRef _raft;
@@ -35,7 +35,7 @@ internal sealed class BenchmarkNode
     private readonly bool _isKeyValue;
     private readonly bool _sendsObjects;
     private readonly CommitProbe _probe;
-    private KeyValueLoad? _filled;
+    private KeyValueLoad? _keyValueLoad;
     private RaftClient? _client;
 
     private BenchmarkNode(ActorSystem system, IActorRef[] groups, bool isKeyValue, bool sendsObjects)
@@ -47,7 +47,7 @@ internal sealed class BenchmarkNode
         var timeout = system.Settings.Config.GetTimeSpan("benchmark.probe-client-timeout", TimeSpan.Zero);
         _probe = new CommitProbe(timeout > TimeSpan.Zero
             ? command => TryAsync(Client.ApplyAsync(command, timeout))
-            : async command => await _raft.Ask<object>(new Apply(command), ProbeTime) is Applied);
+            : async command => await _raft.Ask<object>(new Apply(command), ProbeTimeout) is Applied);
     }
 
     private RaftClient Client => _client ??= RaftClient.Start(_system, new RaftClientSettings
@@ -67,33 +67,33 @@ internal sealed class BenchmarkNode
         ];
 
         // Attach a metrics listener, as Raft.Host always does.
-        await using var listener = new Listener(settings.ServerId.Value, config.GetBoolean("benchmark.listened-in-turn", false));
+        await using var listener = new AlternatingMetricsListener(settings.ServerId.Value, config.GetBoolean("benchmark.listened-in-turn", false));
         using var storage = RaftStorage.Open(RaftStorageSettings.Create(config), settings.ServerId, groups);
         var system = ActorSystem.Create("raft", storage.Apply(BootstrapSetup.Create().WithConfig(config)));
         var isKeyValue = config.GetString("benchmark.state-machine", "count") == "key-value";
-        var (keepsOneIn, copies) = (config.GetInt("benchmark.keeps-one-in"), config.GetBoolean("benchmark.copies"));
+        var (retainOneIn, copies) = (config.GetInt("benchmark.keeps-one-in"), config.GetBoolean("benchmark.copies"));
         var started = groups.Select(group => RaftExtension.Get(system).Start(
             settings with { Group = group },
-            () => isKeyValue ? new KeyValueStateMachine() : new CountingStateMachine(keepsOneIn, copies))).ToArray();
+            () => isKeyValue ? new KeyValueStateMachine() : new CountingStateMachine(retainOneIn, copies))).ToArray();
         RoundTrip.StartEcho(system);
         var node = new BenchmarkNode(
             system, started, isKeyValue, config.GetString("benchmark.commands", "bytes") == "objects");
         while (await Console.In.ReadLineAsync() is { } line && line != "quit")
         {
-            Console.WriteLine(await node.AnswerAsync(line.Split(' ')));
+            Console.WriteLine(await node.HandleCommandAsync(line.Split(' ')));
         }
 
         await system.Terminate();
         return 0;
     }
 
-    private async Task<string> AnswerAsync(string[] command) => command switch
+    private async Task<string> HandleCommandAsync(string[] command) => command switch
     {
         ["status"] => (await StatusAsync()).Encode(),
         ["run", var clients, var bytes, var seconds] =>
-            await LoadAsync(Parse(clients), client => Requests(client, Parse(bytes)), For(seconds)),
+            await LoadAsync(Parse(clients), client => Requests(client, Parse(bytes)), DelayForRun(seconds)),
         ["read", var clients, var consistency, var seconds] =>
-            await LoadAsync(Parse(clients), _ => Reads(Enum.Parse<ReadConsistency>(consistency)), For(seconds)),
+            await LoadAsync(Parse(clients), _ => Reads(Enum.Parse<ReadConsistency>(consistency)), DelayForRun(seconds)),
         ["mixed", var clients, var bytes, var reads, var warmUp, var seconds] => await LoadAsync(
             Parse(clients), client => Mixed(client, Parse(bytes), Parse(reads)), Task.Delay(
                 TimeSpan.FromSeconds(Parse(warmUp) + Parse(seconds))), Parse(warmUp)),
@@ -107,7 +107,7 @@ internal sealed class BenchmarkNode
             QuorumAppend.Lead(file, Parse(bytes), Parse(seconds), ports.Select(Parse)).Encode(),
         ["groups"] => await CountGroupsAsync(),
         ["wake", var count] => await WakeAsync(Parse(count)),
-        ["resources"] => Resources.OfThisProcess().Encode(),
+        ["resources"] => ProcessResourceUsage.OfThisProcess().Encode(),
         ["probe"] => _probe.Start(),
         ["probed"] => await _probe.FirstAsync(),
         ["run-snapshot", var clients, var bytes] => await LoadDuringAsync(SnapshotAsync(), Parse(clients), Parse(bytes)),
@@ -115,7 +115,7 @@ internal sealed class BenchmarkNode
         ["fill", var keys, var bytes] => await FillAsync(Parse(keys), Parse(bytes)),
         ["snapshot"] => await SnapshotAsync(),
         ["flood", var commands, var bytes] => (await FloodLoad.RunAsync(_system, _raft, Parse(commands), Parse(bytes))).Encode(),
-        ["contact"] => await _raft.Ask<object>(new GetStatus(), LongTime) is RaftStatus { LastLeaderContact: { } contact }
+        ["contact"] => await _raft.Ask<object>(new GetStatus(), AskTimeout) is RaftStatus { LastLeaderContact: { } contact }
             ? contact.TotalMilliseconds.ToString("R", CultureInfo.InvariantCulture)
             : "0",
         ["memory"] =>
@@ -123,7 +123,7 @@ internal sealed class BenchmarkNode
         _ => $"unknown command {command[0]}",
     };
 
-    private static Task For(string seconds) => Task.Delay(TimeSpan.FromSeconds(WarmUpSeconds + Parse(seconds)));
+    private static Task DelayForRun(string seconds) => Task.Delay(TimeSpan.FromSeconds(WarmUpSeconds + Parse(seconds)));
 
     private static Func<IRaftRequest> Reads(ReadConsistency consistency)
     {
@@ -133,14 +133,14 @@ internal sealed class BenchmarkNode
 
     private Func<IRaftRequest> Mixed(int client, int bytes, int percentReads)
     {
-        var mix = new Mix(client, percentReads);
+        var mix = new ReadWriteMix(client, percentReads);
         var (read, write) = (Reads(ReadConsistency.Linearizable), Requests(client, Math.Max(1, bytes)));
         return () => mix.NextIsRead() ? read() : write();
     }
 
     private static int Parse(string number) => int.Parse(number, CultureInfo.InvariantCulture);
 
-    private async Task<NodeStatus> StatusAsync() => await _raft.Ask<object>(new GetStatus(), LongTime) is RaftStatus status
+    private async Task<NodeStatus> StatusAsync() => await _raft.Ask<object>(new GetStatus(), AskTimeout) is RaftStatus status
         ? new NodeStatus(
             status.Role.ToString(),
             status.Term,
@@ -151,7 +151,7 @@ internal sealed class BenchmarkNode
         : new NodeStatus("Unavailable", 0, 0, 0, 0, 0);
 
     private async Task<RaftStatus?[]> StatusesAsync() => await Task.WhenAll(
-        _groups.Select(static async group => await group.Ask<object>(new GetStatus(), LongTime) as RaftStatus));
+        _groups.Select(static async group => await group.Ask<object>(new GetStatus(), AskTimeout) as RaftStatus));
 
     /// <summary>
     /// Returns the number of groups that this server leads with an entry of its term applied, and the number that are
@@ -161,7 +161,7 @@ internal sealed class BenchmarkNode
     {
         var all = await StatusesAsync();
         var led = all.Count(static status => status is { Role: RaftRole.Leader } && status.LastApplied == status.LastLogIndex);
-        return $"{led} {all.Count(static status => status is { IsResting: true })}";
+        return $"{led} {all.Count(static status => status is { IsQuiescent: true })}";
     }
 
     /// <summary>
@@ -170,14 +170,14 @@ internal sealed class BenchmarkNode
     private async Task<string> WakeAsync(int count)
     {
         var times = new List<double>();
-        var resting = Enumerable.Zip(_groups, await StatusesAsync())
-            .Where(static group => group.Second is { Role: RaftRole.Leader, IsResting: true });
-        foreach (var (group, _) in resting.Take(count))
+        var quiescent = Enumerable.Zip(_groups, await StatusesAsync())
+            .Where(static group => group.Second is { Role: RaftRole.Leader, IsQuiescent: true });
+        foreach (var (group, _) in quiescent.Take(count))
         {
             // The delay lets the threads go idle again.
             await Task.Delay(TimeSpan.FromMilliseconds(100));
             var clock = Stopwatch.StartNew();
-            _ = await group.Ask<Applied>(new Apply(new byte[256]), LongTime);
+            _ = await group.Ask<Applied>(new Apply(new byte[256]), AskTimeout);
             times.Add(clock.Elapsed.TotalMilliseconds);
         }
 
@@ -187,7 +187,7 @@ internal sealed class BenchmarkNode
     private async Task<string> SnapshotAsync()
     {
         var clock = Stopwatch.StartNew();
-        return await _raft.Ask<object>(new TakeSnapshot(), LongTime) switch
+        return await _raft.Ask<object>(new TakeSnapshot(), AskTimeout) switch
         {
             SnapshotTaken taken => string.Create(
                 CultureInfo.InvariantCulture,
@@ -198,17 +198,17 @@ internal sealed class BenchmarkNode
 
     private async Task<string> FillAsync(int keys, int bytes)
     {
-        _filled = new KeyValueLoad(keys, bytes);
+        _keyValueLoad = new KeyValueLoad(keys, bytes);
         const int Parallel = 64;
         var filled = await Task.WhenAll(Enumerable.Range(0, Parallel).Select(async first =>
         {
             var done = 0;
             for (var key = first; key < keys; key += Parallel, done++)
             {
-                var answer = await _raft.Ask<object>(_filled.Put(key, bytes), LongTime);
-                if (answer is not Applied)
+                var response = await _raft.Ask<object>(_keyValueLoad.Put(key, bytes), AskTimeout);
+                if (response is not Applied)
                 {
-                    throw new InvalidOperationException($"failed to write key {key}: {answer}");
+                    throw new InvalidOperationException($"failed to write key {key}: {response}");
                 }
             }
 
@@ -292,8 +292,8 @@ internal sealed class BenchmarkNode
         }
 
         var random = new Random(client);
-        var keys = _filled ?? throw new InvalidOperationException("the key-value store must be filled first");
+        var keys = _keyValueLoad ?? throw new InvalidOperationException("the key-value store must be filled first");
         // Write to a separate, bounded key range, so that the measured state keeps its size.
-        return () => keys.Put(keys.Keys + random.Next(OwnKeys), bytes);
+        return () => keys.Put(keys.Keys + random.Next(LoadKeyCount), bytes);
     }
 }

@@ -9,7 +9,7 @@ namespace Raft.Benchmarks.Processes;
 /// <summary>Creates write commands for the key-value store.</summary>
 internal sealed class KeyValueLoad(int keys, int bytes)
 {
-    private readonly byte[] _values = [.. Enumerable.Range(0, bytes).Select(static place => (byte)place)];
+    private readonly byte[] _values = [.. Enumerable.Range(0, bytes).Select(static index => (byte)index)];
 
     public int Keys => keys;
 
@@ -22,19 +22,19 @@ internal sealed class KeyValueLoad(int keys, int bytes)
 }
 
 /// <summary>A minimal state machine that counts commands.</summary>
-/// <param name="keepsOneIn">Retains one in this many commands in memory, or none if 0.</param>
+/// <param name="retainOneIn">Retains one in this many commands in memory, or none if 0.</param>
 /// <param name="copies">Whether to retain a copy of the command instead of the slice that was passed in.</param>
-internal sealed class CountingStateMachine(int keepsOneIn = 0, bool copies = false) : IStateMachine
+internal sealed class CountingStateMachine(int retainOneIn = 0, bool copies = false) : IStateMachine
 {
-    private readonly List<ReadOnlyMemory<byte>> _kept = [];
+    private readonly List<ReadOnlyMemory<byte>> _retained = [];
     private long _count;
 
     public object? Apply(in Command command)
     {
         _count++;
-        if (keepsOneIn > 0 && _count % keepsOneIn == 0)
+        if (retainOneIn > 0 && _count % retainOneIn == 0)
         {
-            _kept.Add(copies ? command.Bytes.ToArray() : command.Bytes);
+            _retained.Add(copies ? command.Bytes.ToArray() : command.Bytes);
         }
 
         return null;

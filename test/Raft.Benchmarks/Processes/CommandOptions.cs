@@ -21,16 +21,16 @@ internal sealed class CommandOptions
         }
     }
 
-    public string Text(string name, string otherwise) => _values.GetValueOrDefault(name, otherwise);
+    public string Text(string name, string defaultValue) => _values.GetValueOrDefault(name, defaultValue);
 
-    public long Number(string name, long otherwise) =>
-        !_values.TryGetValue(name, out var text) ? otherwise
+    public long Number(string name, long defaultValue) =>
+        !_values.TryGetValue(name, out var text) ? defaultValue
         : long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) && number > 0 ? number
         : throw new UsageException($"--{name} {text}: use a number above 0");
 
     /// <summary>Parses a size such as 64MiB or 1GiB, and returns it in bytes.</summary>
-    public long Bytes(string name, long otherwise) => !_values.TryGetValue(name, out var text)
-        ? otherwise
+    public long Bytes(string name, long defaultValue) => !_values.TryGetValue(name, out var text)
+        ? defaultValue
         : Akka.Configuration.ConfigurationFactory.ParseString($"size = {text}").GetByteSize("size") is { } bytes and > 0
             ? bytes
             : throw new UsageException($"--{name} {text}: use a size such as 256MiB or 1GiB");

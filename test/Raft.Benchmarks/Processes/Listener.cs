@@ -7,38 +7,38 @@ namespace Raft.Benchmarks.Processes;
 /// Listens to a server's metrics as Raft.Host does, either continuously or in every other interval. Intervals are aligned
 /// across the processes of a machine, because they share one monotonic clock.
 /// </summary>
-internal sealed class Listener : IAsyncDisposable
+internal sealed class AlternatingMetricsListener : IAsyncDisposable
 {
     /// <summary>The length of an interval.</summary>
-    public static readonly TimeSpan Turn = TimeSpan.FromSeconds(2);
+    public static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
 
     private readonly CancellationTokenSource _end = new();
-    private readonly Task _turns;
+    private readonly Task _alternation;
     private HostTelemetry? _telemetry;
 
     /// <summary>Starts listening.</summary>
     /// <param name="server">The server's ID.</param>
-    /// <param name="isInTurn">Whether to listen only in every other interval.</param>
-    public Listener(string server, bool isInTurn)
+    /// <param name="alternates">Whether to listen only in every other interval.</param>
+    public AlternatingMetricsListener(string server, bool alternates)
     {
         _telemetry = new HostTelemetry(server);
-        _turns = isInTurn ? TakeTurnsAsync(server) : Task.CompletedTask;
+        _alternation = alternates ? AlternateAsync(server) : Task.CompletedTask;
     }
 
-    private static long Current => (long)(Stopwatch.GetElapsedTime(0) / Turn);
+    private static long CurrentInterval => (long)(Stopwatch.GetElapsedTime(0) / Interval);
 
     /// <summary>Waits for the next interval to start.</summary>
     /// <returns>Whether the listener is attached during that interval.</returns>
-    public static async Task<bool> NextTurnAsync(CancellationToken cancellation = default)
+    public static async Task<bool> NextIntervalAsync(CancellationToken cancellationToken = default)
     {
         // A delay may complete slightly early.
-        for (var next = Current + 1; Current < next;)
+        for (var next = CurrentInterval + 1; CurrentInterval < next;)
         {
-            var left = (next * Turn) - Stopwatch.GetElapsedTime(0);
-            await Task.Delay(left > TimeSpan.Zero ? left : TimeSpan.Zero, cancellation);
+            var left = (next * Interval) - Stopwatch.GetElapsedTime(0);
+            await Task.Delay(left > TimeSpan.Zero ? left : TimeSpan.Zero, cancellationToken);
         }
 
-        return Current % 2 == 0;
+        return CurrentInterval % 2 == 0;
     }
 
     /// <inheritdoc />
@@ -47,7 +47,7 @@ internal sealed class Listener : IAsyncDisposable
         await _end.CancelAsync();
         try
         {
-            await _turns;
+            await _alternation;
         }
         catch (OperationCanceledException)
         {
@@ -58,13 +58,13 @@ internal sealed class Listener : IAsyncDisposable
         _end.Dispose();
     }
 
-    private async Task TakeTurnsAsync(string server)
+    private async Task AlternateAsync(string server)
     {
         while (true)
         {
-            var isListened = await NextTurnAsync(_end.Token);
+            var hasListener = await NextIntervalAsync(_end.Token);
             _telemetry?.Dispose();
-            _telemetry = isListened ? new HostTelemetry(server) : null;
+            _telemetry = hasListener ? new HostTelemetry(server) : null;
         }
     }
 }

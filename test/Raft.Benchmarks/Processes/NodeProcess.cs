@@ -7,7 +7,7 @@ namespace Raft.Benchmarks.Processes;
 internal sealed class NodeProcess : IDisposable
 {
     /// <summary>The default time to wait for a response.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(15);
+    private static readonly TimeSpan DefaultTimeout = TimeSpan.FromMinutes(15);
 
     private readonly Process _process;
 
@@ -39,7 +39,7 @@ internal sealed class NodeProcess : IDisposable
     /// <summary>Sends a command line to the process and returns its response line.</summary>
     /// <exception cref="InvalidOperationException">The process has exited.</exception>
     /// <exception cref="TimeoutException">No response arrived in time. The process cannot be used afterwards.</exception>
-    public async Task<string> AskAsync(string command, TimeSpan? patience = null)
+    public async Task<string> AskAsync(string command, TimeSpan? timeout = null)
     {
         try
         {
@@ -50,9 +50,9 @@ internal sealed class NodeProcess : IDisposable
             throw new InvalidOperationException("a server process has exited; see its error output", closed);
         }
 
-        if (await _process.StandardOutput.ReadLineAsync().WaitAsync(patience ?? Patience) is { } answer)
+        if (await _process.StandardOutput.ReadLineAsync().WaitAsync(timeout ?? DefaultTimeout) is { } response)
         {
-            return answer;
+            return response;
         }
 
         await _process.WaitForExitAsync();
@@ -92,7 +92,7 @@ internal sealed record NodeStatus(
     public static NodeStatus Decode(string text)
     {
         var parts = text.Split(' ');
-        long At(int place) => long.Parse(parts[place], CultureInfo.InvariantCulture);
+        long At(int index) => long.Parse(parts[index], CultureInfo.InvariantCulture);
         return new NodeStatus(parts[0], At(1), At(2), At(3), At(4), At(5));
     }
 }

@@ -11,7 +11,7 @@ namespace Raft.Benchmarks.Processes;
 /// </summary>
 internal abstract class ProcessGroup : IDisposable
 {
-    private static readonly TimeSpan LongestElection = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan ElectionDeadline = TimeSpan.FromSeconds(60);
     private static readonly HashSet<ProcessGroup> Alive = [];
 
     private readonly NodeProcess?[] _nodes;
@@ -48,9 +48,9 @@ internal abstract class ProcessGroup : IDisposable
     /// <summary>
     /// Registers signal handlers that dispose all remaining groups when this process receives SIGINT or SIGTERM.
     /// </summary>
-    public static IDisposable EndWithThisProcess()
+    public static IDisposable DisposeAllOnSignal()
     {
-        void End(PosixSignalContext context)
+        void OnSignal(PosixSignalContext context)
         {
             lock (Alive)
             {
@@ -63,8 +63,8 @@ internal abstract class ProcessGroup : IDisposable
             }
         }
 
-        var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, End);
-        var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, End);
+        var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, OnSignal);
+        var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, OnSignal);
         return new Registrations(interrupt, terminate);
     }
 
@@ -84,14 +84,14 @@ internal abstract class ProcessGroup : IDisposable
     public async Task StopAsync(int index)
     {
         await this[index].QuitAsync();
-        Forget(index);
+        RemoveProcess(index);
     }
 
     /// <summary>Kills a server's process abruptly (SIGKILL) and keeps its files.</summary>
     public void Kill(int index)
     {
         this[index].Kill();
-        Forget(index);
+        RemoveProcess(index);
     }
 
     public int IndexOf(NodeProcess node) => Array.IndexOf(_nodes, node);
@@ -99,7 +99,7 @@ internal abstract class ProcessGroup : IDisposable
     public async Task<NodeProcess> LeaderAsync()
     {
         var clock = Stopwatch.StartNew();
-        while (clock.Elapsed < LongestElection)
+        while (clock.Elapsed < ElectionDeadline)
         {
             foreach (var node in Running)
             {
@@ -153,7 +153,7 @@ internal abstract class ProcessGroup : IDisposable
         return ports;
     }
 
-    private void Forget(int index)
+    private void RemoveProcess(int index)
     {
         this[index].Dispose();
         _nodes[index] = null;

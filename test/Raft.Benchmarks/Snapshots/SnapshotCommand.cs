@@ -57,44 +57,44 @@ internal static class SnapshotCommand
         Write($"first snapshot: {await leader.AskAsync("snapshot")}");
         Write($"leader's live memory with the state: {await MemoryAsync(leader):0} MiB");
 
-        var without = WorkloadResult.Decode(await leader.AskAsync($"run {Clients} {CommandBytes} {seconds}"));
-        var answer = (await leader.AskAsync($"run-snapshot {Clients} {CommandBytes}")).Split('|');
-        var during = WorkloadResult.Decode(answer[0]);
+        var baseline = WorkloadResult.Decode(await leader.AskAsync($"run {Clients} {CommandBytes} {seconds}"));
+        var response = (await leader.AskAsync($"run-snapshot {Clients} {CommandBytes}")).Split('|');
+        var during = WorkloadResult.Decode(response[0]);
         Write(
-            $"{Clients} clients without a snapshot: {without.OperationsPerSecond:0}/s, p50 {without.P50:0.00} ms, p99 "
-                + $"{without.P99:0.00} ms");
+            $"{Clients} clients without a snapshot: {baseline.OperationsPerSecond:0}/s, p50 {baseline.P50:0.00} ms, p99 "
+                + $"{baseline.P99:0.00} ms");
         Write(
             $"{Clients} clients during one:        {during.OperationsPerSecond:0}/s, p50 {during.P50:0.00} ms, p99 "
-                + $"{during.P99:0.00} ms (x{during.P99 / without.P99:0.0}); {answer[1]}");
+                + $"{during.P99:0.00} ms (x{during.P99 / baseline.P99:0.0}); {response[1]}");
 
         var before = await MemoryAsync(leader);
         clock.Restart();
         var follower = group.Start(absent);
         var target = (await leader.StatusAsync()).CommitIndex;
-        var (most, mostOfFollower) = (before, 0.0);
+        var (leaderPeak, followerPeak) = (before, 0.0);
         while ((await follower.StatusAsync()).LastApplied < target)
         {
-            most = Math.Max(most, await MemoryAsync(leader));
-            mostOfFollower = Math.Max(mostOfFollower, await MemoryAsync(follower));
+            leaderPeak = Math.Max(leaderPeak, await MemoryAsync(leader));
+            followerPeak = Math.Max(followerPeak, await MemoryAsync(follower));
             await Task.Delay(250);
         }
 
         var elapsed = clock.Elapsed;
         Write($"installed on an empty follower in {elapsed.TotalSeconds:0.0} s ({size / elapsed.TotalSeconds / 1e6:0} MB/s)");
-        Write($"leader's live memory: {before:0} MiB before, {most:0} MiB at peak during the transfer (+{most - before:0})");
+        Write($"leader's live memory: {before:0} MiB before, {leaderPeak:0} MiB at peak during the transfer (+{leaderPeak - before:0})");
         var withState = await MemoryAsync(follower);
         Write(
-            $"follower's live memory: {mostOfFollower:0} MiB at peak during the transfer, {withState:0} MiB with the state "
-                + $"(+{Math.Max(0, mostOfFollower - withState):0})");
+            $"follower's live memory: {followerPeak:0} MiB at peak during the transfer, {withState:0} MiB with the state "
+                + $"(+{Math.Max(0, followerPeak - withState):0})");
         for (var round = 0; round < CheckRounds; round++)
         {
-            without = WorkloadResult.Decode(await leader.AskAsync($"run {Clients} {CommandBytes} {seconds}"));
-            answer = (await leader.AskAsync($"run-check {Clients} {CommandBytes}")).Split('|');
-            during = WorkloadResult.Decode(answer[0]);
+            baseline = WorkloadResult.Decode(await leader.AskAsync($"run {Clients} {CommandBytes} {seconds}"));
+            response = (await leader.AskAsync($"run-check {Clients} {CommandBytes}")).Split('|');
+            during = WorkloadResult.Decode(response[0]);
             Write(
-                $"without a check {without.OperationsPerSecond:0}/s, p99 {without.P99:0.00} ms; during one "
-                    + $"{during.OperationsPerSecond:0}/s, p99 {during.P99:0.00} ms (x{during.P99 / without.P99:0.00}); "
-                    + $"{answer[1]} after {during.Seconds:0.0} s");
+                $"without a check {baseline.OperationsPerSecond:0}/s, p99 {baseline.P99:0.00} ms; during one "
+                    + $"{during.OperationsPerSecond:0}/s, p99 {during.P99:0.00} ms (x{during.P99 / baseline.P99:0.00}); "
+                    + $"{response[1]} after {during.Seconds:0.0} s");
         }
 
         return 0;

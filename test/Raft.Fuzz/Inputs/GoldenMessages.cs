@@ -17,7 +17,7 @@ internal static class GoldenMessages
     public static ImmutableArray<GoldenMessage> All { get; } = Read();
 
     /// <summary>Returns a random golden message.</summary>
-    public static GoldenMessage Any(Random luck) => All[luck.Next(All.Length)];
+    public static GoldenMessage Any(Random random) => All[random.Next(All.Length)];
 
     private static ImmutableArray<GoldenMessage> Read()
     {

@@ -4,9 +4,9 @@ using Raft.Actors.Serialization;
 namespace Raft.Fuzz.Inputs;
 
 /// <summary>Generates the frames of an unauthenticated attacker who knows the Akka.Remote protocol.</summary>
-internal static class Hostile
+internal static class HostileFrames
 {
-    private const string Stranger = "akka.tcp://stranger@127.0.0.1:1/user/x";
+    private const string AttackerPath = "akka.tcp://stranger@127.0.0.1:1/user/x";
 
     private static readonly string[] Manifests =
     [
@@ -35,41 +35,41 @@ internal static class Hostile
     ];
 
     /// <summary>Generates a frame, usually with one message for the recipient.</summary>
-    public static byte[] Frame(Random luck, string recipient)
+    public static byte[] Frame(Random random, string recipient)
     {
-        var payload = Payload(luck, depth: 0);
-        return luck.Next(20) switch
+        var payload = Payload(random, depth: 0);
+        return random.Next(20) switch
         {
             0 => AkkaFrame.Field(
-                1, [.. AkkaFrame.Field(1, [.. AkkaFrame.Fixed64(1, Number(luck)), .. AkkaFrame.Fixed64(2, Number(luck))])]),
-            1 => AkkaFrame.Field(2, AkkaFrame.Varint(1, Instructions[luck.Next(Instructions.Length)])),
-            2 => AkkaFrame.Message(recipient, Stranger, payload, Number(luck)),
-            _ => AkkaFrame.Message(recipient, Stranger, payload),
+                1, [.. AkkaFrame.Field(1, [.. AkkaFrame.Fixed64(1, Number(random)), .. AkkaFrame.Fixed64(2, Number(random))])]),
+            1 => AkkaFrame.Field(2, AkkaFrame.Varint(1, Instructions[random.Next(Instructions.Length)])),
+            2 => AkkaFrame.Message(recipient, AttackerPath, payload, Number(random)),
+            _ => AkkaFrame.Message(recipient, AttackerPath, payload),
         };
     }
 
-    private static byte[] Payload(Random luck, int depth)
+    private static byte[] Payload(Random random, int depth)
     {
-        switch (luck.Next(8))
+        switch (random.Next(8))
         {
             case 0 when depth < 2:
                 return AkkaFrame.Payload(
-                    6, string.Empty, AkkaFrame.Selection(Payload(luck, depth + 1), Paths[luck.Next(Paths.Length)]));
+                    6, string.Empty, AkkaFrame.Selection(Payload(random, depth + 1), Paths[random.Next(Paths.Length)]));
             case 1 when depth < 2:
-                return AkkaFrame.Payload(16, luck.Next(2) == 0 ? "ID" : "AID", AkkaFrame.Field(1, Payload(luck, depth + 1)));
+                return AkkaFrame.Payload(16, random.Next(2) == 0 ? "ID" : "AID", AkkaFrame.Field(1, Payload(random, depth + 1)));
             case 2:
-                var text = Encoding.UTF8.GetBytes(Texts[luck.Next(Texts.Length)]);
-                return AkkaFrame.Payload(luck.Next(-2, 40), Manifests[luck.Next(Manifests.Length)], text);
+                var text = Encoding.UTF8.GetBytes(Texts[random.Next(Texts.Length)]);
+                return AkkaFrame.Payload(random.Next(-2, 40), Manifests[random.Next(Manifests.Length)], text);
             default:
-                var golden = GoldenMessages.Any(luck);
+                var golden = GoldenMessages.Any(random);
                 return AkkaFrame.Payload(RaftMessageSerializer.FixedIdentifier, golden.Manifest, golden.Bytes);
         }
     }
 
-    private static ulong Number(Random luck) => luck.Next(3) switch
+    private static ulong Number(Random random) => random.Next(3) switch
     {
         0 => 8_000_000_000,
-        1 => (ulong)luck.NextInt64(),
-        _ => ulong.MaxValue - (ulong)luck.Next(3),
+        1 => (ulong)random.NextInt64(),
+        _ => ulong.MaxValue - (ulong)random.Next(3),
     };
 }

@@ -3,7 +3,7 @@ using System.Buffers.Binary;
 namespace Raft.Fuzz.Inputs;
 
 /// <summary>Corrupts bytes as a hostile or buggy sender would.</summary>
-internal static class Mutation
+internal static class ByteMutator
 {
     private const int MaxGrowth = 4096;
 
@@ -26,59 +26,59 @@ internal static class Mutation
     /// <summary>Returns a corrupted copy of the bytes.</summary>
     /// <param name="bytes">The original bytes.</param>
     /// <param name="other">Another input, from which parts may be spliced in.</param>
-    /// <param name="luck">Chooses the kind, position and number of mutations.</param>
-    public static byte[] Of(byte[] bytes, byte[] other, Random luck)
+    /// <param name="random">Chooses the kind, position and number of mutations.</param>
+    public static byte[] Mutate(byte[] bytes, byte[] other, Random random)
     {
         var damaged = new List<byte>(bytes);
-        for (var left = 1 + luck.Next(luck.Next(2) == 0 ? 1 : 8); left > 0; left--)
+        for (var left = 1 + random.Next(random.Next(2) == 0 ? 1 : 8); left > 0; left--)
         {
-            Once(damaged, other, luck);
+            MutateOnce(damaged, other, random);
         }
 
         return [.. damaged];
     }
 
-    private static void Once(List<byte> bytes, byte[] other, Random luck)
+    private static void MutateOnce(List<byte> bytes, byte[] other, Random random)
     {
-        var place = luck.Next(bytes.Count + 1);
-        switch (luck.Next(9))
+        var position = random.Next(bytes.Count + 1);
+        switch (random.Next(9))
         {
-            case 0 when place < bytes.Count:
-                bytes[place] ^= (byte)(1 << luck.Next(8));
+            case 0 when position < bytes.Count:
+                bytes[position] ^= (byte)(1 << random.Next(8));
                 break;
-            case 1 when place < bytes.Count:
-                bytes[place] = (byte)luck.Next(256);
+            case 1 when position < bytes.Count:
+                bytes[position] = (byte)random.Next(256);
                 break;
             case 2:
-                bytes.RemoveRange(place, bytes.Count - place);
+                bytes.RemoveRange(position, bytes.Count - position);
                 break;
             case 3:
-                bytes.RemoveRange(place, luck.Next(Math.Min(16, bytes.Count - place) + 1));
+                bytes.RemoveRange(position, random.Next(Math.Min(16, bytes.Count - position) + 1));
                 break;
             case 4:
-                var more = new byte[luck.Next(luck.Next(20) == 0 ? MaxGrowth : 16)];
-                luck.NextBytes(more);
-                bytes.InsertRange(place, more);
+                var more = new byte[random.Next(random.Next(20) == 0 ? MaxGrowth : 16)];
+                random.NextBytes(more);
+                bytes.InsertRange(position, more);
                 break;
             case 5:
-                var varint = Varints[luck.Next(Varints.Length)];
-                bytes.RemoveRange(place, Math.Min(bytes.Count - place, luck.Next(1 + varint.Length)));
-                bytes.InsertRange(place, varint);
+                var varint = Varints[random.Next(Varints.Length)];
+                bytes.RemoveRange(position, Math.Min(bytes.Count - position, random.Next(1 + varint.Length)));
+                bytes.InsertRange(position, varint);
                 break;
-            case 6 when bytes.Count - place >= sizeof(int):
+            case 6 when bytes.Count - position >= sizeof(int):
                 Span<byte> number = stackalloc byte[sizeof(int)];
-                BinaryPrimitives.WriteInt32LittleEndian(number, Integers[luck.Next(Integers.Length)]);
-                bytes.RemoveRange(place, sizeof(int));
-                bytes.InsertRange(place, number);
+                BinaryPrimitives.WriteInt32LittleEndian(number, Integers[random.Next(Integers.Length)]);
+                bytes.RemoveRange(position, sizeof(int));
+                bytes.InsertRange(position, number);
                 break;
             case 7 when other.Length > 0:
-                var from = luck.Next(other.Length);
-                bytes.InsertRange(place, other.AsSpan(from, luck.Next(Math.Min(256, other.Length - from) + 1)));
+                var from = random.Next(other.Length);
+                bytes.InsertRange(position, other.AsSpan(from, random.Next(Math.Min(256, other.Length - from) + 1)));
                 break;
             case 8:
                 // Duplicate a range, to repeat a field, entry or header that may appear only once.
-                var length = luck.Next(Math.Min(64, bytes.Count - place) + 1);
-                bytes.InsertRange(place, bytes.GetRange(place, length));
+                var length = random.Next(Math.Min(64, bytes.Count - position) + 1);
+                bytes.InsertRange(position, bytes.GetRange(position, length));
                 break;
         }
     }

@@ -1,10 +1,10 @@
 namespace Raft.Fuzz.Running;
 
 /// <summary>Limits the memory that one input may cause to be allocated.</summary>
-internal static class Allocation
+internal static class AllocationLimit
 {
     /// <summary>The allowance for any input: an exception with its stack trace, and a few other objects.</summary>
-    private const long Base = 256 * 1024;
+    private const long BaseBytes = 256 * 1024;
 
     /// <summary>
     /// The allowance per input byte. One byte can encode an object, and this covers that object and its share of the
@@ -14,14 +14,14 @@ internal static class Allocation
 
     /// <summary>Runs a deserializer, and checks its allocations against the length of the input.</summary>
     /// <exception cref="FuzzFindingException">The deserializer allocated more than the input's length justifies.</exception>
-    public static void Bounded(int length, string what, Action read)
+    public static void Enforce(int length, string description, Action read)
     {
         var before = GC.GetAllocatedBytesForCurrentThread();
         read();
         var allocated = GC.GetAllocatedBytesForCurrentThread() - before;
-        if (allocated > Base + (PerByte * length))
+        if (allocated > BaseBytes + (PerByte * length))
         {
-            throw new FuzzFindingException($"an input of {length} bytes ({what}) allocated {allocated} bytes");
+            throw new FuzzFindingException($"an input of {length} bytes ({description}) allocated {allocated} bytes");
         }
     }
 }

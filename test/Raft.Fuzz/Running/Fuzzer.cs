@@ -6,14 +6,14 @@ namespace Raft.Fuzz.Running;
 internal static class Fuzzer
 {
     /// <summary>The number of inputs between checks of the target's cumulative state.</summary>
-    private const int Stretch = 500;
+    private const int InputsPerCheck = 500;
 
     /// <summary>Runs inputs until the input limit or the time limit is reached, or an input violates an invariant.</summary>
     /// <param name="target">The target to fuzz.</param>
-    /// <param name="first">The seed of the first input. Later inputs use consecutive seeds.</param>
+    /// <param name="firstSeed">The seed of the first input. Later inputs use consecutive seeds.</param>
     /// <param name="inputs">The maximum number of inputs.</param>
     /// <param name="time">The time limit.</param>
-    public static async Task<FuzzReport> RunAsync(IFuzzTarget target, ulong first, long inputs, TimeSpan time)
+    public static async Task<FuzzReport> RunAsync(IFuzzTarget target, ulong firstSeed, long inputs, TimeSpan time)
     {
         var clock = Stopwatch.StartNew();
         var done = 0L;
@@ -21,44 +21,44 @@ internal static class Fuzzer
         {
             try
             {
-                await target.TryAsync(LuckOf(first + (ulong)done));
+                await target.TryAsync(CreateRandom(firstSeed + (ulong)done));
                 done++;
-                if (done % Stretch == 0)
+                if (done % InputsPerCheck == 0)
                 {
                     await target.CheckAsync();
                 }
             }
             catch (FuzzFindingException found)
             {
-                return new FuzzReport(target.Name, first, done, clock.Elapsed, found);
+                return new FuzzReport(target.Name, firstSeed, done, clock.Elapsed, found);
             }
         }
 
         try
         {
             await target.CheckAsync();
-            return new FuzzReport(target.Name, first, done, clock.Elapsed, null);
+            return new FuzzReport(target.Name, firstSeed, done, clock.Elapsed, null);
         }
         catch (FuzzFindingException found)
         {
-            return new FuzzReport(target.Name, first, done, clock.Elapsed, found);
+            return new FuzzReport(target.Name, firstSeed, done, clock.Elapsed, found);
         }
     }
 
-    private static Random LuckOf(ulong seed) => new(unchecked((int)(seed ^ (seed >> 32))));
+    private static Random CreateRandom(ulong seed) => new(unchecked((int)(seed ^ (seed >> 32))));
 }
 
 /// <summary>The result of a fuzzing run.</summary>
 /// <param name="Target">The target's name.</param>
-/// <param name="First">The seed of the first input.</param>
+/// <param name="FirstSeed">The seed of the first input.</param>
 /// <param name="Inputs">The number of inputs that passed.</param>
 /// <param name="Elapsed">The duration of the run.</param>
 /// <param name="Finding">The violation caused by the next input or by all inputs together, or null if there was none.</param>
-internal sealed record FuzzReport(string Target, ulong First, long Inputs, TimeSpan Elapsed, FuzzFindingException? Finding)
+internal sealed record FuzzReport(string Target, ulong FirstSeed, long Inputs, TimeSpan Elapsed, FuzzFindingException? Finding)
 {
     /// <inheritdoc />
     public override string ToString() => Finding is null
-        ? $"{Target}: {Inputs} inputs from seed {First} in {Elapsed.TotalSeconds:F0} s, no findings"
-        : $"{Target}: failed at seed {First + (ulong)Inputs} (or at an earlier seed, starting at {First}): {Finding.Message}"
+        ? $"{Target}: {Inputs} inputs from seed {FirstSeed} in {Elapsed.TotalSeconds:F0} s, no findings"
+        : $"{Target}: failed at seed {FirstSeed + (ulong)Inputs} (or at an earlier seed, starting at {FirstSeed}): {Finding.Message}"
             + (Finding.InnerException is { } cause ? $"{Environment.NewLine}{cause}" : string.Empty);
 }

@@ -8,7 +8,7 @@ internal interface IFuzzTarget
 
     /// <summary>Generates one input from the random source and runs it.</summary>
     /// <exception cref="FuzzFindingException">The input violated an invariant; the message says which.</exception>
-    Task TryAsync(Random luck);
+    Task TryAsync(Random random);
 
     /// <summary>Checks the cumulative effects of many inputs: state changes and memory usage.</summary>
     /// <exception cref="FuzzFindingException">The state has changed, or too much memory is in use.</exception>

@@ -12,26 +12,26 @@ namespace Raft.Fuzz.Targets;
 /// Akka.NET parses it, be a Raft message or an Identify exchange, have no sequence number, and, if sent to a selection,
 /// target a Raft group's path.
 /// </summary>
-internal sealed class DoorTarget : IFuzzTarget
+internal sealed class InboundFilterTarget : IFuzzTarget
 {
     private const int Selection = AkkaSerializers.Selection;
     private const int Miscellaneous = AkkaSerializers.Miscellaneous;
     private const string Raft = "akka.tcp://raft@127.0.0.1:4053/user/raft-kv";
 
-    private readonly DoorRules _rules = new(new DoorSettings());
+    private readonly FrameRules _rules = new(new InboundFilterSettings());
 
     /// <summary>The number of admitted frames, which shows that the filter does not simply reject everything.</summary>
-    public long LetIn { get; private set; }
+    public long AdmittedCount { get; private set; }
 
     /// <inheritdoc />
     public string Name => "door";
 
     /// <inheritdoc />
-    public Task TryAsync(Random luck)
+    public Task TryAsync(Random random)
     {
-        var frame = Hostile.Frame(luck, Raft);
-        frame = luck.Next(6) == 0 ? frame : Mutation.Of(frame, Hostile.Frame(luck, Raft), luck);
-        Refusal? refusal;
+        var frame = HostileFrames.Frame(random, Raft);
+        frame = random.Next(6) == 0 ? frame : ByteMutator.Mutate(frame, HostileFrames.Frame(random, Raft), random);
+        FrameRejection? refusal;
         try
         {
             refusal = _rules.Check(frame);
@@ -43,8 +43,8 @@ internal sealed class DoorTarget : IFuzzTarget
 
         if (refusal is null)
         {
-            LetIn++;
-            Compare(frame);
+            AdmittedCount++;
+            CheckAgainstAkkaParser(frame);
         }
 
         return Task.CompletedTask;
@@ -53,37 +53,37 @@ internal sealed class DoorTarget : IFuzzTarget
     /// <inheritdoc />
     public Task CheckAsync() => Task.CompletedTask;
 
-    private static void Compare(byte[] frame)
+    private static void CheckAgainstAkkaParser(byte[] frame)
     {
-        string? wrong;
+        string? violation;
         try
         {
-            wrong = WrongIn(frame);
+            violation = FindViolation(frame);
         }
         catch (InvalidProtocolBufferException)
         {
             return;
         }
 
-        if (wrong is not null)
+        if (violation is not null)
         {
-            throw new FuzzFindingException($"frame {Convert.ToHexString(frame)} was admitted, but Akka.NET parses it as {wrong}");
+            throw new FuzzFindingException($"frame {Convert.ToHexString(frame)} was admitted, but Akka.NET parses it as {violation}");
         }
     }
 
-    private static string? WrongIn(byte[] frame)
+    private static string? FindViolation(byte[] frame)
     {
         // A frame without a payload is an Akka.Remote control frame: a handshake, a heartbeat or a disassociation.
-        var outer = new LooseReader(frame);
+        var outer = new LenientProtobufReader(frame);
         if (!outer.Has(1))
         {
             return null;
         }
 
-        var container = new LooseReader(outer.Last(1));
+        var container = new LenientProtobufReader(outer.Last(1));
         if (container.Has(1)
-            && new LooseReader(container.Merged(1)) is var receipt
-            && (receipt.Has(2) || receipt.Number(1) != ulong.MaxValue))
+            && new LenientProtobufReader(container.Merged(1)) is var ack
+            && (ack.Has(2) || ack.Number(1) != ulong.MaxValue))
         {
             return "an acknowledgment of system messages";
         }
@@ -93,50 +93,50 @@ internal sealed class DoorTarget : IFuzzTarget
             return null;
         }
 
-        var envelope = new LooseReader(container.Merged(2));
+        var envelope = new LenientProtobufReader(container.Merged(2));
         return envelope.Number(5) != ulong.MaxValue
             ? $"a message with sequence number {envelope.Number(5)}"
-            : WrongIn(envelope.Merged(2), isSelected: false);
+            : FindViolation(envelope.Merged(2), isSelected: false);
     }
 
-    private static string? WrongIn(byte[] bytes, bool isSelected)
+    private static string? FindViolation(byte[] bytes, bool isSelected)
     {
-        var payload = new LooseReader(bytes);
+        var payload = new LenientProtobufReader(bytes);
         var serializer = unchecked((int)payload.Number(2));
         var manifest = Encoding.UTF8.GetString(payload.Last(3));
         return serializer switch
         {
             RaftMessageSerializer.FixedIdentifier when manifest is ['p' or 'q' or 'r' or 'f', '.', ..] => null,
-            Miscellaneous when manifest is "ID" or "AID" => WrongCorrelation(payload.Last(1)),
-            Selection when !isSelected && manifest.Length == 0 => WrongSelection(payload.Last(1)),
+            Miscellaneous when manifest is "ID" or "AID" => FindCorrelationViolation(payload.Last(1)),
+            Selection when !isSelected && manifest.Length == 0 => FindSelectionViolation(payload.Last(1)),
             _ => $"serializer {serializer}, manifest '{manifest}'{(isSelected ? " in a selection" : string.Empty)}",
         };
     }
 
-    private static string? WrongCorrelation(byte[] identify)
+    private static string? FindCorrelationViolation(byte[] identify)
     {
-        var reader = new LooseReader(identify);
+        var reader = new LenientProtobufReader(identify);
         if (!reader.Has(1))
         {
             return null;
         }
 
-        var correlation = new LooseReader(reader.Merged(1));
+        var correlation = new LenientProtobufReader(reader.Merged(1));
         return unchecked((int)correlation.Number(2)) switch
         {
-            AkkaSerializers.Nothing when correlation.Last(3).Length == 0 => null,
+            AkkaSerializers.Null when correlation.Last(3).Length == 0 => null,
             AkkaSerializers.Primitive => null,
             var serializer => $"serializer {serializer} in an Identify",
         };
     }
 
-    private static string? WrongSelection(byte[] selection)
+    private static string? FindSelectionViolation(byte[] selection)
     {
-        var reader = new LooseReader(selection);
-        var parts = reader.All(2).Select(static part => new LooseReader(part)).ToArray();
+        var reader = new LenientProtobufReader(selection);
+        var parts = reader.All(2).Select(static part => new LenientProtobufReader(part)).ToArray();
         var path = string.Join('/', parts.Select(static part => Encoding.UTF8.GetString(part.Last(2))));
         return parts.Any(static part => part.Number(1) != 2) || !path.StartsWith("user/raft-", StringComparison.Ordinal)
             ? $"a message to the selection '{path}'"
-            : WrongIn(reader.Merged(1), isSelected: true);
+            : FindViolation(reader.Merged(1), isSelected: true);
     }
 }

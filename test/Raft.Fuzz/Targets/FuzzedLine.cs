@@ -10,12 +10,12 @@ using Raft.Fuzz.Running;
 namespace Raft.Fuzz.Targets;
 
 /// <summary>
-/// Receives a transport's inbound connections in place of Akka.Remote, and pairs each with the <see cref="FuzzedLine"/> that
+/// Receives a transport's inbound connections in place of Akka.Remote, and pairs each with the <see cref="FuzzedConnection"/> that
 /// opened it.
 /// </summary>
-internal sealed class FuzzedArrivals(int port, bool isLittleEndian, int maxFrame) : IAssociationEventListener
+internal sealed class FuzzedConnectionListener(int port, bool isLittleEndian, int maxFrame) : IAssociationEventListener
 {
-    private readonly ConcurrentDictionary<int, FuzzedLine> _expected = new();
+    private readonly ConcurrentDictionary<int, FuzzedConnection> _expected = new();
 
     public int Port => port;
 
@@ -26,33 +26,33 @@ internal sealed class FuzzedArrivals(int port, bool isLittleEndian, int maxFrame
     public void Notify(IAssociationEvent ev)
     {
         var connection = ((InboundAssociation)ev).Association;
-        if (_expected.TryRemove(connection.RemoteAddress.Port!.Value, out var line))
+        if (_expected.TryRemove(connection.RemoteAddress.Port!.Value, out var fuzzedConnection))
         {
             // Write a frame, as Akka.Remote does after a successful handshake.
             connection.Write(ByteString.CopyFrom(1));
-            connection.ReadHandlerSource.SetResult(line);
+            connection.ReadHandlerSource.SetResult(fuzzedConnection);
         }
         else
         {
-            connection.ReadHandlerSource.SetResult(new Deaf());
+            connection.ReadHandlerSource.SetResult(new DiscardingListener());
         }
     }
 
-    public async Task<FuzzedLine> ConnectAsync()
+    public async Task<FuzzedConnection> ConnectAsync()
     {
         var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
         socket.Bind(new IPEndPoint(IPAddress.Loopback, 0));
-        var line = new FuzzedLine(this, socket);
-        _expected[((IPEndPoint)socket.LocalEndPoint!).Port] = line;
+        var fuzzedConnection = new FuzzedConnection(this, socket);
+        _expected[((IPEndPoint)socket.LocalEndPoint!).Port] = fuzzedConnection;
         await socket.ConnectAsync(IPAddress.Loopback, port);
 
         // Wait for the handshake response, after which the transport accepts full-size frames.
         await using var stream = new NetworkStream(socket);
         await stream.ReadExactlyAsync(new byte[sizeof(int) + 1]);
-        return line;
+        return fuzzedConnection;
     }
 
-    private sealed class Deaf : IHandleEventListener
+    private sealed class DiscardingListener : IHandleEventListener
     {
         public void Notify(IHandleEvent ev)
         {
@@ -61,25 +61,25 @@ internal sealed class FuzzedArrivals(int port, bool isLittleEndian, int maxFrame
 }
 
 /// <summary>A connection to a transport, and the frames that the transport must deliver from it.</summary>
-internal sealed class FuzzedLine(FuzzedArrivals arrivals, Socket socket) : IHandleEventListener, IDisposable
+internal sealed class FuzzedConnection(FuzzedConnectionListener listener, Socket socket) : IHandleEventListener, IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
 
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly ConcurrentQueue<byte[]> _expected = new();
     private readonly List<byte> _sent = [];
     private volatile string? _fault;
-    private volatile bool _isToEnd;
+    private volatile bool _expectsClose;
 
-    public int Port => arrivals.Port;
+    public int Port => listener.Port;
 
-    public bool IsLittleEndian => arrivals.IsLittleEndian;
+    public bool IsLittleEndian => listener.IsLittleEndian;
 
     public void Notify(IHandleEvent ev)
     {
         if (ev is not InboundPayload { Payload: var payload })
         {
-            _fault ??= _isToEnd ? null : "a connection was closed although it had carried only valid frames";
+            _fault ??= _expectsClose ? null : "a connection was closed although it had carried only valid frames";
             _ended.SetResult();
         }
         else if (!_expected.TryDequeue(out var expected) || !payload.Span.SequenceEqual(expected))
@@ -93,19 +93,19 @@ internal sealed class FuzzedLine(FuzzedArrivals arrivals, Socket socket) : IHand
     /// Sends bytes in chunks of random size. Returns false if they contain an invalid frame length, so that the transport
     /// must close the connection.
     /// </summary>
-    public async Task<bool> SendAsync(byte[] stream, Random luck)
+    public async Task<bool> SendAsync(byte[] stream, Random random)
     {
         _sent.AddRange(stream);
-        Expect();
+        EnqueueExpectedFrames();
         try
         {
             for (var from = 0; from < stream.Length;)
             {
-                var count = Math.Min(stream.Length - from, 1 + luck.Next(luck.Next(4) == 0 ? 10 : 200_000));
+                var count = Math.Min(stream.Length - from, 1 + random.Next(random.Next(4) == 0 ? 10 : 200_000));
                 from += await socket.SendAsync(stream.AsMemory(from, count));
             }
         }
-        catch (SocketException) when (_isToEnd)
+        catch (SocketException) when (_expectsClose)
         {
             // The transport closed the connection before the remaining bytes were sent.
         }
@@ -114,26 +114,26 @@ internal sealed class FuzzedLine(FuzzedArrivals arrivals, Socket socket) : IHand
             throw new FuzzFindingException("a connection was closed although it had carried only valid frames", failure);
         }
 
-        return !_isToEnd;
+        return !_expectsClose;
     }
 
     /// <summary>Waits for this connection to close, and opens a replacement.</summary>
-    public async Task<FuzzedLine> RenewAsync()
+    public async Task<FuzzedConnection> ReconnectAsync()
     {
-        if (await Task.WhenAny(_ended.Task, Task.Delay(Patience)) != _ended.Task)
+        if (await Task.WhenAny(_ended.Task, Task.Delay(WaitTimeout)) != _ended.Task)
         {
             throw new FuzzFindingException("a connection stayed open after an invalid frame length");
         }
 
-        await RequireArrivalAsync();
+        await RequireDeliveryAsync();
         Dispose();
-        return await arrivals.ConnectAsync();
+        return await listener.ConnectAsync();
     }
 
     /// <summary>Waits until all complete frames have been delivered.</summary>
-    public async Task RequireArrivalAsync()
+    public async Task RequireDeliveryAsync()
     {
-        for (var end = DateTime.UtcNow + Patience; !_expected.IsEmpty && _fault is null; await Task.Delay(1))
+        for (var end = DateTime.UtcNow + WaitTimeout; !_expected.IsEmpty && _fault is null; await Task.Delay(1))
         {
             if (DateTime.UtcNow > end)
             {
@@ -149,12 +149,12 @@ internal sealed class FuzzedLine(FuzzedArrivals arrivals, Socket socket) : IHand
 
     public void Dispose()
     {
-        _isToEnd = true;
+        _expectsClose = true;
         socket.Dispose();
     }
 
     /// <summary>Splits the sent bytes into the expected frames, using a minimal reference parser.</summary>
-    private void Expect()
+    private void EnqueueExpectedFrames()
     {
         var from = 0;
         var bytes = CollectionsMarshal.AsSpan(_sent);
@@ -164,9 +164,9 @@ internal sealed class FuzzedLine(FuzzedArrivals arrivals, Socket socket) : IHand
             var length = IsLittleEndian
                 ? BinaryPrimitives.ReadInt32LittleEndian(header)
                 : BinaryPrimitives.ReadInt32BigEndian(header);
-            if (length < 0 || length > arrivals.MaxFrame)
+            if (length < 0 || length > listener.MaxFrame)
             {
-                _isToEnd = true;
+                _expectsClose = true;
                 break;
             }
 

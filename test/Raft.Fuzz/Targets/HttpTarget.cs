@@ -10,9 +10,9 @@ namespace Raft.Fuzz.Targets;
 /// Fuzzes the host's HTTP API. No request may cause a server error (500) or hang, and a request with a foreign Host header,
 /// such as one from a web page, must change nothing.
 /// </summary>
-internal sealed class HttpTarget(ServersUnderFire servers) : IFuzzTarget
+internal sealed class HttpTarget(FuzzedServers servers) : IFuzzTarget
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(30);
 
     private static readonly string[] Methods =
         ["GET", "PUT", "POST", "DELETE", "HEAD", "OPTIONS", "PATCH", "CONNECT", "get", "X"];
@@ -47,7 +47,7 @@ internal sealed class HttpTarget(ServersUnderFire servers) : IFuzzTarget
     /// <summary>
     /// The client paths that may be requested with the correct Host header, because reading them leaves the group unchanged.
     /// </summary>
-    private static readonly string[] OfClients = ["/kv", "/sessions", "/watch", "/status", "/health"];
+    private static readonly string[] ClientPaths = ["/kv", "/sessions", "/watch", "/status", "/health"];
 
     private string? _state;
 
@@ -55,14 +55,14 @@ internal sealed class HttpTarget(ServersUnderFire servers) : IFuzzTarget
     public string Name => "http";
 
     /// <inheritdoc />
-    public async Task TryAsync(Random luck)
+    public async Task TryAsync(Random random)
     {
         _state ??= await servers.StateAsync();
-        var port = servers.HttpPorts[luck.Next(servers.HttpPorts.Length)];
-        var request = Request(luck);
+        var port = servers.HttpPorts[random.Next(servers.HttpPorts.Length)];
+        var request = Request(random);
         var line = await FirstLineAsync(port, request);
-        var isAnswer = line.StartsWith("HTTP/1.1 ", StringComparison.Ordinal) && line.Length >= 12;
-        if ((line.Length > 0 && !isAnswer) || (isAnswer && line[9..12] is "500" or "502"))
+        var isResponse = line.StartsWith("HTTP/1.1 ", StringComparison.Ordinal) && line.Length >= 12;
+        if ((line.Length > 0 && !isResponse) || (isResponse && line[9..12] is "500" or "502"))
         {
             throw new FuzzFindingException(
                 $"{Convert.ToHexString(request)} ({Encoding.Latin1.GetString(request)}) got the response '{line}'");
@@ -72,22 +72,22 @@ internal sealed class HttpTarget(ServersUnderFire servers) : IFuzzTarget
     /// <inheritdoc />
     public Task CheckAsync() => servers.RequireUnchangedAsync(_state);
 
-    private byte[] Request(Random luck)
+    private byte[] Request(Random random)
     {
-        var method = Methods[luck.Next(Methods.Length)];
-        var path = Paths[luck.Next(Paths.Length)];
+        var method = Methods[random.Next(Methods.Length)];
+        var path = Paths[random.Next(Paths.Length)];
         var reads = method is "GET" or "HEAD"
-            && Array.Exists(OfClients, known => path.StartsWith(known, StringComparison.Ordinal));
+            && Array.Exists(ClientPaths, known => path.StartsWith(known, StringComparison.Ordinal));
         var host = reads ? $"127.0.0.1:{servers.HttpPorts[0]}" : "evil.example";
         var text = new StringBuilder(
-            $"{method} {path}{Queries[luck.Next(Queries.Length)]} HTTP/1.1\r\nHost: {host}\r\nConnection: close\r\n");
-        for (var left = luck.Next(3); left > 0; left--)
+            $"{method} {path}{Queries[random.Next(Queries.Length)]} HTTP/1.1\r\nHost: {host}\r\nConnection: close\r\n");
+        for (var left = random.Next(3); left > 0; left--)
         {
-            text.Append(Headers[luck.Next(Headers.Length)]).Append("\r\n");
+            text.Append(Headers[random.Next(Headers.Length)]).Append("\r\n");
         }
 
-        var body = new byte[luck.Next(3) == 0 ? luck.Next(3000) : 0];
-        luck.NextBytes(body);
+        var body = new byte[random.Next(3) == 0 ? random.Next(3000) : 0];
+        random.NextBytes(body);
         if (body.Length > 0)
         {
             text.Append(CultureInfo.InvariantCulture, $"Content-Length: {body.Length}\r\n");
@@ -97,8 +97,8 @@ internal sealed class HttpTarget(ServersUnderFire servers) : IFuzzTarget
         byte[] whole = [.. head, .. body];
 
         // A request that could write is corrupted only after its first lines, so that it keeps its foreign Host header.
-        var safe = reads ? 0 : Encoding.Latin1.GetString(head).IndexOf("Connection", StringComparison.Ordinal);
-        return luck.Next(2) == 0 ? whole : [.. whole[..safe], .. Mutation.Of(whole[safe..], [], luck)];
+        var intactLength = reads ? 0 : Encoding.Latin1.GetString(head).IndexOf("Connection", StringComparison.Ordinal);
+        return random.Next(2) == 0 ? whole : [.. whole[..intactLength], .. ByteMutator.Mutate(whole[intactLength..], [], random)];
     }
 
     /// <summary>
@@ -107,7 +107,7 @@ internal sealed class HttpTarget(ServersUnderFire servers) : IFuzzTarget
     /// </summary>
     private static async Task<string> FirstLineAsync(int port, byte[] request)
     {
-        using var limit = new CancellationTokenSource(Patience);
+        using var limit = new CancellationTokenSource(ResponseTimeout);
         using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
         await socket.ConnectAsync("127.0.0.1", port, limit.Token);
         await using var stream = new NetworkStream(socket, ownsSocket: false);
@@ -117,9 +117,9 @@ internal sealed class HttpTarget(ServersUnderFire servers) : IFuzzTarget
 
             // Close the sending side, because the server would otherwise wait for the rest of an incomplete request.
             socket.Shutdown(SocketShutdown.Send);
-            var answer = new byte[64];
-            var length = await stream.ReadAtLeastAsync(answer, 13, throwOnEndOfStream: false, limit.Token);
-            return Encoding.Latin1.GetString(answer, 0, length).Split('\r')[0];
+            var response = new byte[64];
+            var length = await stream.ReadAtLeastAsync(response, 13, throwOnEndOfStream: false, limit.Token);
+            return Encoding.Latin1.GetString(response, 0, length).Split('\r')[0];
         }
         catch (Exception closed) when (closed is IOException or SocketException)
         {
@@ -128,7 +128,7 @@ internal sealed class HttpTarget(ServersUnderFire servers) : IFuzzTarget
         catch (OperationCanceledException silent)
         {
             throw new FuzzFindingException(
-                $"{Encoding.Latin1.GetString(request)} got no response within {Patience.TotalSeconds} s", silent);
+                $"{Encoding.Latin1.GetString(request)} got no response within {ResponseTimeout.TotalSeconds} s", silent);
         }
     }
 }

@@ -6,14 +6,14 @@ namespace Raft.Fuzz.Targets;
 /// Parses one message with the semantics of Google's Protobuf reader, which Akka.NET uses: duplicates of a message field are
 /// merged, and for other fields the last value wins. Akka.NET cannot parse any frame that this reader rejects.
 /// </summary>
-internal sealed class LooseReader
+internal sealed class LenientProtobufReader
 {
     private readonly Dictionary<int, List<byte[]>> _bytes = [];
     private readonly Dictionary<int, ulong> _numbers = [];
 
     /// <summary>Parses a message.</summary>
     /// <exception cref="InvalidProtocolBufferException">Google's reader rejects the message.</exception>
-    public LooseReader(byte[] message)
+    public LenientProtobufReader(byte[] message)
     {
         using var input = new CodedInputStream(message);
         while (input.ReadTag() is > 0 and var tag)

@@ -12,7 +12,7 @@ namespace Raft.Fuzz.Targets;
 /// </summary>
 internal sealed class MessageTarget : IFuzzTarget
 {
-    private static readonly string[] Foreign = ["p.new", "q.new", "r.new", "j.new", "x", string.Empty];
+    private static readonly string[] UnknownManifests = ["p.new", "q.new", "r.new", "j.new", "x", string.Empty];
 
     private readonly RaftMessageSerializer _serializer = new(null!, new PayloadCodec([]));
 
@@ -20,17 +20,17 @@ internal sealed class MessageTarget : IFuzzTarget
     public string Name => "messages";
 
     /// <inheritdoc />
-    public Task TryAsync(Random luck)
+    public Task TryAsync(Random random)
     {
-        var golden = GoldenMessages.Any(luck);
-        var manifest = luck.Next(10) switch
+        var golden = GoldenMessages.Any(random);
+        var manifest = random.Next(10) switch
         {
-            0 => GoldenMessages.Any(luck).Manifest,
-            1 => Foreign[luck.Next(Foreign.Length)],
+            0 => GoldenMessages.Any(random).Manifest,
+            1 => UnknownManifests[random.Next(UnknownManifests.Length)],
             _ => golden.Manifest,
         };
-        var bytes = Mutation.Of(golden.Bytes, GoldenMessages.Any(luck).Bytes, luck);
-        Allocation.Bounded(bytes.Length, manifest, () => TryRead(bytes, manifest));
+        var bytes = ByteMutator.Mutate(golden.Bytes, GoldenMessages.Any(random).Bytes, random);
+        AllocationLimit.Enforce(bytes.Length, manifest, () => TryRead(bytes, manifest));
         return Task.CompletedTask;
     }
 
@@ -39,7 +39,7 @@ internal sealed class MessageTarget : IFuzzTarget
 
     private void TryRead(byte[] bytes, string manifest)
     {
-        if (Read(bytes, manifest) is not { } message || !IsWritten(message))
+        if (Read(bytes, manifest) is not { } message || !IsSerializable(message))
         {
             return;
         }
@@ -73,6 +73,6 @@ internal sealed class MessageTarget : IFuzzTarget
     }
 
     /// <summary>Returns whether a message is ever serialized. Placeholders for unreadable input are not.</summary>
-    private static bool IsWritten(object message) =>
+    private static bool IsSerializable(object message) =>
         message is not (ForwardedRequest { Request: UnreadableRequest }) && MessageTable.ByType.ContainsKey(message.GetType());
 }

@@ -6,7 +6,7 @@ namespace Raft.Fuzz.Targets;
 internal static class PayloadSamples
 {
     /// <summary>The types on the codec's allowlist.</summary>
-    public static readonly Type[] Listed = [typeof(Deposit), typeof(Everything), typeof(Node), typeof(Point)];
+    public static readonly Type[] AllowedTypes = [typeof(Deposit), typeof(Everything), typeof(Node), typeof(Point)];
 
     /// <summary>One sample of each shape.</summary>
     public static readonly object[] Objects =

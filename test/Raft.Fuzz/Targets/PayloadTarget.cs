@@ -20,7 +20,7 @@ internal sealed class PayloadTarget : IFuzzTarget
     private const int MaxDepth = 200;
 
     /// <summary>Types that are not on the allowlist, named as Hyperion writes them.</summary>
-    private static readonly string[] Unlisted =
+    private static readonly string[] DisallowedTypes =
     [
         "Raft.Fuzz.Targets.Trap, Raft.Fuzz",
         "System.IO.FileSystemWatcher, System.IO.FileSystem.Watcher",
@@ -49,7 +49,7 @@ internal sealed class PayloadTarget : IFuzzTarget
         // The JSON format rejects a type with a property of type object.
         _format = format;
         _codec = new PayloadCodec(
-            PayloadSamples.Listed.Where(type => format == PayloadFormat.Hyperion || type != typeof(Node)), formats: format);
+            PayloadSamples.AllowedTypes.Where(type => format == PayloadFormat.Hyperion || type != typeof(Node)), formats: format);
         _samples =
         [
             .. PayloadSamples.Objects.Where(sample => format == PayloadFormat.Hyperion || sample is not Node)
@@ -71,14 +71,14 @@ internal sealed class PayloadTarget : IFuzzTarget
     public string Name => _format == PayloadFormat.Json ? "json" : "hyperion";
 
     /// <inheritdoc />
-    public Task TryAsync(Random luck)
+    public Task TryAsync(Random random)
     {
-        var bytes = Any(luck);
-        bytes = luck.Next(4) == 0 ? Renamed(bytes, luck) : bytes;
-        bytes = luck.Next(8) == 0 ? bytes : Mutation.Of(bytes, Any(luck), luck);
+        var bytes = Any(random);
+        bytes = random.Next(4) == 0 ? ReplaceTypeName(bytes, random) : bytes;
+        bytes = random.Next(8) == 0 ? bytes : ByteMutator.Mutate(bytes, Any(random), random);
         _loaded = null;
         object? read = null;
-        Allocation.Bounded(bytes.Length, "a payload", () => read = Read(bytes));
+        AllocationLimit.Enforce(bytes.Length, "a payload", () => read = Read(bytes));
         Walk(read, 0);
         return _loaded is { } assembly
             ? throw new FuzzFindingException($"payload {Convert.ToHexString(bytes)}: .NET loaded {assembly}")
@@ -88,35 +88,35 @@ internal sealed class PayloadTarget : IFuzzTarget
     /// <inheritdoc />
     public Task CheckAsync() => Task.CompletedTask;
 
-    private byte[] Any(Random luck) => _samples[luck.Next(_samples.Length)];
+    private byte[] Any(Random random) => _samples[random.Next(_samples.Length)];
 
     /// <summary>Replaces one of the type names in the bytes with a type that is not on the allowlist.</summary>
-    private byte[] Renamed(byte[] bytes, Random luck)
+    private byte[] ReplaceTypeName(byte[] bytes, Random random)
     {
         if (_format == PayloadFormat.Json)
         {
-            var name = Unlisted[luck.Next(Unlisted.Length)].Split(',')[0];
+            var name = DisallowedTypes[random.Next(DisallowedTypes.Length)].Split(',')[0];
             return [.. Encoding.UTF8.GetBytes(name), .. bytes[Math.Max(0, Array.IndexOf(bytes, (byte)' '))..]];
         }
 
-        var places = Enumerable.Range(0, bytes.Length).Where(place => IsName(bytes, place)).ToArray();
-        if (places.Length == 0)
+        var offsets = Enumerable.Range(0, bytes.Length).Where(offset => IsName(bytes, offset)).ToArray();
+        if (offsets.Length == 0)
         {
-            return [NamedType, .. Named(luck)];
+            return [NamedType, .. EncodeDisallowedName(random)];
         }
 
-        var at = places[luck.Next(places.Length)] + 1;
+        var at = offsets[random.Next(offsets.Length)] + 1;
         var length = BinaryPrimitives.ReadInt32LittleEndian(bytes.AsSpan(at));
-        return [.. bytes[..at], .. Named(luck), .. bytes[(at + sizeof(int) + length)..]];
+        return [.. bytes[..at], .. EncodeDisallowedName(random), .. bytes[(at + sizeof(int) + length)..]];
     }
 
-    private static bool IsName(byte[] bytes, int place) => bytes[place] == NamedType && place + 1 + sizeof(int) < bytes.Length
-        && BinaryPrimitives.ReadInt32LittleEndian(bytes.AsSpan(place + 1)) is var length
-        && length is > 4 and < 1024 && place + 1 + sizeof(int) + length <= bytes.Length;
+    private static bool IsName(byte[] bytes, int offset) => bytes[offset] == NamedType && offset + 1 + sizeof(int) < bytes.Length
+        && BinaryPrimitives.ReadInt32LittleEndian(bytes.AsSpan(offset + 1)) is var length
+        && length is > 4 and < 1024 && offset + 1 + sizeof(int) + length <= bytes.Length;
 
-    private static byte[] Named(Random luck)
+    private static byte[] EncodeDisallowedName(Random random)
     {
-        var name = Encoding.UTF8.GetBytes(Unlisted[luck.Next(Unlisted.Length)]);
+        var name = Encoding.UTF8.GetBytes(DisallowedTypes[random.Next(DisallowedTypes.Length)]);
         return [.. BitConverter.GetBytes(name.Length), .. name];
     }
 
@@ -146,14 +146,14 @@ internal sealed class PayloadTarget : IFuzzTarget
 
         var type = value.GetType();
         var own = type.Assembly == typeof(Trap).Assembly;
-        if (depth > MaxDepth || (own && !PayloadSamples.Listed.Contains(type) && !type.IsArray) || !(own || IsPlain(type, depth)))
+        if (depth > MaxDepth || (own && !PayloadSamples.AllowedTypes.Contains(type) && !type.IsArray) || !(own || IsBuiltIn(type, depth)))
         {
             throw new FuzzFindingException($"a payload produced an object of type {type} at depth {depth}");
         }
 
-        if (value is IEnumerable many)
+        if (value is IEnumerable collection)
         {
-            foreach (var one in Elements(many))
+            foreach (var one in Elements(collection))
             {
                 Walk(one, depth + 1);
             }
@@ -168,14 +168,14 @@ internal sealed class PayloadTarget : IFuzzTarget
     }
 
     /// <summary>Enumerates a collection. A default ImmutableArray cannot be enumerated, so it is treated as empty.</summary>
-    private static IEnumerable<object?> Elements(IEnumerable many) =>
-        many is System.Collections.Immutable.ImmutableArray<Deposit> { IsDefault: true } ? [] : many.Cast<object?>();
+    private static IEnumerable<object?> Elements(IEnumerable collection) =>
+        collection is System.Collections.Immutable.ImmutableArray<Deposit> { IsDefault: true } ? [] : collection.Cast<object?>();
 
     /// <summary>
     /// Returns whether a type is allowed without being on the allowlist. A bare object is allowed as a field value, but not
     /// as the root.
     /// </summary>
-    private static bool IsPlain(Type type, int depth) =>
+    private static bool IsBuiltIn(Type type, int depth) =>
         type.Namespace is "System" or "System.Collections" or "System.Collections.Generic" or "System.Collections.Immutable"
             && (type != typeof(object) || depth > 0) && !typeof(Type).IsAssignableFrom(type);
 }

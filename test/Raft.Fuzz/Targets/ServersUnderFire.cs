@@ -13,7 +13,7 @@ namespace Raft.Fuzz.Targets;
 /// The host's development group of three servers. It runs in a separate process, so that the fuzzer can detect an input that
 /// crashes it.
 /// </summary>
-internal sealed class ServersUnderFire : IDisposable
+internal sealed class FuzzedServers : IDisposable
 {
     private const int Servers = 3;
     private const int MiB = 1024 * 1024;
@@ -29,16 +29,16 @@ internal sealed class ServersUnderFire : IDisposable
     /// </summary>
     private const long MaxOutput = MiB;
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan StartupTimeout = TimeSpan.FromSeconds(60);
 
     private readonly string _directory = Directory.CreateTempSubdirectory("raft-fuzz-").FullName;
     private readonly HttpClient _client = new() { Timeout = TimeSpan.FromSeconds(30) };
-    private readonly StringBuilder _last = new();
+    private readonly StringBuilder _recentOutput = new();
     private readonly Lock _lock = new();
     private readonly Process _process;
     private long _written;
 
-    private ServersUnderFire()
+    private FuzzedServers()
     {
         var ports = FreePorts(2 * Servers);
         (RemotePorts, HttpPorts) = (ports[..Servers], ports[Servers..]);
@@ -61,8 +61,8 @@ internal sealed class ServersUnderFire : IDisposable
             RedirectStandardError = true,
         };
         _process = Process.Start(start)!;
-        _process.OutputDataReceived += (_, line) => Note(line.Data);
-        _process.ErrorDataReceived += (_, line) => Note(line.Data);
+        _process.OutputDataReceived += (_, line) => RecordOutput(line.Data);
+        _process.ErrorDataReceived += (_, line) => RecordOutput(line.Data);
         _process.BeginOutputReadLine();
         _process.BeginErrorReadLine();
     }
@@ -74,17 +74,17 @@ internal sealed class ServersUnderFire : IDisposable
     public int[] HttpPorts { get; }
 
     /// <summary>Starts the servers, and waits until all of them are ready.</summary>
-    public static async Task<ServersUnderFire> StartAsync()
+    public static async Task<FuzzedServers> StartAsync()
     {
-        var servers = new ServersUnderFire();
+        var servers = new FuzzedServers();
         var clock = Stopwatch.StartNew();
         while (!await servers.IsReadyAsync())
         {
-            if (servers._process.HasExited || clock.Elapsed > Patience)
+            if (servers._process.HasExited || clock.Elapsed > StartupTimeout)
             {
-                var said = servers.LastWords();
+                var output = servers.GetRecentOutput();
                 servers.Dispose();
-                throw new InvalidOperationException($"the servers failed to start: {said}");
+                throw new InvalidOperationException($"the servers failed to start: {output}");
             }
 
             await Task.Delay(200);
@@ -97,8 +97,8 @@ internal sealed class ServersUnderFire : IDisposable
     public async Task PutAsync(string key, string value)
     {
         using var content = new StringContent(value);
-        using var answer = await _client.PutAsync($"http://127.0.0.1:{HttpPorts[0]}/kv/{key}", content);
-        answer.EnsureSuccessStatusCode();
+        using var response = await _client.PutAsync($"http://127.0.0.1:{HttpPorts[0]}/kv/{key}", content);
+        response.EnsureSuccessStatusCode();
     }
 
     /// <summary>
@@ -121,14 +121,14 @@ internal sealed class ServersUnderFire : IDisposable
         return state.Append(await GetAsync(HttpPorts[0], "kv?limit=1000")).ToString();
     }
 
-    /// <summary>Checks that the protected state is unchanged, and calls <see cref="RequireModesty"/>.</summary>
+    /// <summary>Checks that the protected state is unchanged, and calls <see cref="RequireWithinLimits"/>.</summary>
     /// <param name="before">
     /// An earlier result of <see cref="StateAsync"/>, or null if the state has not been captured yet.
     /// </param>
     /// <exception cref="FuzzFindingException">The state has changed, or the process is unhealthy.</exception>
     public async Task RequireUnchangedAsync(string? before)
     {
-        RequireModesty();
+        RequireWithinLimits();
         if (before is not null && await StateAsync() is var now && now != before)
         {
             throw new FuzzFindingException(
@@ -138,11 +138,11 @@ internal sealed class ServersUnderFire : IDisposable
 
     /// <summary>Checks that the process is running and within its memory and output limits.</summary>
     /// <exception cref="FuzzFindingException">The process has exited or exceeded a limit.</exception>
-    public void RequireModesty()
+    public void RequireWithinLimits()
     {
         if (_process.HasExited)
         {
-            throw new FuzzFindingException($"the process exited with code {_process.ExitCode}: {LastWords()}");
+            throw new FuzzFindingException($"the process exited with code {_process.ExitCode}: {GetRecentOutput()}");
         }
 
         _process.Refresh();
@@ -154,7 +154,7 @@ internal sealed class ServersUnderFire : IDisposable
 
         if (Interlocked.Read(ref _written) > MaxOutput)
         {
-            throw new FuzzFindingException($"the process has written {Interlocked.Read(ref _written)} characters: {LastWords()}");
+            throw new FuzzFindingException($"the process has written {Interlocked.Read(ref _written)} characters: {GetRecentOutput()}");
         }
     }
 
@@ -188,8 +188,8 @@ internal sealed class ServersUnderFire : IDisposable
         {
             try
             {
-                using var answer = await _client.GetAsync($"http://127.0.0.1:{port}/health/ready");
-                if (answer.StatusCode != HttpStatusCode.OK)
+                using var response = await _client.GetAsync($"http://127.0.0.1:{port}/health/ready");
+                if (response.StatusCode != HttpStatusCode.OK)
                 {
                     return false;
                 }
@@ -208,36 +208,36 @@ internal sealed class ServersUnderFire : IDisposable
     {
         try
         {
-            using var answer = await _client.GetAsync($"http://127.0.0.1:{port}/{path}");
-            var body = await answer.Content.ReadAsStringAsync();
-            return answer.IsSuccessStatusCode
+            using var response = await _client.GetAsync($"http://127.0.0.1:{port}/{path}");
+            var body = await response.Content.ReadAsStringAsync();
+            return response.IsSuccessStatusCode
                 ? body
-                : throw new FuzzFindingException($"GET /{path} returned {(int)answer.StatusCode}: {body} {LastWords()}");
+                : throw new FuzzFindingException($"GET /{path} returned {(int)response.StatusCode}: {body} {GetRecentOutput()}");
         }
         catch (Exception silent) when (silent is HttpRequestException or TaskCanceledException)
         {
-            throw new FuzzFindingException($"GET /{path} got no response; recent process output: {LastWords()}", silent);
+            throw new FuzzFindingException($"GET /{path} got no response; recent process output: {GetRecentOutput()}", silent);
         }
     }
 
-    private void Note(string? line)
+    private void RecordOutput(string? line)
     {
         lock (_lock)
         {
             _written += line?.Length ?? 0;
-            _last.AppendLine(line);
-            if (_last.Length > 8192)
+            _recentOutput.AppendLine(line);
+            if (_recentOutput.Length > 8192)
             {
-                _last.Remove(0, _last.Length - 4096);
+                _recentOutput.Remove(0, _recentOutput.Length - 4096);
             }
         }
     }
 
-    private string LastWords()
+    private string GetRecentOutput()
     {
         lock (_lock)
         {
-            return _last.ToString();
+            return _recentOutput.ToString();
         }
     }
 }

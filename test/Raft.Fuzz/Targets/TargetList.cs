@@ -11,13 +11,13 @@ internal sealed class TargetList : IAsyncDisposable
         ["messages"] = static _ => Task.FromResult<IFuzzTarget>(new MessageTarget()),
         ["json"] = static _ => Task.FromResult<IFuzzTarget>(new PayloadTarget(PayloadFormat.Json)),
         ["hyperion"] = static _ => Task.FromResult<IFuzzTarget>(new PayloadTarget(PayloadFormat.Hyperion)),
-        ["door"] = static _ => Task.FromResult<IFuzzTarget>(new DoorTarget()),
+        ["door"] = static _ => Task.FromResult<IFuzzTarget>(new InboundFilterTarget()),
         ["transport"] = static list => Task.FromResult<IFuzzTarget>(list._transport ??= new TransportTarget()),
         ["wire"] = static async list => new WireTarget(await list.ServersAsync()),
         ["http"] = static async list => new HttpTarget(await list.ServersAsync()),
     };
 
-    private ServersUnderFire? _servers;
+    private FuzzedServers? _servers;
     private TransportTarget? _transport;
 
     /// <summary>The names of all targets, in the recommended order.</summary>
@@ -25,8 +25,8 @@ internal sealed class TargetList : IAsyncDisposable
 
     /// <summary>Creates a target.</summary>
     /// <exception cref="FormatException">No target has this name.</exception>
-    public Task<IFuzzTarget> FindAsync(string name) => ByName.TryGetValue(name, out var make)
-        ? make(this)
+    public Task<IFuzzTarget> FindAsync(string name) => ByName.TryGetValue(name, out var create)
+        ? create(this)
         : throw new FormatException($"unknown target '{name}'");
 
     /// <inheritdoc />
@@ -39,5 +39,5 @@ internal sealed class TargetList : IAsyncDisposable
         }
     }
 
-    private async Task<ServersUnderFire> ServersAsync() => _servers ??= await ServersUnderFire.StartAsync();
+    private async Task<FuzzedServers> ServersAsync() => _servers ??= await FuzzedServers.StartAsync();
 }

@@ -15,50 +15,50 @@ namespace Raft.Fuzz.Targets;
 internal sealed class TransportTarget : IFuzzTarget, IAsyncDisposable
 {
     private const int MaxFrame = 128_000;
-    private const int LinesOfEach = 8;
-    private const int Strays = 500;
+    private const int ConnectionsPerTransport = 8;
+    private const int MaxAbandonedConnections = 500;
     private const long MaxMemory = 512L * 1024 * 1024;
 
     private readonly ActorSystem _system =
         ActorSystem.Create("fuzz", "akka { loglevel = OFF, stdout-loglevel = OFF }");
     private readonly List<SocketTransport> _transports = [];
-    private readonly List<FuzzedLine> _lines = [];
-    private readonly Queue<Socket> _strays = new();
+    private readonly List<FuzzedConnection> _connections = [];
+    private readonly Queue<Socket> _abandoned = new();
 
     /// <inheritdoc />
     public string Name => "transport";
 
     /// <inheritdoc />
-    public async Task TryAsync(Random luck)
+    public async Task TryAsync(Random random)
     {
-        if (_lines.Count == 0)
+        if (_connections.Count == 0)
         {
             await ListenAsync(isLittleEndian: true);
             await ListenAsync(isLittleEndian: false);
         }
 
-        var place = luck.Next(_lines.Count);
-        var line = _lines[place];
-        var stream = Stream(luck, line.IsLittleEndian);
-        if (luck.Next(200) == 0)
+        var index = random.Next(_connections.Count);
+        var connection = _connections[index];
+        var stream = Stream(random, connection.IsLittleEndian);
+        if (random.Next(200) == 0)
         {
-            await StrayAsync(line, stream);
+            await SendPartialAsync(connection, stream);
             return;
         }
 
-        stream = luck.Next(10) == 0 ? Mutation.Of(stream, [], luck) : stream;
-        if (!await line.SendAsync(stream, luck))
+        stream = random.Next(10) == 0 ? ByteMutator.Mutate(stream, [], random) : stream;
+        if (!await connection.SendAsync(stream, random))
         {
-            _lines[place] = await line.RenewAsync();
+            _connections[index] = await connection.ReconnectAsync();
         }
     }
 
     /// <inheritdoc />
     public async Task CheckAsync()
     {
-        foreach (var line in _lines)
+        foreach (var connection in _connections)
         {
-            await line.RequireArrivalAsync();
+            await connection.RequireDeliveryAsync();
         }
 
         if (GC.GetTotalMemory(forceFullCollection: false) > MaxMemory && GC.GetTotalMemory(forceFullCollection: true) > MaxMemory)
@@ -70,10 +70,10 @@ internal sealed class TransportTarget : IFuzzTarget, IAsyncDisposable
     /// <inheritdoc />
     public async ValueTask DisposeAsync()
     {
-        _lines.ForEach(static line => line.Dispose());
-        foreach (var stray in _strays)
+        _connections.ForEach(static connection => connection.Dispose());
+        foreach (var abandoned in _abandoned)
         {
-            stray.Dispose();
+            abandoned.Dispose();
         }
 
         await Task.WhenAll(_transports.Select(static transport => transport.Shutdown()));
@@ -87,34 +87,34 @@ internal sealed class TransportTarget : IFuzzTarget, IAsyncDisposable
             $"hostname = \"127.0.0.1\", port = 0, byte-order = {order}, maximum-frame-size = {MaxFrame}"));
         _transports.Add(transport);
         var (address, listener) = await transport.Listen();
-        var arrivals = new FuzzedArrivals(address.Port!.Value, isLittleEndian, MaxFrame);
-        listener.SetResult(arrivals);
-        for (var number = 0; number < LinesOfEach; number++)
+        var connectionListener = new FuzzedConnectionListener(address.Port!.Value, isLittleEndian, MaxFrame);
+        listener.SetResult(connectionListener);
+        for (var number = 0; number < ConnectionsPerTransport; number++)
         {
-            _lines.Add(await arrivals.ConnectAsync());
+            _connections.Add(await connectionListener.ConnectAsync());
         }
     }
 
     /// <summary>Opens a connection, sends half of a stream, and abandons the connection.</summary>
-    private async Task StrayAsync(FuzzedLine line, byte[] stream)
+    private async Task SendPartialAsync(FuzzedConnection connection, byte[] stream)
     {
-        var stray = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
-        _strays.Enqueue(stray);
-        await stray.ConnectAsync("127.0.0.1", line.Port);
-        await stray.SendAsync(stream.AsMemory(0, stream.Length / 2));
-        if (_strays.Count > Strays)
+        var abandoned = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+        _abandoned.Enqueue(abandoned);
+        await abandoned.ConnectAsync("127.0.0.1", connection.Port);
+        await abandoned.SendAsync(stream.AsMemory(0, stream.Length / 2));
+        if (_abandoned.Count > MaxAbandonedConnections)
         {
-            _strays.Dequeue().Dispose();
+            _abandoned.Dequeue().Dispose();
         }
     }
 
-    private static byte[] Stream(Random luck, bool isLittleEndian)
+    private static byte[] Stream(Random random, bool isLittleEndian)
     {
         var stream = new List<byte>();
-        for (var left = 1 + luck.Next(4); left > 0; left--)
+        for (var left = 1 + random.Next(4); left > 0; left--)
         {
-            var payload = new byte[luck.Next(50) == 0 ? luck.Next(MaxFrame + 1) : luck.Next(300)];
-            luck.NextBytes(payload);
+            var payload = new byte[random.Next(50) == 0 ? random.Next(MaxFrame + 1) : random.Next(300)];
+            random.NextBytes(payload);
             var length = BitConverter.GetBytes(payload.Length);
             stream.AddRange(isLittleEndian ? length : length.Reverse());
             stream.AddRange(payload);

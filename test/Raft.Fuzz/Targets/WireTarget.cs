@@ -18,15 +18,15 @@ namespace Raft.Fuzz.Targets;
 /// Administrative requests are excluded, because without TLS any client that reaches the port may write and change the
 /// membership. Commands are included, because the golden ones are meaningless to the host's state machine.
 /// </remarks>
-internal sealed class WireTarget(ServersUnderFire servers) : IFuzzTarget
+internal sealed class WireTarget(FuzzedServers servers) : IFuzzTarget
 {
     private const string Key = "canary";
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>
     /// The manifests of the administrative requests, which any client may send and which change more than a value.
     /// </summary>
-    private static readonly HashSet<string> Rights = new(StringComparer.Ordinal)
+    private static readonly HashSet<string> AdminManifests = new(StringComparer.Ordinal)
     {
         "q.t", "q.bs", "q.av", "q.an", "q.dv", "q.rm", "q.x", "q.rs", "q.rb", "q.rp", "q.rc", "q.se", "q.ts", "q.pb", "q.vr",
     };
@@ -46,17 +46,17 @@ internal sealed class WireTarget(ServersUnderFire servers) : IFuzzTarget
     public string Name => "wire";
 
     /// <inheritdoc />
-    public async Task TryAsync(Random luck)
+    public async Task TryAsync(Random random)
     {
-        _state ??= await BeginAsync();
-        var server = luck.Next(servers.RemotePorts.Length);
-        var actor = $"akka.tcp://raft@127.0.0.1:{servers.RemotePorts[server]}/user/{Actors[luck.Next(Actors.Length)]}";
-        var kind = luck.Next(1000);
+        _state ??= await CaptureInitialStateAsync();
+        var server = random.Next(servers.RemotePorts.Length);
+        var actor = $"akka.tcp://raft@127.0.0.1:{servers.RemotePorts[server]}/user/{Actors[random.Next(Actors.Length)]}";
+        var kind = random.Next(1000);
         var bytes = kind switch
         {
-            0 => Garbage(luck),
-            < 300 => AkkaFrame.WithLength(Damaged(Hostile.Frame(luck, actor), luck)),
-            _ => AkkaFrame.WithLength(Forged(luck, actor, server)),
+            0 => Garbage(random),
+            < 300 => AkkaFrame.WithLength(MaybeCorrupt(HostileFrames.Frame(random, actor), random)),
+            _ => AkkaFrame.WithLength(Forged(random, actor, server)),
         };
         await SendAsync(server, bytes, isLast: kind == 0);
     }
@@ -64,30 +64,30 @@ internal sealed class WireTarget(ServersUnderFire servers) : IFuzzTarget
     /// <inheritdoc />
     public Task CheckAsync() => servers.RequireUnchangedAsync(_state);
 
-    private async Task<string> BeginAsync()
+    private async Task<string> CaptureInitialStateAsync()
     {
         await servers.PutAsync(Key, "as it was");
         return await servers.StateAsync();
     }
 
-    private static byte[] Garbage(Random luck)
+    private static byte[] Garbage(Random random)
     {
-        var bytes = new byte[luck.Next(64)];
-        luck.NextBytes(bytes);
+        var bytes = new byte[random.Next(64)];
+        random.NextBytes(bytes);
         return bytes;
     }
 
     /// <summary>
     /// Corrupts a frame half of the time. Returns an empty frame instead if it contains an administrative request.
     /// </summary>
-    private static byte[] Damaged(byte[] frame, Random luck) =>
-        HoldsRight(frame) ? [] : luck.Next(2) == 0 ? frame : Mutation.Of(frame, [], luck);
+    private static byte[] MaybeCorrupt(byte[] frame, Random random) =>
+        ContainsAdminRequest(frame) ? [] : random.Next(2) == 0 ? frame : ByteMutator.Mutate(frame, [], random);
 
-    private static bool HoldsRight(ReadOnlySpan<byte> frame)
+    private static bool ContainsAdminRequest(ReadOnlySpan<byte> frame)
     {
-        foreach (var right in Rights)
+        foreach (var manifest in AdminManifests)
         {
-            if (frame.IndexOf(Encoding.UTF8.GetBytes(right)) >= 0)
+            if (frame.IndexOf(Encoding.UTF8.GetBytes(manifest)) >= 0)
             {
                 return true;
             }
@@ -99,45 +99,45 @@ internal sealed class WireTarget(ServersUnderFire servers) : IFuzzTarget
     /// <summary>
     /// Forges a peer message from an arbitrary sender with the correct group and recipient, or a client request or response.
     /// </summary>
-    private byte[] Forged(Random luck, string actor, int server)
+    private byte[] Forged(Random random, string actor, int server)
     {
-        var golden = GoldenMessages.Any(luck);
-        while (Rights.Contains(golden.Manifest))
+        var golden = GoldenMessages.Any(random);
+        while (AdminManifests.Contains(golden.Manifest))
         {
-            golden = GoldenMessages.Any(luck);
+            golden = GoldenMessages.Any(random);
         }
 
         var bytes = golden.Bytes;
         if (golden.Manifest.StartsWith(MessageTable.PeerPrefix, StringComparison.Ordinal)
             && _serializer.FromBinary(bytes, golden.Manifest) is IPeerMessage message and not UnknownVersionMessage)
         {
-            var forged = message.With(Header(luck, server));
+            var forged = message.With(Header(random, server));
             bytes = forged is ForwardedRequest ? bytes : _serializer.ToBinary(forged);
         }
 
-        bytes = luck.Next(4) == 0 ? Mutation.Of(bytes, [], luck) : bytes;
+        bytes = random.Next(4) == 0 ? ByteMutator.Mutate(bytes, [], random) : bytes;
         return AkkaFrame.Message(actor, actor, AkkaFrame.Payload(RaftMessageSerializer.FixedIdentifier, golden.Manifest, bytes));
     }
 
-    private static PeerHeader Header(Random luck, int server)
+    private static PeerHeader Header(Random random, int server)
     {
-        var term = luck.Next(4) switch
+        var term = random.Next(4) switch
         {
-            0 => luck.Next(4),
-            1 => long.MaxValue - luck.Next(2),
-            2 => 1L << luck.Next(63),
-            _ => luck.Next(1000),
+            0 => random.Next(4),
+            1 => long.MaxValue - random.Next(2),
+            2 => 1L << random.Next(63),
+            _ => random.Next(1000),
         };
-        var (from, to) = (new ServerId($"n{1 + luck.Next(4)}"), new ServerId($"n{1 + server}"));
+        var (from, to) = (new ServerId($"n{1 + random.Next(4)}"), new ServerId($"n{1 + server}"));
         return new PeerHeader(ProtocolVersion.Current, "kv", from, to, term)
         {
-            Identity = luck.Next(3) switch
+            Identity = random.Next(3) switch
             {
                 0 => null,
-                1 => new PeerIdentity(default, new JournalIdentity((ulong)luck.NextInt64()), default),
+                1 => new PeerIdentity(default, new JournalIdentity((ulong)random.NextInt64()), default),
                 _ => new PeerIdentity(
-                    new GroupIdentity(new UInt128((ulong)luck.NextInt64(), (ulong)luck.NextInt64())),
-                    new JournalIdentity((ulong)luck.NextInt64()), default),
+                    new GroupIdentity(new UInt128((ulong)random.NextInt64(), (ulong)random.NextInt64())),
+                    new JournalIdentity((ulong)random.NextInt64()), default),
             },
         };
     }
@@ -163,7 +163,7 @@ internal sealed class WireTarget(ServersUnderFire servers) : IFuzzTarget
         {
             // The server may close the connection. The next input opens a new one.
             await CloseAsync(server);
-            servers.RequireModesty();
+            servers.RequireWithinLimits();
         }
     }
 
@@ -179,12 +179,12 @@ internal sealed class WireTarget(ServersUnderFire servers) : IFuzzTarget
 
         await using (connection)
         {
-            using var limit = new CancellationTokenSource(Patience);
+            using var limit = new CancellationTokenSource(CloseTimeout);
             try
             {
                 connection.Socket.Shutdown(SocketShutdown.Send);
-                var rest = new byte[4096];
-                while (await connection.ReadAsync(rest, limit.Token) > 0)
+                var buffer = new byte[4096];
+                while (await connection.ReadAsync(buffer, limit.Token) > 0)
                 {
                 }
             }

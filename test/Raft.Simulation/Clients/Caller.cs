@@ -7,42 +7,42 @@ namespace Raft.Simulation.Clients;
 /// <summary>
 /// Sends a simulated client's requests, usually to the server in the last leader hint, and traces each response.
 /// </summary>
-internal sealed class Caller(SimulatedWorld world, CheckedGroup group, History history, string name, SeededRandom random)
+internal sealed class RequestSender(SimulatedWorld world, CheckedGroup group, History history, string name, SeededRandom random)
 {
     private ServerId _hint;
 
     /// <summary>
     /// Returns the leader that a response implies. A failure clears the hint, because a former leader may never lead again.
     /// </summary>
-    public static ServerId LeaderBy(object answer, ServerId asked) => answer switch
+    public static ServerId GetLeaderHint(object response, ServerId recipient) => response switch
     {
         NotLeader refused => refused.LeaderId,
         RaftFailure => default,
-        _ => asked,
+        _ => recipient,
     };
 
     /// <summary>Sends a request to a server. The response may be duplicated, delayed or lost.</summary>
-    public void Ask(IRaftRequest request, double followsHintRate, Action<object> onAnswer)
+    public void Ask(IRaftRequest request, double followsHintRate, Action<object> onResponse)
     {
         var id = history.NextId();
         var server = group.ServerFor(_hint, followsHintRate, random);
-        Note($"asks {server.Id} {MessageText.Of(request)}");
+        WriteTrace($"asks {server.Id} {MessageText.Of(request)}");
         group.Network.Request(
             server,
             request,
-            new ClientRef(world, group.Network, $"{name}-{id}", Receive, () => history.Said(id)),
-            life => history.Arrived(id, life, request));
+            new ClientRef(world, group.Network, $"{name}-{id}", Receive, () => history.OnResponseSent(id)),
+            incarnation => history.OnRequestArrived(id, incarnation, request));
 
-        void Receive(object answer)
+        void Receive(object response)
         {
-            Note($"<- {MessageText.Of(answer)} to {MessageText.Of(request)}");
-            history.Answered(id);
-            _hint = LeaderBy(answer, server.Id);
-            onAnswer(answer);
+            WriteTrace($"<- {MessageText.Of(response)} to {MessageText.Of(request)}");
+            history.OnResponseReceived(id);
+            _hint = GetLeaderHint(response, server.Id);
+            onResponse(response);
         }
     }
 
-    private void Note(string text)
+    private void WriteTrace(string text)
     {
         if (world.Trace.KeepsText)
         {

@@ -31,19 +31,19 @@ internal sealed class Client : ISimulatedClient
         _number = number;
         _random = SeededRandom.Stream(world.Seed, $"client {number}");
         _reads = SeededRandom.Stream(world.Seed, $"reads of client {number}");
-        ThinkThen();
+        ScheduleNextOperation();
     }
 
     public bool IsFinished { get; private set; }
 
-    public string Waits =>
+    public string PendingDescription =>
         _waitingFor == 0 ? $"client {_number} has no pending operation" : $"client {_number} is waiting for operation {_waitingFor}";
 
     public void Finish() => _isFinishing = true;
 
     private string Name => $"c{_number}";
 
-    private void ThinkThen()
+    private void ScheduleNextOperation()
     {
         if (!IsFinished)
         {
@@ -72,7 +72,7 @@ internal sealed class Client : ISimulatedClient
         var key = _random.Next(_load.Keys);
         var operation = _history.Call(_number, kind, key, _history.LastKnown(key));
         var acknowledged = _history.LastAcknowledged;
-        Ask(operation.Id, RequestFor(operation), (answer, _) => OnAnswer(operation, acknowledged, answer));
+        Ask(operation.Id, RequestFor(operation), (response, _) => OnResponse(operation, acknowledged, response));
     }
 
     private IRaftRequest RequestFor(Operation operation)
@@ -104,9 +104,9 @@ internal sealed class Client : ISimulatedClient
         var bound = TimeSpan.FromMilliseconds(_reads.Pick(0, 20, 200, 2000));
         var key = _random.Next(_load.Keys);
         var read = new Read((ReadOnlyMemory<byte>)BitConverter.GetBytes(key), ReadConsistency.Bounded) { MaxStaleness = bound };
-        Ask(_history.NextId(), read, (answer, arrival) =>
+        Ask(_history.NextId(), read, (response, arrival) =>
         {
-            if (answer is ReadResult result)
+            if (response is ReadResult result)
             {
                 _history.ReadBounded(result, bound, arrival);
             }
@@ -117,9 +117,9 @@ internal sealed class Client : ISimulatedClient
     private void VerifyLeader()
     {
         var acknowledged = _history.LastAcknowledged;
-        Ask(_history.NextId(), new VerifyLeader(), (answer, _) =>
+        Ask(_history.NextId(), new VerifyLeader(), (response, _) =>
         {
-            if (answer is LeaderVerified verified && verified.CommitIndex < acknowledged)
+            if (response is LeaderVerified verified && verified.CommitIndex < acknowledged)
             {
                 _history.Report(
                     $"a leader of term {verified.Term} was verified with commit index {verified.CommitIndex}, but entry "
@@ -128,72 +128,72 @@ internal sealed class Client : ISimulatedClient
         });
     }
 
-    private void Ask(long id, IRaftRequest request, Action<object, Arrival> onAnswer)
+    private void Ask(long id, IRaftRequest request, Action<object, Arrival> onResponse)
     {
-        var isForAny = request is Read { Consistency: ReadConsistency.Follower or ReadConsistency.Bounded };
+        var targetsAnyServer = request is Read { Consistency: ReadConsistency.Follower or ReadConsistency.Bounded };
 
         // A slow client that picks servers at random may miss a healthy leader for a whole minute (seed 1000026122702525).
         var followsHint = _isFinishing ? Math.Max(_load.FollowsHintRate, 0.9) : _load.FollowsHintRate;
-        var server = isForAny ? _group.ServerFor(default, 0, _reads) : _group.ServerFor(_hint, followsHint, _random);
+        var server = targetsAnyServer ? _group.ServerFor(default, 0, _reads) : _group.ServerFor(_hint, followsHint, _random);
         _waitingFor = id;
-        var answers = 0;
+        var responses = 0;
         var arrival = default(Arrival);
         if (_world.Trace.KeepsText)
         {
             var text = request is Raft.Actors.Protocol.VerifyLeader or Read ? MessageText.Of(request) : string.Empty;
-            _world.Trace.Line(_world.Now, Name, $"asks {server.Id} {_history.Text(id)}{text}");
+            _world.Trace.Line(_world.Now, Name, $"asks {server.Id} {_history.Describe(id)}{text}");
         }
 
-        var address = new ClientRef(_world, _group.Network, $"{_number}-{id}", answer =>
+        var address = new ClientRef(_world, _group.Network, $"{_number}-{id}", response =>
         {
             if (_world.Trace.KeepsText)
             {
-                _world.Trace.Line(_world.Now, Name, $"<- {MessageText.Of(answer)} to operation {id}");
+                _world.Trace.Line(_world.Now, Name, $"<- {MessageText.Of(response)} to operation {id}");
             }
 
-            if (++answers > 1)
+            if (++responses > 1)
             {
-                _history.Report($"operation {id} received a second response: {MessageText.Of(answer)}");
+                _history.Report($"operation {id} received a second response: {MessageText.Of(response)}");
                 return;
             }
 
-            _history.Answered(id);
-            onAnswer(answer, arrival);
-            if (!isForAny)
+            _history.OnResponseReceived(id);
+            onResponse(response, arrival);
+            if (!targetsAnyServer)
             {
-                _hint = Caller.LeaderBy(answer, server.Id);
+                _hint = RequestSender.GetLeaderHint(response, server.Id);
             }
 
-            GoOnFrom(id);
-        }, () => _history.Said(id));
-        _group.Network.Request(server, request, address, life =>
+            ContinueAfter(id);
+        }, () => _history.OnResponseSent(id));
+        _group.Network.Request(server, request, address, incarnation =>
         {
-            arrival = new Arrival(_world.Now, life.ClockRate);
-            _history.Arrived(id, life, request);
+            arrival = new Arrival(_world.Now, incarnation.ClockRate);
+            _history.OnRequestArrived(id, incarnation, request);
         });
 
         // After the faults have ended, every request must get a response, so there is no timeout.
         if (!_isFinishing)
         {
-            _world.Schedule(_load.Patience, null, () => GoOnFrom(id));
+            _world.Schedule(_load.RequestTimeout, null, () => ContinueAfter(id));
         }
     }
 
-    private void GoOnFrom(long id)
+    private void ContinueAfter(long id)
     {
         if (_waitingFor == id)
         {
             _waitingFor = 0;
-            ThinkThen();
+            ScheduleNextOperation();
         }
     }
 
-    private void OnAnswer(Operation operation, long acknowledgedBefore, object answer)
+    private void OnResponse(Operation operation, long acknowledgedBefore, object response)
     {
-        switch (answer)
+        switch (response)
         {
             case Applied applied:
-                _history.Acknowledge(operation, applied.Index, applied.Term, Number(applied.Result));
+                _history.Acknowledge(operation, applied.Index, applied.Term, DecodeValue(applied.Result));
                 IsFinished |= _isFinishing && _waitingFor == operation.Id;
                 break;
             case ReadResult result:
@@ -204,7 +204,7 @@ internal sealed class Client : ISimulatedClient
                             + $"before it was called");
                 }
 
-                _history.Return(operation, Number(result.Result));
+                _history.Return(operation, DecodeValue(result.Result));
                 IsFinished |= _isFinishing && _waitingFor == operation.Id;
                 break;
             case RaftFailure { Outcome: Outcome.NotDone }:
@@ -213,7 +213,7 @@ internal sealed class Client : ISimulatedClient
         }
     }
 
-    public static long Number(object? result) => result switch
+    public static long DecodeValue(object? result) => result switch
     {
         byte[] bytes => BitConverter.ToInt64(bytes),
         ReadOnlyMemory<byte> bytes => BitConverter.ToInt64(bytes.Span),

@@ -8,7 +8,7 @@ namespace Raft.Simulation.Clients;
 /// </summary>
 internal sealed class ClientProcess(SimulatedWorld world, double clockRate) : TimeProvider
 {
-    private TimeSpan _standsStillUntil;
+    private TimeSpan _pausedUntil;
 
     public bool IsRunning { get; private set; } = true;
 
@@ -26,7 +26,7 @@ internal sealed class ClientProcess(SimulatedWorld world, double clockRate) : Ti
     }
 
     /// <summary>Pauses the process for a time. It then resumes without being notified of the pause.</summary>
-    public void StandStill(TimeSpan time) => _standsStillUntil = world.Elapsed + time;
+    public void Pause(TimeSpan time) => _pausedUntil = world.Elapsed + time;
 
     public void Kill() => IsRunning = false;
 
@@ -40,9 +40,9 @@ internal sealed class ClientProcess(SimulatedWorld world, double clockRate) : Ti
             return;
         }
 
-        if (_standsStillUntil > world.Elapsed)
+        if (_pausedUntil > world.Elapsed)
         {
-            world.Schedule(_standsStillUntil - world.Elapsed, null, () => Run(action));
+            world.Schedule(_pausedUntil - world.Elapsed, null, () => Run(action));
             return;
         }
 

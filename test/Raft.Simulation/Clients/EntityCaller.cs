@@ -9,20 +9,20 @@ namespace Raft.Simulation.Clients;
 /// Sends entity requests without a session, and retries until a response arrives. A command may therefore be applied several
 /// times, and some duplicates arrive seconds after the response.
 /// </summary>
-internal sealed class EntityCaller(SimulatedWorld world, Caller caller, History history, ClientLoad load, SeededRandom random)
+internal sealed class EntityCaller(SimulatedWorld world, RequestSender caller, History history, ClientLoad load, SeededRandom random)
 {
     private static readonly TimeSpan PauseAfterFailure = TimeSpan.FromMilliseconds(150);
 
-    private readonly double _copyRate = random.Pick(0.05, 0.4);
+    private readonly double _duplicateRate = random.Pick(0.05, 0.4);
 
-    public void Apply(EntityCommand command, Action<EntityAnswer> onAnswer) => Ask(() => RequestOf(command), answer =>
+    public void Apply(EntityCommand command, Action<EntityResult> onResponse) => Ask(() => RequestOf(command), response =>
     {
-        if (random.Chance(_copyRate))
+        if (random.Chance(_duplicateRate))
         {
             SendLate(command);
         }
 
-        onAnswer(answer);
+        onResponse(response);
     });
 
     /// <summary>Sends a command after a delay and ignores its response.</summary>
@@ -31,12 +31,12 @@ internal sealed class EntityCaller(SimulatedWorld world, Caller caller, History 
         null,
         () => caller.Ask(RequestOf(command), load.FollowsHintRate, static _ => { }));
 
-    public void Read(EntityQuery query, ReadConsistency consistency, Action<EntityAnswer> onAnswer) =>
-        Ask(() => new Read((ReadOnlyMemory<byte>)EntityTable.Wrap(EntityCodec.Encode(query)), consistency), onAnswer);
+    public void Read(EntityQuery query, ReadConsistency consistency, Action<EntityResult> onResponse) =>
+        Ask(() => new Read((ReadOnlyMemory<byte>)EntityTable.Wrap(EntityCodec.Encode(query)), consistency), onResponse);
 
     private Apply RequestOf(EntityCommand command) => new(EntityTable.ToBytes(history.NextId(), command));
 
-    private void Ask(Func<IRaftRequest> next, Action<EntityAnswer> onAnswer)
+    private void Ask(Func<IRaftRequest> next, Action<EntityResult> onResponse)
     {
         var (isAnswered, attempts) = (false, 0);
         Attempt(0);
@@ -50,18 +50,18 @@ internal sealed class EntityCaller(SimulatedWorld world, Caller caller, History 
             }
 
             attempts++;
-            world.Schedule(load.Patience, null, () => Attempt(number + 1));
-            caller.Ask(next(), load.FollowsHintRate, answer =>
+            world.Schedule(load.RequestTimeout, null, () => Attempt(number + 1));
+            caller.Ask(next(), load.FollowsHintRate, response =>
             {
-                if (answer is RaftFailure)
+                if (response is RaftFailure)
                 {
                     world.Schedule(PauseAfterFailure, null, () => Attempt(number + 1));
                 }
                 else if (!isAnswered)
                 {
                     isAnswered = true;
-                    var result = answer is Applied applied ? applied.Result : ((ReadResult)answer).Result;
-                    onAnswer(EntityCodec.DecodeAnswer((ReadOnlyMemory<byte>)result!));
+                    var result = response is Applied applied ? applied.Result : ((ReadResult)response).Result;
+                    onResponse(EntityCodec.DecodeResult((ReadOnlyMemory<byte>)result!));
                 }
             });
         }

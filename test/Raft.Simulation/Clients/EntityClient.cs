@@ -30,20 +30,20 @@ internal sealed class EntityClient : ISimulatedClient
     {
         var name = $"entities-{number}";
         (_world, _rules, _number, _random) = (world, group.Rules.Entities, number, SeededRandom.Stream(world.Seed, name));
-        _caller = new EntityCaller(world, new Caller(world, group, history, name, _random), history, load, _random);
+        _caller = new EntityCaller(world, new RequestSender(world, group, history, name, _random), history, load, _random);
         (_thinkTime, _tag) = (TimeSpan.FromMilliseconds(_random.Pick(150, 600)), _random.Pick(null, "t"));
-        Later(Incarnate);
+        ScheduleAfterThinkTime(StartIncarnation);
     }
 
     public bool IsFinished { get; private set; }
 
-    public string Waits => $"entity {_entity} of process {_number} has not completed its final recovery";
+    public string PendingDescription => $"entity {_entity} of process {_number} has not completed its final recovery";
 
     public void Finish() => _isFinishing = true;
 
-    private void Later(Action act) => _world.Schedule(_random.Around(_thinkTime) + TimeSpan.FromTicks(1), null, act);
+    private void ScheduleAfterThinkTime(Action act) => _world.Schedule(_random.Around(_thinkTime) + TimeSpan.FromTicks(1), null, act);
 
-    private void Incarnate()
+    private void StartIncarnation()
     {
         (_entity, _incarnation) = (_random.Pick("a", "a", "b"), _incarnation + 1);
         Recover(new ReadHistory(_entity, 1, long.MaxValue, long.MaxValue, _isFinishing ? 65536 : _random.Pick(200, 65536)));
@@ -51,11 +51,11 @@ internal sealed class EntityClient : ISimulatedClient
 
     private void Recover(ReadHistory read)
     {
-        var (told, isLast) = (_rules.ToldOf(_entity), _isFinishing);
-        _caller.Read(read, ReadConsistency.Follower, answer =>
+        var (acknowledged, isLast) = (_rules.GetAcknowledged(_entity), _isFinishing);
+        _caller.Read(read, ReadConsistency.Follower, response =>
         {
-            var page = (HistoryPage)answer;
-            _rules.CheckRecovered(read, told, page);
+            var page = (HistoryPage)response;
+            _rules.CheckRecovered(read, acknowledged, page);
             _highest = Math.Min(read.To, page.Highest);
             if (page is { HasMore: true, Events: [.., var last] })
             {
@@ -67,15 +67,15 @@ internal sealed class EntityClient : ISimulatedClient
             }
             else
             {
-                Later(Act);
+                ScheduleAfterThinkTime(Act);
             }
         });
     }
 
     private void Act()
     {
-        var act = _isFinishing ? Incarnate
-            : _highest - _rules.ToldOf(_entity).DeletedTo > 12 ? Delete
+        var act = _isFinishing ? StartIncarnation
+            : _highest - _rules.GetAcknowledged(_entity).DeletedTo > 12 ? Delete
             : _random.Pick<Action>(Write, Write, Write, Write, Write, Project, Project, DieWhileWriting, ChangeSnapshots);
         act();
     }
@@ -85,26 +85,26 @@ internal sealed class EntityClient : ISimulatedClient
     {
         var number = _highest;
         var events = Enumerable.Range(0, _random.Pick(1, 1, 3)).Select(_ => new EventData(
-            number += _random.Pick(1, 1, 1, 2), 0, 0, string.Empty, string.Empty, SomeBytes(), _random.Chance(0.5) ? ["t"] : []));
+            number += _random.Pick(1, 1, 1, 2), 0, 0, string.Empty, string.Empty, RandomPayload(), _random.Chance(0.5) ? ["t"] : []));
         return new AppendEvents([new EntityWrite(_entity, $"{_number}.{_incarnation}", _highest, [.. events])]);
     }
 
-    private byte[] SomeBytes() => [(byte)_random.Next(256)];
+    private byte[] RandomPayload() => [(byte)_random.Next(256)];
 
     private void Write()
     {
         var append = NextWrite();
-        _caller.Apply(append, answer =>
+        _caller.Apply(append, response =>
         {
-            if (answer is EventsAppended { Results: [{ Fate: WriteFate.Stored }] })
+            if (response is EventsAppended { Results: [{ Status: EntityWriteStatus.Stored }] })
             {
                 _highest = append.Writes[0].Events[^1].Number;
-                _rules.Tell(_entity, _highest, 0);
-                Later(Act);
+                _rules.RecordAcknowledged(_entity, _highest, 0);
+                ScheduleAfterThinkTime(Act);
             }
             else
             {
-                Incarnate();
+                StartIncarnation();
             }
         });
     }
@@ -112,7 +112,7 @@ internal sealed class EntityClient : ISimulatedClient
     private void DieWhileWriting()
     {
         _caller.SendLate(NextWrite());
-        Incarnate();
+        StartIncarnation();
     }
 
     private void Delete()
@@ -120,8 +120,8 @@ internal sealed class EntityClient : ISimulatedClient
         var to = _highest - _random.Pick(0, 3, 8);
         _caller.Apply(new DeleteEvents(_entity, to), _ =>
         {
-            _rules.Tell(_entity, 0, to);
-            Later(Act);
+            _rules.RecordAcknowledged(_entity, 0, to);
+            ScheduleAfterThinkTime(Act);
         });
     }
 
@@ -130,22 +130,22 @@ internal sealed class EntityClient : ISimulatedClient
         var id = new Guid(++_changes, (short)_number, 0, new byte[8]);
         var header = new SnapshotHeader(_highest % 3, 0, 0, string.Empty, _random.Pick(1, 2));
         Send(_random.Chance(0.7)
-            ? new SaveSnapshotPart(_entity, id, 0, header, 0, SomeBytes())
+            ? new SaveSnapshotPart(_entity, id, 0, header, 0, RandomPayload())
             : new DeleteSnapshotRange(_entity, id, 0, new SnapshotRange(0, header.Number, 0, 0)));
     }
 
-    private void Send(SnapshotChange change) => _caller.Apply(change, answer =>
+    private void Send(SnapshotChange change) => _caller.Apply(change, response =>
     {
-        switch (change, answer)
+        switch (change, response)
         {
             case ({ Revision: 0 }, RevisionOutdated outdated) when !_isFinishing:
                 Send(change with { Revision = outdated.Revision });
                 break;
             case (SaveSnapshotPart { Part: 0, Header.Parts: 2 } save, SnapshotsChanged changed) when !_isFinishing:
-                Send(save with { Revision = changed.Revision, Part = 1, Bytes = SomeBytes() });
+                Send(save with { Revision = changed.Revision, Part = 1, Bytes = RandomPayload() });
                 break;
             default:
-                Later(Act);
+                ScheduleAfterThinkTime(Act);
                 break;
         }
     });
@@ -154,12 +154,12 @@ internal sealed class EntityClient : ISimulatedClient
     private void Project()
     {
         var read = new ReadEvents(_tag, _offset, _offset + 50, _random.Pick(200, 65536));
-        _caller.Read(read, ReadConsistency.Stale, answer =>
+        _caller.Read(read, ReadConsistency.Stale, response =>
         {
-            var page = (EventPage)answer;
+            var page = (EventPage)response;
             _rules.CheckProjected(read, page);
             _offset = page.Reached;
-            Later(Act);
+            ScheduleAfterThinkTime(Act);
         });
     }
 }

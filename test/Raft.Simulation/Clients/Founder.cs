@@ -9,14 +9,14 @@ namespace Raft.Simulation.Clients;
 /// for the first server, which bootstraps the group once all have voted. No other server may bootstrap. Requests are retried
 /// until an entry is committed.
 /// </summary>
-internal sealed class Founder
+internal sealed class BootstrapDriver
 {
     private readonly SimulatedWorld _world;
     private readonly CheckedGroup _group;
     private readonly SeededRandom _random;
-    private readonly HashSet<ServerId> _pledged = [];
+    private readonly HashSet<ServerId> _voted = [];
 
-    public Founder(SimulatedWorld world, CheckedGroup group)
+    public BootstrapDriver(SimulatedWorld world, CheckedGroup group)
     {
         _world = world;
         _group = group;
@@ -37,11 +37,11 @@ internal sealed class Founder
             return;
         }
 
-        if (_pledged.Count < Configuration.Servers.Length)
+        if (_voted.Count < Configuration.Servers.Length)
         {
             foreach (var server in Configuration.Servers)
             {
-                Ask(server.Id, new PledgeBootstrap(Coordinator, Configuration));
+                Ask(server.Id, new DiscoveryVoteRequest(Coordinator, Configuration));
             }
         }
         else
@@ -55,16 +55,16 @@ internal sealed class Founder
     private void Ask(ServerId server, IRaftRequest request) => _group.Network.Request(
         _group.Server(server), request, new ClientRef(_world, _group.Network, $"founder-{server}", Receive), static _ => { });
 
-    private void Receive(object answer)
+    private void Receive(object response)
     {
         if (_world.Trace.KeepsText)
         {
-            _world.Trace.Line(_world.Now, "founder", $"<- {answer}");
+            _world.Trace.Line(_world.Now, "founder", $"<- {response}");
         }
 
-        if (answer is BootstrapPledged pledged)
+        if (response is DiscoveryVoteGranted vote)
         {
-            _pledged.Add(pledged.ServerId);
+            _voted.Add(vote.ServerId);
         }
     }
 }

@@ -10,7 +10,7 @@ internal sealed class History(RaftRules rules, ReadDeadlines reads)
     private readonly List<Operation> _operations = [];
     private readonly Dictionary<int, long> _lastKnown = [];
     private readonly Dictionary<long, Operation> _byId = [];
-    private readonly SortedDictionary<long, Life> _unanswered = [];
+    private readonly SortedDictionary<long, Incarnation> _pending = [];
     private long _time;
     private long _ids;
 
@@ -56,7 +56,7 @@ internal sealed class History(RaftRules rules, ReadDeadlines reads)
     /// <summary>Records that a manual restore replaced the group's state at an index.</summary>
     public void Restored(IEnumerable<Operation> operations, long index, long term)
     {
-        rules.CheckRestoredByHand(index, term);
+        rules.CheckManualRestoreAcknowledged(index, term);
         LastAcknowledged = Math.Max(LastAcknowledged, index);
         foreach (var operation in operations)
         {
@@ -73,7 +73,7 @@ internal sealed class History(RaftRules rules, ReadDeadlines reads)
     /// <summary>
     /// Records that the operation's session has ended. If the operation has not been applied yet, it must never be.
     /// </summary>
-    public void Ended(Operation operation)
+    public void OnSessionEnded(Operation operation)
     {
         if (!rules.WasApplied(operation))
         {
@@ -82,33 +82,33 @@ internal sealed class History(RaftRules rules, ReadDeadlines reads)
     }
 
     /// <summary>Records that a request arrived at an incarnation of a server.</summary>
-    public void Arrived(long id, Life life, IRaftRequest request)
+    public void OnRequestArrived(long id, Incarnation incarnation, IRaftRequest request)
     {
-        _unanswered[id] = life;
-        reads.Arrived(id, life, request);
+        _pending[id] = incarnation;
+        reads.OnRequestArrived(id, incarnation, request);
     }
 
     /// <summary>Records that a server sent a response, which may still be lost.</summary>
-    public void Said(long id) => reads.Answered(id);
+    public void OnResponseSent(long id) => reads.OnResponseSent(id);
 
-    public void Answered(long id) => _unanswered.Remove(id);
+    public void OnResponseReceived(long id) => _pending.Remove(id);
 
     /// <summary>The requests that arrived at a server and whose responses have not been received.</summary>
-    public IReadOnlyList<long> Unanswered => [.. _unanswered.Keys];
+    public IReadOnlyList<long> PendingRequests => [.. _pending.Keys];
 
-    public bool IsUnanswered(long id) => _unanswered.ContainsKey(id);
+    public bool IsPending(long id) => _pending.ContainsKey(id);
 
     /// <summary>
     /// Checks that every request that arrived at a still-running incarnation got a response, from that server or another.
     /// This holds only if no message is lost.
     /// </summary>
-    public void CheckAnswered(IReadOnlyList<long> asked)
+    public void CheckAllResponded(IReadOnlyList<long> requestIds)
     {
-        foreach (var id in asked)
+        foreach (var id in requestIds)
         {
-            if (_unanswered.TryGetValue(id, out var life) && life.IsAlive)
+            if (_pending.TryGetValue(id, out var incarnation) && incarnation.IsAlive)
             {
-                Report($"{Text(id)} arrived at {life}, which is still running, but got no response although no message was lost");
+                Report($"{Describe(id)} arrived at {incarnation}, which is still running, but got no response although no message was lost");
                 return;
             }
         }
@@ -123,5 +123,5 @@ internal sealed class History(RaftRules rules, ReadDeadlines reads)
 
     public void Report(string violation) => rules.Report(violation);
 
-    public string Text(long id) => _byId.TryGetValue(id, out var operation) ? operation.ToString() : $"operation {id} ";
+    public string Describe(long id) => _byId.TryGetValue(id, out var operation) ? operation.ToString() : $"operation {id} ";
 }

@@ -7,7 +7,7 @@ internal interface ISimulatedClient
     bool IsFinished { get; }
 
     /// <summary>A description of what the client is waiting for, for violation reports.</summary>
-    string Waits { get; }
+    string PendingDescription { get; }
 
     /// <summary>
     /// Notifies the client that all faults have ended, so that it retries one final operation until it succeeds.

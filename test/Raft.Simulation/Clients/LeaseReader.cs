@@ -11,7 +11,7 @@ namespace Raft.Simulation.Clients;
 /// </summary>
 internal sealed class LeaseReader
 {
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(15);
+    private static readonly TimeSpan ReadInterval = TimeSpan.FromMilliseconds(15);
 
     private readonly SimulatedWorld _world;
     private readonly CheckedGroup _group;
@@ -43,7 +43,7 @@ internal sealed class LeaseReader
             Ask(server);
         }
 
-        _world.Schedule(_random.Around(Pause) + TimeSpan.FromTicks(1), null, Act);
+        _world.Schedule(_random.Around(ReadInterval) + TimeSpan.FromTicks(1), null, Act);
     }
 
     private void Ask(SimulatedServer server)
@@ -51,16 +51,16 @@ internal sealed class LeaseReader
         var id = _history.NextId();
         var acknowledged = _history.LastAcknowledged;
         var read = new Read((ReadOnlyMemory<byte>)BitConverter.GetBytes(0), ReadConsistency.Lease);
-        var address = new ClientRef(_world, _group.Network, $"lease-{id}", answer =>
+        var address = new ClientRef(_world, _group.Network, $"lease-{id}", response =>
         {
-            _history.Answered(id);
-            if (answer is ReadResult result && result.Index < acknowledged)
+            _history.OnResponseReceived(id);
+            if (response is ReadResult result && result.Index < acknowledged)
             {
                 _history.Report(
                     $"a lease read on {server.Id} was served at index {result.Index}, but entry {acknowledged} was "
                         + $"acknowledged before it was called");
             }
-        }, () => _history.Said(id));
-        _group.Network.Request(server, read, address, life => _history.Arrived(id, life, read));
+        }, () => _history.OnResponseSent(id));
+        _group.Network.Request(server, read, address, incarnation => _history.OnRequestArrived(id, incarnation, read));
     }
 }

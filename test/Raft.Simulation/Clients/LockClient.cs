@@ -20,10 +20,10 @@ internal sealed class LockClient : ISimulatedClient
     private readonly double _clockRate;
     private readonly string _name;
     private readonly string? _address;
-    private readonly bool _isPlain;
+    private readonly bool _usesHttpProtocol;
     private ClientProcess _process;
     private LockGroup _lockGroup;
-    private int _lives;
+    private int _incarnations;
     private bool _isFinishing;
 
     public LockClient(SimulatedWorld world, CheckedGroup group, Swarm swarm, History history, int number)
@@ -36,28 +36,28 @@ internal sealed class LockClient : ISimulatedClient
         _random = SeededRandom.Stream(world.Seed, $"lock client {number}");
         _clockRate = 1 + ((_random.Fraction() - 0.5) * 2 * swarm.ClockDrift);
         _address = _random.Chance(0.5) ? _name : null;
-        _isPlain = _random.Chance(0.4);
+        _usesHttpProtocol = _random.Chance(0.4);
         (_process, _lockGroup) = Start();
-        Disturb();
+        ScheduleFault();
     }
 
     public bool IsFinished { get; private set; }
 
-    public string Waits => $"{_name} has not completed its final acquisition of every lock";
+    public string PendingDescription => $"{_name} has not completed its final acquisition of every lock";
 
     public void Finish()
     {
         _isFinishing = true;
-        _lockGroup.IsCut = false;
-        StartAgain();
+        _lockGroup.IsPartitioned = false;
+        RestartIfKilled();
     }
 
     private (ClientProcess Process, LockGroup Group) Start()
     {
-        var life = $"{_name}-{++_lives}";
+        var incarnation = $"{_name}-{++_incarnations}";
         var process = new ClientProcess(_world, _clockRate);
         var lockGroup = new LockGroup(
-            _world, process, new Caller(_world, _group, _history, life, _random), _history, _swarm, _random);
+            _world, process, new RequestSender(_world, _group, _history, incarnation, _random), _history, _swarm, _random);
         var settings = new CoordinationSettings
         {
             TimeToLive = _swarm.Load.LockTimeToLive,
@@ -66,34 +66,34 @@ internal sealed class LockClient : ISimulatedClient
             Address = _address,
         };
         var owners = 0;
-        var client = new CoordinationClient(lockGroup, settings, process, () => $"{life}-{++owners}");
-        var plain = new PlainLocks(lockGroup, process, _random, settings, _name, life);
-        process.Run(() => _ = LiveAsync(client, _isPlain ? plain.AcquireAsync : TakeAsync, process, life));
+        var client = new CoordinationClient(lockGroup, settings, process, () => $"{incarnation}-{++owners}");
+        var httpLocks = new HttpStyleLocks(lockGroup, process, _random, settings, _name, incarnation);
+        process.Run(() => _ = RunAsync(client, _usesHttpProtocol ? httpLocks.AcquireAsync : AcquireAsync, process, incarnation));
         return (process, lockGroup);
 
-        async Task<TakenLock?> TakeAsync(string name, TimeSpan? patience, CancellationToken cancellation)
+        async Task<AcquiredLock?> AcquireAsync(string name, TimeSpan? timeout, CancellationToken cancellationToken)
         {
-            var held = await client.AcquireAsync(name, patience, LockTable.PermitsOf(name), cancellation).ConfigureAwait(false);
-            return held is null ? null : new TakenLock(name, held.Token, () => held.IsHeld, held.DisposeAsync);
+            var held = await client.AcquireAsync(name, timeout, LockTable.PermitsOf(name), cancellationToken).ConfigureAwait(false);
+            return held is null ? null : new AcquiredLock(name, held.Token, () => held.IsHeld, held.DisposeAsync);
         }
     }
 
-    private async Task LiveAsync(
+    private async Task RunAsync(
         CoordinationClient client,
-        Func<string, TimeSpan?, CancellationToken, Task<TakenLock?>> take,
+        Func<string, TimeSpan?, CancellationToken, Task<AcquiredLock?>> acquire,
         ClientProcess process,
-        string life)
+        string incarnation)
     {
         // The token is never cancelled, but passing one keeps the continuations of tasks with several waiters on the
         // simulation's thread.
-        using var patient = new CancellationTokenSource();
+        using var neverCancelled = new CancellationTokenSource();
         try
         {
             while (!_isFinishing)
             {
                 await Task.Delay(_random.Around(_swarm.Load.ThinkTime), process).ConfigureAwait(false);
-                var patience = _random.Pick<TimeSpan?>(null, TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(10));
-                await UseAsync(LockTable.Names[_random.Next(LockTable.Names.Count)], patience).ConfigureAwait(false);
+                var timeout = _random.Pick<TimeSpan?>(null, TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(10));
+                await UseAsync(LockTable.Names[_random.Next(LockTable.Names.Count)], timeout).ConfigureAwait(false);
             }
 
             foreach (var name in LockTable.Names)
@@ -109,37 +109,37 @@ internal sealed class LockClient : ISimulatedClient
         }
         catch (Exception thrown)
         {
-            _history.Report($"the coordination client of {life} threw {thrown}");
+            _history.Report($"the coordination client of {incarnation} threw {thrown}");
         }
 
-        async Task<TakenLock?> TakeAsync(string name, TimeSpan? patience)
+        async Task<AcquiredLock?> AcquireAsync(string name, TimeSpan? timeout)
         {
-            var taken = await take(name, patience, patient.Token).ConfigureAwait(false);
+            var taken = await acquire(name, timeout, neverCancelled.Token).ConfigureAwait(false);
             if (taken is not null)
             {
-                _world.Note(_world.Outside, $"{life} has '{name}' with token {taken.Token}");
-                _group.Rules.Locks.CheckTaken(taken, life, () => process.IsRunning);
+                _world.RecordEvent(_world.Outside, $"{incarnation} has '{name}' with token {taken.Token}");
+                _group.Rules.Locks.CheckAcquired(taken, incarnation, () => process.IsRunning);
             }
 
             return taken;
         }
 
         // Returns whether the lock was acquired.
-        async Task<bool> UseAsync(string name, TimeSpan? patience)
+        async Task<bool> UseAsync(string name, TimeSpan? timeout)
         {
             try
             {
-                await using var taken = await TakeAsync(name, patience).ConfigureAwait(false);
+                await using var taken = await AcquireAsync(name, timeout).ConfigureAwait(false);
                 if (taken is null)
                 {
                     return false;
                 }
 
                 // All permits of a process are released when it dies. An HTTP client holds at most one permit per name.
-                await using var another = !_isPlain && LockTable.PermitsOf(name) > 1 && _random.Chance(0.5)
-                    ? await TakeAsync(name, null).ConfigureAwait(false)
+                await using var another = !_usesHttpProtocol && LockTable.PermitsOf(name) > 1 && _random.Chance(0.5)
+                    ? await AcquireAsync(name, null).ConfigureAwait(false)
                     : null;
-                await KeepAsync(process).ConfigureAwait(false);
+                await HoldAsync(process).ConfigureAwait(false);
                 return true;
             }
             catch (RaftRequestException)
@@ -153,7 +153,7 @@ internal sealed class LockClient : ISimulatedClient
     /// Holds a lock for a while, sometimes for longer than it would survive a network partition. In the final phase it
     /// returns immediately, so that every client can promptly acquire each lock once more.
     /// </summary>
-    private async Task KeepAsync(ClientProcess process)
+    private async Task HoldAsync(ClientProcess process)
     {
         if (_isFinishing)
         {
@@ -167,7 +167,7 @@ internal sealed class LockClient : ISimulatedClient
         }
     }
 
-    private void Disturb() => _world.Schedule(_random.Around(_swarm.Load.LockTimeToLive * 3), null, () =>
+    private void ScheduleFault() => _world.Schedule(_random.Around(_swarm.Load.LockTimeToLive * 3), null, () =>
     {
         if (_isFinishing)
         {
@@ -179,30 +179,30 @@ internal sealed class LockClient : ISimulatedClient
         switch (_random.Next(3))
         {
             case 0:
-                _process.StandStill(time);
+                _process.Pause(time);
                 break;
             case 1:
-                CutOff(_lockGroup, _random.Between(TimeSpan.Zero, timeToLive / 4), timeToLive + time);
+                Disconnect(_lockGroup, _random.Between(TimeSpan.Zero, timeToLive / 4), timeToLive + time);
                 break;
             default:
                 _process.Kill();
-                _world.Schedule(time, null, StartAgain);
+                _world.Schedule(time, null, RestartIfKilled);
                 break;
         }
 
-        Disturb();
+        ScheduleFault();
     });
 
     /// <summary>Delays the client's responses, and then partitions it from the group for a while.</summary>
-    private void CutOff(LockGroup lockGroup, TimeSpan answersTake, TimeSpan time)
+    private void Disconnect(LockGroup lockGroup, TimeSpan responseDelay, TimeSpan time)
     {
         var timeToLive = _swarm.Load.LockTimeToLive;
-        lockGroup.AnswersTake = answersTake;
-        _world.Schedule(timeToLive, null, () => (lockGroup.AnswersTake, lockGroup.IsCut) = (TimeSpan.Zero, !_isFinishing));
-        _world.Schedule(timeToLive + time, null, () => lockGroup.IsCut = false);
+        lockGroup.ResponseDelay = responseDelay;
+        _world.Schedule(timeToLive, null, () => (lockGroup.ResponseDelay, lockGroup.IsPartitioned) = (TimeSpan.Zero, !_isFinishing));
+        _world.Schedule(timeToLive + time, null, () => lockGroup.IsPartitioned = false);
     }
 
-    private void StartAgain()
+    private void RestartIfKilled()
     {
         if (!_process.IsRunning)
         {

@@ -12,48 +12,48 @@ namespace Raft.Simulation.Clients;
 /// response, so the other attempts may also be applied, possibly late.
 /// </summary>
 internal sealed class LockGroup(
-    SimulatedWorld world, ClientProcess process, Caller caller, History history, Swarm swarm, SeededRandom random)
+    SimulatedWorld world, ClientProcess process, RequestSender caller, History history, Swarm swarm, SeededRandom random)
     : ICoordinationGroup
 {
     private static readonly TimeSpan PauseAfterFailure = TimeSpan.FromMilliseconds(20);
 
     // Some processes duplicate their commands. The duplicate arrives late, even after the process has died and its owner has
     // been removed.
-    private readonly double _copyRate = random.Pick(0, 0.5);
-    private readonly TimeSpan _copiesTake = random.Between(TimeSpan.Zero, swarm.Load.LockTimeToLive * 2);
+    private readonly double _duplicateRate = random.Pick(0, 0.5);
+    private readonly TimeSpan _duplicateDelay = random.Between(TimeSpan.Zero, swarm.Load.LockTimeToLive * 2);
 
     // Longer than a response takes, because every duplicate of a renewal that is applied would renew the owner again.
-    private readonly TimeSpan _patience = swarm.Load.LockTimeToLive * 0.3;
+    private readonly TimeSpan _attemptTimeout = swarm.Load.LockTimeToLive * 0.3;
 
     private readonly Dictionary<string, TimeSpan> _renewals = [];
 
     /// <summary>Whether the process is partitioned from the group in both directions.</summary>
-    public bool IsCut { get; set; }
+    public bool IsPartitioned { get; set; }
 
     /// <summary>The delay added to each response on top of the network's latency.</summary>
-    public TimeSpan AnswersTake { get; set; }
+    public TimeSpan ResponseDelay { get; set; }
 
-    public async Task<CoordinationAnswer> ApplyAsync(
-        CoordinationCommand command, TimeSpan timeout, CancellationToken cancellation)
+    public async Task<CoordinationResult> ApplyAsync(
+        CoordinationCommand command, TimeSpan timeout, CancellationToken cancellationToken)
     {
         var sent = world.Elapsed;
-        var applied = (Applied)await AskAsync(Next, timeout, cancellation).ConfigureAwait(false);
-        if (command is not KeepAlive && random.Chance(_copyRate))
+        var applied = (Applied)await AskAsync(Next, timeout, cancellationToken).ConfigureAwait(false);
+        if (command is not KeepAlive && random.Chance(_duplicateRate))
         {
-            world.Schedule(_copiesTake, null, () => caller.Ask(Next(), swarm.Load.FollowsHintRate, static _ => { }));
+            world.Schedule(_duplicateDelay, null, () => caller.Ask(Next(), swarm.Load.FollowsHintRate, static _ => { }));
         }
 
-        var answer = CoordinationJson.ReadAnswer(((ReadOnlyMemory<byte>)applied.Result!).Span);
-        CheckNotEarly(command, answer, sent);
-        return answer;
+        var response = CoordinationJson.ReadResult(((ReadOnlyMemory<byte>)applied.Result!).Span);
+        CheckNotExpiredEarly(command, response, sent);
+        return response;
 
         Apply Next() => new(LockTable.ToBytes(history.NextId(), command));
     }
 
-    public async Task<ResourceInfo> InspectAsync(string name, CancellationToken cancellation)
+    public async Task<ResourceInfo> InspectAsync(string name, CancellationToken cancellationToken)
     {
         ReadOnlyMemory<byte> query = CoordinationJson.Write(new Inspect(name));
-        var read = (ReadResult)await AskAsync(() => new Read(query), TimeSpan.FromSeconds(5), cancellation).ConfigureAwait(false);
+        var read = (ReadResult)await AskAsync(() => new Read(query), TimeSpan.FromSeconds(5), cancellationToken).ConfigureAwait(false);
         return CoordinationJson.ReadResource(((ReadOnlyMemory<byte>)read.Result!).Span);
     }
 
@@ -61,7 +61,7 @@ internal sealed class LockGroup(
     /// Checks that an owner does not expire before its time to live has elapsed on the leaders' monotonic clocks, regardless
     /// of wall clocks.
     /// </summary>
-    private void CheckNotEarly(CoordinationCommand command, CoordinationAnswer answer, TimeSpan sent)
+    private void CheckNotExpiredEarly(CoordinationCommand command, CoordinationResult response, TimeSpan sent)
     {
         var owner = (command as Enter)?.Owner ?? (command as KeepAlive)?.Owner ?? (command as Acquire)?.Owner;
         if (command is KeepAlive { Token: > 0 })
@@ -70,63 +70,63 @@ internal sealed class LockGroup(
             return;
         }
 
-        if (answer is Entered or KeptAlive)
+        if (response is Entered or KeptAlive)
         {
             _renewals[owner!] = sent;
         }
-        else if (answer is Expired && owner is not null)
+        else if (response is Expired && owner is not null)
         {
-            var (away, timeToLive) = ((world.Elapsed - _renewals[owner]) * (1 + swarm.ClockDrift), swarm.Load.LockTimeToLive);
-            if (away + TimeSpan.FromMilliseconds(2) < timeToLive)
+            var (sinceRenewal, timeToLive) = ((world.Elapsed - _renewals[owner]) * (1 + swarm.ClockDrift), swarm.Load.LockTimeToLive);
+            if (sinceRenewal + TimeSpan.FromMilliseconds(2) < timeToLive)
             {
                 history.Report(
-                    $"{owner} was reported as expired {away} after its last renewal, but its time to live is {timeToLive}");
+                    $"{owner} was reported as expired {sinceRenewal} after its last renewal, but its time to live is {timeToLive}");
             }
         }
     }
 
     /// <summary>Retries a request until any attempt gets a response, however late it arrives.</summary>
-    private async Task<object> AskAsync(Func<IRaftRequest> next, TimeSpan timeout, CancellationToken cancellation)
+    private async Task<object> AskAsync(Func<IRaftRequest> next, TimeSpan timeout, CancellationToken cancellationToken)
     {
-        var answered = new TaskCompletionSource<object>();
-        var begun = process.GetTimestamp();
+        var completion = new TaskCompletionSource<object>();
+        var startedAt = process.GetTimestamp();
         for (var attempts = 1; ; attempts++)
         {
             var failed = new TaskCompletionSource();
-            Send(next(), answer =>
+            Send(next(), response =>
             {
-                if (answer is RaftFailure)
+                if (response is RaftFailure)
                 {
                     process.After(PauseAfterFailure, () => failed.TrySetResult());
                 }
                 else
                 {
-                    answered.TrySetResult(answer);
+                    completion.TrySetResult(response);
                 }
             });
-            await Task.WhenAny(answered.Task, failed.Task, process.PauseAsync(_patience, cancellation)).ConfigureAwait(false);
-            if (answered.Task.IsCompleted)
+            await Task.WhenAny(completion.Task, failed.Task, process.PauseAsync(_attemptTimeout, cancellationToken)).ConfigureAwait(false);
+            if (completion.Task.IsCompleted)
             {
-                return await answered.Task.ConfigureAwait(false);
+                return await completion.Task.ConfigureAwait(false);
             }
 
-            cancellation.ThrowIfCancellationRequested();
-            if (process.GetElapsedTime(begun) >= timeout)
+            cancellationToken.ThrowIfCancellationRequested();
+            if (process.GetElapsedTime(startedAt) >= timeout)
             {
-                throw new RaftRequestException(new DeadlinePassed(Outcome.Unknown, attempts, "the simulated group did not respond"));
+                throw new RaftRequestException(new DeadlineExceeded(Outcome.Unknown, attempts, "the simulated group did not respond"));
             }
         }
     }
 
-    private void Send(IRaftRequest request, Action<object> onAnswer)
+    private void Send(IRaftRequest request, Action<object> onResponse)
     {
-        if (!IsCut)
+        if (!IsPartitioned)
         {
-            caller.Ask(request, swarm.Load.FollowsHintRate, answer => process.After(AnswersTake, () =>
+            caller.Ask(request, swarm.Load.FollowsHintRate, response => process.After(ResponseDelay, () =>
             {
-                if (!IsCut)
+                if (!IsPartitioned)
                 {
-                    onAnswer(answer);
+                    onResponse(response);
                 }
             }));
         }

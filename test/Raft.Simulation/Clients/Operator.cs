@@ -11,12 +11,12 @@ namespace Raft.Simulation.Clients;
 /// </summary>
 internal sealed class Operator
 {
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
 
     private readonly SimulatedWorld _world;
     private readonly CheckedGroup _group;
     private readonly SeededRandom _random;
-    private long _asked;
+    private long _requestCount;
 
     public Operator(SimulatedWorld world, CheckedGroup group)
     {
@@ -27,7 +27,7 @@ internal sealed class Operator
     }
 
     public void Ask(SimulatedServer server, IRaftRequest request) => _group.Network.Request(
-        server, request, new ClientRef(_world, _group.Network, $"operator-{++_asked}", Receive), static _ => { });
+        server, request, new ClientRef(_world, _group.Network, $"operator-{++_requestCount}", Receive), static _ => { });
 
     private void Act()
     {
@@ -38,14 +38,14 @@ internal sealed class Operator
             Ask(leader, new SkipEntry(stopped.StoppedAt, term));
         }
 
-        _world.Schedule(_random.Around(Pause) + TimeSpan.FromTicks(1), null, Act);
+        _world.Schedule(_random.Around(PollInterval) + TimeSpan.FromTicks(1), null, Act);
     }
 
-    private void Receive(object answer)
+    private void Receive(object response)
     {
         if (_world.Trace.KeepsText)
         {
-            _world.Trace.Line(_world.Now, "operator", $"<- {answer}");
+            _world.Trace.Line(_world.Now, "operator", $"<- {response}");
         }
     }
 }

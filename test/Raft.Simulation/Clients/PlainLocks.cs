@@ -16,97 +16,97 @@ namespace Raft.Simulation.Clients;
 /// <param name="random">The source of random choices.</param>
 /// <param name="settings">The locks' time to live and other timing settings.</param>
 /// <param name="name">The process's name across all incarnations.</param>
-/// <param name="life">The name of the current incarnation.</param>
-internal sealed class PlainLocks(
-    ICoordinationGroup group, ClientProcess process, SeededRandom random, CoordinationSettings settings, string name, string life)
+/// <param name="incarnation">The name of the current incarnation.</param>
+internal sealed class HttpStyleLocks(
+    ICoordinationGroup group, ClientProcess process, SeededRandom random, CoordinationSettings settings, string name, string incarnation)
 {
     private readonly long _timeToLive = (long)settings.TimeToLive.TotalMilliseconds;
     private int _requests;
 
     /// <summary>Acquires a lock. Returns null if it did not become free in time.</summary>
     /// <exception cref="RaftRequestException">The group did not respond.</exception>
-    public async Task<TakenLock?> AcquireAsync(string resource, TimeSpan? patience, CancellationToken cancellation)
+    public async Task<AcquiredLock?> AcquireAsync(string resource, TimeSpan? timeout, CancellationToken cancellationToken)
     {
         var isNamed = random.Chance(0.5);
-        var owner = $"{(isNamed ? name : $"{life}-{++_requests}")}@{resource}";
-        if (await SendAsync(new Enter(owner, _timeToLive), cancellation).ConfigureAwait(false) is not Entered entered)
+        var owner = $"{(isNamed ? name : $"{incarnation}-{++_requests}")}@{resource}";
+        if (await SendAsync(new Enter(owner, _timeToLive), cancellationToken).ConfigureAwait(false) is not Entered entered)
         {
             return null;
         }
 
-        TakenLock? taken = null;
+        AcquiredLock? taken = null;
         try
         {
             var acquire = new Acquire(
-                resource, owner, 0, patience is not null, LockTable.PermitsOf(resource), entered.Life, _timeToLive);
-            taken = await AcquireAsync(acquire, patience ?? TimeSpan.Zero, cancellation).ConfigureAwait(false);
+                resource, owner, 0, timeout is not null, LockTable.PermitsOf(resource), entered.Incarnation, _timeToLive);
+            taken = await AcquireAsync(acquire, timeout ?? TimeSpan.Zero, cancellationToken).ConfigureAwait(false);
             return taken;
         }
         finally
         {
             if (taken is null && !isNamed)
             {
-                _ = TrySendAsync(new Leave(owner, entered.Life));
+                _ = TrySendAsync(new Leave(owner, entered.Incarnation));
             }
         }
     }
 
-    private async Task<TakenLock?> AcquireAsync(Acquire acquire, TimeSpan patience, CancellationToken cancellation)
+    private async Task<AcquiredLock?> AcquireAsync(Acquire acquire, TimeSpan timeout, CancellationToken cancellationToken)
     {
-        var begun = process.GetTimestamp();
-        var line = new WaitingLine(group, process, settings.PollInterval);
+        var startedAt = process.GetTimestamp();
+        var waitQueue = new WaitQueuePoller(group, process, settings.PollInterval);
         while (true)
         {
             var sent = process.GetTimestamp();
-            var answer = await SendAsync(acquire, cancellation).ConfigureAwait(false);
-            if (answer is Granted granted)
+            var response = await SendAsync(acquire, cancellationToken).ConfigureAwait(false);
+            if (response is Granted granted)
             {
                 return Hold(acquire, granted.Token, sent);
             }
 
-            var left = patience == Timeout.InfiniteTimeSpan ? TimeSpan.MaxValue : patience - process.GetElapsedTime(begun);
-            if (answer is not Waiting waiting || left <= TimeSpan.Zero)
+            var left = timeout == Timeout.InfiniteTimeSpan ? TimeSpan.MaxValue : timeout - process.GetElapsedTime(startedAt);
+            if (response is not Waiting waiting || left <= TimeSpan.Zero)
             {
                 return null;
             }
 
-            await line.TurnAsync(acquire.Name, new Claim(acquire.Owner, 0), waiting, left, cancellation).ConfigureAwait(false);
+            await waitQueue.WaitForTurnAsync(acquire.Name, new Claim(acquire.Owner, 0), waiting, left, cancellationToken).ConfigureAwait(false);
         }
     }
 
     /// <summary>
     /// Treats a lock as held from the time that it was requested, and renews it until it is released or lost.
     /// </summary>
-    private TakenLock Hold(Acquire acquire, long token, long sent)
+    private AcquiredLock Hold(Acquire acquire, long token, long sent)
     {
-        var (confirmed, isOver) = (sent, false);
+        var (confirmed, hasEnded) = (sent, false);
         _ = RenewAsync();
-        return new TakenLock(acquire.Name, token, IsHeld, GiveBackAsync);
+        return new AcquiredLock(acquire.Name, token, IsHeld, ReleaseAsync);
 
-        bool IsHeld() => !isOver && process.GetElapsedTime(confirmed) < settings.Usable;
+        bool IsHeld() => !hasEnded && process.GetElapsedTime(confirmed) < settings.SafeHoldTime;
 
         async Task RenewAsync()
         {
             while (IsHeld())
             {
                 await Task.Delay(settings.TimeToLive / 3, process).ConfigureAwait(false);
-                var asked = process.GetTimestamp();
+                var sentAt = process.GetTimestamp();
                 switch (IsHeld() ? await TrySendAsync(new KeepAlive(acquire.Owner, Token: token)).ConfigureAwait(false) : null)
                 {
                     case KeptAlive when IsHeld():
-                        confirmed = asked;
+                        confirmed = sentAt;
                         break;
                     case Expired:
-                        isOver = true;
+                        hasEnded = true;
                         break;
                 }
             }
         }
 
         // The token may be omitted if the owner never had another one. The group rejects such a release if it is ambiguous.
-        async ValueTask GiveBackAsync()
+        async ValueTask ReleaseAsync()
         {
-            isOver = true;
+            hasEnded = true;
             var release = new Release(acquire.Name, acquire.Owner, 0, random.Chance(0.3) ? 0 : token);
             if (await TrySendAsync(release).ConfigureAwait(false) is Refused)
             {
@@ -115,13 +115,13 @@ internal sealed class PlainLocks(
         }
     }
 
-    private Task<CoordinationAnswer> SendAsync(CoordinationCommand command, CancellationToken cancellation) =>
-        group.ApplyAsync(command, settings.RequestTimeout, cancellation);
+    private Task<CoordinationResult> SendAsync(CoordinationCommand command, CancellationToken cancellationToken) =>
+        group.ApplyAsync(command, settings.RequestTimeout, cancellationToken);
 
     /// <summary>
     /// Sends a command. Returns null if the group did not respond, in which case any remaining claim expires by itself.
     /// </summary>
-    private async Task<CoordinationAnswer?> TrySendAsync(CoordinationCommand command)
+    private async Task<CoordinationResult?> TrySendAsync(CoordinationCommand command)
     {
         try
         {

@@ -20,7 +20,7 @@ internal sealed class RestoreClient : ISimulatedClient
     private readonly SeededRandom _random;
     private readonly CheckedGroup _group;
     private IReadOnlyList<ReadOnlyMemory<byte>> _locks = [];
-    private readonly Caller _caller;
+    private readonly RequestSender _caller;
     private readonly int _number;
     private Operation[] _operations = [];
     private byte[] _content = [];
@@ -29,7 +29,7 @@ internal sealed class RestoreClient : ISimulatedClient
     private long _restores;
     private int _stepNumber;
     private int _attempts;
-    private bool _mayBeDone;
+    private bool _mayHaveCompleted;
     private bool _isBusy;
     private bool _isFinishing;
 
@@ -41,7 +41,7 @@ internal sealed class RestoreClient : ISimulatedClient
         _history = history;
         _number = number;
         _random = SeededRandom.Stream(world.Seed, $"restore client {number}");
-        _caller = new Caller(world, group, history, $"r{number}", _random);
+        _caller = new RequestSender(world, group, history, $"r{number}", _random);
         After(_random.Between(TimeSpan.Zero, TimeSpan.FromSeconds(10)), Begin);
     }
 
@@ -51,7 +51,7 @@ internal sealed class RestoreClient : ISimulatedClient
     /// </summary>
     public bool IsFinished => _isFinishing && !_isBusy;
 
-    public string Waits => $"client {_number} has a restore in progress";
+    public string PendingDescription => $"client {_number} has a restore in progress";
 
     public void Finish() => _isFinishing = true;
 
@@ -72,11 +72,11 @@ internal sealed class RestoreClient : ISimulatedClient
             _locks);
         _locks = (_group.Leader?.StateMachine as RegisterMachine)?.Locks?.TakeSnapshot() ?? [];
         _checksum = Crc32C.Of(_content) ^ (_random.Chance(0.1) ? 1u : 0);
-        _mayBeDone = false;
-        GoOn(new BeginRestore(_content.Length, _checksum));
+        _mayHaveCompleted = false;
+        StartStep(new BeginRestore(_content.Length, _checksum));
     }
 
-    private void GoOn(IRaftRequest step)
+    private void StartStep(IRaftRequest step)
     {
         _step = step;
         _stepNumber++;
@@ -84,7 +84,7 @@ internal sealed class RestoreClient : ISimulatedClient
         if (_random.Chance(0.02) || _isFinishing)
         {
             // Abandon the restore. It stays incomplete unless CompleteRestore has been sent.
-            End(_mayBeDone ? OperationOutcome.Unknown : OperationOutcome.NotDone);
+            End(_mayHaveCompleted ? OperationOutcome.Unknown : OperationOutcome.NotDone);
             return;
         }
 
@@ -95,20 +95,20 @@ internal sealed class RestoreClient : ISimulatedClient
     {
         if (++_attempts > MaxAttempts)
         {
-            End(_mayBeDone ? OperationOutcome.Unknown : OperationOutcome.NotDone);
+            End(_mayHaveCompleted ? OperationOutcome.Unknown : OperationOutcome.NotDone);
             return;
         }
 
-        _mayBeDone |= _step is CompleteRestore;
+        _mayHaveCompleted |= _step is CompleteRestore;
         var number = _stepNumber;
         var attempt = _attempts;
-        Ask(_step, answer => OnAnswer(number, answer));
+        Ask(_step, response => OnResponse(number, response));
         if (_random.Chance(0.05))
         {
             Ask(_step, static _ => { });
         }
 
-        After(_load.Patience, () =>
+        After(_load.RequestTimeout, () =>
         {
             if (_stepNumber == number && _attempts == attempt)
             {
@@ -117,19 +117,19 @@ internal sealed class RestoreClient : ISimulatedClient
         });
     }
 
-    private void OnAnswer(int number, object answer)
+    private void OnResponse(int number, object response)
     {
         if (number != _stepNumber)
         {
             return;
         }
 
-        switch (answer)
+        switch (response)
         {
             case RestoreBegun begun:
                 SendFrom(begun.RestoreId, begun.Offset);
                 break;
-            case RestoreBlockTaken taken:
+            case RestoreBlockAccepted taken:
                 SendFrom(taken.RestoreId, taken.Offset);
                 break;
             case SnapshotRestored restored:
@@ -157,7 +157,7 @@ internal sealed class RestoreClient : ISimulatedClient
     private void SendFrom(long restoreId, long offset)
     {
         var length = Math.Min(1 + _random.Next(40), _content.Length - (int)offset);
-        GoOn(length == 0 ? new CompleteRestore(restoreId) : new RestoreBlock(
+        StartStep(length == 0 ? new CompleteRestore(restoreId) : new RestoreBlock(
             restoreId, offset, _content.AsMemory((int)offset, length)));
     }
 
@@ -173,5 +173,5 @@ internal sealed class RestoreClient : ISimulatedClient
         After(_random.Between(TimeSpan.Zero, TimeSpan.FromSeconds(5)), Begin);
     }
 
-    private void Ask(IRaftRequest request, Action<object> onAnswer) => _caller.Ask(request, _load.FollowsHintRate, onAnswer);
+    private void Ask(IRaftRequest request, Action<object> onResponse) => _caller.Ask(request, _load.FollowsHintRate, onResponse);
 }

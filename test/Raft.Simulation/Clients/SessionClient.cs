@@ -14,7 +14,7 @@ internal sealed class SessionClient : ISimulatedClient
     private readonly ClientLoad _load;
     private readonly History _history;
     private readonly SeededRandom _random;
-    private readonly Caller _caller;
+    private readonly RequestSender _caller;
     private readonly int _number;
     private readonly SortedDictionary<long, Call> _inFlight = [];
     private long _session;
@@ -34,13 +34,13 @@ internal sealed class SessionClient : ISimulatedClient
         _number = number;
         _clockDrift = clockDrift;
         _random = SeededRandom.Stream(world.Seed, $"session client {number}");
-        _caller = new Caller(world, group, history, $"s{number}", _random);
+        _caller = new RequestSender(world, group, history, $"s{number}", _random);
         After(_random.Around(load.ThinkTime), Register);
     }
 
     public bool IsFinished { get; private set; }
 
-    public string Waits => _session == 0
+    public string PendingDescription => _session == 0
         ? $"client {_number} has no session"
         : $"client {_number} is waiting for commands {string.Join(", ", _inFlight.Keys)} of session {_session}";
 
@@ -55,27 +55,27 @@ internal sealed class SessionClient : ISimulatedClient
             return;
         }
 
-        var isOver = false;
+        var isCompleted = false;
         var askedAt = _world.Elapsed;
-        Ask(new RegisterSession(), answer =>
+        Ask(new RegisterSession(), response =>
         {
-            if (!isOver && answer is SessionRegistered registered)
+            if (!isCompleted && response is SessionRegistered registered)
             {
                 (_timeout, _usedAt, _isClosed) = (registered.Timeout, askedAt, false);
                 Begin(registered.SessionId);
             }
-            else if (!isOver)
+            else if (!isCompleted)
             {
                 After(_random.Around(_load.ThinkTime), Register);
             }
 
-            isOver = true;
+            isCompleted = true;
         });
-        After(_load.Patience, () =>
+        After(_load.RequestTimeout, () =>
         {
-            if (!isOver)
+            if (!isCompleted)
             {
-                isOver = true;
+                isCompleted = true;
                 Register();
             }
         });
@@ -126,8 +126,8 @@ internal sealed class SessionClient : ISimulatedClient
         var lowest = _inFlight.Count > 0 ? Math.Min(_inFlight.First().Key, call.Sequence) : call.Sequence;
         var attempt = ++call.Attempts;
         var apply = new Apply(command.ToBytes()) { Session = new CommandSession(call.Session, call.Sequence, lowest) };
-        Ask(apply, answer => OnAnswer(call, attempt, answer));
-        After(_load.Patience, () => Retry(call, attempt));
+        Ask(apply, response => OnResponse(call, attempt, response));
+        After(_load.RequestTimeout, () => Retry(call, attempt));
     }
 
     /// <summary>Resends a command, unless it has already been resent or has a result.</summary>
@@ -139,9 +139,9 @@ internal sealed class SessionClient : ISimulatedClient
         }
     }
 
-    private void OnAnswer(Call call, int attempt, object answer)
+    private void OnResponse(Call call, int attempt, object response)
     {
-        switch (answer)
+        switch (response)
         {
             case Applied applied:
                 OnApplied(call, applied);
@@ -149,8 +149,8 @@ internal sealed class SessionClient : ISimulatedClient
             case SessionExpired:
                 OnExpired(call);
                 break;
-            case AnswerNotKept when call.IsWaiting && call.Session == _session:
-                _history.Report($"{call} is still pending, but got the response {answer}");
+            case ResultNotRetained when call.IsWaiting && call.Session == _session:
+                _history.Report($"{call} is still pending, but got the response {response}");
                 break;
             case RaftFailure:
                 // The failure applies only to this attempt.
@@ -161,20 +161,20 @@ internal sealed class SessionClient : ISimulatedClient
 
     private void OnApplied(Call call, Applied applied)
     {
-        var said = (applied.Index, applied.Term, Client.Number(applied.Result));
-        if (call.First is { } first && first != said)
+        var result = (applied.Index, applied.Term, Client.DecodeValue(applied.Result));
+        if (call.FirstResult is { } first && first != result)
         {
-            _history.Report($"{call} first returned {first} and then {said}");
+            _history.Report($"{call} first returned {first} and then {result}");
         }
 
-        if (call.First is not null)
+        if (call.FirstResult is not null)
         {
             return;
         }
 
-        call.First = said;
+        call.FirstResult = result;
         call.IsWaiting = false;
-        _history.Acknowledge(call.Operation, applied.Index, applied.Term, said.Item3);
+        _history.Acknowledge(call.Operation, applied.Index, applied.Term, result.Item3);
         if (_isFinishing && call.IsLast)
         {
             IsFinished = true;
@@ -200,10 +200,10 @@ internal sealed class SessionClient : ISimulatedClient
     /// </summary>
     private void OnExpired(Call call)
     {
-        _history.Ended(call.Operation);
+        _history.OnSessionEnded(call.Operation);
         if (call.Session == _session)
         {
-            CheckNotEarly(call);
+            CheckNotExpiredEarly(call);
             _session = 0;
             _inFlight.Clear();
             After(_random.Around(_load.ThinkTime), Register);
@@ -214,13 +214,13 @@ internal sealed class SessionClient : ISimulatedClient
     /// Checks that a session does not expire early. An applied command extends its session by the session timeout, measured
     /// on the leaders' monotonic clocks regardless of wall clocks.
     /// </summary>
-    private void CheckNotEarly(Call call)
+    private void CheckNotExpiredEarly(Call call)
     {
-        var unused = (_world.Elapsed - _usedAt) * (1 + _clockDrift);
-        if (!_isClosed && unused + TimeSpan.FromMilliseconds(2) < _timeout)
+        var idleTime = (_world.Elapsed - _usedAt) * (1 + _clockDrift);
+        if (!_isClosed && idleTime + TimeSpan.FromMilliseconds(2) < _timeout)
         {
             _history.Report(
-                $"{call} was rejected as expired {unused} after its session was last used, but the session timeout is "
+                $"{call} was rejected as expired {idleTime} after its session was last used, but the session timeout is "
                     + $"{_timeout}");
         }
     }
@@ -229,8 +229,8 @@ internal sealed class SessionClient : ISimulatedClient
     /// Sends a request. In the final phase it always follows the leader hint, because a one-second session would expire
     /// before a client that ignores hints reached the leader twice.
     /// </summary>
-    private void Ask(IRaftRequest request, Action<object> onAnswer) =>
-        _caller.Ask(request, _isFinishing ? 1 : _load.FollowsHintRate, onAnswer);
+    private void Ask(IRaftRequest request, Action<object> onResponse) =>
+        _caller.Ask(request, _isFinishing ? 1 : _load.FollowsHintRate, onResponse);
 
     private sealed class Call(Operation operation, long session, long sequence, bool isLast)
     {
@@ -250,7 +250,7 @@ internal sealed class SessionClient : ISimulatedClient
 
         public bool IsWaiting { get; set; } = true;
 
-        public (long Index, long Term, long Result)? First { get; set; }
+        public (long Index, long Term, long Result)? FirstResult { get; set; }
 
         public override string ToString() => $"command {sequence} of session {session} ({operation})";
     }

@@ -54,8 +54,8 @@ internal sealed class Arguments
     public TimeSpan? Seconds(string name) => Text(name) is { } text ? TimeSpan.FromSeconds(Parse<double>(name, text)) : null;
 
     /// <summary>Parses the positional value at an index as a seed.</summary>
-    public ulong Seed(int place) =>
-        place < Values.Count ? Parse<ulong>("the seed", Values[place]) : throw new UsageException("a seed is missing");
+    public ulong Seed(int index) =>
+        index < Values.Count ? Parse<ulong>("the seed", Values[index]) : throw new UsageException("a seed is missing");
 
     private static T Parse<T>(string name, string text)
         where T : struct, IParsable<T> =>

@@ -19,7 +19,7 @@ internal static class CaseArguments
         var options = new SimulationOptions
         {
             Until = arguments.Seconds("--until"),
-            Luck = (int)(arguments.Number("--luck") ?? 0),
+            Variant = (int)(arguments.Number("--luck") ?? 0),
         };
         options = options with
         {
@@ -28,14 +28,14 @@ internal static class CaseArguments
             Keys = (int?)arguments.Number("--keys"),
         };
         return arguments.Text("--faults") is { } faults
-            ? options with { Schedule = Only(options.ScheduleOf(seed), faults) }
+            ? options with { Schedule = SelectFaults(options.ScheduleOf(seed), faults) }
             : options;
     }
 
     /// <summary>Formats the command line that reproduces a case.</summary>
-    public static string Line(string command, ulong seed, SimulationOptions options)
+    public static string FormatCommandLine(string command, ulong seed, SimulationOptions options)
     {
-        var standard = new SimulationOptions();
+        var defaults = new SimulationOptions();
         var line = $"{Program} {command} {seed}";
         if (options.Schedule is { } schedule)
         {
@@ -48,13 +48,13 @@ internal static class CaseArguments
         line += options.Until is { } until
             ? string.Create(CultureInfo.InvariantCulture, $" --until {until.TotalSeconds:0.######}")
             : string.Empty;
-        line += options.Duration != standard.Duration
+        line += options.Duration != defaults.Duration
             ? string.Create(CultureInfo.InvariantCulture, $" --seconds {options.Duration.TotalSeconds:0.######}")
             : string.Empty;
-        return line + (options.Luck != 0 ? $" --luck {options.Luck}" : string.Empty);
+        return line + (options.Variant != 0 ? $" --luck {options.Variant}" : string.Empty);
     }
 
-    private static Schedule Only(Schedule whole, string numbers)
+    private static Schedule SelectFaults(Schedule whole, string numbers)
     {
         var chosen = new HashSet<int>();
         foreach (var number in numbers.Split(',').Where(static number => number is not "none"))

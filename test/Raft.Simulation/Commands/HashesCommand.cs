@@ -17,9 +17,9 @@ internal static class HashesCommand
 
     /// <summary>Runs the command.</summary>
     /// <returns>0, or 1 if a seed's hash differs from its recorded hash.</returns>
-    public static int Run(string[] typed)
+    public static int Run(string[] args)
     {
-        var arguments = new Arguments(typed, "--check!", "--parallel");
+        var arguments = new Arguments(args, "--check!", "--parallel");
         if (arguments.Has("--check"))
         {
             var parallel = arguments.Number("--parallel") ?? Environment.ProcessorCount;

@@ -16,9 +16,9 @@ internal static partial class MutationsCommand
     private const string Program = $"{Simulation}/{Output}/Raft.Simulation.dll";
     private const int FirstSeeds = 8;
 
-    public static int Run(string[] typed)
+    public static int Run(string[] args)
     {
-        var arguments = new Arguments(typed, "--seeds", "--only");
+        var arguments = new Arguments(args, "--seeds", "--only");
         var seeds = arguments.Number("--seeds") ?? 2000;
         var only = (arguments.Text("--only") ?? string.Empty).Split(',');
         var root = Root();
@@ -35,7 +35,7 @@ internal static partial class MutationsCommand
                 string? verdict;
                 try
                 {
-                    verdict = Try(mutation, copy, seeds);
+                    verdict = RunMutation(mutation, copy, seeds);
                 }
                 catch (InvalidOperationException outdated)
                 {
@@ -58,20 +58,20 @@ internal static partial class MutationsCommand
         return missed > 0 ? 1 : 0;
     }
 
-    private static string? Try(Mutation mutation, string copy, long seeds)
+    private static string? RunMutation(Mutation mutation, string copy, long seeds)
     {
         var file = Path.Combine(copy, mutation.Project, mutation.File);
         var assembly = $"{Path.GetFileName(mutation.Project)}.dll";
         var library = Path.Combine(copy, Simulation, Output, assembly);
-        var rightLibrary = File.ReadAllBytes(library);
-        var right = File.ReadAllText(file);
-        if (right.Split(mutation.Right).Length != 2)
+        var originalLibrary = File.ReadAllBytes(library);
+        var originalSource = File.ReadAllText(file);
+        if (originalSource.Split(mutation.Original).Length != 2)
         {
             throw new InvalidOperationException(
                 $"'{mutation.Name}': the text does not occur exactly once in {mutation.File}; update the mutation");
         }
 
-        File.WriteAllText(file, right.Replace(mutation.Right, mutation.Wrong, StringComparison.Ordinal));
+        File.WriteAllText(file, originalSource.Replace(mutation.Original, mutation.Replacement, StringComparison.Ordinal));
         try
         {
             // The simulation is unchanged, so compile only the library.
@@ -81,18 +81,18 @@ internal static partial class MutationsCommand
             // Run the cheapest checks first. A situation that random seeds rarely produce may be covered by a scenario.
             var first = Math.Min(seeds, FirstSeeds);
             var from = 1 + (long)mutation.FirstSeed;
-            return BySeeds(copy, from, first)
-                ?? (mutation.FirstSeed < Seeds.PartitionSimulation.FirstSeed ? ByScenario(copy) : null)
-                ?? BySeeds(copy, from + first, seeds - first);
+            return DetectWithSeeds(copy, from, first)
+                ?? (mutation.FirstSeed < Seeds.PartitionSimulation.FirstSeed ? DetectWithScenarios(copy) : null)
+                ?? DetectWithSeeds(copy, from + first, seeds - first);
         }
         finally
         {
-            File.WriteAllText(file, right);
-            File.WriteAllBytes(library, rightLibrary);
+            File.WriteAllText(file, originalSource);
+            File.WriteAllBytes(library, originalLibrary);
         }
     }
 
-    private static string? BySeeds(string copy, long from, long seeds)
+    private static string? DetectWithSeeds(string copy, long from, long seeds)
     {
         var found = seeds == 0
             ? Match.Empty
@@ -104,13 +104,13 @@ internal static partial class MutationsCommand
             : null;
     }
 
-    private static string? ByScenario(string copy)
+    private static string? DetectWithScenarios(string copy)
     {
         var found = FailedScenario().Match(Dotnet(copy, Program, "scenario").Output);
         return found.Success ? $"{found.Groups["file"].Value} | {Shorten(found.Groups["what"].Value)}" : null;
     }
 
-    private static void Build(string copy, string what, string project, params string[] options)
+    private static void Build(string copy, string description, string project, params string[] options)
     {
         var build = Dotnet(
             copy,
@@ -120,7 +120,7 @@ internal static partial class MutationsCommand
             ]);
         if (build.Code != 0)
         {
-            throw new InvalidOperationException($"{what} does not compile: {build.Output}");
+            throw new InvalidOperationException($"{description} does not compile: {build.Output}");
         }
     }
 

@@ -4,9 +4,9 @@ namespace Raft.Simulation.Commands;
 internal static class ReplayCommand
 {
     /// <summary>Prints a seed's trace, invariant violations and trace hash.</summary>
-    public static int Run(string[] typed)
+    public static int Run(string[] args)
     {
-        var arguments = new Arguments(typed, CaseArguments.Names);
+        var arguments = new Arguments(args, CaseArguments.Names);
         var seed = arguments.Seed(0);
         var result = Seeds.Simulation.Run(seed, CaseArguments.Parse(seed, arguments) with { KeepsText = true });
         Console.Write(result.Text);

@@ -9,9 +9,9 @@ internal static class RunCommand
 {
     private const int MaxShown = 20;
 
-    public static int Run(string[] typed)
+    public static int Run(string[] args)
     {
-        var arguments = new Arguments(typed, "--from", "--seeds", "--time", "--parallel", "--seconds", "--until-violation!");
+        var arguments = new Arguments(args, "--from", "--seeds", "--time", "--parallel", "--seconds", "--until-violation!");
         var from = (ulong)(arguments.Number("--from") ?? 1);
         var time = arguments.Seconds("--time");
         var seeds = arguments.Number("--seeds") ?? (time is null ? 1000 : long.MaxValue);
@@ -23,7 +23,7 @@ internal static class RunCommand
 
         // Print the first seed now, because a run that runs out of memory prints nothing more.
         Console.WriteLine($"starting at seed {from}, {parallel} at a time");
-        SeedThreads.Run((int)parallel, SeedThreads.From(from).TakeWhile((_, begun) => MayBegin(begun)), seed =>
+        SeedThreads.Run((int)parallel, SeedThreads.From(from).TakeWhile((_, started) => MayStart(started)), seed =>
         {
             total.Begin(seed);
             total.Add(RunOne(seed, options));
@@ -31,7 +31,7 @@ internal static class RunCommand
         total.Print();
         return total.HasViolations ? 1 : 0;
 
-        bool MayBegin(int begun) => begun < seeds && !(clock.Elapsed > time) && !(stopsEarly && total.HasViolations);
+        bool MayStart(int started) => started < seeds && !(clock.Elapsed > time) && !(stopsEarly && total.HasViolations);
     }
 
     private static SimulationResult RunOne(ulong seed, SimulationOptions options)
@@ -104,8 +104,8 @@ internal static class RunCommand
                         Console.WriteLine($"  {violation}");
                     }
 
-                    Console.WriteLine($"  {CaseArguments.Line("replay", result.Seed, options)}");
-                    Console.WriteLine($"  {CaseArguments.Line("shrink", result.Seed, options)}");
+                    Console.WriteLine($"  {CaseArguments.FormatCommandLine("replay", result.Seed, options)}");
+                    Console.WriteLine($"  {CaseArguments.FormatCommandLine("shrink", result.Seed, options)}");
                 }
 
                 ShowProgress();

@@ -8,9 +8,9 @@ internal static class ScenariosCommand
     /// <summary>The directory of the built-in scenarios.</summary>
     public static string Directory => Path.Combine(AppContext.BaseDirectory, "Scenarios");
 
-    public static int Run(string[] typed)
+    public static int Run(string[] args)
     {
-        var arguments = new Arguments(typed, "--trace!");
+        var arguments = new Arguments(args, "--trace!");
         var files = arguments.Values.Count > 0
             ? arguments.Values
             : [.. System.IO.Directory.GetFiles(Directory, "*.scenario").Order(StringComparer.Ordinal)];

@@ -8,9 +8,9 @@ namespace Raft.Simulation.Commands;
 /// <summary>Shrinks a failing seed and prints the smallest failing case.</summary>
 internal static class ShrinkCommand
 {
-    public static int Run(string[] typed)
+    public static int Run(string[] args)
     {
-        var arguments = new Arguments(typed, [.. CaseArguments.Names, "--runs"]);
+        var arguments = new Arguments(args, [.. CaseArguments.Names, "--runs"]);
         var seed = arguments.Seed(0);
         if (seed is (>= PartitionSimulation.FirstSeed and < Swarm.FirstCheckedSeed) or >= CorruptionSimulation.FirstSeed)
         {
@@ -40,7 +40,7 @@ internal static class ShrinkCommand
             Console.WriteLine($"VIOLATION {violation}");
         }
 
-        Console.WriteLine(CaseArguments.Line("replay", seed, smallest.Options));
+        Console.WriteLine(CaseArguments.FormatCommandLine("replay", seed, smallest.Options));
         return 1;
     }
 

@@ -13,12 +13,12 @@ internal sealed class CorruptionRules(SimulatedWorld world)
     private static readonly TimeSpan StopTime = TimeSpan.FromSeconds(5);
 
     private readonly SortedList<long, (long Write, Chain Chain)> _writes = new() { [0] = (0, Chain.Empty) };
-    private readonly HashSet<(string Server, long Index)> _wrongHashes = [];
+    private readonly HashSet<(string Server, long Index)> _corruptHashes = [];
     private long _inspectedTo;
 
     // After such a check, the copies of a corrupt state count as verified. They outvote the original server if a restart
     // makes its state correct again.
-    private bool _haveAllAgreedOnWrong;
+    private bool _allAgreedOnCorruptState;
 
     public List<string> Violations { get; } = [];
 
@@ -30,12 +30,12 @@ internal sealed class CorruptionRules(SimulatedWorld world)
     /// <summary>
     /// Whether an operator has chosen a corrupt state as the source, by mistake or because no correct one was left.
     /// </summary>
-    public bool HasWrongSource { get; private set; }
+    public bool HasCorruptSource { get; private set; }
 
     /// <summary>The correct state after all writes.</summary>
     public Chain Latest => _writes.Values[^1].Chain;
 
-    public void Violate(string rule) =>
+    public void ReportViolation(string rule) =>
         Violations.Add(FormattableString.Invariant($"at {world.Elapsed.TotalSeconds:F3} s: {rule}"));
 
     public void Count(string what) => Counts[what] = Counts.GetValueOrDefault(what) + 1;
@@ -56,7 +56,7 @@ internal sealed class CorruptionRules(SimulatedWorld world)
     {
         if (!_writes.TryGetValue(index, out var known) || known.Write != write)
         {
-            Violate($"write {write} was applied or acknowledged at index {index}, but the log has a different entry there");
+            ReportViolation($"write {write} was applied or acknowledged at index {index}, but the log has a different entry there");
         }
     }
 
@@ -64,7 +64,7 @@ internal sealed class CorruptionRules(SimulatedWorld world)
     {
         if (state.CorruptedOn is not null)
         {
-            _wrongHashes.Add((replica.Name, state.Index));
+            _corruptHashes.Add((replica.Name, state.Index));
         }
     }
 
@@ -75,7 +75,7 @@ internal sealed class CorruptionRules(SimulatedWorld world)
     {
         if (world.Elapsed - replica.IsolatedSince > StopTime)
         {
-            Violate($"{replica.Name} has been isolated since {replica.IsolatedSince?.TotalSeconds:F3} s, and served {what}");
+            ReportViolation($"{replica.Name} has been isolated since {replica.IsolatedSince?.TotalSeconds:F3} s, and served {what}");
         }
     }
 
@@ -99,31 +99,31 @@ internal sealed class CorruptionRules(SimulatedWorld world)
     {
         var lastWrite = _writes.Keys.Last(index => index < check.Index);
         var states = check.Replicas.Where(static one => one.Hash is not null).GroupBy(static one => one.Hash).ToList();
-        if (states.Count > 1 && !check.Replicas.Any(IsWrong))
+        if (states.Count > 1 && !check.Replicas.Any(IsCorrupt))
         {
-            Violate($"false alarm: all states were correct, but {check.Summary}");
+            ReportViolation($"false alarm: all states were correct, but {check.Summary}");
         }
 
         if (states.Count > 1 && check.Outcome is not (CheckOutcome.Outvoted or CheckOutcome.NoMajority))
         {
-            Violate($"the hashes differed, but {check.Summary}");
+            ReportViolation($"the hashes differed, but {check.Summary}");
         }
 
-        HasWrongSource |= check.Replicas.Any(one => one.ServerId == check.Source && IsWrong(one));
+        HasCorruptSource |= check.Replicas.Any(one => one.ServerId == check.Source && IsCorrupt(one));
         foreach (var outvoted in check.Replicas.Where(static one => one.Outcome == ReplicaOutcome.Outvoted))
         {
             if (check.Source.IsNone && check.Replicas.Count(static one => one.Outcome == ReplicaOutcome.Agrees) < quorum)
             {
-                Violate($"{outvoted.ServerId} was repaired from a minority: {check.Summary}");
+                ReportViolation($"{outvoted.ServerId} was repaired from a minority: {check.Summary}");
             }
-            else if (!IsWrong(outvoted) && !HasWrongSource && !_haveAllAgreedOnWrong)
+            else if (!IsCorrupt(outvoted) && !HasCorruptSource && !_allAgreedOnCorruptState)
             {
-                Violate($"the correct state of {outvoted.ServerId} was outvoted: {check.Summary}");
+                ReportViolation($"the correct state of {outvoted.ServerId} was outvoted: {check.Summary}");
             }
         }
 
-        _haveAllAgreedOnWrong |= check.Replicas.All(one => one.Outcome == ReplicaOutcome.Agrees && IsWrong(one));
+        _allAgreedOnCorruptState |= check.Replicas.All(one => one.Outcome == ReplicaOutcome.Agrees && IsCorrupt(one));
 
-        bool IsWrong(ReplicaCheck replica) => _wrongHashes.Contains((replica.ServerId.Value, lastWrite));
+        bool IsCorrupt(ReplicaCheck replica) => _corruptHashes.Contains((replica.ServerId.Value, lastWrite));
     }
 }

@@ -21,7 +21,7 @@ internal sealed class EntityModel
 
     public bool IsDeleted(StoredEvent stored) => stored.Data.Number <= this[stored.Entity].DeletedTo;
 
-    public EntityAnswer Apply(EntityCommand command) => command switch
+    public EntityResult Apply(EntityCommand command) => command switch
     {
         AppendEvents append => new EventsAppended([.. append.Writes.Select(Write)]),
         DeleteEvents delete => this[delete.Entity].Delete(delete.To),
@@ -42,8 +42,8 @@ internal sealed class EntityModel
             }
         }
 
-        var fate = entity.Writes.Contains((write.Writer, last)) ? WriteFate.Stored : WriteFate.Refused;
-        return new WriteResult(last <= entity.DeletedTo ? WriteFate.Unknown : fate, entity.Highest);
+        var fate = entity.Writes.Contains((write.Writer, last)) ? EntityWriteStatus.Stored : EntityWriteStatus.Refused;
+        return new WriteResult(last <= entity.DeletedTo ? EntityWriteStatus.Unknown : fate, entity.Highest);
     }
 
     internal sealed class Entity
@@ -68,7 +68,7 @@ internal sealed class EntityModel
 
         public EntityState Delete(long to) => new(Highest, DeletedTo = Math.Clamp(to, DeletedTo, Highest), Revision);
 
-        public EntityAnswer Change(SnapshotChange change)
+        public EntityResult Change(SnapshotChange change)
         {
             switch (change)
             {
@@ -88,7 +88,7 @@ internal sealed class EntityModel
 
                     break;
                 case DeleteSnapshotRange delete when Exists:
-                    Snapshots.RemoveAll(parts => delete.Range.Holds(parts[0].Header));
+                    Snapshots.RemoveAll(parts => delete.Range.Contains(parts[0].Header));
                     _parts = [];
                     break;
                 default:

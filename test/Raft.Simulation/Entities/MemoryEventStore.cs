@@ -32,7 +32,7 @@ internal sealed record MemoryRows(
         .Where(row => row.Position > after && (tag is null || row.Data.Tags.Contains(tag)))
         .Select(row => (row.Position, IsDeleted(row) ? null : row));
 
-    public IEnumerable<(long Position, bool IsDeleted)> PositionsDown(string? tag, long from) =>
+    public IEnumerable<(long Position, bool IsDeleted)> PositionsDescending(string? tag, long from) =>
         Events(tag, 0).Where(found => found.Position <= from).Select(found => (found.Position, found.Row is null)).Reverse();
 
     public IEnumerable<SnapshotRow> Snapshots(long entity, long lowest, long highest) => AllSnapshots
@@ -58,7 +58,7 @@ internal sealed record MemoryRows(
 internal sealed class MemoryEventStore : IEventStore
 {
     // Servers commit at different times, so they differ in which deleted rows they have purged.
-    private const int CommitsPerCleaning = 7;
+    private const int CommitsPerPurge = 7;
 
     private MemoryRows _rows = MemoryRows.Empty;
     private int _commits;
@@ -80,7 +80,7 @@ internal sealed class MemoryEventStore : IEventStore
     }
 
     public void Commit(ReadOnlyMemory<byte> bookmark) => Committed = _rows =
-        ++_commits % CommitsPerCleaning == 0 ? _rows with { AllEvents = _rows.AllEvents.RemoveAll(_rows.IsDeleted) } : _rows;
+        ++_commits % CommitsPerPurge == 0 ? _rows with { AllEvents = _rows.AllEvents.RemoveAll(_rows.IsDeleted) } : _rows;
 
     public void Rollback() => _rows = Committed;
 

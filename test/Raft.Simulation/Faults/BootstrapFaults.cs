@@ -6,13 +6,13 @@ namespace Raft.Simulation.Faults;
 /// </summary>
 /// <param name="Server">The server that receives the request.</param>
 /// <param name="Coordinator">The server to vote for.</param>
-internal sealed record Pledge(ServerId Server, ServerId Coordinator) : Fault
+internal sealed record BootstrapVoteFault(ServerId Server, ServerId Coordinator) : Fault
 {
-    protected override string What => $"{Coordinator} asks {Server} for its bootstrap vote";
+    protected override string Description => $"{Coordinator} asks {Server} for its bootstrap vote";
 
-    public override void Strike(Nemesis nemesis)
+    public override void Inject(Nemesis nemesis)
     {
         var servers = new[] { Server, Coordinator }.Distinct().Select(id => new Server(id, nemesis.Group.Server(id).Address));
-        nemesis.Group.Ask(nemesis.Group.Server(Server), new PledgeBootstrap(Coordinator, new Configuration([.. servers])));
+        nemesis.Group.Ask(nemesis.Group.Server(Server), new DiscoveryVoteRequest(Coordinator, new Configuration([.. servers])));
     }
 }

@@ -6,9 +6,9 @@ namespace Raft.Simulation.Faults;
 /// </summary>
 internal sealed record DiskLoss(ServerId Server, TimeSpan Down) : Fault
 {
-    protected override string What => $"{Server} loses its disk, start it with an empty one after {Text(Down)}";
+    protected override string Description => $"{Server} loses its disk, start it with an empty one after {FormatDuration(Down)}";
 
-    public override void Strike(Nemesis nemesis)
+    public override void Inject(Nemesis nemesis)
     {
         var server = nemesis.Group.Server(Server);
         if (nemesis.Group.MayLoseDisk(server))
@@ -21,9 +21,9 @@ internal sealed record DiskLoss(ServerId Server, TimeSpan Down) : Fault
 /// <summary>Restarts a server with the disk that it lost earlier.</summary>
 internal sealed record DiskReturn(ServerId Server, TimeSpan Down) : Fault
 {
-    protected override string What => $"{Server} gets its earlier disk back, start it after {Text(Down)}";
+    protected override string Description => $"{Server} gets its earlier disk back, start it after {FormatDuration(Down)}";
 
-    public override void Strike(Nemesis nemesis)
+    public override void Inject(Nemesis nemesis)
     {
         var server = nemesis.Group.Server(Server);
         if (nemesis.Group.MayLoseDisk(server) && server.EarlierDisk is { IsForeign: false })
@@ -39,10 +39,10 @@ internal sealed record DiskReturn(ServerId Server, TimeSpan Down) : Fault
 /// </summary>
 internal sealed record ForeignDisk(ServerId Server, TimeSpan Down, TimeSpan For) : Fault
 {
-    protected override string What =>
-        $"{Server} is started after {Text(Down)} with the data of another group, for {Text(For)}";
+    protected override string Description =>
+        $"{Server} is started after {FormatDuration(Down)} with the data of another group, for {FormatDuration(For)}";
 
-    public override void Strike(Nemesis nemesis)
+    public override void Inject(Nemesis nemesis)
     {
         var server = nemesis.Group.Server(Server);
         if (nemesis.Group.Servers.Exists(static other => other.Disk.IsForeign) || nemesis.Group.Rules.Configuration.IsEmpty)
@@ -51,6 +51,6 @@ internal sealed record ForeignDisk(ServerId Server, TimeSpan Down, TimeSpan For)
         }
 
         nemesis.Group.MountForeignDisk(server, Down);
-        nemesis.Later(Down + For, () => nemesis.Group.ReturnDisk(server, Down));
+        nemesis.ScheduleAfter(Down + For, () => nemesis.Group.ReturnDisk(server, Down));
     }
 }

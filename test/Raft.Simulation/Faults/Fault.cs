@@ -20,15 +20,15 @@ internal abstract record Fault
     public TimeSpan At { get; init; }
 
     /// <summary>A human-readable description.</summary>
-    protected abstract string What { get; }
+    protected abstract string Description { get; }
 
-    /// <summary>Injects the fault. A temporary fault schedules its own end with <see cref="Nemesis.Later"/>.</summary>
-    public abstract void Strike(Nemesis nemesis);
+    /// <summary>Injects the fault. A temporary fault schedules its own end with <see cref="Nemesis.ScheduleAfter"/>.</summary>
+    public abstract void Inject(Nemesis nemesis);
 
     public sealed override string ToString() =>
-        string.Create(CultureInfo.InvariantCulture, $"{Number,4}  {At.TotalSeconds,9:F3} s  {What}");
+        string.Create(CultureInfo.InvariantCulture, $"{Number,4}  {At.TotalSeconds,9:F3} s  {Description}");
 
-    protected static string Text(TimeSpan time) => string.Create(CultureInfo.InvariantCulture, $"{time.TotalSeconds:0.###} s");
+    protected static string FormatDuration(TimeSpan time) => string.Create(CultureInfo.InvariantCulture, $"{time.TotalSeconds:0.###} s");
 }
 
 /// <summary>The context for generating a fault: the random stream of its kind, and the seed's parameters.</summary>
@@ -46,5 +46,5 @@ internal sealed record FaultDraw(SeededRandom Random, Swarm Swarm)
     public TimeSpan Downtime() => Swarm.DrawDowntime(Random);
 
     /// <summary>Picks a duration in seconds, usually up to the first upper bound and occasionally up to the second.</summary>
-    public TimeSpan Length(double low, double often, double rarely) => Seconds(low, Random.Chance(0.2) ? rarely : often);
+    public TimeSpan Length(double low, double usualMax, double rareMax) => Seconds(low, Random.Chance(0.2) ? rareMax : usualMax);
 }

@@ -5,31 +5,31 @@ internal sealed partial record FaultKind
     /// <summary>All kinds of faults. To add one, add a line here and a <see cref="Fault"/> record that injects it.</summary>
     public static IReadOnlyList<FaultKind> All { get; } =
     [
-        NowAndThen("crash", static from => new ServerCrash(from.Victim(), from.Downtime())),
-        NowAndThen("crash while sending", static from => new CrashWhileSending(from.Victim(), 1 + from.Random.Next(20))),
-        NowAndThen("crash loop", DrawCrashLoop),
-        NowAndThen("power failure", static from => new PowerFailure([.. from.Servers.Select(_ => from.Downtime())])),
-        NowAndThen("leader crash", static from => new LeaderCrash(from.Downtime())),
-        NowAndThen("leader cut off", DrawLeaderCutOff),
-        NowAndThen("shutdown", static from => new ShutDown(from.Victim(), from.Seconds(0.001, 2))),
-        NowAndThen("partition", DrawPartition),
-        NowAndThen("one-way cuts", DrawOneWayCuts),
-        NowAndThen("pause", static from => new Pause(from.Victim(), from.Seconds(0.05, 8))),
-        NowAndThen("freeze", static from => new Freeze(from.Victim(), from.Seconds(0.05, 8))),
-        NowAndThen("leader freeze", static from => new LeaderFreeze(
+        Recurring("crash", static from => new ServerCrash(from.Victim(), from.Downtime())),
+        Recurring("crash while sending", static from => new CrashWhileSending(from.Victim(), 1 + from.Random.Next(20))),
+        Recurring("crash loop", DrawCrashLoop),
+        Recurring("power failure", static from => new PowerFailure([.. from.Servers.Select(_ => from.Downtime())])),
+        Recurring("leader crash", static from => new LeaderCrash(from.Downtime())),
+        Recurring("leader cut off", DrawLeaderCutOff),
+        Recurring("shutdown", static from => new ShutDown(from.Victim(), from.Seconds(0.001, 2))),
+        Recurring("partition", DrawPartition),
+        Recurring("one-way cuts", DrawOneWayCuts),
+        Recurring("pause", static from => new Pause(from.Victim(), from.Seconds(0.05, 8))),
+        Recurring("freeze", static from => new Freeze(from.Victim(), from.Seconds(0.05, 8))),
+        Recurring("leader freeze", static from => new LeaderFreeze(
             from.Seconds(0.1, 8), from.Random.Chance(0.5) ? TimeSpan.Zero : from.Seconds(0.1, 3),
-            AtAnswer: from.Random.Chance(0.7))),
-        NowAndThen("slow links", DrawSlowLinks),
-        NowAndThen("disk stall", static from => new DiskStall(from.Victim(), from.Length(0.05, 4, 15))),
-        NowAndThen("disk failure", static from => new DiskFailure(from.Victim(), from.Seconds(0.05, 3))),
-        NowAndThen("clock jump", static from => new ClockJump(from.Victim(), from.Seconds(-10, 10))),
-        NowAndThen("clock step", static from => new ClockJump(from.Victim(), from.Seconds(-7200, 7200))),
+            AtHeartbeatResponse: from.Random.Chance(0.7))),
+        Recurring("slow links", DrawSlowLinks),
+        Recurring("disk stall", static from => new DiskStall(from.Victim(), from.Length(0.05, 4, 15))),
+        Recurring("disk failure", static from => new DiskFailure(from.Victim(), from.Seconds(0.05, 3))),
+        Recurring("clock jump", static from => new ClockJump(from.Victim(), from.Seconds(-10, 10))),
+        Recurring("clock step", static from => new ClockJump(from.Victim(), from.Seconds(-7200, 7200))),
         // Only in seeds with locks, which have a time to live.
         new FaultKind("clock wrong by years", static (from, duration) => from.Swarm.Load.LockClients > 0
-            ? NowAndThen("clock wrong by years", static from => new ClockJump(
+            ? Recurring("clock wrong by years", static from => new ClockJump(
                 from.Victim(), TimeSpan.FromDays(from.Random.Between(-3650, 3650)))).Draw(from, duration)
             : []),
-        NowAndThen("membership", static from => new MembershipChange(
+        Recurring("membership", static from => new MembershipChange(
             from.Random.Pick(
                 MembershipAction.AddVoter,
                 MembershipAction.AddVoter,
@@ -38,35 +38,35 @@ internal sealed partial record FaultKind
                 MembershipAction.RemoveServer,
                 MembershipAction.RemoveLeader),
             from.Victim())),
-        NowAndThen("transfer", static from => new Transfer(from.Random.Chance(0.5) ? default : from.Victim())),
-        NowAndThen("move", static from => new Move(from.Victim(), from.Downtime())),
+        Recurring("transfer", static from => new LeadershipTransferFault(from.Random.Chance(0.5) ? default : from.Victim())),
+        Recurring("move", static from => new AddressChange(from.Victim(), from.Downtime())),
         // Never in seeds that bootstrap by voting: a vote for a different coordinator is permanent, so the group would never
         // form.
-        new FaultKind("pledge", static (from, duration) => from.Swarm is { Spares: > 0, IsFounded: false }
-            ? NowAndThen("pledge", static from => new Pledge(from.Victim(), from.Victim())).Draw(from, duration)
+        new FaultKind("pledge", static (from, duration) => from.Swarm is { Spares: > 0, IsBootstrapped: false }
+            ? Recurring("pledge", static from => new BootstrapVoteFault(from.Victim(), from.Victim())).Draw(from, duration)
             : []),
-        NowAndThen("disk loss", static from => new DiskLoss(from.Victim(), from.Downtime())),
-        NowAndThen("disk return", static from => new DiskReturn(from.Victim(), from.Downtime())),
+        Recurring("disk loss", static from => new DiskLoss(from.Victim(), from.Downtime())),
+        Recurring("disk return", static from => new DiskReturn(from.Victim(), from.Downtime())),
         new FaultKind("foreign disk", static (from, duration) => from.Swarm.Servers - from.Swarm.Nonvoters > 1
-            ? NowAndThen(
+            ? Recurring(
                 "foreign disk",
                 static from => new ForeignDisk(from.Victim(), from.Downtime(), from.Seconds(0.5, 8)))
                 .Draw(from, duration)
             : []),
         // Only in a few seeds, because little else happens to a group while its state machines are stopped.
         new FaultKind("poison", static (from, duration) => from.Random.Chance(0.2)
-            ? NowAndThen("poison", static _ => new Poison()).Draw(from, duration)
+            ? Recurring("poison", static _ => new Poison()).Draw(from, duration)
             : []),
-        NowAndThen("snapshot", static from => new AskForSnapshot(from.Victim())),
+        Recurring("snapshot", static from => new AskForSnapshot(from.Victim())),
         new FaultKind("snapshot damage", static (from, duration) => from.Swarm.Servers - from.Swarm.Nonvoters > 2
-            ? NowAndThen(
+            ? Recurring(
                 "snapshot damage",
                 static from => new SnapshotDamage(from.Servers.First(), from.Random.Fraction(), from.Random.Chance(0.5)))
                 .Draw(from, duration)
             : []),
-        Period("network noise", DrawNetworkNoise),
-        Period("disk noise", DrawDiskNoise),
-        Period("state machine faults", static (from, length) =>
+        Sustained("network noise", DrawNetworkNoise),
+        Sustained("disk noise", DrawDiskNoise),
+        Sustained("state machine faults", static (from, length) =>
             from.Random.Pick(0, 0, 0, 0.001) is > 0 and var rate ? new StateMachineFaults(rate, length) : null),
     ];
 
@@ -77,25 +77,25 @@ internal sealed partial record FaultKind
     private static LeaderCutOff DrawLeaderCutOff(FaultDraw from) => new(
         [.. from.Servers.Where(_ => from.Random.Chance(0.3))], from.Length(0.1, 5, 20));
 
-    private static Cut DrawPartition(FaultDraw from)
+    private static LinkCut DrawPartition(FaultDraw from)
     {
         var left = from.Servers.Where(_ => from.Random.Chance(0.5)).ToImmutableArray();
         var right = from.Servers.Except(left).ToImmutableArray();
-        return new Cut(
+        return new LinkCut(
             $"partition {string.Join(' ', left)} | {string.Join(' ', right)}",
             [.. from.Servers.SelectMany(_ => from.Servers, static (one, other) => (one, other)).Where(
                 link => left.Contains(link.one) != left.Contains(link.other))],
             from.Length(0.1, 5, 20));
     }
 
-    private static Cut DrawOneWayCuts(FaultDraw from)
+    private static LinkCut DrawOneWayCuts(FaultDraw from)
     {
         ImmutableArray<(ServerId, ServerId)> links =
         [
             .. from.Servers.SelectMany(_ => from.Servers, static (one, other) => (one, other))
                 .Where(link => link.one != link.other && from.Random.Chance(0.3)),
         ];
-        return new Cut(
+        return new LinkCut(
             $"cut {string.Join(' ', links.Select(static link => $"{link.Item1}->{link.Item2}"))}",
             links,
             from.Length(0.1, 5, 20));

@@ -9,13 +9,13 @@ namespace Raft.Simulation.Faults;
 internal sealed partial record FaultKind(string Name, Func<FaultDraw, TimeSpan, IEnumerable<Fault>> Draw)
 {
     /// <summary>Creates a kind of fault that recurs in some seeds, at a rate that each seed chooses.</summary>
-    public static FaultKind NowAndThen(string name, Func<FaultDraw, Fault> draw) =>
+    public static FaultKind Recurring(string name, Func<FaultDraw, Fault> draw) =>
         new(name, (from, duration) => Repeat(from, duration, draw));
 
     /// <summary>
     /// Creates a kind of fault that lasts for a period: the whole run in most seeds, and intermittent periods in the others.
     /// </summary>
-    public static FaultKind Period(string name, Func<FaultDraw, TimeSpan, Fault?> draw) =>
+    public static FaultKind Sustained(string name, Func<FaultDraw, TimeSpan, Fault?> draw) =>
         new(name, (from, duration) => Alternate(from, duration, draw));
 
     private static IEnumerable<Fault> Repeat(FaultDraw from, TimeSpan duration, Func<FaultDraw, Fault> draw)

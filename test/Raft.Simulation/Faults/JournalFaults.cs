@@ -5,26 +5,26 @@ namespace Raft.Simulation.Faults;
 /// <summary>Stalls a disk for a while.</summary>
 internal sealed record DiskStall(ServerId Server, TimeSpan For) : Fault
 {
-    protected override string What => $"the disk of {Server} stalls for {Text(For)}";
+    protected override string Description => $"the disk of {Server} stalls for {FormatDuration(For)}";
 
-    public override void Strike(Nemesis nemesis)
+    public override void Inject(Nemesis nemesis)
     {
         var server = nemesis.Group.Server(Server);
         server.Disk.Stall(nemesis.World.Now + For.Ticks);
-        nemesis.World.Note(server.Life!, "has a disk that stalls");
+        nemesis.World.RecordEvent(server.Incarnation!, "has a disk that stalls");
     }
 }
 
 /// <summary>Fails every read and write of a disk for a while.</summary>
 internal sealed record DiskFailure(ServerId Server, TimeSpan For) : Fault
 {
-    protected override string What => $"the disk of {Server} fails for {Text(For)}";
+    protected override string Description => $"the disk of {Server} fails for {FormatDuration(For)}";
 
-    public override void Strike(Nemesis nemesis)
+    public override void Inject(Nemesis nemesis)
     {
         var server = nemesis.Group.Server(Server);
         server.Disk.FailingUntil = nemesis.World.Now + For.Ticks;
-        nemesis.World.Note(server.Life!, "has a disk that fails");
+        nemesis.World.RecordEvent(server.Incarnation!, "has a disk that fails");
     }
 }
 
@@ -32,17 +32,17 @@ internal sealed record DiskFailure(ServerId Server, TimeSpan For) : Fault
 internal sealed record DiskNoise(
     double SlowWriteRate, TimeSpan SlowWriteTime, double FailRate, double RejectRate, double CrashRate, TimeSpan For) : Fault
 {
-    protected override string What => string.Create(
+    protected override string Description => string.Create(
         CultureInfo.InvariantCulture,
-        $"disks: {SlowWriteRate:P1} up to {Text(SlowWriteTime)} slower, {FailRate:P1} fail, {RejectRate:P1} rejected, crash in "
-            + $"{CrashRate:P1}, for {Text(For)}");
+        $"disks: {SlowWriteRate:P1} up to {FormatDuration(SlowWriteTime)} slower, {FailRate:P1} fail, {RejectRate:P1} rejected, crash in "
+            + $"{CrashRate:P1}, for {FormatDuration(For)}");
 
-    public override void Strike(Nemesis nemesis)
+    public override void Inject(Nemesis nemesis)
     {
         foreach (var disk in nemesis.Group.Servers.Select(static server => server.Disk))
         {
-            var calm = disk.Faults with { SlowWriteRate = 0, FailRate = 0, RejectRate = 0, CrashRate = 0 };
-            var noise = calm with
+            var healthy = disk.Faults with { SlowWriteRate = 0, FailRate = 0, RejectRate = 0, CrashRate = 0 };
+            var noise = healthy with
             {
                 SlowWriteRate = SlowWriteRate,
                 SlowWriteTime = SlowWriteTime,
@@ -51,11 +51,11 @@ internal sealed record DiskNoise(
                 CrashRate = CrashRate,
             };
             disk.Faults = noise;
-            nemesis.Later(For, () =>
+            nemesis.ScheduleAfter(For, () =>
             {
                 if (ReferenceEquals(disk.Faults, noise))
                 {
-                    disk.Faults = calm;
+                    disk.Faults = healthy;
                 }
             });
         }

@@ -6,39 +6,39 @@ namespace Raft.Simulation.Faults;
 /// <param name="Name">A human-readable description.</param>
 /// <param name="Links">The sender and recipient of each link.</param>
 /// <param name="For">The duration.</param>
-internal sealed record Cut(string Name, ImmutableArray<(ServerId From, ServerId To)> Links, TimeSpan For) : Fault
+internal sealed record LinkCut(string Name, ImmutableArray<(ServerId From, ServerId To)> Links, TimeSpan For) : Fault
 {
-    protected override string What => $"{Name} for {Text(For)}";
+    protected override string Description => $"{Name} for {FormatDuration(For)}";
 
-    public override void Strike(Nemesis nemesis)
+    public override void Inject(Nemesis nemesis)
     {
-        nemesis.World.Note(nemesis.World.Outside, Name);
+        nemesis.World.RecordEvent(nemesis.World.Outside, Name);
         nemesis.Cut(Links, For);
     }
 }
 
 /// <summary>Drops all messages from the leader, and most messages to it.</summary>
-/// <param name="StillHeardByLeader">The servers whose messages still reach the leader.</param>
+/// <param name="StillReachLeader">The servers whose messages still reach the leader.</param>
 /// <param name="For">The duration.</param>
-internal sealed record LeaderCutOff(ImmutableArray<ServerId> StillHeardByLeader, TimeSpan For) : Fault
+internal sealed record LeaderCutOff(ImmutableArray<ServerId> StillReachLeader, TimeSpan For) : Fault
 {
-    protected override string What =>
-        $"isolate the leader for {Text(For)}"
-            + (StillHeardByLeader.IsEmpty ? string.Empty : $", it still receives from {string.Join(' ', StillHeardByLeader)}");
+    protected override string Description =>
+        $"isolate the leader for {FormatDuration(For)}"
+            + (StillReachLeader.IsEmpty ? string.Empty : $", it still receives from {string.Join(' ', StillReachLeader)}");
 
-    public override void Strike(Nemesis nemesis)
+    public override void Inject(Nemesis nemesis)
     {
         if (nemesis.Group.Leader is not { } leader)
         {
             return;
         }
 
-        nemesis.World.Note(leader.Life!, "is cut off as the leader");
+        nemesis.World.RecordEvent(leader.Incarnation!, "is cut off as the leader");
         var others = nemesis.Group.Servers.Where(server => server != leader).Select(static server => server.Id).ToArray();
         nemesis.Cut(
             [
                 .. others.Select(other => (leader.Id, other)),
-                .. others.Except(StillHeardByLeader).Select(other => (other, leader.Id)),
+                .. others.Except(StillReachLeader).Select(other => (other, leader.Id)),
             ],
             For);
     }
@@ -48,16 +48,16 @@ internal sealed record LeaderCutOff(ImmutableArray<ServerId> StillHeardByLeader,
 internal sealed record NetworkNoise(
     double LossRate, double DuplicationRate, double LongDelayRate, TimeSpan LongDelay, TimeSpan For) : Fault
 {
-    protected override string What => string.Create(
+    protected override string Description => string.Create(
         CultureInfo.InvariantCulture,
-        $"network: {LossRate:P0} lost, {DuplicationRate:P0} duplicated, {LongDelayRate:P0} up to {Text(LongDelay)} late, for "
-            + $"{Text(For)}");
+        $"network: {LossRate:P0} lost, {DuplicationRate:P0} duplicated, {LongDelayRate:P0} up to {FormatDuration(LongDelay)} late, for "
+            + $"{FormatDuration(For)}");
 
-    public override void Strike(Nemesis nemesis)
+    public override void Inject(Nemesis nemesis)
     {
         var network = nemesis.Group.Network;
-        var calm = network.Faults with { LossRate = 0, DuplicationRate = 0, LongDelayRate = 0 };
-        var noise = calm with
+        var healthy = network.Faults with { LossRate = 0, DuplicationRate = 0, LongDelayRate = 0 };
+        var noise = healthy with
         {
             LossRate = LossRate,
             DuplicationRate = DuplicationRate,
@@ -65,11 +65,11 @@ internal sealed record NetworkNoise(
             LongDelay = LongDelay,
         };
         network.Faults = noise;
-        nemesis.Later(For, () =>
+        nemesis.ScheduleAfter(For, () =>
         {
             if (ReferenceEquals(network.Faults, noise))
             {
-                network.Faults = calm;
+                network.Faults = healthy;
             }
         });
     }

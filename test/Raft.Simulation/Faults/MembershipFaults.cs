@@ -17,19 +17,19 @@ internal sealed record MembershipChange(MembershipAction Action, ServerId Server
     /// The time for which a disk loss may go undetected. It exceeds the leader lease, during which a server that responded
     /// earlier still counts as healthy.
     /// </summary>
-    private static readonly TimeSpan UnseenFor = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan DetectionDelay = TimeSpan.FromSeconds(1);
 
-    protected override string What =>
+    protected override string Description =>
         Action == MembershipAction.RemoveLeader ? "an operator removes the leader" : $"an operator asks for {Action} {Server}";
 
-    public override void Strike(Nemesis nemesis)
+    public override void Inject(Nemesis nemesis)
     {
-        if (nemesis.Group.Leader is not { } leader || nemesis.Group.Misplaced is not null)
+        if (nemesis.Group.Leader is not { } leader || nemesis.Group.MovedMember is not null)
         {
             return;
         }
 
-        if (nemesis.Group.Servers.Exists(server => nemesis.World.Now - server.MountedAt <= UnseenFor.Ticks))
+        if (nemesis.Group.Servers.Exists(server => nemesis.World.Now - server.MountedAt <= DetectionDelay.Ticks))
         {
             // The leader cannot have detected the voter's lost disk yet (seed 317), so it might remove another voter and
             // leave no majority.
@@ -50,11 +50,11 @@ internal sealed record MembershipChange(MembershipAction Action, ServerId Server
 
 /// <summary>Requests a leadership transfer, as an operator would.</summary>
 /// <param name="To">The target server, or none to let the leader choose.</param>
-internal sealed record Transfer(ServerId To) : Fault
+internal sealed record LeadershipTransferFault(ServerId To) : Fault
 {
-    protected override string What => $"an operator transfers leadership to {(To.IsNone ? "anyone" : To.Value)}";
+    protected override string Description => $"an operator transfers leadership to {(To.IsNone ? "anyone" : To.Value)}";
 
-    public override void Strike(Nemesis nemesis)
+    public override void Inject(Nemesis nemesis)
     {
         if (nemesis.Group.Leader is { } leader)
         {
@@ -69,11 +69,11 @@ internal sealed record Transfer(ServerId To) : Fault
 /// for a majority. Servers that cannot reach each other cannot elect the leader that would distribute the new address
 /// (docs/run.md).
 /// </summary>
-internal sealed record Move(ServerId Server, TimeSpan Down) : Fault
+internal sealed record AddressChange(ServerId Server, TimeSpan Down) : Fault
 {
-    protected override string What => $"crash {Server}, start it at a new address after {Text(Down)}";
+    protected override string Description => $"crash {Server}, start it at a new address after {FormatDuration(Down)}";
 
-    public override void Strike(Nemesis nemesis)
+    public override void Inject(Nemesis nemesis)
     {
         var server = nemesis.Group.Server(Server);
         if (nemesis.Group.MayMove && !nemesis.Group.HasLostDisk)

@@ -9,9 +9,9 @@ namespace Raft.Simulation.Faults;
 /// <summary>Injects the faults of a schedule into a group until it is stopped.</summary>
 internal sealed class Nemesis
 {
-    private readonly SortedDictionary<string, int> _struck = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<string, int> _injectedCounts = new(StringComparer.Ordinal);
     private Operator? _operator;
-    private bool _isOver;
+    private bool _isStopped;
 
     public Nemesis(SimulatedWorld world, CheckedGroup group, Schedule schedule)
     {
@@ -19,7 +19,7 @@ internal sealed class Nemesis
         Group = group;
         foreach (var fault in schedule.Faults)
         {
-            Later(fault.At - world.Elapsed, () => Strike(fault));
+            ScheduleAfter(fault.At - world.Elapsed, () => Inject(fault));
         }
     }
 
@@ -31,18 +31,18 @@ internal sealed class Nemesis
     public Operator Operator => _operator ??= new Operator(World, Group);
 
     /// <summary>The number of poison commands sent, which no state machine can apply.</summary>
-    public int Poisons { get; set; }
+    public int PoisonCount { get; set; }
 
     /// <summary>The number of network partitions.</summary>
     public int Partitions { get; private set; }
 
     /// <summary>The number of injected faults, by kind.</summary>
-    public IReadOnlyDictionary<string, int> Struck => _struck;
+    public IReadOnlyDictionary<string, int> InjectedCounts => _injectedCounts;
 
     /// <summary>Schedules an action, which is dropped if the nemesis has stopped by then.</summary>
-    public void Later(TimeSpan delay, Action action) => World.Schedule(delay, null, () =>
+    public void ScheduleAfter(TimeSpan delay, Action action) => World.Schedule(delay, null, () =>
     {
-        if (!_isOver)
+        if (!_isStopped)
         {
             action();
         }
@@ -59,14 +59,14 @@ internal sealed class Nemesis
             Group.Network.Cut(from, to);
         }
 
-        Later(length, () =>
+        ScheduleAfter(length, () =>
         {
             foreach (var (from, to) in links)
             {
-                Group.Network.Mend(from, to);
+                Group.Network.Heal(from, to);
             }
 
-            World.Note(World.Outside, "a cut is mended");
+            World.RecordEvent(World.Outside, "a cut is mended");
         });
     }
 
@@ -78,7 +78,7 @@ internal sealed class Nemesis
             Group.Network.AddDelay(from, to, by);
         }
 
-        Later(length, () =>
+        ScheduleAfter(length, () =>
         {
             foreach (var (from, to) in links)
             {
@@ -93,10 +93,10 @@ internal sealed class Nemesis
     /// </summary>
     public void Stop()
     {
-        _isOver = true;
+        _isStopped = true;
         Group.StateMachineFaultRate = 0;
         Group.LongestDowntime = TimeSpan.FromSeconds(1);
-        Group.Network.MendAll();
+        Group.Network.HealAll();
         Group.Network.Faults = new NetworkFaults();
         foreach (var server in Group.Servers)
         {
@@ -108,11 +108,11 @@ internal sealed class Nemesis
             server.Disk.Stall(0);
             server.Disk.FailingUntil = 0;
             server.Disk.Faults = new DiskFaults();
-            if (server.Life is { } life)
+            if (server.Incarnation is { } incarnation)
             {
-                life.PausedUntil = Math.Min(life.PausedUntil, World.Now);
-                life.FrozenUntil = Math.Min(life.FrozenUntil, World.Now);
-                life.SendsUntilCrash = 0;
+                incarnation.PausedUntil = Math.Min(incarnation.PausedUntil, World.Now);
+                incarnation.FrozenUntil = Math.Min(incarnation.FrozenUntil, World.Now);
+                incarnation.SendsUntilCrash = 0;
             }
 
             if (CheckedGroup.Observe(server) is { StoppedAt: > 0 })
@@ -127,15 +127,15 @@ internal sealed class Nemesis
         }
     }
 
-    private void Strike(Fault fault)
+    private void Inject(Fault fault)
     {
-        _struck[fault.Kind] = _struck.GetValueOrDefault(fault.Kind) + 1;
+        _injectedCounts[fault.Kind] = _injectedCounts.GetValueOrDefault(fault.Kind) + 1;
         World.Trace.Mix((ulong)fault.Number);
         if (World.Trace.KeepsText)
         {
             World.Trace.Line(World.Now, "FAULT", fault.ToString().TrimStart());
         }
 
-        fault.Strike(this);
+        fault.Inject(this);
     }
 }

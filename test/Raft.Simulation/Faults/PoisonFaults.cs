@@ -11,15 +11,15 @@ internal sealed record Poison : Fault
     /// The maximum number of poison commands per run. Skipping each takes several seconds of the time in which the group must
     /// converge (seed 780001644 had eleven in a row).
     /// </summary>
-    public const int Most = 4;
+    public const int MaxCount = 4;
 
-    protected override string What => "a command that makes every state machine throw";
+    protected override string Description => "a command that makes every state machine throw";
 
-    public override void Strike(Nemesis nemesis)
+    public override void Inject(Nemesis nemesis)
     {
-        if (nemesis.Poisons < Most && nemesis.Group.Leader is { } leader)
+        if (nemesis.PoisonCount < MaxCount && nemesis.Group.Leader is { } leader)
         {
-            nemesis.Poisons++;
+            nemesis.PoisonCount++;
             var command = new RegisterCommand(0, OperationKind.Poison, 0, 0, 0);
             nemesis.Operator.Ask(leader, new Apply(command.ToBytes()));
         }

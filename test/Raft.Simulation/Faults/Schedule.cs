@@ -28,7 +28,7 @@ internal sealed record Schedule(IReadOnlyList<Fault> Faults)
         var damages = faults.Any(static fault => fault is SnapshotDamage);
         return new([.. faults
             .Where(fault => fault is not SnapshotDamage || !changesVoters)
-            .Where(fault => fault is not Move || !(changesVoters || damages))
+            .Where(fault => fault is not AddressChange || !(changesVoters || damages))
             .Select(static (fault, index) => fault with { Number = index + 1 })]);
     }
 

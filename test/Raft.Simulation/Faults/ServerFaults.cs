@@ -3,21 +3,21 @@ namespace Raft.Simulation.Faults;
 /// <summary>Crashes a server between two messages.</summary>
 internal sealed record ServerCrash(ServerId Server, TimeSpan Down) : Fault
 {
-    protected override string What => $"crash {Server}, start it after {Text(Down)}";
+    protected override string Description => $"crash {Server}, start it after {FormatDuration(Down)}";
 
-    public override void Strike(Nemesis nemesis) => nemesis.Group.Crash(nemesis.Group.Server(Server), Down);
+    public override void Inject(Nemesis nemesis) => nemesis.Group.Crash(nemesis.Group.Server(Server), Down);
 }
 
 /// <summary>Crashes a server in the middle of a handler, after it has sent only some of its messages.</summary>
 internal sealed record CrashWhileSending(ServerId Server, int Sends) : Fault
 {
-    protected override string What => $"crash {Server} at its outgoing message {Sends}";
+    protected override string Description => $"crash {Server} at its outgoing message {Sends}";
 
-    public override void Strike(Nemesis nemesis)
+    public override void Inject(Nemesis nemesis)
     {
-        if (nemesis.Group.Server(Server).Life is { IsAlive: true } life)
+        if (nemesis.Group.Server(Server).Incarnation is { IsAlive: true } incarnation)
         {
-            life.SendsUntilCrash = Sends;
+            incarnation.SendsUntilCrash = Sends;
         }
     }
 }
@@ -27,13 +27,13 @@ internal sealed record CrashWhileSending(ServerId Server, int Sends) : Fault
 /// <param name="Rounds">The downtime and the following uptime of each round.</param>
 internal sealed record CrashLoop(ServerId Server, ImmutableArray<(TimeSpan Down, TimeSpan Up)> Rounds) : Fault
 {
-    protected override string What =>
+    protected override string Description =>
         $"crash {Server} {Rounds.Length} times: "
-            + $"{string.Join(", ", Rounds.Select(static round => $"down {Text(round.Down)} up {Text(round.Up)}"))}";
+            + $"{string.Join(", ", Rounds.Select(static round => $"down {FormatDuration(round.Down)} up {FormatDuration(round.Up)}"))}";
 
-    public override void Strike(Nemesis nemesis) => Strike(nemesis, 0);
+    public override void Inject(Nemesis nemesis) => Inject(nemesis, 0);
 
-    private void Strike(Nemesis nemesis, int round)
+    private void Inject(Nemesis nemesis, int round)
     {
         if (round == Rounds.Length)
         {
@@ -41,21 +41,21 @@ internal sealed record CrashLoop(ServerId Server, ImmutableArray<(TimeSpan Down,
         }
 
         nemesis.Group.Crash(nemesis.Group.Server(Server), Rounds[round].Down);
-        nemesis.Later(Rounds[round].Down + Rounds[round].Up, () => Strike(nemesis, round + 1));
+        nemesis.ScheduleAfter(Rounds[round].Down + Rounds[round].Up, () => Inject(nemesis, round + 1));
     }
 }
 
 /// <summary>Crashes all servers at once.</summary>
-/// <param name="Downs">The downtime of each server.</param>
-internal sealed record PowerFailure(ImmutableArray<TimeSpan> Downs) : Fault
+/// <param name="Downtimes">The downtime of each server.</param>
+internal sealed record PowerFailure(ImmutableArray<TimeSpan> Downtimes) : Fault
 {
-    protected override string What => $"crash all servers, start them after {string.Join(", ", Downs.Select(Text))}";
+    protected override string Description => $"crash all servers, start them after {string.Join(", ", Downtimes.Select(FormatDuration))}";
 
-    public override void Strike(Nemesis nemesis)
+    public override void Inject(Nemesis nemesis)
     {
-        for (var i = 0; i < Downs.Length && i < nemesis.Group.Servers.Count; i++)
+        for (var i = 0; i < Downtimes.Length && i < nemesis.Group.Servers.Count; i++)
         {
-            nemesis.Group.Crash(nemesis.Group.Servers[i], Downs[i]);
+            nemesis.Group.Crash(nemesis.Group.Servers[i], Downtimes[i]);
         }
     }
 }
@@ -63,9 +63,9 @@ internal sealed record PowerFailure(ImmutableArray<TimeSpan> Downs) : Fault
 /// <summary>Crashes the leader.</summary>
 internal sealed record LeaderCrash(TimeSpan Down) : Fault
 {
-    protected override string What => $"crash the leader, start it after {Text(Down)}";
+    protected override string Description => $"crash the leader, start it after {FormatDuration(Down)}";
 
-    public override void Strike(Nemesis nemesis)
+    public override void Inject(Nemesis nemesis)
     {
         if (nemesis.Group.Leader is { } leader)
         {
@@ -77,22 +77,22 @@ internal sealed record LeaderCrash(TimeSpan Down) : Fault
 /// <summary>Shuts a server down gracefully and restarts it.</summary>
 internal sealed record ShutDown(ServerId Server, TimeSpan Down) : Fault
 {
-    protected override string What => $"shut {Server} down, start it after {Text(Down)}";
+    protected override string Description => $"shut {Server} down, start it after {FormatDuration(Down)}";
 
-    public override void Strike(Nemesis nemesis) => nemesis.Group.ShutDown(nemesis.Group.Server(Server), Down);
+    public override void Inject(Nemesis nemesis) => nemesis.Group.ShutDown(nemesis.Group.Server(Server), Down);
 }
 
 /// <summary>Pauses a server. When it resumes, it processes all messages that arrived in the meantime.</summary>
 internal sealed record Pause(ServerId Server, TimeSpan For) : Fault
 {
-    protected override string What => $"pause {Server} for {Text(For)}";
+    protected override string Description => $"pause {Server} for {FormatDuration(For)}";
 
-    public override void Strike(Nemesis nemesis)
+    public override void Inject(Nemesis nemesis)
     {
-        if (nemesis.Group.Server(Server).Life is { IsAlive: true } life)
+        if (nemesis.Group.Server(Server).Incarnation is { IsAlive: true } incarnation)
         {
-            life.PausedUntil = nemesis.World.Now + For.Ticks;
-            nemesis.World.Note(life, "pauses");
+            incarnation.PausedUntil = nemesis.World.Now + For.Ticks;
+            nemesis.World.RecordEvent(incarnation, "pauses");
         }
     }
 }
@@ -100,9 +100,9 @@ internal sealed record Pause(ServerId Server, TimeSpan For) : Fault
 /// <summary>Steps a server's wall clock.</summary>
 internal sealed record ClockJump(ServerId Server, TimeSpan By) : Fault
 {
-    protected override string What => $"the clock of {Server} jumps by {Text(By)}";
+    protected override string Description => $"the clock of {Server} jumps by {FormatDuration(By)}";
 
-    public override void Strike(Nemesis nemesis) => nemesis.Group.Server(Server).StepClock(By);
+    public override void Inject(Nemesis nemesis) => nemesis.Group.Server(Server).StepClock(By);
 }
 
 /// <summary>Makes state machines throw at random.</summary>
@@ -110,11 +110,11 @@ internal sealed record ClockJump(ServerId Server, TimeSpan By) : Fault
 /// <param name="For">The duration.</param>
 internal sealed record StateMachineFaults(double Rate, TimeSpan For) : Fault
 {
-    protected override string What => $"state machines throw once in {1 / Rate:0} commands, for {Text(For)}";
+    protected override string Description => $"state machines throw once in {1 / Rate:0} commands, for {FormatDuration(For)}";
 
-    public override void Strike(Nemesis nemesis)
+    public override void Inject(Nemesis nemesis)
     {
         nemesis.Group.StateMachineFaultRate = Rate;
-        nemesis.Later(For, () => nemesis.Group.StateMachineFaultRate = 0);
+        nemesis.ScheduleAfter(For, () => nemesis.Group.StateMachineFaultRate = 0);
     }
 }

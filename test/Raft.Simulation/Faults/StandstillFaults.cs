@@ -8,18 +8,18 @@ namespace Raft.Simulation.Faults;
 /// </summary>
 internal sealed record Freeze(ServerId Server, TimeSpan For) : Fault
 {
-    protected override string What => $"freeze {Server} for {Text(For)}";
+    protected override string Description => $"freeze {Server} for {FormatDuration(For)}";
 
-    public override void Strike(Nemesis nemesis) => Begin(nemesis, nemesis.Group.Server(Server), For);
+    public override void Inject(Nemesis nemesis) => Begin(nemesis, nemesis.Group.Server(Server), For);
 
     public static void Begin(Nemesis nemesis, SimulatedServer server, TimeSpan length)
     {
-        if (server.Life is { IsAlive: true } life)
+        if (server.Incarnation is { IsAlive: true } incarnation)
         {
             var end = nemesis.World.Now + length.Ticks;
-            life.PausedUntil = Math.Max(life.PausedUntil, end);
-            life.FrozenUntil = Math.Max(life.FrozenUntil, end);
-            nemesis.World.Note(life, "freezes");
+            incarnation.PausedUntil = Math.Max(incarnation.PausedUntil, end);
+            incarnation.FrozenUntil = Math.Max(incarnation.FrozenUntil, end);
+            nemesis.World.RecordEvent(incarnation, "freezes");
         }
     }
 }
@@ -29,26 +29,26 @@ internal sealed record Freeze(ServerId Server, TimeSpan For) : Fault
 /// when it froze, and requests from clients that have seen newer state.
 /// </summary>
 /// <param name="For">The duration of the freeze.</param>
-/// <param name="HearsLateBy">
+/// <param name="InboundDelay">
 /// The additional delay of peer messages after the freeze. With zero, they arrive immediately.
 /// </param>
-/// <param name="AtAnswer">
+/// <param name="AtHeartbeatResponse">
 /// Whether to freeze while a heartbeat response is in flight to the leader, which random timing rarely achieves.
 /// </param>
-internal sealed record LeaderFreeze(TimeSpan For, TimeSpan HearsLateBy, bool AtAnswer) : Fault
+internal sealed record LeaderFreeze(TimeSpan For, TimeSpan InboundDelay, bool AtHeartbeatResponse) : Fault
 {
-    protected override string What =>
-        $"freeze the leader for {Text(For)}{(AtAnswer ? " when the next heartbeat is answered" : string.Empty)}, peer "
-            + $"messages arrive {Text(HearsLateBy)} later";
+    protected override string Description =>
+        $"freeze the leader for {FormatDuration(For)}{(AtHeartbeatResponse ? " when the next heartbeat is answered" : string.Empty)}, peer "
+            + $"messages arrive {FormatDuration(InboundDelay)} later";
 
-    public override void Strike(Nemesis nemesis)
+    public override void Inject(Nemesis nemesis)
     {
         if (nemesis.Group.Leader is not { } leader)
         {
             return;
         }
 
-        if (AtAnswer)
+        if (AtHeartbeatResponse)
         {
             nemesis.Group.Network.OnceSent = ((to, message) => to == leader && message is HeartbeatResponse, () => Begin(
                 nemesis,
@@ -63,11 +63,11 @@ internal sealed record LeaderFreeze(TimeSpan For, TimeSpan HearsLateBy, bool AtA
     private void Begin(Nemesis nemesis, SimulatedServer leader)
     {
         Freeze.Begin(nemesis, leader, For);
-        if (HearsLateBy > TimeSpan.Zero)
+        if (InboundDelay > TimeSpan.Zero)
         {
             nemesis.Slow(
                 [.. nemesis.Group.Servers.Where(server => server != leader).Select(server => (server.Id, leader.Id))],
-                For + HearsLateBy, For + HearsLateBy);
+                For + InboundDelay, For + InboundDelay);
         }
     }
 }
@@ -78,8 +78,8 @@ internal sealed record LeaderFreeze(TimeSpan For, TimeSpan HearsLateBy, bool AtA
 /// <param name="For">The duration.</param>
 internal sealed record SlowLinks(ImmutableArray<(ServerId From, ServerId To)> Links, TimeSpan By, TimeSpan For) : Fault
 {
-    protected override string What =>
-        $"slow by {Text(By)}: {string.Join(' ', Links.Select(static link => $"{link.From}->{link.To}"))}, for {Text(For)}";
+    protected override string Description =>
+        $"slow by {FormatDuration(By)}: {string.Join(' ', Links.Select(static link => $"{link.From}->{link.To}"))}, for {FormatDuration(For)}";
 
-    public override void Strike(Nemesis nemesis) => nemesis.Slow(Links, By, For);
+    public override void Inject(Nemesis nemesis) => nemesis.Slow(Links, By, For);
 }

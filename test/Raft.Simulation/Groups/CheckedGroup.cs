@@ -24,14 +24,14 @@ internal sealed class CheckedGroup
     private readonly Configuration _configuration;
     private readonly SeededRandom _random;
     private readonly PayloadCodec _codec;
-    private readonly bool _arePeersProven;
+    private readonly bool _arePeersAuthenticated;
 
     public CheckedGroup(SimulatedWorld world, Swarm swarm)
     {
         _world = world;
         _swarm = swarm;
         _random = SeededRandom.Stream(world.Seed, "cluster");
-        _arePeersProven = SeededRandom.Stream(world.Seed, "proven peers").Chance(0.5);
+        _arePeersAuthenticated = SeededRandom.Stream(world.Seed, "proven peers").Chance(0.5);
         _codec = RaftSerialization.CodecOf(world.System);
         _configuration = new Configuration([.. Enumerable.Range(1, swarm.Servers).Select(number => new Server(
             IdOf(number), $"akka.tcp://raft@n{number}:4053",
@@ -39,10 +39,10 @@ internal sealed class CheckedGroup
         Network = new SimulatedNetwork(world)
         {
             Faults = swarm.Network,
-            Said = (server, message, asker) =>
+            OnSend = (server, message, asker) =>
             {
-                Rests += message is Rest ? 1 : 0;
-                Rules!.CheckSaid(server, message, asker);
+                QuiesceCount += message is Quiesce ? 1 : 0;
+                Rules!.CheckSent(server, message, asker);
             },
             Crash = Crash,
         };
@@ -68,7 +68,7 @@ internal sealed class CheckedGroup
     public SimulatedServer? Leader => Servers.Find(static server => Observe(server) is { Role: RaftRole.Leader });
 
     /// <summary>A member whose actual address differs from the committed configuration, or null.</summary>
-    public SimulatedServer? Misplaced => Servers.Find(server =>
+    public SimulatedServer? MovedMember => Servers.Find(server =>
         (Rules.Configuration.IsEmpty ? _configuration : Rules.Configuration).Find(server.Id) is { } member
             && member.Address != server.Address);
 
@@ -76,19 +76,19 @@ internal sealed class CheckedGroup
     /// Whether the group can tolerate an address change of any one server, which requires the committed configuration to be
     /// durable on every member. A member that is down might restart with an older configuration and reach no peer.
     /// </summary>
-    public bool MayMove => Misplaced is null && Rules.Configuration.Voters.Length > 2 && Servers.TrueForAll(server =>
+    public bool MayMove => MovedMember is null && Rules.Configuration.Voters.Length > 2 && Servers.TrueForAll(server =>
         Observe(server) is { } state
             ? state.Configuration.IsEmpty
                 || (state.Configuration.Equals(Rules.Configuration) && state.DurableIndex >= Rules.ConfigurationIndex)
             : !Rules.Configuration.Contains(server.Id));
 
     /// <summary>Whether every member has applied all committed entries and has no commands in flight.</summary>
-    public bool IsAtRest => Servers.TrueForAll(server =>
+    public bool IsConverged => Servers.TrueForAll(server =>
         !Rules.Configuration.Contains(server.Id)
             || Observe(server) is { InFlight: 0 } state && state.LastApplied == Rules.Committed);
 
     /// <summary>The lowest applied index among the members.</summary>
-    public long LeastApplied => Servers.Where(server => Rules.Configuration.Contains(server.Id))
+    public long MinAppliedIndex => Servers.Where(server => Rules.Configuration.Contains(server.Id))
         .Min(static server => Observe(server)?.LastApplied ?? 0);
 
     public int Crashes { get; private set; }
@@ -96,7 +96,7 @@ internal sealed class CheckedGroup
     public int Starts { get; private set; }
 
     /// <summary>The number of Quiesce messages that leaders have sent.</summary>
-    public int Rests { get; private set; }
+    public int QuiesceCount { get; private set; }
 
     /// <summary>
     /// The maximum downtime after an unscheduled crash. A write that started before the faults ended may still crash a server
@@ -128,37 +128,37 @@ internal sealed class CheckedGroup
         }
 
         Starts++;
-        var life = new Life($"{server.Id}-{++server.Lives}", server.ClockRate, server.ClockOffset);
+        var incarnation = new Incarnation($"{server.Id}-{++server.IncarnationCount}", server.ClockRate, server.ClockOffset);
         if (_swarm.IsUpgraded)
         {
-            server.SupportedVersion += SeededRandom.Stream(_world.Seed, $"{life.Name} is upgraded").Pick(0, 0, 1);
+            server.SupportedVersion += SeededRandom.Stream(_world.Seed, $"{incarnation.Name} is upgraded").Pick(0, 0, 1);
         }
 
         var version = server.SupportedVersion;
-        server.Begin(_world, life, new RaftEnvironment(
+        server.Start(_world, incarnation, new RaftEnvironment(
             _swarm.Settings with
             {
                 Group = Group,
                 ServerId = server.Id,
                 AcceptRemoteShutdown = true,
-                InitialConfiguration = !_swarm.IsFounded && _configuration.Contains(server.Id)
+                InitialConfiguration = !_swarm.IsBootstrapped && _configuration.Contains(server.Id)
                     ? _configuration
                     : Configuration.Empty,
             },
-            Network.ResolverOf(server, life),
-            () => OnDiskIfWanted(server, NewStateMachine(server, life, version)),
+            Network.ResolverOf(server, incarnation),
+            () => WrapIfDurable(server, NewStateMachine(server, incarnation, version)),
             _codec,
-            SeededRandom.Stream(_world.Seed, life.Name).Next(int.MaxValue))
+            SeededRandom.Stream(_world.Seed, incarnation.Name).Next(int.MaxValue))
         {
-            Pulse = _swarm.Settings.RestAfter > TimeSpan.Zero ? Network.StartPulse(server, life) : null,
-            ArePeersProven = _arePeersProven,
+            CoalescedHeartbeat = _swarm.Settings.QuiesceAfter > TimeSpan.Zero ? Network.StartCoalescedHeartbeat(server, incarnation) : null,
+            ArePeersAuthenticated = _arePeersAuthenticated,
             StateDirectory = static () => "simulated",
         });
     }
 
-    public void Crash(Life life)
+    public void Crash(Incarnation incarnation)
     {
-        if (Servers.Find(server => server.Life == life) is { } server)
+        if (Servers.Find(server => server.Incarnation == incarnation) is { } server)
         {
             Crash(server);
         }
@@ -175,30 +175,30 @@ internal sealed class CheckedGroup
         }
 
         Crashes++;
-        _world.Note(server.Life!, "crashes");
+        _world.RecordEvent(server.Incarnation!, "crashes");
         End(server);
-        var drawn = _swarm.DrawDowntime(SeededRandom.Stream(_world.Seed, $"{server.Life!.Name} is down"));
+        var drawn = _swarm.DrawDowntime(SeededRandom.Stream(_world.Seed, $"{server.Incarnation!.Name} is down"));
         RestartAfter(server, down ?? (drawn < LongestDowntime ? drawn : LongestDowntime));
     }
 
     /// <summary>Asks a server to shut down gracefully, and kills it if that takes too long.</summary>
     public void ShutDown(SimulatedServer server, TimeSpan down)
     {
-        if (server.Life is not { IsAlive: true } life)
+        if (server.Incarnation is not { IsAlive: true } incarnation)
         {
             return;
         }
 
-        _world.Note(life, "is asked to shut down");
+        _world.RecordEvent(incarnation, "is asked to shut down");
         var client = new ClientRef(_world, Network, "operator", _ => Finish());
-        Network.Tell(life, new Shutdown(), client);
+        Network.Tell(incarnation, new Shutdown(), client);
         _world.Schedule(TimeSpan.FromSeconds(6), null, Finish);
 
         void Finish()
         {
-            if (life.IsAlive && server.Life == life)
+            if (incarnation.IsAlive && server.Incarnation == incarnation)
             {
-                _world.Note(life, "has shut down");
+                _world.RecordEvent(incarnation, "has shut down");
                 End(server);
                 RestartAfter(server, down);
             }
@@ -208,20 +208,20 @@ internal sealed class CheckedGroup
     /// <summary>Sends an operator's request to a server, and checks that any reported change is committed.</summary>
     public void Ask(SimulatedServer server, IRaftRequest request)
     {
-        var client = new ClientRef(_world, Network, "operator", answer =>
+        var client = new ClientRef(_world, Network, "operator", response =>
         {
             if (_world.Trace.KeepsText)
             {
-                _world.Trace.Line(_world.Now, "operator", $"<- {answer}");
+                _world.Trace.Line(_world.Now, "operator", $"<- {response}");
             }
 
-            if (answer is ConfigurationChanged changed)
+            if (response is ConfigurationChanged changed)
             {
                 Rules.CheckChanged(changed);
             }
-            else if (answer is BootstrapPledged pledged)
+            else if (response is DiscoveryVoteGranted vote)
             {
-                Rules.CheckPledged(pledged);
+                Rules.CheckBootstrapVote(vote);
             }
         });
         Network.Request(server, request, client, static _ => { });
@@ -230,14 +230,14 @@ internal sealed class CheckedGroup
     /// <summary>
     /// Simulates an operator who periodically updates the configuration with the addresses of moved servers.
     /// </summary>
-    public void KeepAddresses()
+    public void KeepAddressesUpdated()
     {
-        if (Misplaced is { } misplaced && Leader is { } leader)
+        if (MovedMember is { } moved && Leader is { } leader)
         {
-            Ask(leader, new AddNonvoter(misplaced.Id, misplaced.Address));
+            Ask(leader, new AddNonvoter(moved.Id, moved.Address));
         }
 
-        _world.Schedule(TimeSpan.FromSeconds(1), null, KeepAddresses);
+        _world.Schedule(TimeSpan.FromSeconds(1), null, KeepAddressesUpdated);
     }
 
     /// <summary>
@@ -264,10 +264,10 @@ internal sealed class CheckedGroup
     /// <summary>Asks a server for a snapshot, as an operator would.</summary>
     public void TakeSnapshot(SimulatedServer server)
     {
-        if (server.Life is { IsAlive: true } life)
+        if (server.Incarnation is { IsAlive: true } incarnation)
         {
-            _world.Note(life, "is asked for a snapshot");
-            Network.Tell(life, new TakeSnapshot(), new ClientRef(_world, Network, "operator", static _ => { }));
+            _world.RecordEvent(incarnation, "is asked for a snapshot");
+            Network.Tell(incarnation, new TakeSnapshot(), new ClientRef(_world, Network, "operator", static _ => { }));
         }
     }
 
@@ -292,8 +292,8 @@ internal sealed class CheckedGroup
 
     private void End(SimulatedServer server)
     {
-        server.End(_world);
-        Rules.CheckCommittedIsHeld($"the crash of {server.Life}");
+        server.Crash(_world);
+        Rules.CheckCommittedIsHeld($"the crash of {server.Incarnation}");
     }
 
     private void RestartAfter(SimulatedServer server, TimeSpan down)
@@ -308,15 +308,15 @@ internal sealed class CheckedGroup
         });
     }
 
-    private IStateMachine OnDiskIfWanted(SimulatedServer server, RegisterMachine machine) => _swarm.IsDurable
+    private IStateMachine WrapIfDurable(SimulatedServer server, RegisterMachine machine) => _swarm.IsDurable
         ? new DurableRegisters(
             machine, server.Disk.State, () => _random.Chance(10 * StateMachineFaultRate),
             broken => Rules.Report($"durable state machine contract violated on {server.Id}: {broken}"))
         : machine;
 
-    private RegisterMachine NewStateMachine(SimulatedServer server, Life life, int version)
+    private RegisterMachine NewStateMachine(SimulatedServer server, Incarnation incarnation, int version)
     {
-        Rules.StateMachineBegins(life);
+        Rules.OnStateMachineCreated(incarnation);
         var machine = new RegisterMachine(
             (in command) =>
             {
@@ -325,21 +325,21 @@ internal sealed class CheckedGroup
                     throw new SimulatedFaultException("simulated state machine failure");
                 }
 
-                Rules.CheckApplied(server, life, in command);
+                Rules.CheckApplied(server, incarnation, in command);
                 Rules.CheckVersion(server, version, in command);
             },
             (index, restored, digest) => Rules.CheckState(server, index, restored, digest),
             (index, restored, digest) =>
             {
-                Rules.CheckRestored(server, life, index, restored, digest);
+                Rules.CheckRestored(server, incarnation, index, restored, digest);
                 Rules.CheckRestoredVersion(server, version, index);
             },
-            (index, restored, registers, digest) => Rules.CheckReplaced(server, index, restored, registers, digest))
+            (index, restored, registers, digest) => Rules.CheckManualRestore(server, index, restored, registers, digest))
         {
             SupportedVersion = version,
-            IsCanonical = _swarm.Settings.AreChecksOn,
+            IsCanonical = _swarm.Settings.AreChecksEnabled,
             MayOpenWithPoison = _swarm.IsDurable,
-            TakesPoison = () => server.TakesPoison,
+            AcceptsPoison = () => server.AppliesPoisonCommands,
             Locks = _swarm.Load.LockClients > 0 ? new LockTable(Rules.Locks.CheckApplied, Rules.Locks.OnImported) : null,
             Entities = _swarm.IsDurable ? new EntityTable(new MemoryEventStore(), Rules.Entities.CheckApplied) : null,
         };
@@ -400,7 +400,7 @@ internal sealed class CheckedGroup
         var servers = _configuration.Servers.Select(
             member => member with { Journal = new JournalIdentity(0xF000 + (ulong)member.Id.Value[1]) });
         var foreign = new Configuration([.. servers], new GroupIdentity(0xF0));
-        disk.BeginWith(ForeignGroup.Events(foreign, server.Id));
+        disk.Preload(ForeignGroup.Events(foreign, server.Id));
         ReplaceDisk(server, down, disk);
     }
 
@@ -430,7 +430,7 @@ internal sealed class CheckedGroup
         var committed = Rules.Configuration;
         if (committed.IsEmpty
             || server.Disk.IsForeign
-            || IsLastOfList(server)
+            || IsLastListedServerWithData(server)
             || Servers.Exists(static other => other.Disk.Snapshots.WasDamaged))
         {
             return false;
@@ -443,7 +443,7 @@ internal sealed class CheckedGroup
     /// Returns whether no other server in the initial server list has data, in which case the listed servers would bootstrap
     /// a new group (docs/repair.md says to keep the lists up to date; seed 731008252).
     /// </summary>
-    private bool IsLastOfList(SimulatedServer server) => _configuration.Voters.Contains(server.Id)
+    private bool IsLastListedServerWithData(SimulatedServer server) => _configuration.Voters.Contains(server.Id)
         && !_configuration.Voters.Any(listed => listed != server.Id && Server(listed).Disk.Durable.LastIndex > 0);
 
     /// <summary>
@@ -458,11 +458,11 @@ internal sealed class CheckedGroup
     public bool HasLostDisk => Rules.Configuration.Servers.Any(member =>
         member.RegainsVote || (member.Suffrage == Suffrage.Voter && Server(member.Id).Disk.Durable.Journal != member.Journal));
 
-    private void OnStepped(Life life, string path)
+    private void OnStepped(Incarnation incarnation, string path)
     {
-        if (path.EndsWith("/node", StringComparison.Ordinal) && life.Node is { } node)
+        if (path.EndsWith("/node", StringComparison.Ordinal) && incarnation.Node is { } node)
         {
-            Rules.CheckStep(Servers.Find(server => server.Life == life)!, life, node);
+            Rules.CheckStep(Servers.Find(server => server.Incarnation == incarnation)!, incarnation, node);
         }
     }
 }

@@ -13,7 +13,7 @@ internal sealed record ClientLoad
     /// <summary>The probability that a client reads instead of picking from all kinds of operations.</summary>
     public double ReadRate { get; init; }
 
-    public TimeSpan Patience { get; init; } = TimeSpan.FromSeconds(3);
+    public TimeSpan RequestTimeout { get; init; } = TimeSpan.FromSeconds(3);
 
     /// <summary>The probability that a client follows the leader hint instead of picking a random server.</summary>
     public double FollowsHintRate { get; init; } = 0.8;

@@ -60,7 +60,7 @@ internal sealed record Swarm
     /// <summary>
     /// Whether the servers start without a configuration and bootstrap by voting, as they do with discovery.
     /// </summary>
-    public bool IsFounded { get; init; }
+    public bool IsBootstrapped { get; init; }
 
     public ClientLoad Load { get; init; } = new();
 
@@ -79,12 +79,12 @@ internal sealed record Swarm
     public bool EndsWithPowerFailure { get; init; }
 
     /// <summary>Creates the parameters of a fault-free simulation, in which every operation must succeed.</summary>
-    public static Swarm Calm(int servers) => new() { Servers = servers };
+    public static Swarm FaultFree(int servers) => new() { Servers = servers };
 
     public static Swarm Draw(ulong seed)
     {
         var isDurable = seed < FirstCheckedSeed ? seed >= FirstDurableSeed : seed % 2 == 1;
-        var swarm = WithRests(isDurable ? DrawDurable(seed) : DrawInMemory(seed), SeededRandom.Stream(seed, "rests"));
+        var swarm = WithQuiescence(isDurable ? DrawDurable(seed) : DrawInMemory(seed), SeededRandom.Stream(seed, "rests"));
         return seed < FirstCheckedSeed
             ? swarm
             : swarm with { Settings = swarm.Settings with { Integrity = DrawIntegrity(SeededRandom.Stream(seed, "checks")) } };
@@ -103,14 +103,14 @@ internal sealed record Swarm
     /// Enables quiescence in half of the seeds, usually with a very short delay. Half of those seeds use a few slow clients,
     /// so that the group is idle long enough to quiesce.
     /// </summary>
-    private static Swarm WithRests(Swarm swarm, SeededRandom random)
+    private static Swarm WithQuiescence(Swarm swarm, SeededRandom random)
     {
         var after = random.Chance(0.5) ? TimeSpan.Zero : Milliseconds(random.Pick(1, 1, 100, 2000));
-        var resting = swarm with { Settings = swarm.Settings with { RestAfter = after } };
-        return after == TimeSpan.Zero || random.Chance(0.5) ? resting : resting with
+        var withQuiescence = swarm with { Settings = swarm.Settings with { QuiesceAfter = after } };
+        return after == TimeSpan.Zero || random.Chance(0.5) ? withQuiescence : withQuiescence with
         {
             // The clients' sessions must outlast their think times (seed 26122600119).
-            Settings = resting.Settings with { Sessions = swarm.Settings.Sessions with { Timeout = TimeSpan.FromMinutes(10) } },
+            Settings = withQuiescence.Settings with { Sessions = swarm.Settings.Sessions with { Timeout = TimeSpan.FromMinutes(10) } },
             HasLeaseReader = false,
             Load = swarm.Load with
             {
@@ -164,7 +164,7 @@ internal sealed record Swarm
                 Clients = random.Pick(1, 3, 5, 8),
                 Keys = random.Pick(1, 3, 5),
                 ThinkTime = Milliseconds(random.Pick(20, 100, 300, 1000)),
-                Patience = Milliseconds(random.Pick(500, 2000, 8000)),
+                RequestTimeout = Milliseconds(random.Pick(500, 2000, 8000)),
                 EndsWithReads = random.Chance(0.3),
                 FollowsHintRate = random.Pick(0.2, 0.9),
                 EnqueueTimeoutRate = random.Pick(0, 0.5),
@@ -176,7 +176,7 @@ internal sealed record Swarm
             FaultKindRate = SeededRandom.Stream(seed, "kinds").Pick(0.5, 0.5, 0.15),
             WritesMayComeLate = SeededRandom.Stream(seed, "late writes").Chance(0.5),
             IsUpgraded = SeededRandom.Stream(seed, "upgrades").Chance(0.4),
-            IsFounded = SeededRandom.Stream(seed, "founding").Chance(0.15),
+            IsBootstrapped = SeededRandom.Stream(seed, "founding").Chance(0.15),
             ClockDrift = random.Pick(0, 0.01, 0.1),
             QuickRestartRate = random.Pick(0.1, 0.9),
             LongestDowntime = TimeSpan.FromSeconds(random.Pick(1, 5, 20)),
@@ -191,10 +191,10 @@ internal sealed record Swarm
             {
                 LockClients = locks.Pick(2, 3, 5),
                 LockTimeToLive = TimeSpan.FromSeconds(locks.Pick(1, 3, 10)),
-                MaxClockDrift = DifferenceOf(swarm.ClockDrift),
+                MaxClockDrift = GetMaxRateDifference(swarm.ClockDrift),
             },
             // Servers that bootstrap through discovery all start as voters.
-            IsFounded = swarm.IsFounded && swarm.Nonvoters == 0,
+            IsBootstrapped = swarm.IsBootstrapped && swarm.Nonvoters == 0,
             HasLeaseReader = reads.Lease && SeededRandom.Stream(seed, "lease reader").Chance(0.5),
             Settings = (swarm.Settings with { Reads = reads }).Validate(),
         };
@@ -204,19 +204,19 @@ internal sealed record Swarm
     /// Returns the clock drift allowance for leader leases. While the slowest possible clock measures the heartbeat timeout
     /// minus this allowance, the fastest measures at most the full timeout.
     /// </summary>
-    public static TimeSpan AllowanceFor(double clockDrift, TimeSpan heartbeatTimeout) =>
-        (heartbeatTimeout * DifferenceOf(clockDrift)) + TimeSpan.FromMicroseconds(1);
+    public static TimeSpan GetDriftAllowance(double clockDrift, TimeSpan heartbeatTimeout) =>
+        (heartbeatTimeout * GetMaxRateDifference(clockDrift)) + TimeSpan.FromMicroseconds(1);
 
     /// <summary>
     /// Returns the largest fraction by which one clock can be slower than another, if each deviates by at most the given
     /// drift.
     /// </summary>
-    public static double DifferenceOf(double clockDrift) => 2 * clockDrift / (1 + clockDrift);
+    public static double GetMaxRateDifference(double clockDrift) => 2 * clockDrift / (1 + clockDrift);
 
     private static ReadSettings DrawReads(SeededRandom random, TimeSpan heartbeatTimeout, double clockDrift) => new()
     {
         Lease = random.Chance(0.5),
-        MaxClockDrift = AllowanceFor(clockDrift, heartbeatTimeout),
+        MaxClockDrift = GetDriftAllowance(clockDrift, heartbeatTimeout),
         Timeout = TimeSpan.FromSeconds(random.Pick(1, 5)),
     };
 
@@ -245,7 +245,7 @@ internal sealed record Swarm
                 MaxMessagesInFlight = random.Pick(1, 4, 32),
                 ResponseTimeout = Milliseconds(random.Pick(200, 1000)),
             },
-            Intake = new IntakeSettings
+            Admission = new AdmissionSettings
             {
                 MaxCommandsInFlight = random.Pick(2, 16384, 16384),
                 MaxCommandsWaiting = random.Pick(2, 4096),
@@ -258,7 +258,7 @@ internal sealed record Swarm
             Sessions = new SessionSettings
             {
                 Timeout = TimeSpan.FromSeconds(random.Pick(1, 5, 600)),
-                MaxAnswers = random.Pick(1, 3, 256),
+                MaxResults = random.Pick(1, 3, 256),
             },
             Integrity = NoChecks,
             RestartMaxBackoff = TimeSpan.FromSeconds(random.Pick(1, 10)),

@@ -28,14 +28,14 @@ internal sealed class CommittedLog
     /// <summary>Returns the last index that was committed before a time.</summary>
     public long LastIndexAt(long time)
     {
-        var place = _times.BinarySearch(time);
-        place = place < 0 ? ~place : place;
-        while (place > 0 && _times[place - 1] == time)
+        var position = _times.BinarySearch(time);
+        position = position < 0 ? ~position : position;
+        while (position > 0 && _times[position - 1] == time)
         {
-            place--;
+            position--;
         }
 
-        return place;
+        return position;
     }
 
     /// <summary>

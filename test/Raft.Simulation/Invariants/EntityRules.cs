@@ -9,55 +9,55 @@ namespace Raft.Simulation.Invariants;
 internal sealed class EntityRules(Action<string> report)
 {
     private readonly EntityModel _model = new();
-    private readonly Dictionary<long, byte[]> _answers = [];
-    private readonly Dictionary<string, EntityState> _told = [];
+    private readonly Dictionary<long, byte[]> _results = [];
+    private readonly Dictionary<string, EntityState> _acknowledged = [];
 
     /// <summary>
     /// Returns the latest state of an entity that was acknowledged to any client. A recovery that starts now must observe it.
     /// </summary>
-    public EntityState ToldOf(string entity) => _told.GetValueOrDefault(entity) ?? new(0, 0, 0);
+    public EntityState GetAcknowledged(string entity) => _acknowledged.GetValueOrDefault(entity) ?? new(0, 0, 0);
 
-    public void Tell(string entity, long highest, long deletedTo) =>
-        _told[entity] = new(Math.Max(ToldOf(entity).Highest, highest), Math.Max(ToldOf(entity).DeletedTo, deletedTo), 0);
+    public void RecordAcknowledged(string entity, long highest, long deletedTo) =>
+        _acknowledged[entity] = new(Math.Max(GetAcknowledged(entity).Highest, highest), Math.Max(GetAcknowledged(entity).DeletedTo, deletedTo), 0);
 
     /// <summary>
     /// Checks that a server returns the same result as the model: a write is stored once, directly after the events that its
     /// writer has seen.
     /// </summary>
-    public void CheckApplied(long index, ReadOnlyMemory<byte> command, byte[] answer)
+    public void CheckApplied(long index, ReadOnlyMemory<byte> command, byte[] response)
     {
-        if (!_answers.TryGetValue(index, out var right))
+        if (!_results.TryGetValue(index, out var expected))
         {
-            _answers[index] = right = EntityCodec.Encode(_model.Apply(EntityCodec.DecodeCommand(command)));
+            _results[index] = expected = EntityCodec.Encode(_model.Apply(EntityCodec.DecodeCommand(command)));
         }
 
-        if (!answer.SequenceEqual(right))
+        if (!response.SequenceEqual(expected))
         {
-            report($"entities: entry {index} returned {TextOf(answer)} instead of {TextOf(right)}");
+            report($"entities: entry {index} returned {Format(response)} instead of {Format(expected)}");
         }
     }
 
     /// <summary>
     /// Checks that a recovery sees everything acknowledged before it started: each event once, in order, and nothing else.
     /// </summary>
-    public void CheckRecovered(ReadHistory read, EntityState told, HistoryPage page)
+    public void CheckRecovered(ReadHistory read, EntityState acknowledged, HistoryPage page)
     {
         var entity = _model[read.Entity];
-        var right = entity.Events
+        var expected = entity.Events
             .Where(stored => stored.Data.Number > Math.Max(read.From - 1, page.DeletedTo))
             .Where(stored => stored.Data.Number <= Math.Min(read.To, page.Highest));
-        if (page.Highest < told.Highest || page.DeletedTo < told.DeletedTo
+        if (page.Highest < acknowledged.Highest || page.DeletedTo < acknowledged.DeletedTo
             || page.Highest > entity.Highest || page.DeletedTo > entity.DeletedTo)
         {
-            report($"entities: {read.Entity} recovered events {page.DeletedTo + 1} to {page.Highest} after {told} was "
+            report($"entities: {read.Entity} recovered events {page.DeletedTo + 1} to {page.Highest} after {acknowledged} was "
                 + $"acknowledged to a client");
         }
-        else if (!EntityModel.AreEqual(page.HasMore ? right.Take(Math.Max(1, page.Events.Length)) : right, page.Events))
+        else if (!EntityModel.AreEqual(page.HasMore ? expected.Take(Math.Max(1, page.Events.Length)) : expected, page.Events))
         {
-            report($"entities: {read.Entity} recovered positions {TextOf(page.Events)} instead of {TextOf(right)}");
+            report($"entities: {read.Entity} recovered positions {Format(page.Events)} instead of {Format(expected)}");
         }
 
-        Tell(read.Entity, page.Highest, page.DeletedTo);
+        RecordAcknowledged(read.Entity, page.Highest, page.DeletedTo);
     }
 
     /// <summary>
@@ -73,20 +73,20 @@ internal sealed class EntityRules(Action<string> report)
             return;
         }
 
-        var right = _model.Events[(int)read.After..(int)page.Reached]
+        var expected = _model.Events[(int)read.After..(int)page.Reached]
             .Where(stored => read.Tag is null || stored.Data.Tags.Contains(read.Tag))
             .Where(stored => !_model.IsDeleted(stored) || page.Events.Any(seen => seen.Position == stored.Position));
-        if (!EntityModel.AreEqual(right, page.Events))
+        if (!EntityModel.AreEqual(expected, page.Events))
         {
-            report($"entities: a projection saw positions {TextOf(page.Events)} instead of {TextOf(right)}");
+            report($"entities: a projection saw positions {Format(page.Events)} instead of {Format(expected)}");
         }
     }
 
-    private static string TextOf(IEnumerable<StoredEvent> events) => $"[{string.Join(' ', events.Select(one => one.Position))}]";
+    private static string Format(IEnumerable<StoredEvent> events) => $"[{string.Join(' ', events.Select(one => one.Position))}]";
 
-    private static string TextOf(byte[] answer) => EntityCodec.DecodeAnswer(answer) switch
+    private static string Format(byte[] response) => EntityCodec.DecodeResult(response) switch
     {
-        EventsAppended appended => string.Join(", ", appended.Results.Select(result => $"{result.Fate} at {result.Highest}")),
+        EventsAppended appended => string.Join(", ", appended.Results.Select(result => $"{result.Status} at {result.Highest}")),
         var other => other.ToString(),
     };
 }

@@ -19,7 +19,7 @@ internal sealed class LockRules(Action<string> report)
     private readonly Dictionary<string, Origin> _origins = [];
 
     // The owners that have left, which withdraws all their claims.
-    private readonly HashSet<string> _gone = [];
+    private readonly HashSet<string> _departedOwners = [];
     private long _checkedUpTo;
     private long _lastToken;
 
@@ -27,7 +27,7 @@ internal sealed class LockRules(Action<string> report)
     /// Checks mutual exclusion when a process acquires a lock. The previous holder must already consider the lock lost, by
     /// its own clock. A holder never regains a lost lock, so checking at acquisition is sufficient.
     /// </summary>
-    public void CheckTaken(TakenLock held, string process, Func<bool> isRunning)
+    public void CheckAcquired(AcquiredLock held, string process, Func<bool> isRunning)
     {
         if (!held.IsHeld())
         {
@@ -56,7 +56,7 @@ internal sealed class LockRules(Action<string> report)
     /// Checks the effect of a command. All servers apply it identically, so only the first application is checked.
     /// </summary>
     public void CheckApplied(
-        in Command command, CoordinationCommand asked, IReadOnlyList<ResourceInfo> before, IReadOnlyList<ResourceInfo> after)
+        in Command command, CoordinationCommand request, IReadOnlyList<ResourceInfo> before, IReadOnlyList<ResourceInfo> after)
     {
         if (command.Index <= _checkedUpTo)
         {
@@ -64,27 +64,27 @@ internal sealed class LockRules(Action<string> report)
         }
 
         _checkedUpTo = command.Index;
-        var what = $"entry {command.Index} ({asked})";
-        for (var place = 0; place < before.Count; place++)
+        var description = $"entry {command.Index} ({request})";
+        for (var position = 0; position < before.Count; position++)
         {
-            CheckOrder(what, LockTable.Names[place], asked, before[place], after[place]);
-            if (after[place].Waiting.Count > 0 && after[place].Holders.Count < LockTable.PermitsOf(LockTable.Names[place]))
+            CheckOrder(description, LockTable.Names[position], request, before[position], after[position]);
+            if (after[position].Waiting.Count > 0 && after[position].Holders.Count < LockTable.PermitsOf(LockTable.Names[position]))
             {
-                report($"{what} left {after[place].Waiting[0]} waiting for '{LockTable.Names[place]}', which is free");
+                report($"{description} left {after[position].Waiting[0]} waiting for '{LockTable.Names[position]}', which is free");
             }
 
-            if (asked is Release { Ticket: 0, Token: 0, Owner: var owner } && IsAlive(owner, command.LogTime)
+            if (request is Release { Ticket: 0, Token: 0, Owner: var owner } && IsAlive(owner, command.LogTime)
                 && _owners[owner].Grants > 1
-                && before[place].Holders.Except(after[place].Holders).Any(holder => holder.Claim.Owner == owner))
+                && before[position].Holders.Except(after[position].Holders).Any(holder => holder.Claim.Owner == owner))
             {
-                report($"{what} released a lock, but it may be a delayed release of an earlier grant");
+                report($"{description} released a lock, but it may be a delayed release of an earlier grant");
             }
 
-            foreach (var ended in ClaimsOf(before[place]).Except(ClaimsOf(after[place])))
+            foreach (var ended in ClaimsOf(before[position]).Except(ClaimsOf(after[position])))
             {
-                if (!MayEnd(ended, LockTable.Names[place], before[place], asked, command.LogTime))
+                if (!MayEnd(ended, LockTable.Names[position], before[position], request, command.LogTime))
                 {
-                    report($"{what} revoked '{LockTable.Names[place]}' from {ended}, which has neither expired nor released it");
+                    report($"{description} revoked '{LockTable.Names[position]}' from {ended}, which has neither expired nor released it");
                 }
             }
         }
@@ -94,34 +94,34 @@ internal sealed class LockRules(Action<string> report)
         {
             if (granted.Token <= _lastToken)
             {
-                report($"{what} granted {granted.Claim} token {granted.Token}, but token {_lastToken} was issued earlier");
+                report($"{description} granted {granted.Claim} token {granted.Token}, but token {_lastToken} was issued earlier");
             }
 
-            if (_gone.Contains(granted.Claim.Owner))
+            if (_departedOwners.Contains(granted.Claim.Owner))
             {
-                report($"{what} granted {granted.Claim} token {granted.Token}, but that owner has left");
+                report($"{description} granted {granted.Claim} token {granted.Token}, but that owner has left");
             }
 
             _lastToken = granted.Token;
 
             // A waiter that is granted the lock finds out only by sending Acquire again.
-            if (asked is Acquire own && own.Owner == granted.Claim.Owner && _owners.TryGetValue(own.Owner, out var tenure))
+            if (request is Acquire own && own.Owner == granted.Claim.Owner && _owners.TryGetValue(own.Owner, out var tenure))
             {
                 _owners[own.Owner] = tenure with { Grants = tenure.Grants + 1 };
             }
         }
 
-        Follow(asked, command);
+        TrackOwners(request, command);
     }
 
     private static IEnumerable<Claim> ClaimsOf(ResourceInfo resource) =>
         resource.Holders.Select(static holder => holder.Claim).Concat(resource.Waiting);
 
     private void CheckOrder(
-        string what, string name, CoordinationCommand asked, ResourceInfo before, ResourceInfo after)
+        string description, string name, CoordinationCommand request, ResourceInfo before, ResourceInfo after)
     {
         if (ClaimsOf(before).Except(ClaimsOf(after)).Any(
-            claim => asked is Acquire acquire && Succeeds(acquire.Owner, claim.Owner)))
+            claim => request is Acquire acquire && Supersedes(acquire.Owner, claim.Owner)))
         {
             // A client that takes over the lock or queue position of its process's earlier incarnation does not have to
             // queue.
@@ -131,24 +131,24 @@ internal sealed class LockRules(Action<string> report)
         foreach (var granted in after.Holders.ExceptBy(
             before.Holders.Select(static holder => holder.Claim), static holder => holder.Claim))
         {
-            if (before.Waiting.TakeWhile(claim => claim != granted.Claim).FirstOrDefault(after.Waiting.Contains) is { } passed)
+            if (before.Waiting.TakeWhile(claim => claim != granted.Claim).FirstOrDefault(after.Waiting.Contains) is { } overtaken)
             {
-                report($"{what} granted '{name}' to {granted.Claim}, but {passed} was queued first and is still waiting");
+                report($"{description} granted '{name}' to {granted.Claim}, but {overtaken} was queued first and is still waiting");
             }
         }
     }
 
-    private bool MayEnd(Claim claim, string name, ResourceInfo before, CoordinationCommand asked, long now) => asked switch
+    private bool MayEnd(Claim claim, string name, ResourceInfo before, CoordinationCommand request, long now) => request switch
     {
         _ when !IsAlive(claim.Owner, now) => true,
         Release release => release.Name == name && release.Owner == claim.Owner && release.Ticket == claim.Ticket
             && (release.Token == 0 || before.Holders.Any(holder => holder.Claim == claim && holder.Token == release.Token)),
         Leave leave => leave.Owner == claim.Owner,
-        Acquire acquire => acquire.Name == name && Succeeds(acquire.Owner, claim.Owner),
+        Acquire acquire => acquire.Name == name && Supersedes(acquire.Owner, claim.Owner),
         _ => false,
     };
 
-    private bool Succeeds(string owner, string other) =>
+    private bool Supersedes(string owner, string other) =>
         _origins.TryGetValue(owner, out var later) && _origins.TryGetValue(other, out var earlier)
             && later.Address is not null && later.Address == earlier.Address && later.Index > earlier.Index;
 
@@ -156,24 +156,24 @@ internal sealed class LockRules(Action<string> report)
         _owners.TryGetValue(owner, out var tenure) && now - tenure.RenewedAt < tenure.TimeToLive;
 
     /// <summary>Tracks which owners are alive.</summary>
-    private void Follow(CoordinationCommand asked, in Command command)
+    private void TrackOwners(CoordinationCommand request, in Command command)
     {
         var now = command.LogTime;
-        if (asked is Enter first)
+        if (request is Enter first)
         {
             _origins.TryAdd(first.Owner, new Origin(command.Index, first.Address));
         }
 
-        if (asked is Enter enter && !IsAlive(enter.Owner, now))
+        if (request is Enter enter && !IsAlive(enter.Owner, now))
         {
             _owners[enter.Owner] = new Tenure(now, enter.TimeToLive);
         }
-        else if (asked is Leave leave)
+        else if (request is Leave leave)
         {
             _owners.Remove(leave.Owner);
-            _gone.Add(leave.Owner);
+            _departedOwners.Add(leave.Owner);
         }
-        else if ((asked is KeepAlive { Token: 0 } keep ? keep.Owner : (asked as Enter)?.Owner) is { } renewed
+        else if ((request is KeepAlive { Token: 0 } keep ? keep.Owner : (request as Enter)?.Owner) is { } renewed
             && IsAlive(renewed, now))
         {
             _owners[renewed] = _owners[renewed] with { RenewedAt = now };
@@ -184,5 +184,5 @@ internal sealed class LockRules(Action<string> report)
 
     private readonly record struct Origin(long Index, string? Address);
 
-    private sealed record Holding(TakenLock Held, string Process, Func<bool> IsRunning);
+    private sealed record Holding(AcquiredLock Held, string Process, Func<bool> IsRunning);
 }

@@ -9,7 +9,7 @@ namespace Raft.Simulation.Invariants;
 /// <summary>The invariants for a node's outputs: to its disk, its peers, its state machine and its clients.</summary>
 internal sealed partial class RaftRules
 {
-    private readonly Dictionary<Life, long> _applied = [];
+    private readonly Dictionary<Incarnation, long> _applied = [];
     private readonly Dictionary<long, long> _indexOfCommand = [];
     private readonly HashSet<long> _notDone = [];
     private readonly List<long> _appliedIndexes = [];
@@ -43,15 +43,15 @@ internal sealed partial class RaftRules
                 Report($"{server.Id} wrote entries starting at {appended.FirstIndex}, but its log ends at {durable.LastIndex}");
             }
 
-            CheckReplaced(server, appended, Math.Min(durable.LastIndex, _committed.LastIndex), durable);
+            CheckOverwrite(server, appended, Math.Min(durable.LastIndex, _committed.LastIndex), durable);
         }
         else if (change is SnapshotBegun begun)
         {
-            CheckBegun(server, begun);
+            CheckSnapshotStarted(server, begun);
         }
         else if (change is SnapshotCompleted completed)
         {
-            CheckCompleted(server, completed);
+            CheckSnapshotCompleted(server, completed);
         }
     }
 
@@ -60,7 +60,7 @@ internal sealed partial class RaftRules
     /// eventually performs old writes: an entry, and its replacement from a later leader. Meanwhile, an even later leader may
     /// have committed the original entry on other servers (seed 8865039).
     /// </summary>
-    private void CheckReplaced(SimulatedServer server, EntriesAppended appended, long end, DurableLog durable)
+    private void CheckOverwrite(SimulatedServer server, EntriesAppended appended, long end, DurableLog durable)
     {
         for (var index = appended.FirstIndex; index <= end; index++)
         {
@@ -68,7 +68,7 @@ internal sealed partial class RaftRules
                 && appended.Entries[(int)(index - appended.FirstIndex)].Term == durable[index].Term;
             if (!isKept
                 && durable[index] == _committed[index]
-                && Holders(index, durable[index].Term, _committedBy, server) < _committedBy.QuorumSize)
+                && CountHolders(index, durable[index].Term, _commitConfiguration, server) < _commitConfiguration.QuorumSize)
             {
                 Report(
                     $"{server.Id} overwrote committed entry {index}/{durable[index].Term} on its disk with a write starting "
@@ -79,7 +79,7 @@ internal sealed partial class RaftRules
     }
 
     /// <summary>Checks that a message that implies durability is not sent before the data is durable.</summary>
-    public void CheckSaid(SimulatedServer server, IPeerMessage message, string? asker)
+    public void CheckSent(SimulatedServer server, IPeerMessage message, string? requester)
     {
         if (server.Disk.IsForeign)
         {
@@ -106,22 +106,22 @@ internal sealed partial class RaftRules
                     Report($"{server.Id} acknowledged entries in term {term}, but its journal holds term {durable.Term}");
                 }
 
-                CheckConfirmed(server, response.Header.To, response.MatchIndex, term);
+                CheckFollowerAcknowledgment(server, response.Header.To, response.MatchIndex, term);
                 break;
-            case AppendEntries or Heartbeat or Rest when _leaders.GetValueOrDefault(term).Server != server.Id:
+            case AppendEntries or Heartbeat or Quiesce when _leaders.GetValueOrDefault(term).Server != server.Id:
                 Report($"{server.Id} acted as the leader of term {term}, whose leader is "
                     + $"{_leaders.GetValueOrDefault(term).Server}");
                 break;
-            case HeartbeatResponse when durable.Term < term && asker?.EndsWith($"-{term}", StringComparison.Ordinal) == true:
+            case HeartbeatResponse when durable.Term < term && requester?.EndsWith($"-{term}", StringComparison.Ordinal) == true:
                 Report($"{server.Id} acknowledged a heartbeat in term {term}, but its journal holds term {durable.Term}");
                 break;
         }
     }
 
     /// <summary>Checks that an entry acknowledged by a follower is on its disk and matches the leader's log.</summary>
-    private void CheckConfirmed(SimulatedServer server, ServerId leader, long matchIndex, long term)
+    private void CheckFollowerAcknowledgment(SimulatedServer server, ServerId leader, long matchIndex, long term)
     {
-        if (server.Disk.IsAheadOfItsReader)
+        if (server.Disk.HasUnreplayedWrite)
         {
             // The node acknowledges the log that it recovered, as it could have before it received the message behind the
             // late write (docs/testing.md).
@@ -133,32 +133,32 @@ internal sealed partial class RaftRules
         {
             Report($"{server.Id} acknowledged entry {matchIndex}, but its journal ends at {server.Disk.Durable.LastIndex}");
         }
-        else if (_seen.TryGetValue(leader, out var seen)
+        else if (_lastObservations.TryGetValue(leader, out var seen)
             && seen.State is { Role: RaftRole.Leader } state
             && state.Term == term
             && matchIndex >= state.Log.BaseIndex
             && state.Log.TermAt(matchIndex) != onDisk)
         {
-            Report($"{server.Id} acknowledged {matchIndex}/{onDisk} to {leader}, which holds {Place(state.Log, matchIndex)}");
+            Report($"{server.Id} acknowledged {matchIndex}/{onDisk} to {leader}, which holds {DescribeEntry(state.Log, matchIndex)}");
         }
     }
 
     /// <summary>Records that a new state machine was created, which starts from the first entry.</summary>
-    public void StateMachineBegins(Life life) => _applied[life] = 0;
+    public void OnStateMachineCreated(Incarnation incarnation) => _applied[incarnation] = 0;
 
     /// <summary>
     /// Checks state machine safety: only committed commands are applied, each once and in order, and all servers apply the
     /// same command at each index.
     /// </summary>
-    public void CheckApplied(SimulatedServer server, Life life, in Command command)
+    public void CheckApplied(SimulatedServer server, Incarnation incarnation, in Command command)
     {
-        if (command.Index <= _applied[life])
+        if (command.Index <= _applied[incarnation])
         {
-            Report($"{server.Id} applied entry {command.Index} after entry {_applied[life]}");
+            Report($"{server.Id} applied entry {command.Index} after entry {_applied[incarnation]}");
         }
 
-        CheckSameCommands(server, _applied[life], command.Index);
-        _applied[life] = command.Index;
+        CheckSameCommands(server, _applied[incarnation], command.Index);
+        _applied[incarnation] = command.Index;
         if (command.Index > _committed.LastIndex)
         {
             Report(
@@ -194,17 +194,17 @@ internal sealed partial class RaftRules
     /// </summary>
     private void CheckSameCommands(SimulatedServer server, long last, long index)
     {
-        var place = _appliedIndexes.BinarySearch(last + 1);
-        place = place < 0 ? ~place : place;
-        if (place == _appliedIndexes.Count)
+        var position = _appliedIndexes.BinarySearch(last + 1);
+        position = position < 0 ? ~position : position;
+        if (position == _appliedIndexes.Count)
         {
             _appliedIndexes.Add(index);
         }
-        else if (_appliedIndexes[place] != index)
+        else if (_appliedIndexes[position] != index)
         {
             Report(
                 $"{server.Id} applied entry {index} directly after entry {last}, but another server applied entry "
-                    + $"{_appliedIndexes[place]}");
+                    + $"{_appliedIndexes[position]}");
         }
     }
 
@@ -240,12 +240,12 @@ internal sealed partial class RaftRules
             return;
         }
 
-        var shown = _committed.LastIndexAt(arrival.Time - (staleness / arrival.ClockRate).Ticks);
-        if (result.Index < shown)
+        var requiredIndex = _committed.LastIndexAt(arrival.Time - (staleness / arrival.ClockRate).Ticks);
+        if (result.Index < requiredIndex)
         {
             Report(
                 $"staleness: a read that arrived at {new TimeSpan(arrival.Time).TotalSeconds:F6} s was served at index "
-                    + $"{result.Index} with a reported staleness of {staleness.TotalMilliseconds:F3} ms, but entry {shown} "
+                    + $"{result.Index} with a reported staleness of {staleness.TotalMilliseconds:F3} ms, but entry {requiredIndex} "
                     + $"was committed before that");
         }
     }

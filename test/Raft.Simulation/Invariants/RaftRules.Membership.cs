@@ -8,10 +8,10 @@ namespace Raft.Simulation.Invariants;
 /// <summary>The invariants for membership changes (dissertation, chapter 4).</summary>
 internal sealed partial class RaftRules
 {
-    private readonly Dictionary<ServerId, LogEntry> _inForce = [];
+    private readonly Dictionary<ServerId, LogEntry> _latestConfigurationEntries = [];
     private readonly List<(long Index, Configuration Configuration)> _configurations = [];
-    private readonly Dictionary<long, Configuration> _toldAhead = [];
-    private Configuration _committedBy = Configuration.Empty;
+    private readonly Dictionary<long, Configuration> _reportedBeforeCommit = [];
+    private Configuration _commitConfiguration = Configuration.Empty;
 
     /// <summary>The latest configuration that the group has committed.</summary>
     public Configuration Configuration { get; private set; } = Configuration.Empty;
@@ -29,7 +29,7 @@ internal sealed partial class RaftRules
         if (changed.Index > _committed.LastIndex)
         {
             CheckHeldByQuorum(changed);
-            _toldAhead[changed.Index] = changed.Configuration;
+            _reportedBeforeCommit[changed.Index] = changed.Configuration;
         }
         else if (!ConfigurationCommittedAt(changed.Index).Equals(changed.Configuration))
         {
@@ -54,9 +54,9 @@ internal sealed partial class RaftRules
         }
     }
 
-    private void ReportNotCommitted(long index, Configuration told) =>
+    private void ReportNotCommitted(long index, Configuration reported) =>
         Report(
-            $"entry {index} was reported to an operator as configuration {told}, but "
+            $"entry {index} was reported to an operator as configuration {reported}, but "
                 + $"{(ConfigurationCommittedAt(index) is { IsEmpty: false } other ? $"{other} is" : "none is")} committed "
                 + $"there");
 
@@ -64,20 +64,20 @@ internal sealed partial class RaftRules
         _configurations.Find(known => known.Index == index).Configuration ?? Configuration.Empty;
 
     /// <summary>Checks that a reported bootstrap vote is durable as the server's only vote in term 1.</summary>
-    public void CheckPledged(BootstrapPledged pledged)
+    public void CheckBootstrapVote(DiscoveryVoteGranted response)
     {
         // The disk that holds the vote may have been lost while the response was in flight (seed 430000009).
-        var server = servers.Find(known => known.Id == pledged.ServerId)!;
-        if (!server.AllDisks.Any(disk => disk.Durable.VoteIn(1) == pledged.Coordinator))
+        var server = servers.Find(known => known.Id == response.ServerId)!;
+        if (!server.AllDisks.Any(disk => disk.Durable.VoteIn(1) == response.Coordinator))
         {
             var vote = server.Disk.Durable.VoteIn(1);
             Report(
-                $"server {pledged.ServerId} reported a bootstrap vote for {pledged.Coordinator}, but its disk holds a vote "
+                $"server {response.ServerId} reported a bootstrap vote for {response.Coordinator}, but its disk holds a vote "
                     + $"for {(vote.IsNone ? "nobody" : vote)}");
         }
     }
 
-    private void NoteConfiguration(LogEntry entry)
+    private void RecordConfiguration(LogEntry entry)
     {
         if (entry.Kind == EntryKind.Configuration)
         {
@@ -85,9 +85,9 @@ internal sealed partial class RaftRules
             _configurations.Add((ConfigurationIndex, Configuration));
         }
 
-        if (_toldAhead.TryGetValue(entry.Index, out var told) && !ConfigurationCommittedAt(entry.Index).Equals(told))
+        if (_reportedBeforeCommit.TryGetValue(entry.Index, out var reported) && !ConfigurationCommittedAt(entry.Index).Equals(reported))
         {
-            ReportNotCommitted(entry.Index, told);
+            ReportNotCommitted(entry.Index, reported);
         }
     }
 
@@ -104,7 +104,7 @@ internal sealed partial class RaftRules
             return;
         }
 
-        var latest = Latest(server, log);
+        var latest = FindLatestConfiguration(server, log);
         if (latest is null)
         {
             CheckCompactedConfiguration(server, now);
@@ -148,7 +148,7 @@ internal sealed partial class RaftRules
         ServerId server, in NodeObservation leader, in NodeObservation now, LogEntry latest, Configuration configuration)
     {
         var log = now.Log;
-        if (LatestBelow(log, latest.Index) is { } previous)
+        if (FindConfigurationBelow(log, latest.Index) is { } previous)
         {
             // The previous configuration may have been committed in this same step.
             if (previous.Index > now.CommitIndex)
@@ -171,7 +171,7 @@ internal sealed partial class RaftRules
         {
             Report(
                 $"{server} changed the configuration in {latest}, but has not committed an entry of term {leader.Term} yet "
-                    + $"(only {Place(log, leader.CommitIndex)})");
+                    + $"(only {DescribeEntry(log, leader.CommitIndex)})");
         }
     }
 
@@ -179,23 +179,23 @@ internal sealed partial class RaftRules
     /// Returns the latest configuration entry in a log. If the previously found entry is still present, the search stops
     /// there.
     /// </summary>
-    private LogEntry? Latest(ServerId server, LogView log)
+    private LogEntry? FindLatestConfiguration(ServerId server, LogView log)
     {
-        var known = _inForce.GetValueOrDefault(server);
-        var isThere = known is not null
+        var known = _latestConfigurationEntries.GetValueOrDefault(server);
+        var isStillInLog = known is not null
             && known.Index >= log.FirstIndex
             && known.Index <= log.LastIndex
             && ReferenceEquals(log[known.Index], known);
-        var found = LatestBelow(log, log.LastIndex + 1, isThere ? known!.Index : log.FirstIndex);
+        var found = FindConfigurationBelow(log, log.LastIndex + 1, isStillInLog ? known!.Index : log.FirstIndex);
         if (found is not null)
         {
-            _inForce[server] = found;
+            _latestConfigurationEntries[server] = found;
         }
 
         return found;
     }
 
-    private static LogEntry? LatestBelow(LogView log, long index, long from = 0)
+    private static LogEntry? FindConfigurationBelow(LogView log, long index, long from = 0)
     {
         for (var at = index - 1; at >= Math.Max(from, log.FirstIndex); at--)
         {

@@ -23,14 +23,14 @@ internal sealed partial class RaftRules
     private void CheckQueues(ServerId server, in NodeObservation now)
     {
         var journal = now.Queues.Journal;
-        var (intake, replication) = (settings.Intake, settings.Replication);
+        var (admission, replication) = (settings.Admission, settings.Replication);
 
         // The bound is a leader's admission limit, or the entries that a leader can send without a response. Each queued term
         // may have a different leader.
         var entries = Math.Max(
-            intake.MaxCommandsInFlight + 4L,
+            admission.MaxCommandsInFlight + 4L,
             (replication.MaxMessagesInFlight + 1L) * replication.MaxEntriesPerMessage) * (journal.Others + 2);
-        if (settings.Snapshots.AreOn && now.HasState)
+        if (settings.Snapshots.IsEnabled && now.HasState)
         {
             // Until its state is loaded, a starting node retains its whole journal, because it may have to fall back to an
             // older snapshot. It compacts afterwards (seed 330003659). The bound allows for one message accepted just below
@@ -40,13 +40,13 @@ internal sealed partial class RaftRules
                 server,
                 "log bytes",
                 now.Queues.LogBytes,
-                (2 * settings.Snapshots.LogBound) + ((replication.MaxEntriesPerMessage + 50L) * MaxEntryBytes));
+                (2 * settings.Snapshots.EffectiveMaxLogBytes) + ((replication.MaxEntriesPerMessage + 50L) * MaxEntryBytes));
         }
 
         // The one skip that a stopped state machine needs is admitted even above the limit (seed 26122632565).
-        CheckBound(server, "commands in flight", now.InFlight, intake.MaxCommandsInFlight + (now.StoppedAt > 0 ? 1 : 0));
-        CheckBound(server, "waiting commands", now.Queues.CommandsWaiting, intake.MaxCommandsWaiting);
-        CheckBound(server, "waiting reads", now.Queues.ReadsWaiting, intake.MaxReadsWaiting);
+        CheckBound(server, "commands in flight", now.InFlight, admission.MaxCommandsInFlight + (now.StoppedAt > 0 ? 1 : 0));
+        CheckBound(server, "waiting commands", now.Queues.CommandsWaiting, admission.MaxCommandsWaiting);
+        CheckBound(server, "waiting reads", now.Queues.ReadsWaiting, admission.MaxReadsWaiting);
         CheckBound(server, "entries queued for its journal", journal.Entries, Math.Max(entries, EntriesAheadOfDisk));
         CheckBound(server, "responses waiting for its journal", journal.Actions, ActionsPerEvent * (journal.Others + 1L));
     }

@@ -16,7 +16,7 @@ internal sealed partial class RaftRules
     {
         [(0, 0)] = (Digest.Start, "a fresh state machine"),
     };
-    private readonly Dictionary<long, long> _replacedBehind = [];
+    private readonly Dictionary<long, long> _manualRestoreIndexes = [];
 
     /// <summary>The number of snapshots taken or installed.</summary>
     public int Snapshots { get; private set; }
@@ -28,7 +28,7 @@ internal sealed partial class RaftRules
     /// Checks that a snapshot number is never reused, because a late write from the first use would corrupt the second
     /// snapshot (mutation "snapshot number reused").
     /// </summary>
-    private void CheckBegun(SimulatedServer server, SnapshotBegun begun)
+    private void CheckSnapshotStarted(SimulatedServer server, SnapshotBegun begun)
     {
         var highest = server.Disk.Durable.SnapshotNumber;
         if (begun.Number <= highest)
@@ -38,7 +38,7 @@ internal sealed partial class RaftRules
     }
 
     /// <summary>Checks a completed snapshot: all its chunks are in the store, and it ends at a committed entry.</summary>
-    private void CheckCompleted(SimulatedServer server, SnapshotCompleted completed)
+    private void CheckSnapshotCompleted(SimulatedServer server, SnapshotCompleted completed)
     {
         var durable = server.Disk.Durable;
         var newest = completed.Newest;
@@ -92,7 +92,7 @@ internal sealed partial class RaftRules
     }
 
     /// <summary>The number of manual restores.</summary>
-    public int Replacements => _replacedBehind.Count;
+    public int Replacements => _manualRestoreIndexes.Count;
 
     /// <summary>Checks that all servers have the same state after each command.</summary>
     public void CheckState(SimulatedServer server, long index, long restored, ulong digest)
@@ -107,11 +107,11 @@ internal sealed partial class RaftRules
     /// Checks that a restored state matches the state after its last command, and is not older than the state that it
     /// replaces.
     /// </summary>
-    public void CheckRestored(SimulatedServer server, Life life, long index, long restored, ulong digest)
+    public void CheckRestored(SimulatedServer server, Incarnation incarnation, long index, long restored, ulong digest)
     {
-        if (index < _applied[life])
+        if (index < _applied[incarnation])
         {
-            Report($"{server.Id} went back from entry {_applied[life]} to the state at entry {index}");
+            Report($"{server.Id} went back from entry {_applied[incarnation]} to the state at entry {index}");
         }
 
         if (!_states.TryGetValue((index, restored), out var state))
@@ -123,21 +123,21 @@ internal sealed partial class RaftRules
             Report($"{server.Id} restored a state at entry {index} that differs from that of {state.Server}");
         }
 
-        _applied[life] = index;
+        _applied[incarnation] = index;
     }
 
     /// <summary>
     /// Checks that a manual restore takes effect at the same log position on all servers, and only if it was not reported to
     /// its client as not applied.
     /// </summary>
-    public void CheckReplaced(
+    public void CheckManualRestore(
         SimulatedServer server, long index, long restored, IReadOnlyDictionary<int, long> registers, ulong digest)
     {
-        if (!_replacedBehind.TryAdd(restored, index) && _replacedBehind[restored] != index)
+        if (!_manualRestoreIndexes.TryAdd(restored, index) && _manualRestoreIndexes[restored] != index)
         {
             Report(
                 $"{server.Id} applied manual restore {restored} after entry {index}, but another server applied it after "
-                    + $"entry {_replacedBehind[restored]}");
+                    + $"entry {_manualRestoreIndexes[restored]}");
         }
 
         if (registers.Values.FirstOrDefault(_notDone.Contains) is > 0 and var operation)
@@ -151,7 +151,7 @@ internal sealed partial class RaftRules
     }
 
     /// <summary>Checks that the entry acknowledged for a manual restore is committed.</summary>
-    public void CheckRestoredByHand(long index, long term)
+    public void CheckManualRestoreAcknowledged(long index, long term)
     {
         if (index > _committed.LastIndex || _committed[index].Term != term)
         {

@@ -10,11 +10,11 @@ namespace Raft.Simulation.Invariants;
 internal sealed partial class RaftRules
 {
     // Timestamps have a resolution of one millisecond.
-    private static readonly TimeSpan StampPrecision = TimeSpan.FromMilliseconds(2);
+    private static readonly TimeSpan TimestampPrecision = TimeSpan.FromMilliseconds(2);
 
     private readonly Dictionary<long, (long Stamp, TimeSpan At)> _firstStamps = [];
 
-    private void CheckStamps(ServerId server, Life life, in NodeObservation? before, in NodeObservation now)
+    private void CheckTimestamps(ServerId server, Incarnation incarnation, in NodeObservation? before, in NodeObservation now)
     {
         if (before is not { } old || now.Role != RaftRole.Leader)
         {
@@ -29,7 +29,7 @@ internal sealed partial class RaftRules
                 continue;
             }
 
-            var clock = world.Elapsed * life.ClockRate;
+            var clock = world.Elapsed * incarnation.ClockRate;
             if (!_firstStamps.TryGetValue(now.Term, out var first))
             {
                 _firstStamps[now.Term] = first = (entry.Timestamp, clock);
@@ -43,7 +43,7 @@ internal sealed partial class RaftRules
             }
 
             var (counted, passed) = (TimeSpan.FromMilliseconds(entry.Timestamp - first.Stamp), clock - first.At);
-            if ((counted - passed).Duration() > StampPrecision)
+            if ((counted - passed).Duration() > TimestampPrecision)
             {
                 Report(
                     $"log time: between its first entry of term {now.Term} and entry {index}, the timestamps of {server} "

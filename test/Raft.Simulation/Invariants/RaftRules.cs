@@ -19,7 +19,7 @@ internal sealed partial class RaftRules(SimulatedWorld world, List<SimulatedServ
 
     private readonly Dictionary<long, (ServerId Server, RaftNode Node)> _leaders = [];
     private readonly Dictionary<(long Index, long Term), (EntryIdentity Entry, long PreviousTerm, ServerId Server)> _entries = [];
-    private readonly Dictionary<ServerId, Seen> _seen = [];
+    private readonly Dictionary<ServerId, LastObservation> _lastObservations = [];
     private readonly CommittedLog _committed = new();
     private readonly HashSet<long> _checks = [];
 
@@ -56,7 +56,7 @@ internal sealed partial class RaftRules(SimulatedWorld world, List<SimulatedServ
     }
 
     /// <summary>Checks a node after it has handled a message.</summary>
-    public void CheckStep(SimulatedServer server, Life life, RaftNode node)
+    public void CheckStep(SimulatedServer server, Incarnation incarnation, RaftNode node)
     {
         var now = node.Observe();
         if (now.Role == RaftRole.Recovering)
@@ -88,9 +88,9 @@ internal sealed partial class RaftRules(SimulatedWorld world, List<SimulatedServ
             _checks.Add(check.Index);
         }
 
-        var known = _seen.TryGetValue(server.Id, out var seen) && ReferenceEquals(seen.Node, node);
+        var known = _lastObservations.TryGetValue(server.Id, out var seen) && ReferenceEquals(seen.Node, node);
         var before = known ? seen.State : (NodeObservation?)null;
-        if (before is null && !server.Disk.IsAheadOfItsReader)
+        if (before is null && !server.Disk.HasUnreplayedWrite)
         {
             CheckRecovered(server, now);
         }
@@ -100,16 +100,16 @@ internal sealed partial class RaftRules(SimulatedWorld world, List<SimulatedServ
             Report($"{server.Id} has a log up to {now.Log.LastIndex} but no configuration");
         }
 
-        CheckMonotone(server.Id, before, now);
+        CheckMonotonic(server.Id, before, now);
         CheckNewEntries(server.Id, before?.Log, now.Log);
         CheckConfiguration(server.Id, before, now);
-        if (!server.Disk.IsAheadOfItsReader)
+        if (!server.Disk.HasUnreplayedWrite)
         {
             CheckDurable(server, now);
         }
 
         CheckQueues(server.Id, now);
-        CheckStamps(server.Id, life, before, now);
+        CheckTimestamps(server.Id, incarnation, before, now);
         if (now.Role == RaftRole.Leader)
         {
             CheckLeader(server.Id, node, before, now);
@@ -131,7 +131,7 @@ internal sealed partial class RaftRules(SimulatedWorld world, List<SimulatedServ
                     + $"durable {now.DurableIndex} commit {now.CommitIndex} applied {now.LastApplied}");
         }
 
-        _seen[server.Id] = new Seen(node, now);
+        _lastObservations[server.Id] = new LastObservation(node, now);
     }
 
     /// <summary>
@@ -163,7 +163,7 @@ internal sealed partial class RaftRules(SimulatedWorld world, List<SimulatedServ
         if (durable.LastIndex > 0 && now.Log.TermAt(durable.LastIndex) != durable.TermAt(durable.LastIndex))
         {
             Report(
-                $"{server.Id} recovered with {Place(now.Log, durable.LastIndex)}, but its journal holds "
+                $"{server.Id} recovered with {DescribeEntry(now.Log, durable.LastIndex)}, but its journal holds "
                     + $"{durable.LastIndex}/{durable.TermAt(durable.LastIndex)}");
         }
     }
@@ -172,7 +172,7 @@ internal sealed partial class RaftRules(SimulatedWorld world, List<SimulatedServ
     /// Checks that the term, commit index and applied index never decrease within an incarnation. The journal invariants
     /// cover restarts.
     /// </summary>
-    private void CheckMonotone(ServerId server, in NodeObservation? before, in NodeObservation now)
+    private void CheckMonotonic(ServerId server, in NodeObservation? before, in NodeObservation now)
     {
         if (before is not { } old)
         {
@@ -259,7 +259,7 @@ internal sealed partial class RaftRules(SimulatedWorld world, List<SimulatedServ
         if (durable.TermAt(now.DurableIndex) is not { } term || term != now.Log.TermAt(now.DurableIndex))
         {
             Report(
-                $"{server.Id} considers {Place(now.Log, now.DurableIndex)} durable, but its journal holds term "
+                $"{server.Id} considers {DescribeEntry(now.Log, now.DurableIndex)} durable, but its journal holds term "
                     + $"{durable.TermAt(now.DurableIndex)} there and ends at {durable.LastIndex}");
         }
     }
@@ -275,7 +275,7 @@ internal sealed partial class RaftRules(SimulatedWorld world, List<SimulatedServ
             if (committed > now.Log.BaseIndex && now.Log.TermAt(committed) != _committed[committed].Term)
             {
                 Report(
-                    $"leader completeness: {server} leads term {now.Term} with {Place(now.Log, committed)}, but "
+                    $"leader completeness: {server} leads term {now.Term} with {DescribeEntry(now.Log, committed)}, but "
                         + $"{committed}/{_committed[committed].Term} was committed before");
             }
         }
@@ -292,7 +292,7 @@ internal sealed partial class RaftRules(SimulatedWorld world, List<SimulatedServ
         {
             Report(
                 $"leader append-only: {server} leads term {now.Term} and held {old.Log.LastIndex}/{old.Log.LastTerm}, and now "
-                    + $"holds {Place(now.Log, old.Log.LastIndex)}");
+                    + $"holds {DescribeEntry(now.Log, old.Log.LastIndex)}");
         }
     }
 
@@ -316,14 +316,14 @@ internal sealed partial class RaftRules(SimulatedWorld world, List<SimulatedServ
             if (now.Log.TermAt(now.CommitIndex) != now.Term)
             {
                 Report(
-                    $"{server} leads term {now.Term} and committed {Place(now.Log, now.CommitIndex)}, an entry of another "
+                    $"{server} leads term {now.Term} and committed {DescribeEntry(now.Log, now.CommitIndex)}, an entry of another "
                         + $"term, by counting replicas");
             }
 
             // If a leader promotes a server in the same step in which it commits that server's addition, it has counted the
             // quorum of the previous configuration (seed 340001366).
-            _committedBy = before is { Role: RaftRole.Leader } earlier
-                && Holders(
+            _commitConfiguration = before is { Role: RaftRole.Leader } earlier
+                && CountHolders(
                     now.CommitIndex, now.Log[now.CommitIndex].Term, earlier.Configuration) >= earlier.Configuration.QuorumSize
                 ? earlier.Configuration
                 : now.Configuration;
@@ -346,7 +346,7 @@ internal sealed partial class RaftRules(SimulatedWorld world, List<SimulatedServ
             if (index > _committed.LastIndex)
             {
                 _committed.Add(entry, now.Term, world.Now);
-                NoteConfiguration(now.Log[index]);
+                RecordConfiguration(now.Log[index]);
             }
             else if (_committed[index] != entry)
             {
@@ -367,14 +367,14 @@ internal sealed partial class RaftRules(SimulatedWorld world, List<SimulatedServ
         }
     }
 
-    private void CheckMajorityHolds(long index, long term, string why)
+    private void CheckMajorityHolds(long index, long term, string reason)
     {
-        var holders = Holders(index, term, _committedBy);
-        if (holders < _committedBy.QuorumSize)
+        var holders = CountHolders(index, term, _commitConfiguration);
+        if (holders < _commitConfiguration.QuorumSize)
         {
             Report(
-                $"entry {index}/{term} is durable on only {holders} of {_committedBy.Voters.Length} voters ({_committedBy}), "
-                    + $"but {why}");
+                $"entry {index}/{term} is durable on only {holders} of {_commitConfiguration.Voters.Length} voters ({_commitConfiguration}), "
+                    + $"but {reason}");
         }
     }
 
@@ -382,14 +382,14 @@ internal sealed partial class RaftRules(SimulatedWorld world, List<SimulatedServ
     /// Counts the voters of a configuration that have an entry on disk, optionally excluding one server. A voter is
     /// identified by its journal, so a lost disk still counts and its replacement does not.
     /// </summary>
-    private int Holders(long index, long term, Configuration configuration, SimulatedServer? without = null) =>
-        servers.Count(server => server != without && DiskOf(server, configuration)?.Durable.TermAt(index) == term);
+    private int CountHolders(long index, long term, Configuration configuration, SimulatedServer? excluded = null) =>
+        servers.Count(server => server != excluded && DiskOf(server, configuration)?.Durable.TermAt(index) == term);
 
     private static SimulatedDisk? DiskOf(SimulatedServer server, Configuration configuration) =>
         configuration.Find(server.Id) is { Suffrage: Suffrage.Voter } voter ? server.DiskOf(voter.Journal) : null;
 
-    private static string Place(LogView log, long index) =>
+    private static string DescribeEntry(LogView log, long index) =>
         log.TermAt(index) is { } term ? $"{index}/{term}" : $"nothing at {index}";
 
-    private readonly record struct Seen(RaftNode Node, NodeObservation State);
+    private readonly record struct LastObservation(RaftNode Node, NodeObservation State);
 }

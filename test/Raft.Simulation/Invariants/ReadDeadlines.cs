@@ -21,17 +21,17 @@ internal sealed class ReadDeadlines(SimulatedWorld world, RaftRules rules, RaftS
     private TimeSpan Slack => settings.HeartbeatTimeout + TimeSpan.FromMilliseconds(500);
 
     /// <summary>Records that a request arrived at an incarnation of a server.</summary>
-    public void Arrived(long id, Life life, IRaftRequest request)
+    public void OnRequestArrived(long id, Incarnation incarnation, IRaftRequest request)
     {
-        if (HasDeadline(request) && !life.IsStopping)
+        if (HasDeadline(request) && !incarnation.IsStopping)
         {
             _waiting.Add(id);
-            LookLater(id, life, request, world.Now);
+            ScheduleCheck(id, incarnation, request, world.Now);
         }
     }
 
     /// <summary>Records that a server sent its response.</summary>
-    public void Answered(long id) => _waiting.Remove(id);
+    public void OnResponseSent(long id) => _waiting.Remove(id);
 
     /// <summary>
     /// Returns whether the receiving server must respond in time. A forwarded request is the leader's responsibility, and may
@@ -48,25 +48,25 @@ internal sealed class ReadDeadlines(SimulatedWorld world, RaftRules rules, RaftS
         _ => false,
     };
 
-    private void LookLater(long id, Life life, IRaftRequest request, long since)
+    private void ScheduleCheck(long id, Incarnation incarnation, IRaftRequest request, long since)
     {
-        var due = since + ((settings.Reads.Timeout + Slack) / life.ClockRate).Ticks;
+        var due = since + ((settings.Reads.Timeout + Slack) / incarnation.ClockRate).Ticks;
         world.Schedule(new TimeSpan(due - world.Now), null, () =>
         {
-            var stoodStillUntil = Math.Max(life.PausedUntil, life.FrozenUntil);
-            if (!life.IsAlive || !_waiting.Contains(id))
+            var pausedUntil = Math.Max(incarnation.PausedUntil, incarnation.FrozenUntil);
+            if (!incarnation.IsAlive || !_waiting.Contains(id))
             {
                 _waiting.Remove(id);
             }
-            else if (stoodStillUntil > since)
+            else if (pausedUntil > since)
             {
                 // A paused or frozen server cannot respond, so restart the deadline.
-                LookLater(id, life, request, stoodStillUntil);
+                ScheduleCheck(id, incarnation, request, pausedUntil);
             }
             else
             {
                 rules.Report(
-                    $"operation {id} ({MessageText.Of(request)}) arrived at {life} at "
+                    $"operation {id} ({MessageText.Of(request)}) arrived at {incarnation} at "
                         + $"{new TimeSpan(since).TotalSeconds:0.000} s and got no response, although raft.reads.timeout is "
                         + $"{settings.Reads.Timeout.TotalSeconds} s");
             }

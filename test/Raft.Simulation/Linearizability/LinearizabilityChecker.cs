@@ -21,9 +21,9 @@ internal static class LinearizabilityChecker
     {
         foreach (var key in history.GroupBy(static operation => operation.Key).OrderBy(static group => group.Key))
         {
-            if (CheckKey([.. key]) is { } flaw)
+            if (CheckKey([.. key]) is { } violation)
             {
-                return $"the history of key {key.Key} is not linearizable: {flaw}";
+                return $"the history of key {key.Key} is not linearizable: {violation}";
             }
         }
 
@@ -48,12 +48,12 @@ internal static class LinearizabilityChecker
         private readonly Entry _head = new(-1, false);
         private readonly Entry[] _calls;
         private readonly ulong[] _linearized;
-        private readonly HashSet<Configuration> _tried = [];
-        private readonly Stack<(Entry Call, long Register)> _taken = new();
+        private readonly HashSet<SearchState> _visited = [];
+        private readonly Stack<(Entry Call, long Register)> _choices = new();
 
         // The values whose successor is known from a result. No value is written twice.
         private readonly HashSet<long> _overwritten;
-        private int _open;
+        private int _remainingReturns;
 
         public Search(Operation[] operations)
         {
@@ -76,7 +76,7 @@ internal static class LinearizabilityChecker
                 entries.Add((operations[i].Start, _calls[i]));
                 if (operations[i].Outcome == OperationOutcome.Done)
                 {
-                    _open++;
+                    _remainingReturns++;
                     _calls[i].Return = new Entry(i, true);
                     entries.Add((operations[i].End, _calls[i].Return!));
                 }
@@ -95,18 +95,18 @@ internal static class LinearizabilityChecker
         {
             var register = 0L;
             var (deepest, atDeepest, blockedAtDeepest) = (-1, 0L, -1);
-            var entry = TakeWhatChangesNothing(register);
-            while (_open > 0)
+            var entry = LinearizeReadOnlyOperations(register);
+            while (_remainingReturns > 0)
             {
                 if (entry is { IsReturn: false }
-                    && IsWorthTaking(_operations[entry.Operation], register)
+                    && ShouldTryLinearizing(_operations[entry.Operation], register)
                     && _operations[entry.Operation].TryApply(register, out var after)
-                    && TryTake(entry.Operation, after))
+                    && TryLinearize(entry.Operation, after))
                 {
-                    _taken.Push((entry, register));
+                    _choices.Push((entry, register));
                     register = after;
                     Lift(entry);
-                    entry = TakeWhatChangesNothing(register);
+                    entry = LinearizeReadOnlyOperations(register);
                     continue;
                 }
 
@@ -117,18 +117,18 @@ internal static class LinearizabilityChecker
                 }
 
                 // An operation returned before it could be linearized, so an earlier choice was wrong.
-                if (_taken.Count > deepest)
+                if (_choices.Count > deepest)
                 {
-                    (deepest, atDeepest, blockedAtDeepest) = (_taken.Count, register, entry?.Operation ?? -1);
+                    (deepest, atDeepest, blockedAtDeepest) = (_choices.Count, register, entry?.Operation ?? -1);
                 }
 
-                if (_taken.Count == 0)
+                if (_choices.Count == 0)
                 {
                     return $"with the register at {atDeepest} there is no linearization point for "
                         + $"{(blockedAtDeepest < 0 ? "what is left" : _operations[blockedAtDeepest])}";
                 }
 
-                entry = Undo(ref register);
+                entry = Backtrack(ref register);
             }
 
             return null;
@@ -140,7 +140,7 @@ internal static class LinearizabilityChecker
         /// operation's return.
         /// </summary>
         /// <returns>The entry at which to continue the search.</returns>
-        private Entry? TakeWhatChangesNothing(long register)
+        private Entry? LinearizeReadOnlyOperations(long register)
         {
             var entry = _head.Next;
             while (entry is { IsReturn: false })
@@ -152,7 +152,7 @@ internal static class LinearizabilityChecker
                     && after == register)
                 {
                     _linearized[entry.Operation / 64] |= 1UL << (entry.Operation % 64);
-                    _taken.Push((entry, register));
+                    _choices.Push((entry, register));
                     Lift(entry);
                     entry = entry.Previous!;
                 }
@@ -167,9 +167,9 @@ internal static class LinearizabilityChecker
         /// Backtracks over the last choice, and returns the entry at which to look for an alternative. Operations that did
         /// not change the register are not choices, because linearizing them as early as possible is always optimal.
         /// </summary>
-        private Entry? Undo(ref long register)
+        private Entry? Backtrack(ref long register)
         {
-            while (_taken.TryPop(out var undone))
+            while (_choices.TryPop(out var undone))
             {
                 var changedNothing = undone.Register == register;
                 register = undone.Register;
@@ -188,7 +188,7 @@ internal static class LinearizabilityChecker
         /// operation may never have happened, so it is linearized only directly before an operation that depends on it, and
         /// never when a completed operation is known to have overwritten the register's current value.
         /// </summary>
-        private bool IsWorthTaking(Operation operation, long register)
+        private bool ShouldTryLinearizing(Operation operation, long register)
         {
             if (operation.Outcome == OperationOutcome.Done)
             {
@@ -200,15 +200,15 @@ internal static class LinearizabilityChecker
                 return false;
             }
 
-            var followsUnknown = _taken.TryPeek(out var last)
+            var followsUnknown = _choices.TryPeek(out var last)
                 && _operations[last.Call.Operation].Outcome == OperationOutcome.Unknown;
             return operation.Kind == OperationKind.CompareAndSet ? operation.Expected == register : !followsUnknown;
         }
 
-        private bool TryTake(int operation, long after)
+        private bool TryLinearize(int operation, long after)
         {
             _linearized[operation / 64] |= 1UL << (operation % 64);
-            if (_tried.Add(new Configuration((ulong[])_linearized.Clone(), after)))
+            if (_visited.Add(new SearchState((ulong[])_linearized.Clone(), after)))
             {
                 return true;
             }
@@ -223,7 +223,7 @@ internal static class LinearizabilityChecker
             if (call.Return is { } done)
             {
                 Unlink(done);
-                _open--;
+                _remainingReturns--;
             }
         }
 
@@ -232,7 +232,7 @@ internal static class LinearizabilityChecker
             if (call.Return is { } done)
             {
                 Link(done);
-                _open++;
+                _remainingReturns++;
             }
 
             Link(call);
@@ -273,15 +273,15 @@ internal static class LinearizabilityChecker
     }
 
     /// <summary>A search state: the set of linearized operations and the resulting register value.</summary>
-    private readonly struct Configuration(ulong[] linearized, long register) : IEquatable<Configuration>
+    private readonly struct SearchState(ulong[] linearized, long register) : IEquatable<SearchState>
     {
         private readonly ulong[] _linearized = linearized;
         private readonly long _register = register;
 
-        public bool Equals(Configuration other) =>
+        public bool Equals(SearchState other) =>
             _register == other._register && _linearized.AsSpan().SequenceEqual(other._linearized);
 
-        public override bool Equals(object? obj) => obj is Configuration other && Equals(other);
+        public override bool Equals(object? obj) => obj is SearchState other && Equals(other);
 
         public override int GetHashCode()
         {

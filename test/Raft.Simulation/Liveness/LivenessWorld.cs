@@ -55,15 +55,15 @@ internal sealed class LivenessWorld
     /// <summary>Returns the next position in the order of all calls and responses.</summary>
     public long Tick() => ++_clock;
 
-    public void Violate(string rule) =>
+    public void ReportViolation(string rule) =>
         Violations.Add(FormattableString.Invariant($"at {World.Elapsed.TotalSeconds:F3} s: {rule}"));
 
     /// <summary>Starts a client actor in a process that hosts no server.</summary>
     public IActorRef StartClient(RaftClientSettings settings, int seed = 1)
     {
-        var life = new Life($"client-{++_clients}", 1, TimeSpan.Zero);
-        World.Begin(life);
-        return World.System.ActorOf(RaftClientActor.Props(settings, Connect, seed), life.Name);
+        var incarnation = new Incarnation($"client-{++_clients}", 1, TimeSpan.Zero);
+        World.Register(incarnation);
+        return World.System.ActorOf(RaftClientActor.Props(settings, Connect, seed), incarnation.Name);
     }
 
     /// <summary>Starts a client actor with random settings.</summary>
@@ -79,29 +79,29 @@ internal sealed class LivenessWorld
     /// <summary>Sends a message to a client actor and passes each response, with its sender, to a callback.</summary>
     public void Ask(IActorRef client, Func<IActorRef, object> message, Action<object, IActorRef?> onResponse)
     {
-        var user = new Wire(World, client.Path / "user", onResponse);
+        var user = new CallbackActorRef(World, client.Path / "user", onResponse);
         client.Tell(message(user), user);
     }
 
-    private Wire Connect(string address)
+    private CallbackActorRef Connect(string address)
     {
         var server = Group.Servers.Find(server => server.Address == address)!;
         var path = new RootActorPath(server.AkkaAddress);
-        var responder = new Wire(World, path, static (_, _) => { });
-        return new Wire(
-            World, path, (request, asker) => Group.Ask(server, (IRaftRequest)request, answer => asker?.Tell(answer, responder)));
+        var responder = new CallbackActorRef(World, path, static (_, _) => { });
+        return new CallbackActorRef(
+            World, path, (request, asker) => Group.Ask(server, (IRaftRequest)request, response => asker?.Tell(response, responder)));
     }
 
-    private void OnLogged(Life? life, LogEvent entry)
+    private void OnLogged(Incarnation? incarnation, LogEvent entry)
     {
         if (World.Trace.KeepsText)
         {
-            World.Trace.Line(World.Now, life?.Name ?? string.Empty, $"{entry.LogLevel()} {entry.Message}");
+            World.Trace.Line(World.Now, incarnation?.Name ?? string.Empty, $"{entry.LogLevel()} {entry.Message}");
         }
 
         if (entry is Error { Cause: { } cause })
         {
-            Violate($"an actor of {life} threw {cause.GetBaseException()}");
+            ReportViolation($"an actor of {incarnation} threw {cause.GetBaseException()}");
         }
     }
 }

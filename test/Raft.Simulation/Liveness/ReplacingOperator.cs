@@ -53,7 +53,7 @@ internal sealed class ReplacingOperator
         else if (state.CommitIndex == state.Log.LastIndex)
         {
             _replaced++;
-            _world.World.Note(_world.World.Outside, $"{spare.Id} has replaced {old.Id}");
+            _world.World.RecordEvent(_world.World.Outside, $"{spare.Id} has replaced {old.Id}");
             if (_random.Chance(0.7))
             {
                 _world.Group.Decommission(old);

@@ -43,12 +43,12 @@ internal sealed class WatchingClient
                     }
 
                     break;
-                case WatchEnded { End: WatchEnd.Forgotten or WatchEnd.TimedOut } ended:
-                    _next = ended.End == WatchEnd.Forgotten ? ended.Forgotten + 1 : ended.Next;
+                case WatchEnded { End: WatchEnd.Compacted or WatchEnd.TimedOut } ended:
+                    _next = ended.End == WatchEnd.Compacted ? ended.CompactedIndex + 1 : ended.Next;
                     Watch();
                     break;
                 case WatchEnded ended:
-                    _world.Violate($"the watch of watcher {_number} ended: {ended.Reason}");
+                    _world.ReportViolation($"the watch of watcher {_number} ended: {ended.Reason}");
                     break;
             }
         });
@@ -60,7 +60,7 @@ internal sealed class WatchingClient
         var written = _world.Writes.GetViewBetween(_next, Math.Max(_next, changed.Next - 1));
         if (!delivered.SequenceEqual(written))
         {
-            _world.Violate(
+            _world.ReportViolation(
                 $"watcher {_number} received [{string.Join(", ", delivered)}] starting at index {_next}, but the writes are "
                 + $"[{string.Join(", ", written)}]");
         }

@@ -16,7 +16,7 @@ internal sealed class CheckedPartitions
     public CheckedPartitions(SimulatedWorld world, PartitionPlan plan)
     {
         var rules = Rules = new PartitionRules(world);
-        State = new PartitionedState(world, plan, random => new SlotRegister(random, rules.Violate)) { NodeStepped = OnStepped };
+        State = new PartitionedState(world, plan, random => new SlotRegister(random, rules.ReportViolation)) { NodeStepped = OnStepped };
         world.Logged = OnLogged;
     }
 
@@ -31,7 +31,7 @@ internal sealed class CheckedPartitions
         {
             Spare = spare,
             Zones = random.Pick(1, 2, 3),
-            PieceBytes = random.Pick(200, 1000, 32 * 1024),
+            ChunkBytes = random.Pick(200, 1000, 32 * 1024),
             LateRate = random.Pick(0, 0.01, 0.05),
             Network = new NetworkFaults
             {
@@ -55,7 +55,7 @@ internal sealed class CheckedPartitions
                 ThresholdEntries = random.Pick(10, 40, 8192),
                 TrailingEntries = random.Pick(0, 20),
             },
-            RestAfter = TimeSpan.FromMilliseconds(random.Pick(0, 1, 1, 2000)),
+            QuiesceAfter = TimeSpan.FromMilliseconds(random.Pick(0, 1, 1, 2000)),
         };
     }
 
@@ -63,24 +63,24 @@ internal sealed class CheckedPartitions
     {
         if (stateMachine is MapMachine map)
         {
-            Rules.See(map.Map);
+            Rules.Observe(map.Map);
         }
         else if (stateMachine is PartitionMachine machine)
         {
-            Rules.See(partition, machine);
+            Rules.Observe(partition, machine);
         }
     }
 
-    private void OnLogged(Life? life, LogEvent entry)
+    private void OnLogged(Incarnation? incarnation, LogEvent entry)
     {
         if (State.World.Trace.KeepsText)
         {
-            State.World.Trace.Line(State.World.Now, life?.Name ?? string.Empty, $"{entry.LogLevel()} {entry.Message}");
+            State.World.Trace.Line(State.World.Now, incarnation?.Name ?? string.Empty, $"{entry.LogLevel()} {entry.Message}");
         }
 
-        if (entry is Error && (entry.Cause is not null || life is null || !State.IsNode(life)))
+        if (entry is Error && (entry.Cause is not null || incarnation is null || !State.IsNode(incarnation)))
         {
-            Rules.Violate($"{life} logged an error: {entry.Message} {entry.Cause}");
+            Rules.ReportViolation($"{incarnation} logged an error: {entry.Message} {entry.Cause}");
         }
     }
 }

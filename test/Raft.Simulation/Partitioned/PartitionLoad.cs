@@ -23,14 +23,14 @@ internal sealed class PartitionLoad
         _slots = [.. Enumerable.Range(0, Keys).Select(key => (key * Slots.Count / Keys) + _random.Next(Slots.Count / Keys))];
         for (var client = 1; client <= clients; client++)
         {
-            GoOn(client, state.StartClient());
+            ScheduleNextOperation(client, state.StartClient());
         }
     }
 
     public List<Operation> History { get; } = [];
 
     /// <summary>The number of operations that have no response yet.</summary>
-    public int Open { get; private set; }
+    public int PendingCount { get; private set; }
 
     public bool IsStopped { get; set; }
 
@@ -38,39 +38,39 @@ internal sealed class PartitionLoad
     public List<Operation> ReadAll()
     {
         var ask = _state.StartClient();
-        return [.. _slots.Select(slot => Begin(0, ask, OperationKind.Read, slot, TimeSpan.FromSeconds(20)))];
+        return [.. _slots.Select(slot => StartOperation(0, ask, OperationKind.Read, slot, TimeSpan.FromSeconds(20)))];
     }
 
     // The client does not wait for responses, so that an unavailable slot does not reduce the load on the others.
-    private void GoOn(int client, Action<object, Action<object>> ask) =>
+    private void ScheduleNextOperation(int client, Action<object, Action<object>> ask) =>
         _state.World.Schedule(_random.Around(TimeSpan.FromMilliseconds(400)), null, () =>
         {
             if (!IsStopped)
             {
                 var kind = _random.Chance(0.6) ? OperationKind.Write : OperationKind.Read;
-                Begin(client, ask, kind, _random.Pick<int>(_slots), TimeSpan.FromSeconds(_random.Pick(1, 4)));
-                GoOn(client, ask);
+                StartOperation(client, ask, kind, _random.Pick<int>(_slots), TimeSpan.FromSeconds(_random.Pick(1, 4)));
+                ScheduleNextOperation(client, ask);
             }
         });
 
-    private Operation Begin(int client, Action<object, Action<object>> ask, OperationKind kind, int slot, TimeSpan timeout)
+    private Operation StartOperation(int client, Action<object, Action<object>> ask, OperationKind kind, int slot, TimeSpan timeout)
     {
         var operation = new Operation(++_clock, client, kind, slot, _clock, 0, _clock);
         History.Add(operation);
-        Open++;
+        PendingCount++;
         IRaftRequest request = operation.Writes
             ? new Apply(operation.Value)
             : new Read("value", _random.Pick(ReadConsistency.Linearizable, ReadConsistency.Follower));
-        ask(new SlotRequest(slot, new ClientRequest(request, timeout)), answer =>
+        ask(new SlotRequest(slot, new ClientRequest(request, timeout)), response =>
         {
-            Open--;
-            if (answer is RaftFailure { Outcome: Outcome.NotDone })
+            PendingCount--;
+            if (response is RaftFailure { Outcome: Outcome.NotDone })
             {
                 operation.NotDone(++_clock);
             }
-            else if (answer is not RaftFailure)
+            else if (response is not RaftFailure)
             {
-                operation.Done(++_clock, (long)((answer as Applied)?.Result ?? ((ReadResult)answer).Result!));
+                operation.Done(++_clock, (long)((response as Applied)?.Result ?? ((ReadResult)response).Result!));
             }
         });
         return operation;

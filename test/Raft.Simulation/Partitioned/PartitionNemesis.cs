@@ -23,28 +23,28 @@ internal sealed class PartitionNemesis
     {
         _rules = rules;
         (_state, _random, _ask) = (state, SeededRandom.Stream(state.World.Seed, "nemesis"), state.StartClient());
-        Repeat(_random.Pick(3, 8, 20), () => Strike(AnyProcess()));
+        Repeat(_random.Pick(3, 8, 20), () => InjectFault(AnyProcess()));
         Repeat(1, Reshape);
         Repeat(_random.Pick(4, 15), ChangeServers);
-        var aim = _random.Pick(0, 0.1, 0.3);
-        rules.Moving = move => Later(0.03, () =>
+        var targetLeaderRate = _random.Pick(0, 0.1, 0.3);
+        rules.OnMoveChanged = move => ScheduleAfter(0.03, () =>
         {
-            if (_random.Chance(aim) && state.LeaderOf(_random.Pick(Partition.OfMap, move.From, move.To)) is { } leader)
+            if (_random.Chance(targetLeaderRate) && state.LeaderOf(_random.Pick(Partition.MapId, move.From, move.To)) is { } leader)
             {
-                Strike(state.Processes.Find(process => process.Id == leader.Id)!);
+                InjectFault(state.Processes.Find(process => process.Id == leader.Id)!);
             }
         });
     }
 
     public bool IsStopped { get; set; }
 
-    public void Order(MapCommand command) => Request(new Apply(PartitionJson.Write(command)));
+    public void SendMapCommand(MapCommand command) => Request(new Apply(PartitionJson.Write(command)));
 
     private void Request(IRaftRequest request) => _ask(new ClientRequest(request, TimeSpan.FromSeconds(2)), static _ => { });
 
     private SimulatedProcess AnyProcess() => _state.Processes[_random.Next(_state.Processes.Count)];
 
-    private void Later(double seconds, Action action) =>
+    private void ScheduleAfter(double seconds, Action action) =>
         _state.World.Schedule(_random.Around(TimeSpan.FromSeconds(seconds)), null, () =>
         {
             if (!IsStopped)
@@ -53,7 +53,7 @@ internal sealed class PartitionNemesis
             }
         });
 
-    private void Repeat(double seconds, Action action) => Later(seconds, () =>
+    private void Repeat(double seconds, Action action) => ScheduleAfter(seconds, () =>
     {
         action();
         Repeat(seconds, action);
@@ -64,12 +64,12 @@ internal sealed class PartitionNemesis
         int[] ids = [.. _state.Map.Owners.Distinct()];
         if (_random.Chance(0.05))
         {
-            Order(new CancelReshaping());
+            SendMapCommand(new CancelReshaping());
         }
         else if (ids.Length > 0 && _state.Map.Reshaping is null)
         {
             var id = _random.Pick<int>(ids);
-            Order(ids.Length <= _random.Pick(1, 2)
+            SendMapCommand(ids.Length <= _random.Pick(1, 2)
                 ? new SplitPartition(id)
                 : new MergePartitions(id, _random.Pick<int>([.. ids.Except([id])])));
         }
@@ -83,7 +83,7 @@ internal sealed class PartitionNemesis
             _rules.Count("add a server");
             Request(new AddVoter(process.Id, process.Address));
         }
-        else if (!_hasRemoved && _state.Founders.Servers.Length > 3 && _random.Chance(0.3))
+        else if (!_hasRemoved && _state.InitialConfiguration.Servers.Length > 3 && _random.Chance(0.3))
         {
             _hasRemoved = true;
             _rules.Count("remove a server");
@@ -92,19 +92,19 @@ internal sealed class PartitionNemesis
         else
         {
             _rules.Count("empty a server");
-            Order(new SetUse(process.Id.Value, _random.Pick(ServerUse.None, ServerUse.None, ServerUse.NoLeaders)));
-            Later(5, () => Order(new SetUse(process.Id.Value, ServerUse.Full)));
+            SendMapCommand(new SetUse(process.Id.Value, _random.Pick(ServerUse.None, ServerUse.None, ServerUse.NoLeaders)));
+            ScheduleAfter(5, () => SendMapCommand(new SetUse(process.Id.Value, ServerUse.Full)));
         }
     }
 
-    private void Strike(SimulatedProcess process)
+    private void InjectFault(SimulatedProcess process)
     {
         var fault = _random.Pick("crash", "crash", "cut", "cut", "pause", "late planner", "power failure", "disk loss");
         switch (fault)
         {
             case "crash":
                 process.Kill();
-                Later(3, process.Begin);
+                ScheduleAfter(3, process.StartProcess);
                 break;
             case "cut":
                 Cut(process);
@@ -114,14 +114,14 @@ internal sealed class PartitionNemesis
                 break;
             case "power failure":
                 _state.Processes.ForEach(static one => one.Kill());
-                _state.Processes.ForEach(one => Later(0.5, one.Begin));
+                _state.Processes.ForEach(one => ScheduleAfter(0.5, one.StartProcess));
                 break;
 
             // A group of three cannot survive two lost disks.
             case "disk loss" when !_hasLostDisk && !_state.Map.Owners.IsEmpty:
                 _hasLostDisk = true;
                 process.LoseDisk();
-                Later(3, process.Begin);
+                ScheduleAfter(3, process.StartProcess);
                 break;
             default:
                 return;
@@ -137,6 +137,6 @@ internal sealed class PartitionNemesis
             .SelectMany(other => new[] { (From: process.Id, To: other.Id), (From: other.Id, To: process.Id) })
             .Where(_ => _random.Chance(share)).ToList();
         links.ForEach(link => _state.Cut(link.From, link.To));
-        Later(3, () => links.ForEach(link => _state.Mend(link.From, link.To)));
+        ScheduleAfter(3, () => links.ForEach(link => _state.HealLink(link.From, link.To)));
     }
 }

@@ -21,17 +21,17 @@ internal sealed class PartitionRules(SimulatedWorld world)
     public Dictionary<string, int> Counts { get; } = [];
 
     /// <summary>A callback that runs when a slot move starts or is decided.</summary>
-    public Action<SlotMove>? Moving { get; set; }
+    public Action<SlotMove>? OnMoveChanged { get; set; }
 
-    public void Violate(string what) => Violations.Add($"at {world.Elapsed.TotalSeconds:0.000} s: {what}");
+    public void ReportViolation(string what) => Violations.Add($"at {world.Elapsed.TotalSeconds:0.000} s: {what}");
 
     public void Count(string what)
     {
-        world.Note(world.Outside, what);
+        world.RecordEvent(world.Outside, what);
         Counts[what] = Counts.GetValueOrDefault(what) + 1;
     }
 
-    public void See(PartitionMap map)
+    public void Observe(PartitionMap map)
     {
         if (map.Generation <= Map.Generation)
         {
@@ -44,7 +44,7 @@ internal sealed class PartitionRules(SimulatedWorld world)
             if (map.Find(old.Id) is not { } now)
             {
                 _retired.Add(old.Id);
-                Count(old.IsFounded ? "partition retired" : "founding given up");
+                Count(old.IsBootstrapped ? "partition retired" : "founding given up");
             }
             else if (now.Replicas.Length < old.Replicas.Length)
             {
@@ -52,21 +52,21 @@ internal sealed class PartitionRules(SimulatedWorld world)
             }
         }
 
-        if (map.Partitions.FirstOrDefault(one => _retired.Contains(one.Id)) is { } again)
+        if (map.Partitions.FirstOrDefault(one => _retired.Contains(one.Id)) is { } reused)
         {
-            Violate($"partition ID {again.Id} was reused");
+            ReportViolation($"partition ID {reused.Id} was reused");
         }
 
         if (map.Move is { } move && (move.Id, move.IsCommitted) != (before.Move?.Id, before.Move?.IsCommitted))
         {
             Count(move.IsCommitted switch { null => "move begun", true => "move committed", false => "move aborted" });
-            Moving?.Invoke(move);
+            OnMoveChanged?.Invoke(move);
         }
 
         Check();
     }
 
-    public void See(int partition, PartitionMachine machine)
+    public void Observe(int partition, PartitionMachine machine)
     {
         if (machine.Epoch > _partitions.GetValueOrDefault(partition).Epoch)
         {
@@ -81,17 +81,17 @@ internal sealed class PartitionRules(SimulatedWorld world)
     /// </summary>
     private void Check()
     {
-        foreach (var partition in Map.Partitions.Where(static one => one.IsFounded))
+        foreach (var partition in Map.Partitions.Where(static one => one.IsBootstrapped))
         {
             var served = _partitions.GetValueOrDefault(partition.Id).Served ?? [];
             var moving = Map.Move?.Slots.Count(slot => Map.Owners[slot] == partition.Id && Array.BinarySearch(served, slot) < 0);
             if (served.Any(slot => Map.Owners[slot] != partition.Id))
             {
-                Violate($"partition {partition.Id} serves a slot that the map assigns to another partition");
+                ReportViolation($"partition {partition.Id} serves a slot that the map assigns to another partition");
             }
             else if (served.Length + (moving ?? 0) != Map.Owners.AsSpan().Count(partition.Id))
             {
-                Violate($"partition {partition.Id} does not serve a slot that the map assigns to it");
+                ReportViolation($"partition {partition.Id} does not serve a slot that the map assigns to it");
             }
         }
     }

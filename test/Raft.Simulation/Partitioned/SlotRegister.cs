@@ -7,7 +7,7 @@ namespace Raft.Simulation.Partitioned;
 /// The register of one slot. A write returns the previous value, so the history reveals a lost or repeated write. Each
 /// snapshot has random padding, so that chunks from different replicas' snapshots cannot be combined.
 /// </summary>
-internal sealed class SlotRegister(SeededRandom random, Action<string> violate) : IStateMachine
+internal sealed class SlotRegister(SeededRandom random, Action<string> reportViolation) : IStateMachine
 {
     private long _value;
     private long _index;
@@ -17,7 +17,7 @@ internal sealed class SlotRegister(SeededRandom random, Action<string> violate) 
     {
         if (command.Index <= _index || command.LogTime < _time)
         {
-            violate($"a slot went back from index {_index} at {_time} ms to index {command.Index} at {command.LogTime} ms");
+            reportViolation($"a slot went back from index {_index} at {_time} ms to index {command.Index} at {command.LogTime} ms");
         }
 
         (var before, _value, _index, _time) = (_value, (long)command.Value!, command.Index, command.LogTime);

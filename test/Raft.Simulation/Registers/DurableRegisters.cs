@@ -22,7 +22,7 @@ internal sealed class DurableRegisters(RegisterMachine machine, SimulatedState d
     private bool _isOpen;
     private bool _isChanged;
     private bool _isRestoring;
-    private bool _isMidway;
+    private bool _isApplyIncomplete;
 
     public int SupportedVersion => machine.SupportedVersion;
 
@@ -44,16 +44,16 @@ internal sealed class DurableRegisters(RegisterMachine machine, SimulatedState d
 
     public object? Apply(in Command command)
     {
-        RequireSound("a command");
-        _isChanged = _isMidway = true;
+        RequireUsable("a command");
+        _isChanged = _isApplyIncomplete = true;
         var result = machine.Apply(in command);
-        _isMidway = false;
+        _isApplyIncomplete = false;
         return result;
     }
 
     public object? Query(object query)
     {
-        RequireSound("a query");
+        RequireUsable("a query");
         return EntityTable.TryUnwrap((ReadOnlyMemory<byte>)query, out var inner) ? Entities.Query(inner) : machine.Query(query);
     }
 
@@ -63,18 +63,18 @@ internal sealed class DurableRegisters(RegisterMachine machine, SimulatedState d
     /// </summary>
     public Func<object?>? BeginQuery(object query)
     {
-        RequireSound("a query");
+        RequireUsable("a query");
         if (EntityTable.TryUnwrap((ReadOnlyMemory<byte>)query, out var inner))
         {
             return Entities.BeginQuery(inner);
         }
 
-        if ((ReadOnlyMemory<byte>)query is not { Length: sizeof(int) } asked || BitConverter.ToInt32(asked.Span) % 2 == 1)
+        if ((ReadOnlyMemory<byte>)query is not { Length: sizeof(int) } queryBytes || BitConverter.ToInt32(queryBytes.Span) % 2 == 1)
         {
             return null;
         }
 
-        var key = BitConverter.ToInt32(asked.Span);
+        var key = BitConverter.ToInt32(queryBytes.Span);
         return () =>
         {
             Require(_isOpen, "a query ran after disposal");
@@ -84,7 +84,7 @@ internal sealed class DurableRegisters(RegisterMachine machine, SimulatedState d
 
     public void Commit(ReadOnlyMemory<byte> bookmark)
     {
-        RequireSound("a commit");
+        RequireUsable("a commit");
         FailSometimes();
         (_committed, _isChanged) = (_isChanged ? Blocks() : _committed, false);
         Entities.Commit(bookmark);
@@ -109,15 +109,15 @@ internal sealed class DurableRegisters(RegisterMachine machine, SimulatedState d
     /// </summary>
     public IStateMachineSnapshot TakeChanges(ReadOnlyMemory<byte> mark)
     {
-        var ofEntities = Entities.Mark().Length;
-        var known = mark[ofEntities..].ToArray().Chunk(RegisterBytes).ToArray();
+        var entityMarkLength = Entities.Mark().Length;
+        var known = mark[entityMarkLength..].ToArray().Chunk(RegisterBytes).ToArray();
         return TakeView(
-            [[], .. _committed.Where(block => !known.Any(block.SequenceEqual))], Entities.TakeChanges(mark[..ofEntities]));
+            [[], .. _committed.Where(block => !known.Any(block.SequenceEqual))], Entities.TakeChanges(mark[..entityMarkLength]));
     }
 
     public IStateMachineRestore BeginRestore()
     {
-        RequireSound("a restore");
+        RequireUsable("a restore");
         Require(!_isChanged, "a restore started with uncommitted changes");
         _isRestoring = true;
         return new Restore(this);
@@ -133,7 +133,7 @@ internal sealed class DurableRegisters(RegisterMachine machine, SimulatedState d
 
     private View TakeView(byte[][] blocks, IStateMachineSnapshot entities)
     {
-        RequireSound("a view");
+        RequireUsable("a view");
         Require(!_isChanged, "a view was taken with uncommitted changes");
         return new View(this, blocks, entities);
     }
@@ -163,20 +163,20 @@ internal sealed class DurableRegisters(RegisterMachine machine, SimulatedState d
         }
     }
 
-    private void RequireSound(string call)
+    private void RequireUsable(string call)
     {
-        if (!_isOpen || _isMidway || _isRestoring)
+        if (!_isOpen || _isApplyIncomplete || _isRestoring)
         {
             report($"{call} was issued "
-                + $"{(!_isOpen ? "to a closed state" : _isMidway ? "after an exception" : "during a restore")}");
+                + $"{(!_isOpen ? "to a closed state" : _isApplyIncomplete ? "after an exception" : "during a restore")}");
         }
     }
 
-    private void Require(bool holds, string otherwise)
+    private void Require(bool condition, string violation)
     {
-        if (!holds)
+        if (!condition)
         {
-            report(otherwise);
+            report(violation);
         }
     }
 

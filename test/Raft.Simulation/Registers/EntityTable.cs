@@ -58,8 +58,8 @@ internal sealed class EntityTable(MemoryEventStore store, Action<long, ReadOnlyM
     public object? Apply(in Command command)
     {
         var bytes = command.Bytes[RegisterCommand.Size..];
-        var answer = (byte[])Log.Apply(command with { Bytes = bytes })!;
-        observe(command.Index, bytes, answer);
-        return answer;
+        var result = (byte[])Log.Apply(command with { Bytes = bytes })!;
+        observe(command.Index, bytes, result);
+        return result;
     }
 }

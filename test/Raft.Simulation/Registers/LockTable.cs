@@ -8,12 +8,12 @@ namespace Raft.Simulation.Registers;
 /// Observes the state of the locks before and after a command, in the order of <see cref="LockTable.Names"/>.
 /// </summary>
 internal delegate void LockObserver(
-    in Command command, CoordinationCommand asked, IReadOnlyList<ResourceInfo> before, IReadOnlyList<ResourceInfo> after);
+    in Command command, CoordinationCommand request, IReadOnlyList<ResourceInfo> before, IReadOnlyList<ResourceInfo> after);
 
 /// <summary>The library's lock coordinator, which runs alongside a state machine's registers in some seeds.</summary>
 internal sealed class LockTable(LockObserver observe, Action<long> imported)
 {
-    private static readonly ulong Untouched = DigestOf(new Coordinator());
+    private static readonly ulong EmptyDigest = DigestOf(new Coordinator());
 
     private readonly Coordinator _coordinator = new();
 
@@ -21,7 +21,7 @@ internal sealed class LockTable(LockObserver observe, Action<long> imported)
     public static IReadOnlyList<string> Names { get; } = ["door", "window", "seats"];
 
     /// <summary>A digest of the whole state. It is 0 before the first command.</summary>
-    public ulong Digest => DigestOf(_coordinator) ^ Untouched;
+    public ulong Digest => DigestOf(_coordinator) ^ EmptyDigest;
 
     /// <summary>Returns the number of concurrent holders that a lock allows.</summary>
     public static int PermitsOf(string name) => name == "seats" ? 2 : 1;
@@ -35,10 +35,10 @@ internal sealed class LockTable(LockObserver observe, Action<long> imported)
     public object? Apply(in Command command)
     {
         var bytes = command.Bytes[RegisterCommand.Size..];
-        var before = Look();
-        var answer = _coordinator.Apply(command with { Bytes = bytes });
-        observe(in command, CoordinationJson.ReadCommand(bytes.Span)!, before, Look());
-        return answer;
+        var before = InspectAll();
+        var result = _coordinator.Apply(command with { Bytes = bytes });
+        observe(in command, CoordinationJson.ReadCommand(bytes.Span)!, before, InspectAll());
+        return result;
     }
 
     public object? Query(object query) => _coordinator.Query(query);
@@ -64,6 +64,6 @@ internal sealed class LockTable(LockObserver observe, Action<long> imported)
         return [.. snapshot.Blocks()];
     }
 
-    private ResourceInfo[] Look() => [.. Names.Select(name => CoordinationJson.ReadResource(
+    private ResourceInfo[] InspectAll() => [.. Names.Select(name => CoordinationJson.ReadResource(
         (byte[])_coordinator.Query((ReadOnlyMemory<byte>)CoordinationJson.Write(new Inspect(name)))!))];
 }

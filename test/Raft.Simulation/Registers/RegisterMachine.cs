@@ -82,7 +82,7 @@ internal sealed class RegisterMachine(
     public int SupportedVersion { get; init; }
 
     /// <summary>The last-command index that marks a manually restored state, which no command produced.</summary>
-    private const long MadeByHand = -1;
+    private const long ManualRestoreIndex = -1;
 
     // No client uses this key.
     private const int PoisonKey = 1000;
@@ -100,15 +100,15 @@ internal sealed class RegisterMachine(
     /// <param name="locks">An earlier snapshot of a server's locks.</param>
     public static byte[] ContentOf(
         long restored, IReadOnlyDictionary<int, long> registers, IReadOnlyList<ReadOnlyMemory<byte>> locks) =>
-        [.. SnapshotFrames.Write([], [], new Snapshot(MadeByHand, restored, [.. registers], locks).Blocks()).SelectMany(
-            static piece => piece.ToArray())];
+        [.. SnapshotFrames.Write([], [], new Snapshot(ManualRestoreIndex, restored, [.. registers], locks).Blocks()).SelectMany(
+            static chunk => chunk.ToArray())];
 
     public object? Apply(in Command command)
     {
-        var asked = RegisterCommand.Parse(command.Bytes.Span);
-        if (asked.Kind == OperationKind.Poison)
+        var registerCommand = RegisterCommand.Parse(command.Bytes.Span);
+        if (registerCommand.Kind == OperationKind.Poison)
         {
-            if (!TakesPoison())
+            if (!AcceptsPoison())
             {
                 throw new SimulatedFaultException("the state machine cannot apply this poison command");
             }
@@ -118,17 +118,17 @@ internal sealed class RegisterMachine(
         }
 
         observe(in command);
-        if (asked.Kind is OperationKind.Coordinate or OperationKind.Persist)
+        if (registerCommand.Kind is OperationKind.Coordinate or OperationKind.Persist)
         {
-            var answer = asked.Kind == OperationKind.Persist ? Entities!.Apply(in command) : Locks!.Apply(in command);
+            var result = registerCommand.Kind == OperationKind.Persist ? Entities!.Apply(in command) : Locks!.Apply(in command);
             Applied(command.Index);
-            return answer;
+            return result;
         }
 
-        var before = _registers.GetValueOrDefault(asked.Key);
-        if (asked.Kind == OperationKind.Write || (asked.Kind == OperationKind.CompareAndSet && before == asked.Expected))
+        var before = _registers.GetValueOrDefault(registerCommand.Key);
+        if (registerCommand.Kind == OperationKind.Write || (registerCommand.Kind == OperationKind.CompareAndSet && before == registerCommand.Expected))
         {
-            _registers[asked.Key] = asked.Value;
+            _registers[registerCommand.Key] = registerCommand.Value;
         }
 
         Applied(command.Index);
@@ -144,7 +144,7 @@ internal sealed class RegisterMachine(
     /// <summary>
     /// Returns whether this server's software has been fixed, so that it applies poison commands instead of throwing.
     /// </summary>
-    public Func<bool> TakesPoison { get; init; } = static () => false;
+    public Func<bool> AcceptsPoison { get; init; } = static () => false;
 
     /// <summary>
     /// Whether a restored state may contain the effect of a poison command. A state on disk is opened before the library can
@@ -177,7 +177,7 @@ internal sealed class RegisterMachine(
     {
         _registers = registers;
         _restored = origin;
-        if (lastIndex != MadeByHand)
+        if (lastIndex != ManualRestoreIndex)
         {
             _lastIndex = lastIndex;
             var seen = new SortedDictionary<int, long>(registers);

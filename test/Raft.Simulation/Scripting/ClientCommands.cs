@@ -11,74 +11,74 @@ internal static class ClientCommands
     public static ScenarioCommand[] All { get; } =
     [
         new("propose SERVER REGISTER=VALUE [in SESSION NUMBER [from NUMBER]] [as NAME]", Propose),
-        new("poison SERVER [in SESSION NUMBER] [as NAME]", static (world, words) =>
+        new("poison SERVER [in SESSION NUMBER] [as NAME]", static (world, tokens) =>
         {
-            var server = world.Server(words.TakeServer(), words.Line);
-            var session = words.TakeIf("in") ? TakeSession(world, words) : null;
+            var server = world.Server(tokens.TakeServer(), tokens.Line);
+            var session = tokens.TakeIf("in") ? TakeSession(world, tokens) : null;
             var command = new RegisterCommand(world.Client.History.NextId(), OperationKind.Poison, 0, 0, 0);
-            world.Client.Ask(server, TakeName(words), new Apply(command.ToBytes()) { Session = session });
+            world.Client.Ask(server, TakeName(tokens), new Apply(command.ToBytes()) { Session = session });
         }),
-        new("skip INDEX TERM [as NAME]", static (world, words) =>
+        new("skip INDEX TERM [as NAME]", static (world, tokens) =>
         {
-            var skip = new SkipEntry(words.TakeNumber("an index"), words.TakeNumber("a term"));
-            var leader = world.Group.Leader ?? throw words.Line.Error("there is no leader to send the request to");
-            world.Client.Ask(leader, TakeName(words), skip);
+            var skip = new SkipEntry(tokens.TakeNumber("an index"), tokens.TakeNumber("a term"));
+            var leader = world.Group.Leader ?? throw tokens.Line.Error("there is no leader to send the request to");
+            world.Client.Ask(leader, TakeName(tokens), skip);
         }),
-        new("again NAME at SERVER [as NAME]", static (world, words) =>
+        new("again NAME at SERVER [as NAME]", static (world, tokens) =>
         {
-            var first = Named(world, words);
-            words.Expect("at");
-            var server = world.Server(words.TakeServer(), words.Line);
-            world.Client.Ask(server, TakeName(words), first.Request);
+            var first = Named(world, tokens);
+            tokens.Expect("at");
+            var server = world.Server(tokens.TakeServer(), tokens.Line);
+            world.Client.Ask(server, TakeName(tokens), first.Request);
         }),
-        new("session SERVER [as NAME]", static (world, words) =>
+        new("session SERVER [as NAME]", static (world, tokens) =>
         {
-            var server = world.Server(words.TakeServer(), words.Line);
-            world.Client.Ask(server, TakeName(words), new RegisterSession());
+            var server = world.Server(tokens.TakeServer(), tokens.Line);
+            world.Client.Ask(server, TakeName(tokens), new RegisterSession());
         }),
-        new("pledge SERVER to SERVER [times NUMBER] [as NAME]", static (world, words) =>
+        new("pledge SERVER to SERVER [times NUMBER] [as NAME]", static (world, tokens) =>
         {
-            var server = world.Server(words.TakeServer(), words.Line);
-            words.Expect("to");
-            var coordinator = world.Server(words.TakeServer(), words.Line);
-            var times = words.TakeIf("times") ? words.TakeNumber("a repeat count") : 1;
+            var server = world.Server(tokens.TakeServer(), tokens.Line);
+            tokens.Expect("to");
+            var coordinator = world.Server(tokens.TakeServer(), tokens.Line);
+            var times = tokens.TakeIf("times") ? tokens.TakeNumber("a repeat count") : 1;
             world.Client.Ask(
-                server, TakeName(words), new PledgeBootstrap(coordinator.Id, world.Group.Configuration), times: times);
+                server, TakeName(tokens), new DiscoveryVoteRequest(coordinator.Id, world.Group.Configuration), times: times);
         }),
-        new("bootstrap SERVER [as NAME]", static (world, words) =>
+        new("bootstrap SERVER [as NAME]", static (world, tokens) =>
         {
-            var server = world.Server(words.TakeServer(), words.Line);
-            world.Client.Ask(server, TakeName(words), new Bootstrap(world.Group.Configuration));
+            var server = world.Server(tokens.TakeServer(), tokens.Line);
+            world.Client.Ask(server, TakeName(tokens), new Bootstrap(world.Group.Configuration));
         }),
         new("read SERVER REGISTER [as NAME]", ReadCommand(ReadConsistency.Linearizable)),
         new("follower-read SERVER REGISTER [as NAME]", ReadCommand(ReadConsistency.Follower)),
         new("lease-read SERVER REGISTER [as NAME]", ReadCommand(ReadConsistency.Lease)),
-        new("stale-read SERVER REGISTER [as NAME]", static (world, words) =>
+        new("stale-read SERVER REGISTER [as NAME]", static (world, tokens) =>
         {
-            var server = world.Server(words.TakeServer(), words.Line);
-            var query = (ReadOnlyMemory<byte>)BitConverter.GetBytes(KeyOf(words.Take("a register"), words.Line));
-            world.Client.Ask(server, TakeName(words), new Read(query, ReadConsistency.Stale));
+            var server = world.Server(tokens.TakeServer(), tokens.Line);
+            var query = (ReadOnlyMemory<byte>)BitConverter.GetBytes(KeyOf(tokens.Take("a register"), tokens.Line));
+            world.Client.Ask(server, TakeName(tokens), new Read(query, ReadConsistency.Stale));
         }),
-        new("verify SERVER [as NAME]", static (world, words) =>
+        new("verify SERVER [as NAME]", static (world, tokens) =>
         {
-            var server = world.Server(words.TakeServer(), words.Line);
-            world.Client.Ask(server, TakeName(words), new VerifyLeader());
+            var server = world.Server(tokens.TakeServer(), tokens.Line);
+            world.Client.Ask(server, TakeName(tokens), new VerifyLeader());
         }),
-        new("shutdown SERVER [as NAME]", static (world, words) =>
+        new("shutdown SERVER [as NAME]", static (world, tokens) =>
         {
-            var server = world.Server(words.TakeServer(), words.Line);
-            world.Client.Ask(server, TakeName(words), new Shutdown());
+            var server = world.Server(tokens.TakeServer(), tokens.Line);
+            world.Client.Ask(server, TakeName(tokens), new Shutdown());
         }),
-        new("snapshot SERVER [as NAME]", static (world, words) =>
+        new("snapshot SERVER [as NAME]", static (world, tokens) =>
         {
-            var server = world.Server(words.TakeServer(), words.Line);
-            world.Client.Ask(server, TakeName(words), new TakeSnapshot());
+            var server = world.Server(tokens.TakeServer(), tokens.Line);
+            world.Client.Ask(server, TakeName(tokens), new TakeSnapshot());
         }),
-        new("transfer SERVER [to SERVER] [as NAME]", static (world, words) =>
+        new("transfer SERVER [to SERVER] [as NAME]", static (world, tokens) =>
         {
-            var server = world.Server(words.TakeServer(), words.Line);
-            var to = words.TakeIf("to") ? world.Server(words.TakeServer(), words.Line).Id : default;
-            world.Client.Ask(server, TakeName(words), new TransferLeadership(to));
+            var server = world.Server(tokens.TakeServer(), tokens.Line);
+            var to = tokens.TakeIf("to") ? world.Server(tokens.TakeServer(), tokens.Line).Id : default;
+            world.Client.Ask(server, TakeName(tokens), new TransferLeadership(to));
         }),
         new("change SERVER add SERVER | add-nonvoter SERVER | demote SERVER | remove SERVER [force] [as NAME]", Change),
     ];
@@ -87,63 +87,63 @@ internal static class ClientCommands
     public static int KeyOf(string register, ScenarioLine line) =>
         register is [>= 'a' and <= 'y'] ? register[0] - 'a' : throw line.Error($"'{register}' is not a register: use a to y");
 
-    private static void Propose(ScenarioWorld world, ScenarioWords words)
+    private static void Propose(ScenarioWorld world, ScenarioTokens tokens)
     {
-        var server = world.Server(words.TakeServer(), words.Line);
-        var parts = words.Take("an assignment").Split('=');
+        var server = world.Server(tokens.TakeServer(), tokens.Line);
+        var parts = tokens.Take("an assignment").Split('=');
         if (parts.Length != 2)
         {
-            throw words.Line.Error("an assignment must have the form x=5");
+            throw tokens.Line.Error("an assignment must have the form x=5");
         }
 
-        var value = words.ToNumber(parts[1], "the value");
-        var session = words.TakeIf("in") ? TakeSession(world, words) : null;
-        if (!world.Client.Write(server, TakeName(words), KeyOf(parts[0], words.Line), value, session))
+        var value = tokens.ToNumber(parts[1], "the value");
+        var session = tokens.TakeIf("in") ? TakeSession(world, tokens) : null;
+        if (!world.Client.Write(server, TakeName(tokens), KeyOf(parts[0], tokens.Line), value, session))
         {
-            throw words.Line.Error("a value other than 0 may be written once, so that each value identifies its write");
+            throw tokens.Line.Error("a value other than 0 may be written once, so that each value identifies its write");
         }
     }
 
     /// <summary>Creates the command for a read that must observe all previously acknowledged writes.</summary>
-    private static Action<ScenarioWorld, ScenarioWords> ReadCommand(ReadConsistency consistency) => (world, words) =>
+    private static Action<ScenarioWorld, ScenarioTokens> ReadCommand(ReadConsistency consistency) => (world, tokens) =>
     {
-        var server = world.Server(words.TakeServer(), words.Line);
-        var key = KeyOf(words.Take("a register"), words.Line);
-        world.Client.Read(server, TakeName(words), key, consistency);
+        var server = world.Server(tokens.TakeServer(), tokens.Line);
+        var key = KeyOf(tokens.Take("a register"), tokens.Line);
+        world.Client.Read(server, TakeName(tokens), key, consistency);
     };
 
     /// <summary>Asks a server for a configuration change.</summary>
-    private static void Change(ScenarioWorld world, ScenarioWords words)
+    private static void Change(ScenarioWorld world, ScenarioTokens tokens)
     {
-        var asked = world.Server(words.TakeServer(), words.Line);
-        var change = words.Take("add, add-nonvoter, demote or remove");
-        var server = world.Server(words.TakeServer(), words.Line);
-        var force = words.TakeIf("force");
-        world.Client.Ask(asked, TakeName(words), change switch
+        var recipient = world.Server(tokens.TakeServer(), tokens.Line);
+        var change = tokens.Take("add, add-nonvoter, demote or remove");
+        var server = world.Server(tokens.TakeServer(), tokens.Line);
+        var force = tokens.TakeIf("force");
+        world.Client.Ask(recipient, TakeName(tokens), change switch
         {
             "add" => new AddVoter(server.Id, server.Address) { Force = force },
             "add-nonvoter" => new AddNonvoter(server.Id, server.Address) { Force = force },
             "demote" => new DemoteVoter(server.Id) { Force = force },
             "remove" => new RemoveServer(server.Id) { Force = force },
-            _ => throw words.Line.Error($"'{change}' is not a configuration change: use add, add-nonvoter, demote or remove"),
+            _ => throw tokens.Line.Error($"'{change}' is not a configuration change: use add, add-nonvoter, demote or remove"),
         });
     }
 
     /// <summary>
     /// Parses a session name, the command's sequence number, and the client's lowest pending sequence number.
     /// </summary>
-    private static CommandSession TakeSession(ScenarioWorld world, ScenarioWords words)
+    private static CommandSession TakeSession(ScenarioWorld world, ScenarioTokens tokens)
     {
-        var session = Named(world, words);
-        var number = words.TakeNumber("the command's sequence number");
-        return session.Answer is SessionRegistered registered
+        var session = Named(world, tokens);
+        var number = tokens.TakeNumber("the command's sequence number");
+        return session.Response is SessionRegistered registered
             ? new CommandSession(
-                registered.SessionId, number, words.TakeIf("from") ? words.TakeNumber("the lowest pending sequence number") : number)
-            : throw words.Line.Error($"there is no such session: {ScenarioFact.Text(session)}");
+                registered.SessionId, number, tokens.TakeIf("from") ? tokens.TakeNumber("the lowest pending sequence number") : number)
+            : throw tokens.Line.Error($"there is no such session: {ScenarioFact.Text(session)}");
     }
 
-    private static Asked Named(ScenarioWorld world, ScenarioWords words) =>
-        world.Client.Named(words.Take("a name")) ?? throw words.Line.Error("nothing of that name was asked");
+    private static ScenarioRequest Named(ScenarioWorld world, ScenarioTokens tokens) =>
+        world.Client.Named(tokens.Take("a name")) ?? throw tokens.Line.Error("nothing of that name was asked");
 
-    private static string TakeName(ScenarioWords words) => words.TakeIf("as") ? words.Take("a name") : string.Empty;
+    private static string TakeName(ScenarioTokens tokens) => tokens.TakeIf("as") ? tokens.Take("a name") : string.Empty;
 }

@@ -7,32 +7,32 @@ namespace Raft.Simulation.Scripting;
 
 /// <summary>A condition that the <c>expect</c> and <c>await</c> commands can check.</summary>
 /// <param name="Usage">The syntax, whose first word is the condition's name.</param>
-/// <param name="Read">
+/// <param name="Parse">
 /// Parses the arguments and returns a check. The check returns null if the condition holds, or else a description of the
 /// actual state.
 /// </param>
-internal sealed record ScenarioFact(string Usage, Func<ScenarioWorld, ScenarioWords, Func<string?>> Read)
+internal sealed record ScenarioFact(string Usage, Func<ScenarioWorld, ScenarioTokens, Func<string?>> Parse)
 {
     public string Name => Usage.Split(' ')[0];
 
     public static IReadOnlyList<ScenarioFact> All { get; } =
     [
         new("leader SERVER [term TERM] | leader none", LeaderFact),
-        new("role SERVER ROLE", static (world, words) =>
+        new("role SERVER ROLE", static (world, tokens) =>
         {
-            var server = world.Server(words.TakeServer(), words.Line);
-            var role = words.Take("a role");
-            return () => Is(role, RoleOf(server));
+            var server = world.Server(tokens.TakeServer(), tokens.Line);
+            var role = tokens.Take("a role");
+            return () => Compare(role, RoleOf(server));
         }),
         new(
             "term SERVER = TERM",
             NumberFact(static (_, server) => CheckedGroup.Observe(server)?.Term ?? server.Disk.Durable.Term)),
-        new("resting SERVER = yes | no", static (world, words) =>
+        new("resting SERVER = yes | no", static (world, tokens) =>
         {
-            var server = world.Server(words.TakeServer(), words.Line);
-            words.Expect("=");
-            var wanted = words.Take("yes or no");
-            return () => Is(wanted, CheckedGroup.Observe(server) is { IsResting: true } ? "yes" : "no");
+            var server = world.Server(tokens.TakeServer(), tokens.Line);
+            tokens.Expect("=");
+            var expected = tokens.Take("yes or no");
+            return () => Compare(expected, CheckedGroup.Observe(server) is { IsQuiescent: true } ? "yes" : "no");
         }),
         new("committed SERVER = INDEX", NumberFact(static (_, server) => CheckedGroup.Observe(server)?.CommitIndex)),
         new("applied SERVER = INDEX", NumberFact(static (_, server) => CheckedGroup.Observe(server)?.LastApplied)),
@@ -48,70 +48,70 @@ internal sealed record ScenarioFact(string Usage, Func<ScenarioWorld, ScenarioWo
             : null)),
         new("disk SERVER = TERM TERM ...", TermsFact(static server =>
             Enumerable.Range(1, (int)server.Disk.Durable.LastIndex).Select(index => server.Disk.Durable.TermAt(index)!.Value))),
-        new("vote SERVER = SERVER | none", static (world, words) =>
+        new("vote SERVER = SERVER | none", static (world, tokens) =>
         {
-            var server = world.Server(words.TakeServer(), words.Line);
-            words.Expect("=");
-            var candidate = words.TakeIf("none") ? default : world.Server(words.TakeServer(), words.Line).Id;
-            return () => Is(NameOf(candidate), NameOf(server.Disk.Durable.VoteIn(server.Disk.Durable.Term)));
+            var server = world.Server(tokens.TakeServer(), tokens.Line);
+            tokens.Expect("=");
+            var candidate = tokens.TakeIf("none") ? default : world.Server(tokens.TakeServer(), tokens.Line).Id;
+            return () => Compare(NameOf(candidate), NameOf(server.Disk.Durable.VoteIn(server.Disk.Durable.Term)));
         }),
-        new("logs equal", static (world, words) =>
+        new("logs equal", static (world, tokens) =>
         {
-            words.Expect("equal");
+            tokens.Expect("equal");
             return () => world.Group.Servers.Select(
                 static server => CheckedGroup.Observe(server)?.Log is { } log ? (log.LastIndex, log.LastTerm) : (-1, -1))
                 .Distinct().Count() == 1 ? null : "the logs differ";
         }),
         new("state SERVER REGISTER=VALUE ...", StateFact),
-        new("answer [NAME] = none | VALUE | MESSAGE | done | not-done | unknown", AnswerFact),
+        new("answer [NAME] = none | VALUE | MESSAGE | done | not-done | unknown", ResponseFact),
     ];
 
-    private static Func<string?> LeaderFact(ScenarioWorld world, ScenarioWords words)
+    private static Func<string?> LeaderFact(ScenarioWorld world, ScenarioTokens tokens)
     {
-        if (words.TakeIf("none"))
+        if (tokens.TakeIf("none"))
         {
             return () => world.Group.Leader is { } one ? $"{one.Id} leads" : null;
         }
 
-        var server = world.Server(words.TakeServer(), words.Line);
-        var term = words.TakeIf("term") ? words.TakeNumber("a term") : (long?)null;
+        var server = world.Server(tokens.TakeServer(), tokens.Line);
+        var term = tokens.TakeIf("term") ? tokens.TakeNumber("a term") : (long?)null;
         return () => CheckedGroup.Observe(server) is not { Role: RaftRole.Leader } state ? $"{server.Id} is {RoleOf(server)}"
-            : term is { } wanted && state.Term != wanted ? $"it leads term {state.Term}"
+            : term is { } expected && state.Term != expected ? $"it leads term {state.Term}"
             : null;
     }
 
-    private static Func<ScenarioWorld, ScenarioWords,
+    private static Func<ScenarioWorld, ScenarioTokens,
     Func<string?>> NumberFact(Func<ScenarioWorld, SimulatedServer, long?> value) =>
-        (world, words) =>
+        (world, tokens) =>
     {
-        var server = world.Server(words.TakeServer(), words.Line);
-        var isAtLeast = words.TakeIf(">=");
+        var server = world.Server(tokens.TakeServer(), tokens.Line);
+        var isAtLeast = tokens.TakeIf(">=");
         if (!isAtLeast)
         {
-            words.Expect("=");
+            tokens.Expect("=");
         }
 
-        var wanted = words.TakeNumber("a number");
+        var expected = tokens.TakeNumber("a number");
         return () => value(world, server) is not { } found ? $"{server.Id} is {RoleOf(server)}"
-            : found == wanted || (isAtLeast && found > wanted) ? null
+            : found == expected || (isAtLeast && found > expected) ? null
             : $"it is {found}";
     };
 
-    private static Func<ScenarioWorld, ScenarioWords, Func<string?>> TermsFact(Func<SimulatedServer, IEnumerable<long>?> terms) =>
-        (world, words) =>
+    private static Func<ScenarioWorld, ScenarioTokens, Func<string?>> TermsFact(Func<SimulatedServer, IEnumerable<long>?> terms) =>
+        (world, tokens) =>
     {
-        var server = world.Server(words.TakeServer(), words.Line);
-        words.Expect("=");
-        var wanted = string.Join(' ', words.TakeNumbers("a term"));
-        return () => terms(server) is not { } found ? $"{server.Id} is {RoleOf(server)}" : Is(wanted, string.Join(' ', found));
+        var server = world.Server(tokens.TakeServer(), tokens.Line);
+        tokens.Expect("=");
+        var expected = string.Join(' ', tokens.TakeNumbers("a term"));
+        return () => terms(server) is not { } found ? $"{server.Id} is {RoleOf(server)}" : Compare(expected, string.Join(' ', found));
     };
 
-    private static Func<string?> StateFact(ScenarioWorld world, ScenarioWords words)
+    private static Func<string?> StateFact(ScenarioWorld world, ScenarioTokens tokens)
     {
-        var server = world.Server(words.TakeServer(), words.Line);
-        var wanted = words.TakeRest().Select(word => word.Split('=')).Select(parts => parts.Length == 2
-            ? (Register: parts[0], Key: ClientCommands.KeyOf(parts[0], words.Line), Value: words.ToNumber(parts[1], "the value"))
-            : throw words.Line.Error("a register's state must have the form x=5")).ToArray();
+        var server = world.Server(tokens.TakeServer(), tokens.Line);
+        var expected = tokens.TakeRemaining().Select(word => word.Split('=')).Select(parts => parts.Length == 2
+            ? (Register: parts[0], Key: ClientCommands.KeyOf(parts[0], tokens.Line), Value: tokens.ToNumber(parts[1], "the value"))
+            : throw tokens.Line.Error("a register's state must have the form x=5")).ToArray();
         return () =>
         {
             if (server.StateMachine is not RegisterMachine machine || !server.IsUp)
@@ -119,52 +119,52 @@ internal sealed record ScenarioFact(string Usage, Func<ScenarioWorld, ScenarioWo
                 return $"{server.Id} is {RoleOf(server)}";
             }
 
-            var others = wanted.Where(register => machine.ValueOf(register.Key) != register.Value).ToArray();
-            return others.Length == 0
+            var mismatches = expected.Where(register => machine.ValueOf(register.Key) != register.Value).ToArray();
+            return mismatches.Length == 0
                 ? null
-                : string.Join(' ', others.Select(register => $"{register.Register}={machine.ValueOf(register.Key)}"));
+                : string.Join(' ', mismatches.Select(register => $"{register.Register}={machine.ValueOf(register.Key)}"));
         };
     }
 
-    private static Func<string?> VotersFact(ScenarioWorld world, ScenarioWords words)
+    private static Func<string?> VotersFact(ScenarioWorld world, ScenarioTokens tokens)
     {
-        var server = world.Server(words.TakeServer(), words.Line);
-        words.Expect("=");
-        var wanted = string.Join(
-            ' ', words.TakeNumbers("a server's number").Select(number => world.Server((int)number, words.Line).Id));
+        var server = world.Server(tokens.TakeServer(), tokens.Line);
+        tokens.Expect("=");
+        var expected = string.Join(
+            ' ', tokens.TakeNumbers("a server's number").Select(number => world.Server((int)number, tokens.Line).Id));
         return () => CheckedGroup.Observe(server) is { } state
-            ? Is(wanted, string.Join(' ', state.Configuration.Voters))
+            ? Compare(expected, string.Join(' ', state.Configuration.Voters))
             : $"{server.Id} is {RoleOf(server)}";
     }
 
-    private static Func<string?> AnswerFact(ScenarioWorld world, ScenarioWords words)
+    private static Func<string?> ResponseFact(ScenarioWorld world, ScenarioTokens tokens)
     {
-        var name = words.TakeIf("=") ? null : words.Take("a name");
+        var name = tokens.TakeIf("=") ? null : tokens.Take("a name");
         if (name is not null)
         {
-            words.Expect("=");
+            tokens.Expect("=");
         }
 
-        var wanted = words.Take("a response");
-        var asked = (name is null ? world.Client.Last : world.Client.Named(name))
-            ?? throw words.Line.Error("nothing of that name was asked");
-        return () => wanted switch
+        var expected = tokens.Take("a response");
+        var request = (name is null ? world.Client.Last : world.Client.Named(name))
+            ?? throw tokens.Line.Error("nothing of that name was asked");
+        return () => expected switch
         {
-            "none" => asked.Answer is null ? null : Text(asked),
-            "done" => asked.Answer is null or RaftFailure ? Text(asked) : null,
-            "not-done" => asked.Answer is RaftFailure { Outcome: Outcome.NotDone } ? null : Text(asked),
-            "unknown" => asked.Answer is RaftFailure { Outcome: Outcome.Unknown } ? null : Text(asked),
-            _ when long.TryParse(wanted, out var value) => asked.Value == value ? null : Text(asked),
-            _ => asked.Answer?.GetType().Name == wanted ? null : Text(asked),
+            "none" => request.Response is null ? null : Text(request),
+            "done" => request.Response is null or RaftFailure ? Text(request) : null,
+            "not-done" => request.Response is RaftFailure { Outcome: Outcome.NotDone } ? null : Text(request),
+            "unknown" => request.Response is RaftFailure { Outcome: Outcome.Unknown } ? null : Text(request),
+            _ when long.TryParse(expected, out var value) => request.Value == value ? null : Text(request),
+            _ => request.Response?.GetType().Name == expected ? null : Text(request),
         };
     }
 
-    public static string Text(Asked asked) =>
-        asked.Answer is null
+    public static string Text(ScenarioRequest request) =>
+        request.Response is null
             ? "there is no answer"
-            : $"it is {MessageText.Of(asked.Answer)}{(asked.Value is { } value ? $" with {value}" : string.Empty)}";
+            : $"it is {MessageText.Of(request.Response)}{(request.Value is { } value ? $" with {value}" : string.Empty)}";
 
-    private static string? Is(string wanted, string found) => wanted == found ? null : $"it is {found}";
+    private static string? Compare(string expected, string found) => expected == found ? null : $"it is {found}";
 
     private static string RoleOf(SimulatedServer server) =>
         CheckedGroup.Observe(server) is { } state ? state.Role.ToString() : server.IsUp ? "Recovering" : "down";
@@ -175,35 +175,35 @@ internal sealed record ScenarioFact(string Usage, Func<ScenarioWorld, ScenarioWo
 /// <summary>The scenario commands that check conditions.</summary>
 internal static class ExpectCommands
 {
-    private static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan AwaitTimeout = TimeSpan.FromSeconds(60);
 
     public static ScenarioCommand[] All { get; } =
     [
-        new("expect FACT", static (world, words) =>
+        new("expect FACT", static (world, tokens) =>
         {
-            if (Take(world, words)() is { } other)
+            if (ParseCheck(world, tokens)() is { } other)
             {
-                throw words.Line.Error($"{other}; {StateText.Of(world)}");
+                throw tokens.Line.Error($"{other}; {StateText.Of(world)}");
             }
         }),
-        new("await FACT", static (world, words) =>
+        new("await FACT", static (world, tokens) =>
         {
-            var check = Take(world, words);
-            if (!world.Advance(LongestWait, () => check() is null) && world.Group.Rules.Violations.Count == 0)
+            var check = ParseCheck(world, tokens);
+            if (!world.Advance(AwaitTimeout, () => check() is null) && world.Group.Rules.Violations.Count == 0)
             {
-                throw words.Line.Error($"after {LongestWait.TotalSeconds} s {check()}; {StateText.Of(world)}");
+                throw tokens.Line.Error($"after {AwaitTimeout.TotalSeconds} s {check()}; {StateText.Of(world)}");
             }
         }),
     ];
 
-    private static Func<string?> Take(ScenarioWorld world, ScenarioWords words)
+    private static Func<string?> ParseCheck(ScenarioWorld world, ScenarioTokens tokens)
     {
-        var name = words.Take("a fact");
+        var name = tokens.Take("a fact");
         var fact = ScenarioFact.All.FirstOrDefault(fact => fact.Name == name)
-            ?? throw words.Line.Error(
+            ?? throw tokens.Line.Error(
                 $"'{name}' is no fact: there are {string.Join(", ", ScenarioFact.All.Select(static fact => fact.Name))}");
-        var check = fact.Read(world, words);
-        words.ExpectEnd();
+        var check = fact.Parse(world, tokens);
+        tokens.ExpectEnd();
         return check;
     }
 }

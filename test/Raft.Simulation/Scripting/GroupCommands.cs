@@ -5,51 +5,51 @@ namespace Raft.Simulation.Scripting;
 /// <summary>The scenario commands that set the group's initial state, advance time and run elections.</summary>
 internal static class GroupCommands
 {
-    private static readonly TimeSpan LongestElection = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan ElectionDeadline = TimeSpan.FromSeconds(60);
 
     public static ScenarioCommand[] All { get; } =
     [
-        new("servers N [nonvoters N]", static (world, words) =>
+        new("servers N [nonvoters N]", static (world, tokens) =>
         {
-            var servers = (int)words.TakeNumber("the number of servers");
-            world.Size = (servers, words.TakeIf("nonvoters") ? (int)words.TakeNumber("the number of nonvoters") : 0);
-        }) { IsBeginning = true },
-        new("set SETTING VALUE", static (world, words) => world.Set(words.Take("a setting"), string.Join(' ', words.TakeRest())))
+            var servers = (int)tokens.TakeNumber("the number of servers");
+            world.Size = (servers, tokens.TakeIf("nonvoters") ? (int)tokens.TakeNumber("the number of nonvoters") : 0);
+        }) { IsSetup = true },
+        new("set SETTING VALUE", static (world, tokens) => world.Set(tokens.Take("a setting"), string.Join(' ', tokens.TakeRemaining())))
         {
-            IsBeginning = true,
+            IsSetup = true,
         },
-        new("log SERVER = TERM TERM ...", static (world, words) =>
+        new("log SERVER = TERM TERM ...", static (world, tokens) =>
         {
-            var server = words.TakeServer();
-            words.Expect("=");
-            world.BeginWithLog(server, words.TakeNumbers("a term"));
-        }) { IsBeginning = true },
-        new("term SERVER = TERM", static (world, words) =>
+            var server = tokens.TakeServer();
+            tokens.Expect("=");
+            world.SetInitialLog(server, tokens.TakeNumbers("a term"));
+        }) { IsSetup = true },
+        new("term SERVER = TERM", static (world, tokens) =>
         {
-            var server = words.TakeServer();
-            words.Expect("=");
-            world.BeginInTerm(server, words.TakeNumber("a term"));
-        }) { IsBeginning = true },
-        new("founded", static (world, _) => world.IsFounded = true) { IsBeginning = true },
-        new("durable", static (world, _) => world.IsDurable = true) { IsBeginning = true },
-        new("late-writes", static (world, _) => world.WritesMayComeLate = true) { IsBeginning = true },
-        new("advance TIME", static (world, words) => world.Advance(words.TakeTime())),
+            var server = tokens.TakeServer();
+            tokens.Expect("=");
+            world.SetInitialTerm(server, tokens.TakeNumber("a term"));
+        }) { IsSetup = true },
+        new("founded", static (world, _) => world.IsBootstrapped = true) { IsSetup = true },
+        new("durable", static (world, _) => world.IsDurable = true) { IsSetup = true },
+        new("late-writes", static (world, _) => world.WritesMayComeLate = true) { IsSetup = true },
+        new("advance TIME", static (world, tokens) => world.Advance(tokens.TakeTime())),
         new("elect SERVER", Elect),
     ];
 
     /// <summary>
     /// Advances time until the server is elected, while the vote requests of all other servers are dropped.
     /// </summary>
-    private static void Elect(ScenarioWorld world, ScenarioWords words)
+    private static void Elect(ScenarioWorld world, ScenarioTokens tokens)
     {
-        var server = world.Server(words.TakeServer(), words.Line);
+        var server = world.Server(tokens.TakeServer(), tokens.Line);
         world.Group.Network.OnlyCandidate = server.Id;
-        var isElected = world.Advance(LongestElection, () => CheckedGroup.Observe(server) is { Role: RaftRole.Leader });
+        var isElected = world.Advance(ElectionDeadline, () => CheckedGroup.Observe(server) is { Role: RaftRole.Leader });
         world.Group.Network.OnlyCandidate = default;
         if (!isElected && world.Group.Rules.Violations.Count == 0)
         {
-            throw words.Line.Error(
-                $"{server.Id} was not elected within {LongestElection.TotalSeconds} s; {StateText.Of(world)}");
+            throw tokens.Line.Error(
+                $"{server.Id} was not elected within {ElectionDeadline.TotalSeconds} s; {StateText.Of(world)}");
         }
     }
 }

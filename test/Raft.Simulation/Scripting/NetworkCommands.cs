@@ -6,12 +6,12 @@ internal static class NetworkCommands
     public static ScenarioCommand[] All { get; } =
     [
         new("partition SERVER ... | SERVER ... [| ...]", Partition),
-        new("heal", static (world, _) => world.Group.Network.MendAll()),
+        new("heal", static (world, _) => world.Group.Network.HealAll()),
         new("drop FROM->TO [MESSAGE [from INDEX]]", Drop),
-        new("delay FROM->TO TIME", static (world, words) =>
+        new("delay FROM->TO TIME", static (world, tokens) =>
         {
-            var links = TakeLinks(world, words);
-            var time = words.TakeTime();
+            var links = TakeLinks(world, tokens);
+            var time = tokens.TakeTime();
             foreach (var (from, to) in links)
             {
                 world.Group.Network.Delay(from, to, time);
@@ -20,13 +20,13 @@ internal static class NetworkCommands
     ];
 
     /// <summary>Partitions the network. Each server that is not listed is isolated from all others.</summary>
-    private static void Partition(ScenarioWorld world, ScenarioWords words)
+    private static void Partition(ScenarioWorld world, ScenarioTokens tokens)
     {
-        var groups = string.Join(' ', words.TakeRest()).Split('|')
+        var groups = string.Join(' ', tokens.TakeRemaining()).Split('|')
             .Select(side => side.Split(' ', StringSplitOptions.RemoveEmptyEntries)
-                .Select(word => world.Server((int)words.ToNumber(word, "a server's number"), words.Line).Id).ToArray())
+                .Select(word => world.Server((int)tokens.ToNumber(word, "a server's number"), tokens.Line).Id).ToArray())
             .ToArray();
-        world.Group.Network.MendAll();
+        world.Group.Network.HealAll();
         foreach (var from in world.Group.Servers)
         {
             foreach (var to in world.Group.Servers)
@@ -42,17 +42,17 @@ internal static class NetworkCommands
     /// <summary>
     /// Drops all messages on a link, messages of one type, or AppendEntries messages with entries at or above an index.
     /// </summary>
-    private static void Drop(ScenarioWorld world, ScenarioWords words)
+    private static void Drop(ScenarioWorld world, ScenarioTokens tokens)
     {
-        var links = TakeLinks(world, words);
-        var kind = words.IsAtEnd ? null : words.Take("a message type");
+        var links = TakeLinks(world, tokens);
+        var kind = tokens.IsAtEnd ? null : tokens.Take("a message type");
         if (kind is not null && !typeof(IPeerMessage).Assembly.GetTypes().Any(
             type => type.Name == kind && type.IsAssignableTo(typeof(IPeerMessage))))
         {
-            throw words.Line.Error($"there is no message {kind} between servers");
+            throw tokens.Line.Error($"there is no message {kind} between servers");
         }
 
-        var index = words.TakeIf("from") ? words.TakeNumber("an index") : 0;
+        var index = tokens.TakeIf("from") ? tokens.TakeNumber("an index") : 0;
         foreach (var (from, to) in links)
         {
             if (kind is null)
@@ -68,12 +68,12 @@ internal static class NetworkCommands
         }
     }
 
-    private static IReadOnlyList<(ServerId From, ServerId To)> TakeLinks(ScenarioWorld world, ScenarioWords words)
+    private static IReadOnlyList<(ServerId From, ServerId To)> TakeLinks(ScenarioWorld world, ScenarioTokens tokens)
     {
-        var ends = words.Take("a link").Split("->");
+        var ends = tokens.Take("a link").Split("->");
         if (ends.Length != 2)
         {
-            throw words.Line.Error("a link is written as 1->2, 1->* or *->2");
+            throw tokens.Line.Error("a link is written as 1->2, 1->* or *->2");
         }
 
         return
@@ -87,6 +87,6 @@ internal static class NetworkCommands
         IEnumerable<ServerId> Servers(string end) =>
             end == "*"
                 ? world.Group.Servers.Select(static server => server.Id)
-                : [world.Server((int)words.ToNumber(end, "a server's number"), words.Line).Id];
+                : [world.Server((int)tokens.ToNumber(end, "a server's number"), tokens.Line).Id];
     }
 }

@@ -8,7 +8,7 @@ using Raft.TestKit.World;
 namespace Raft.Simulation.Scripting;
 
 /// <summary>A request sent by a scenario, and its response.</summary>
-internal sealed class Asked(string name, string text, IRaftRequest request)
+internal sealed class ScenarioRequest(string name, string text, IRaftRequest request)
 {
     public string Name => name;
 
@@ -16,7 +16,7 @@ internal sealed class Asked(string name, string text, IRaftRequest request)
 
     public IRaftRequest Request => request;
 
-    public object? Answer { get; set; }
+    public object? Response { get; set; }
 
     /// <summary>
     /// The value in the response: the value that a read observed, or the register's value before a command.
@@ -27,14 +27,14 @@ internal sealed class Asked(string name, string text, IRaftRequest request)
 /// <summary>Sends a scenario's requests, and records the history that is checked for linearizability at the end.</summary>
 internal sealed class ScenarioClient(SimulatedWorld world, CheckedGroup group, History history)
 {
-    private readonly List<Asked> _asked = [];
+    private readonly List<ScenarioRequest> _requests = [];
     private readonly HashSet<(int Key, long Value)> _written = [];
 
     public History History => history;
 
-    public Asked? Last => _asked.LastOrDefault();
+    public ScenarioRequest? Last => _requests.LastOrDefault();
 
-    public Asked? Named(string name) => _asked.FindLast(asked => asked.Name == name);
+    public ScenarioRequest? Named(string name) => _requests.FindLast(scenarioRequest => scenarioRequest.Name == name);
 
     /// <summary>
     /// Writes a value, within a session if one is given. Returns false if the value is 0 or was written before, because the
@@ -47,7 +47,7 @@ internal sealed class ScenarioClient(SimulatedWorld world, CheckedGroup group, H
             return false;
         }
 
-        var operation = history.Call(_asked.Count + 1, OperationKind.Write, key, 0, value);
+        var operation = history.Call(_requests.Count + 1, OperationKind.Write, key, 0, value);
         Ask(
             server,
             name,
@@ -58,7 +58,7 @@ internal sealed class ScenarioClient(SimulatedWorld world, CheckedGroup group, H
 
     public void Read(SimulatedServer server, string name, int key, ReadConsistency consistency) => Ask(
         server, name, new Read((ReadOnlyMemory<byte>)BitConverter.GetBytes(key), consistency),
-        history.Call(_asked.Count + 1, OperationKind.Read, key, 0));
+        history.Call(_requests.Count + 1, OperationKind.Read, key, 0));
 
     /// <summary>Sends any request. Without an operation, the response is kept but not added to the history.</summary>
     /// <param name="server">The recipient.</param>
@@ -69,39 +69,39 @@ internal sealed class ScenarioClient(SimulatedWorld world, CheckedGroup group, H
     public void Ask(SimulatedServer server, string name, IRaftRequest request, Operation? operation = null, long times = 1)
     {
         var id = operation?.Id ?? history.NextId();
-        var asked = new Asked(name, $"{request.GetType().Name} to {server.Id}", request);
+        var scenarioRequest = new ScenarioRequest(name, $"{request.GetType().Name} to {server.Id}", request);
         var acknowledged = history.LastAcknowledged;
-        _asked.Add(asked);
-        var address = new ClientRef(world, group.Network, $"scenario-{id}", answer =>
+        _requests.Add(scenarioRequest);
+        var address = new ClientRef(world, group.Network, $"scenario-{id}", response =>
         {
-            if (asked.Answer is not null && times == 1)
+            if (scenarioRequest.Response is not null && times == 1)
             {
-                history.Report($"{asked.Text} received two responses: {MessageText.Of(asked.Answer)} and {MessageText.Of(answer)}");
+                history.Report($"{scenarioRequest.Text} received two responses: {MessageText.Of(scenarioRequest.Response)} and {MessageText.Of(response)}");
             }
 
-            asked.Answer = answer;
-            asked.Value = ValueOf(answer);
+            scenarioRequest.Response = response;
+            scenarioRequest.Value = ValueOf(response);
             if (operation is not null)
             {
-                Enter(operation, acknowledged, answer);
+                RecordInHistory(operation, acknowledged, response);
             }
-            else if (answer is BootstrapPledged pledged)
+            else if (response is DiscoveryVoteGranted vote)
             {
-                group.Rules.CheckPledged(pledged);
+                group.Rules.CheckBootstrapVote(vote);
             }
-        }, () => history.Said(id));
+        }, () => history.OnResponseSent(id));
         for (var sent = 0; sent < times; sent++)
         {
-            group.Network.Request(server, request, address, life => history.Arrived(id, life, request));
+            group.Network.Request(server, request, address, incarnation => history.OnRequestArrived(id, incarnation, request));
         }
     }
 
-    private void Enter(Operation operation, long acknowledgedBefore, object answer)
+    private void RecordInHistory(Operation operation, long acknowledgedBefore, object response)
     {
-        switch (answer)
+        switch (response)
         {
             case Applied applied:
-                history.Acknowledge(operation, applied.Index, applied.Term, ValueOf(answer)!.Value);
+                history.Acknowledge(operation, applied.Index, applied.Term, ValueOf(response)!.Value);
                 break;
             case ReadResult result when result.Index < acknowledgedBefore:
                 history.Report(
@@ -109,7 +109,7 @@ internal sealed class ScenarioClient(SimulatedWorld world, CheckedGroup group, H
                         + $"it was called");
                 break;
             case ReadResult:
-                history.Return(operation, ValueOf(answer)!.Value);
+                history.Return(operation, ValueOf(response)!.Value);
                 break;
             case RaftFailure { Outcome: Outcome.NotDone }:
                 history.Fail(operation);
@@ -117,13 +117,13 @@ internal sealed class ScenarioClient(SimulatedWorld world, CheckedGroup group, H
         }
     }
 
-    private static long? ValueOf(object answer) => answer switch
+    private static long? ValueOf(object response) => response switch
     {
-        Applied { Result: { } result } => Number(result),
-        ReadResult { Result: { } result } => Number(result),
+        Applied { Result: { } result } => DecodeValue(result),
+        ReadResult { Result: { } result } => DecodeValue(result),
         _ => null,
     };
 
-    private static long Number(object result) =>
+    private static long DecodeValue(object result) =>
         BitConverter.ToInt64(result is byte[] bytes ? bytes : ((ReadOnlyMemory<byte>)result).Span);
 }

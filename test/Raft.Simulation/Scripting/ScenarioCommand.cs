@@ -6,12 +6,12 @@ namespace Raft.Simulation.Scripting;
 /// </summary>
 /// <param name="Usage">The syntax, whose first word is the command's name.</param>
 /// <param name="Run">Executes the command with the tokens that follow its name.</param>
-internal sealed record ScenarioCommand(string Usage, Action<ScenarioWorld, ScenarioWords> Run)
+internal sealed record ScenarioCommand(string Usage, Action<ScenarioWorld, ScenarioTokens> Run)
 {
     public string Name => Usage.Split(' ')[0];
 
     /// <summary>Whether the command sets up the initial state. Setup commands must precede all others.</summary>
-    public bool IsBeginning { get; init; }
+    public bool IsSetup { get; init; }
 
     public static IReadOnlyList<ScenarioCommand> All { get; } =
     [

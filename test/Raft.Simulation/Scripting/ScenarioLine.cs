@@ -5,9 +5,9 @@ namespace Raft.Simulation.Scripting;
 /// <summary>A non-empty line of a scenario file, split into tokens.</summary>
 internal sealed record ScenarioLine(string File, int Number, string Text)
 {
-    private static readonly char[] Blanks = [' ', '\t'];
+    private static readonly char[] Whitespace = [' ', '\t'];
 
-    public IReadOnlyList<string> Words { get; } = Text.Split(Blanks, StringSplitOptions.RemoveEmptyEntries);
+    public IReadOnlyList<string> Tokens { get; } = Text.Split(Whitespace, StringSplitOptions.RemoveEmptyEntries);
 
     /// <summary>Parses the lines of a file, dropping comments (from # to the end of the line) and empty lines.</summary>
     public static IReadOnlyList<ScenarioLine> Read(string file, string text) =>
@@ -17,22 +17,22 @@ internal sealed record ScenarioLine(string File, int Number, string Text)
             .Where(static line => line.Text.Length > 0),
     ];
 
-    public ScenarioException Error(string what) => new($"{File}:{Number}: {Text}: {what}");
+    public ScenarioException Error(string description) => new($"{File}:{Number}: {Text}: {description}");
 }
 
 /// <summary>A cursor over the tokens of a line, which commands and conditions consume in order.</summary>
-internal sealed class ScenarioWords(ScenarioLine line, int next)
+internal sealed class ScenarioTokens(ScenarioLine line, int next)
 {
     private int _next = next;
 
     public ScenarioLine Line => line;
 
-    public bool IsAtEnd => _next >= line.Words.Count;
+    public bool IsAtEnd => _next >= line.Tokens.Count;
 
     /// <summary>Returns the next token without consuming it, or null at the end of the line.</summary>
-    public string? Peek() => IsAtEnd ? null : line.Words[_next];
+    public string? Peek() => IsAtEnd ? null : line.Tokens[_next];
 
-    public string Take(string what) => IsAtEnd ? throw line.Error($"{what} is missing") : line.Words[_next++];
+    public string Take(string description) => IsAtEnd ? throw line.Error($"{description} is missing") : line.Tokens[_next++];
 
     /// <summary>Consumes the next token if it equals the given word.</summary>
     public bool TakeIf(string word)
@@ -54,16 +54,16 @@ internal sealed class ScenarioWords(ScenarioLine line, int next)
         }
     }
 
-    public IReadOnlyList<string> TakeRest()
+    public IReadOnlyList<string> TakeRemaining()
     {
-        var rest = line.Words.Skip(_next).ToArray();
-        _next = line.Words.Count;
-        return rest;
+        var remaining = line.Tokens.Skip(_next).ToArray();
+        _next = line.Tokens.Count;
+        return remaining;
     }
 
-    public long TakeNumber(string what) => ToNumber(Take(what), what);
+    public long TakeNumber(string description) => ToNumber(Take(description), description);
 
-    public long[] TakeNumbers(string what) => [.. TakeRest().Select(word => ToNumber(word, what))];
+    public long[] TakeNumbers(string description) => [.. TakeRemaining().Select(word => ToNumber(word, description))];
 
     /// <summary>Consumes a server number.</summary>
     public int TakeServer() => (int)TakeNumber("a server's number");
@@ -72,10 +72,10 @@ internal sealed class ScenarioWords(ScenarioLine line, int next)
     public TimeSpan TakeTime()
     {
         var word = Take("a time");
-        var isShort = word.EndsWith("ms", StringComparison.Ordinal);
+        var isMilliseconds = word.EndsWith("ms", StringComparison.Ordinal);
         return word.EndsWith('s')
-            && double.TryParse(word.AsSpan(0, word.Length - (isShort ? 2 : 1)), CultureInfo.InvariantCulture, out var number)
-            ? TimeSpan.FromSeconds(isShort ? number / 1000 : number)
+            && double.TryParse(word.AsSpan(0, word.Length - (isMilliseconds ? 2 : 1)), CultureInfo.InvariantCulture, out var number)
+            ? TimeSpan.FromSeconds(isMilliseconds ? number / 1000 : number)
             : throw line.Error($"'{word}' is no time: write 200ms or 5s");
     }
 
@@ -99,10 +99,10 @@ internal sealed class ScenarioWords(ScenarioLine line, int next)
         }
     }
 
-    public long ToNumber(string word, string what) =>
+    public long ToNumber(string word, string description) =>
         long.TryParse(word, CultureInfo.InvariantCulture, out var number)
             ? number
-            : throw line.Error($"{what} is missing: '{word}' is no number");
+            : throw line.Error($"{description} is missing: '{word}' is no number");
 }
 
 /// <summary>

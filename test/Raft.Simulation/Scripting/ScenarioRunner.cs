@@ -15,10 +15,10 @@ internal static class ScenarioRunner
     /// Runs a scenario and reports its progress line by line. Throws <see cref="ScenarioException"/> if it fails.
     /// </summary>
     /// <returns>The trace hash.</returns>
-    public static ulong Run(string file, Action<string> tell) => Run(Path.GetFileName(file), File.ReadAllText(file), tell);
+    public static ulong Run(string file, Action<string> writeLine) => Run(Path.GetFileName(file), File.ReadAllText(file), writeLine);
 
     /// <inheritdoc cref="Run(string, Action{string})" />
-    public static ulong Run(string name, string text, Action<string> tell, Action<string>? trace = null)
+    public static ulong Run(string name, string text, Action<string> writeLine, Action<string>? trace = null)
     {
         var world = new ScenarioWorld();
         try
@@ -26,7 +26,7 @@ internal static class ScenarioRunner
             var lines = ScenarioLine.Read(name, text);
             foreach (var line in lines)
             {
-                RunLine(world, line, tell);
+                RunLine(world, line, writeLine);
             }
 
             if (lines.Count == 0)
@@ -34,7 +34,7 @@ internal static class ScenarioRunner
                 throw new ScenarioException($"{name}:1: there is nothing in it");
             }
 
-            Finish(world, lines[^1], tell);
+            Finish(world, lines[^1], writeLine);
             return world.Trace.Hash;
         }
         finally
@@ -43,15 +43,15 @@ internal static class ScenarioRunner
         }
     }
 
-    private static void RunLine(ScenarioWorld world, ScenarioLine line, Action<string> tell)
+    private static void RunLine(ScenarioWorld world, ScenarioLine line, Action<string> writeLine)
     {
-        var words = new ScenarioWords(line, 0);
-        var name = words.Take("a command");
+        var tokens = new ScenarioTokens(line, 0);
+        var name = tokens.Take("a command");
         var command = ScenarioCommand.Find(name)
             ?? throw line.Error(
                 $"'{name}' is no command: there are "
                     + $"{string.Join(", ", ScenarioCommand.All.Select(static command => command.Name))}");
-        if (command.IsBeginning && world.IsBuilt)
+        if (command.IsSetup && world.IsBuilt)
         {
             throw line.Error("the world has begun already: setup commands must precede all other commands");
         }
@@ -60,45 +60,45 @@ internal static class ScenarioRunner
         try
         {
             // The first command that is not a setup command starts the simulation.
-            before = command.IsBeginning ? before : StateText.Of(world);
-            command.Run(world, words);
+            before = command.IsSetup ? before : StateText.Of(world);
+            command.Run(world, tokens);
         }
         catch (Raft.Actors.Settings.RaftConfigurationException mistake)
         {
             throw line.Error(mistake.Message);
         }
 
-        words.ExpectEnd();
-        if (command.IsBeginning)
+        tokens.ExpectEnd();
+        if (command.IsSetup)
         {
-            tell($"{string.Empty,10}  {line.Text}");
+            writeLine($"{string.Empty,10}  {line.Text}");
             return;
         }
 
-        tell(string.Create(CultureInfo.InvariantCulture, $"{world.World.Elapsed.TotalSeconds,8:F3} s  {line.Text}"));
+        writeLine(string.Create(CultureInfo.InvariantCulture, $"{world.World.Elapsed.TotalSeconds,8:F3} s  {line.Text}"));
         if (StateText.Of(world) is var after && after != before)
         {
-            tell($"{string.Empty,10}    {after}");
+            writeLine($"{string.Empty,10}    {after}");
         }
 
         Check(world, line);
     }
 
-    private static void Finish(ScenarioWorld world, ScenarioLine last, Action<string> tell)
+    private static void Finish(ScenarioWorld world, ScenarioLine last, Action<string> writeLine)
     {
-        tell($"{string.Empty,10}  (end of scenario: all faults are healed, and the group must converge)");
-        ServerCommands.MendAll(world);
-        var rests = world.Advance(RecoveryTime, () => world.Group.Leader is not null && world.Group.IsAtRest);
+        writeLine($"{string.Empty,10}  (end of scenario: all faults are healed, and the group must converge)");
+        ServerCommands.HealAll(world);
+        var hasConverged = world.Advance(RecoveryTime, () => world.Group.Leader is not null && world.Group.IsConverged);
         Check(world, last);
-        if (!rests)
+        if (!hasConverged)
         {
             throw last.Error(
                 $"end of scenario: the servers did not converge within {RecoveryTime.TotalSeconds} s; {StateText.Of(world)}");
         }
 
-        if (LinearizabilityChecker.Check(world.Client.History.Operations) is { } flaw)
+        if (LinearizabilityChecker.Check(world.Client.History.Operations) is { } violation)
         {
-            throw last.Error($"end of scenario: {flaw}");
+            throw last.Error($"end of scenario: {violation}");
         }
     }
 

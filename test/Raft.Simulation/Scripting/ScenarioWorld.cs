@@ -35,7 +35,7 @@ internal sealed class ScenarioWorld
     /// <summary>
     /// Whether the servers start without a configuration, and wait for bootstrap vote requests or a bootstrap request.
     /// </summary>
-    public bool IsFounded { get; set; }
+    public bool IsBootstrapped { get; set; }
 
     /// <summary>
     /// Whether a write that takes over 10 s, and is reported as failed, still completes after the journal has been recovered.
@@ -65,12 +65,12 @@ internal sealed class ScenarioWorld
     /// <summary>
     /// Sets the terms of a server's initial log entries before the simulation starts. The first entry is the configuration.
     /// </summary>
-    public void BeginWithLog(int server, long[] terms) => _logs[server] = terms;
+    public void SetInitialLog(int server, long[] terms) => _logs[server] = terms;
 
     /// <summary>
     /// Sets a server's initial term before the simulation starts. It applies only if it exceeds the term of the last entry.
     /// </summary>
-    public void BeginInTerm(int server, long term) => _terms[server] = term;
+    public void SetInitialTerm(int server, long term) => _terms[server] = term;
 
     public SimulatedServer Server(int number, ScenarioLine line) =>
         Group.Servers.Find(server => server.Id == CheckedGroup.IdOf(number))
@@ -90,7 +90,7 @@ internal sealed class ScenarioWorld
             $"raft {{ group = {CheckedGroup.Group}, server-id = n1, snapshots.plugin = \"{Swarm.SnapshotPlugin}\" "
                 + $"}}\nraft.rest-after = 0s\nraft.integrity {{ check-interval = 0s, scrub-interval = 0s }}\n"
                 + string.Join('\n', _settings)));
-        var world = new SimulatedWorld(Seed, Trace) { LatestTimer = TimeSpan.Zero };
+        var world = new SimulatedWorld(Seed, Trace) { MaxTimerLateness = TimeSpan.Zero };
         var millisecond = TimeSpan.FromMilliseconds(1);
         var group = new CheckedGroup(world, new Swarm
         {
@@ -98,15 +98,15 @@ internal sealed class ScenarioWorld
             Nonvoters = Size.Nonvoters,
             Settings = settings,
             WritesMayComeLate = WritesMayComeLate,
-            IsFounded = IsFounded,
+            IsBootstrapped = IsBootstrapped,
             IsDurable = IsDurable,
             Network = new NetworkFaults { MinDelay = millisecond, MaxDelay = millisecond },
             Disk = new DiskFaults { WriteTime = millisecond, LosesWritesInACrash = true },
         });
-        world.Logged = (life, entry) => OnLogged(world, group, life, entry);
+        world.Logged = (incarnation, entry) => OnLogged(world, group, incarnation, entry);
         foreach (var number in _logs.Keys.Union(_terms.Keys).Order())
         {
-            group.Servers[number - 1].Disk.BeginWith(SeededEvents(number, group.Configuration));
+            group.Servers[number - 1].Disk.Preload(SeededEvents(number, group.Configuration));
         }
 
         group.StartAll();
@@ -123,7 +123,7 @@ internal sealed class ScenarioWorld
         yield return new JournalIdentified(new JournalIdentity((ulong)number), configuration.Identity);
         yield return new HardStateChanged(Math.Max(terms[^1], _terms.GetValueOrDefault(number)), default);
         yield return new EntriesAppended(
-            [.. terms.Select((term, place) => SeededEntry(place + 1, term, configuration)).ToImmutableArray()]);
+            [.. terms.Select((term, index) => SeededEntry(index + 1, term, configuration)).ToImmutableArray()]);
     }
 
     /// <summary>
@@ -138,17 +138,17 @@ internal sealed class ScenarioWorld
                 new RegisterCommand((1_000_000 * term) + index, OperationKind.ReadThroughLog, SeededKey, 0, 0).ToBytes()),
             default, 0);
 
-    private static void OnLogged(SimulatedWorld world, CheckedGroup group, Life? life, LogEvent entry)
+    private static void OnLogged(SimulatedWorld world, CheckedGroup group, Incarnation? incarnation, LogEvent entry)
     {
         if (entry.LogLevel() >= LogLevel.InfoLevel)
         {
-            world.Trace.Line(world.Now, life?.Name ?? string.Empty, $"log: {entry.Message}");
+            world.Trace.Line(world.Now, incarnation?.Name ?? string.Empty, $"log: {entry.Message}");
         }
 
-        if (entry is Error { Cause: { } cause } && !SimulatedFaultException.IsMade(cause))
+        if (entry is Error { Cause: { } cause } && !SimulatedFaultException.IsInjected(cause))
         {
             group.Rules.Report(
-                $"an actor of {life} threw {cause.GetBaseException().GetType().Name}: {cause.GetBaseException().Message}");
+                $"an actor of {incarnation} threw {cause.GetBaseException().GetType().Name}: {cause.GetBaseException().Message}");
         }
     }
 

@@ -12,64 +12,64 @@ internal static class ServerCommands
     [
         new("crash SERVER [before-write | after-write]", Crash),
         new("restart SERVER [elsewhere]", Restart),
-        new("software SERVER VERSION", static (world, words) =>
+        new("software SERVER VERSION", static (world, tokens) =>
         {
-            var server = world.Server(words.TakeServer(), words.Line);
-            server.SupportedVersion = (int)words.TakeNumber("the supported state machine version");
+            var server = world.Server(tokens.TakeServer(), tokens.Line);
+            server.SupportedVersion = (int)tokens.TakeNumber("the supported state machine version");
         }),
-        new("pause SERVER TIME", static (world, words) =>
+        new("pause SERVER TIME", static (world, tokens) =>
         {
-            var life = UpServer(world, words).Life!;
-            life.PausedUntil = world.World.Now + words.TakeTime().Ticks;
+            var incarnation = TakeRunningServer(world, tokens).Incarnation!;
+            incarnation.PausedUntil = world.World.Now + tokens.TakeTime().Ticks;
         }),
-        new("step-clock SERVER STEP", static (world, words) =>
+        new("step-clock SERVER STEP", static (world, tokens) =>
         {
-            var server = world.Server(words.TakeServer(), words.Line);
-            server.StepClock(words.TakeStep());
+            var server = world.Server(tokens.TakeServer(), tokens.Line);
+            server.StepClock(tokens.TakeStep());
         }),
         new("stall-disk SERVER [journal | snapshots] TIME", StallDisk),
-        new("fail-disk SERVER [TIME]", static (world, words) =>
+        new("fail-disk SERVER [TIME]", static (world, tokens) =>
         {
-            var server = world.Server(words.TakeServer(), words.Line);
-            server.Disk.FailingUntil = world.World.Now + (words.IsAtEnd ? Forever : words.TakeTime()).Ticks;
+            var server = world.Server(tokens.TakeServer(), tokens.Line);
+            server.Disk.FailingUntil = world.World.Now + (tokens.IsAtEnd ? Forever : tokens.TakeTime()).Ticks;
         }),
-        new("lose-state SERVER", static (world, words) => world.Server(words.TakeServer(), words.Line).Disk.State.Delete()),
-        new("lose-chunk SERVER NUMBER", static (world, words) =>
+        new("lose-state SERVER", static (world, tokens) => world.Server(tokens.TakeServer(), tokens.Line).Disk.State.Delete()),
+        new("lose-chunk SERVER NUMBER", static (world, tokens) =>
         {
-            var snapshots = world.Server(words.TakeServer(), words.Line).Disk.Snapshots;
-            var number = words.TakeNumber("the chunk's number");
+            var snapshots = world.Server(tokens.TakeServer(), tokens.Line).Disk.Snapshots;
+            var number = tokens.TakeNumber("the chunk's number");
             if (number < 1 || number > snapshots.Chunks)
             {
-                throw words.Line.Error($"the chunk number must be between 1 and {snapshots.Chunks}");
+                throw tokens.Line.Error($"the chunk number must be between 1 and {snapshots.Chunks}");
             }
 
             snapshots.Damage((number - 0.5) / snapshots.Chunks, isLost: true);
         }),
-        new("mend-machine SERVER", static (world, words) => world.Server(words.TakeServer(), words.Line).TakesPoison = true),
+        new("mend-machine SERVER", static (world, tokens) => world.Server(tokens.TakeServer(), tokens.Line).AppliesPoisonCommands = true),
         new(
             "lose-disk SERVER",
-            static (world, words) => world.Group.LoseDisk(world.Server(words.TakeServer(), words.Line), Forever)),
-        new("return-disk SERVER", static (world, words) =>
+            static (world, tokens) => world.Group.LoseDisk(world.Server(tokens.TakeServer(), tokens.Line), Forever)),
+        new("return-disk SERVER", static (world, tokens) =>
         {
-            var server = world.Server(words.TakeServer(), words.Line);
+            var server = world.Server(tokens.TakeServer(), tokens.Line);
             if (server.EarlierDisk is null)
             {
-                throw words.Line.Error($"{server.Id} has no previous disk");
+                throw tokens.Line.Error($"{server.Id} has no previous disk");
             }
 
             world.Group.ReturnDisk(server, Forever);
         }),
-        new("foreign-disk SERVER", static (world, words) =>
-            world.Group.MountForeignDisk(world.Server(words.TakeServer(), words.Line), Forever)),
-        new("unlink-snapshots SERVER", static (world, words) =>
-            world.Server(words.TakeServer(), words.Line).Disk.Snapshots.Unlink()),
-        new("mend-disk SERVER", static (world, words) => MendDisk(world.Server(words.TakeServer(), words.Line))),
+        new("foreign-disk SERVER", static (world, tokens) =>
+            world.Group.MountForeignDisk(world.Server(tokens.TakeServer(), tokens.Line), Forever)),
+        new("unlink-snapshots SERVER", static (world, tokens) =>
+            world.Server(tokens.TakeServer(), tokens.Line).Disk.Snapshots.Unlink()),
+        new("mend-disk SERVER", static (world, tokens) => RepairDisk(world.Server(tokens.TakeServer(), tokens.Line))),
     ];
 
     /// <summary>Heals all faults that a scenario has left active.</summary>
-    public static void MendAll(ScenarioWorld world)
+    public static void HealAll(ScenarioWorld world)
     {
-        world.Group.Network.MendAll();
+        world.Group.Network.HealAll();
         foreach (var server in world.Group.Servers)
         {
             if (server.Disk.IsForeign)
@@ -77,10 +77,10 @@ internal static class ServerCommands
                 world.Group.ReturnDisk(server, Forever);
             }
 
-            MendDisk(server);
-            if (server.Life is { } life)
+            RepairDisk(server);
+            if (server.Incarnation is { } incarnation)
             {
-                life.PausedUntil = Math.Min(life.PausedUntil, world.World.Now);
+                incarnation.PausedUntil = Math.Min(incarnation.PausedUntil, world.World.Now);
             }
 
             server.DownUntil = 0;
@@ -88,7 +88,7 @@ internal static class ServerCommands
         }
     }
 
-    private static void MendDisk(SimulatedServer server)
+    private static void RepairDisk(SimulatedServer server)
     {
         server.Disk.Stall(0);
         server.Disk.FailingUntil = 0;
@@ -100,16 +100,16 @@ internal static class ServerCommands
     /// Crashes a server. Without a crash point, it crashes now and loses its writes in flight. Otherwise it crashes before or
     /// after its next write.
     /// </summary>
-    private static void Crash(ScenarioWorld world, ScenarioWords words)
+    private static void Crash(ScenarioWorld world, ScenarioTokens tokens)
     {
-        var server = UpServer(world, words);
-        if (words.TakeIf("before-write"))
+        var server = TakeRunningServer(world, tokens);
+        if (tokens.TakeIf("before-write"))
         {
-            server.Disk.CrashAtNextWrite = CrashPoint.BeforeItIsMade;
+            server.Disk.CrashAtNextWrite = CrashPoint.BeforeDurable;
         }
-        else if (words.TakeIf("after-write"))
+        else if (tokens.TakeIf("after-write"))
         {
-            server.Disk.CrashAtNextWrite = CrashPoint.BeforeItIsAnswered;
+            server.Disk.CrashAtNextWrite = CrashPoint.BeforeAcknowledged;
         }
         else
         {
@@ -120,30 +120,30 @@ internal static class ServerCommands
     /// <summary>
     /// Stalls the journal, the snapshot store or both. They are separate files, which may be on different disks.
     /// </summary>
-    private static void StallDisk(ScenarioWorld world, ScenarioWords words)
+    private static void StallDisk(ScenarioWorld world, ScenarioTokens tokens)
     {
-        var disk = world.Server(words.TakeServer(), words.Line).Disk;
-        Action<long> stall = words.TakeIf("journal") ? until => disk.StalledUntil = until
-            : words.TakeIf("snapshots") ? until => disk.Snapshots.StalledUntil = until
+        var disk = world.Server(tokens.TakeServer(), tokens.Line).Disk;
+        Action<long> stall = tokens.TakeIf("journal") ? until => disk.StalledUntil = until
+            : tokens.TakeIf("snapshots") ? until => disk.Snapshots.StalledUntil = until
             : disk.Stall;
-        stall(world.World.Now + words.TakeTime().Ticks);
+        stall(world.World.Now + tokens.TakeTime().Ticks);
     }
 
     /// <summary>
     /// Restarts a server. With <c>elsewhere</c>, it restarts at an address that differs from the one in the configuration.
     /// </summary>
-    private static void Restart(ScenarioWorld world, ScenarioWords words)
+    private static void Restart(ScenarioWorld world, ScenarioTokens tokens)
     {
-        var server = world.Server(words.TakeServer(), words.Line);
+        var server = world.Server(tokens.TakeServer(), tokens.Line);
         world.Group.Crash(server, Forever);
-        server.Moves += words.TakeIf("elsewhere") ? 1 : 0;
+        server.Moves += tokens.TakeIf("elsewhere") ? 1 : 0;
         server.DownUntil = 0;
         world.Group.Start(server);
     }
 
-    private static SimulatedServer UpServer(ScenarioWorld world, ScenarioWords words)
+    private static SimulatedServer TakeRunningServer(ScenarioWorld world, ScenarioTokens tokens)
     {
-        var server = world.Server(words.TakeServer(), words.Line);
-        return server.IsUp ? server : throw words.Line.Error($"{server.Id} is down");
+        var server = world.Server(tokens.TakeServer(), tokens.Line);
+        return server.IsUp ? server : throw tokens.Line.Error($"{server.Id} is down");
     }
 }

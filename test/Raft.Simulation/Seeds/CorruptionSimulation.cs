@@ -45,26 +45,26 @@ internal sealed class CorruptionSimulation
         };
         _victims = _random.Pick(1, plan.Servers - 1);
         _group = new SimulatedGroup(_world, plan, NewMachine);
-        _group.Network.Said = OnSaid;
+        _group.Network.OnSend = OnMessageSent;
         _world.Stepped = OnStepped;
     }
 
     private IEnumerable<Replica> Replicas => _group.Servers.Select(ReplicaOf);
 
-    private bool IsBroken => _rules.Violations.Count > 0;
+    private bool HasViolations => _rules.Violations.Count > 0;
 
     public static SimulationResult Run(ulong seed, SimulationOptions options) =>
         new CorruptionSimulation(seed, options).Run(options);
 
     private SimulationResult Run(SimulationOptions options)
     {
-        var faults = new GroupFaults(_world, _group) { Kills = _kills };
+        var faults = new GroupFaults(_world, _group) { KillsServers = _kills };
         Repeat(TimeSpan.FromMilliseconds(100), SendRequests);
         Repeat(TimeSpan.FromSeconds(_random.Pick(2, 6)), Corrupt);
-        _world.RunUntil(options.Until ?? options.Duration / 2, () => IsBroken);
-        faults.End();
+        _world.RunUntil(options.Until ?? options.Duration / 2, () => HasViolations);
+        faults.Stop();
         _areFaultsOver = true;
-        _world.Note(_world.Outside, "all faults end");
+        _world.RecordEvent(_world.Outside, "all faults end");
         foreach (var replica in Replicas)
         {
             replica.IsNondeterministic = false;
@@ -84,7 +84,7 @@ internal sealed class CorruptionSimulation
         var leader = _group.Leader?.Observe();
         return new SimulationResult(
             _world.Seed, _world.Trace.Hash, _rules.Violations, _world.Elapsed, _world.Steps, _group.Network.Delivered,
-            (int)(leader?.Term ?? 0), _group.Servers.Sum(static server => server.Lives - 1), 0, _rules.Counts,
+            (int)(leader?.Term ?? 0), _group.Servers.Sum(static server => server.IncarnationCount - 1), 0, _rules.Counts,
             leader?.CommitIndex ?? 0, _writes, _acknowledged, _world.Trace.Text);
     }
 
@@ -93,10 +93,10 @@ internal sealed class CorruptionSimulation
         var before = _acknowledged;
         Await(bound, () => _acknowledged == before ? "no write is acknowledged" : null);
         _isWriting = false;
-        Await(bound, () => FindFault() ?? (_group.IsAtRest ? null : "a replica has not caught up"));
-        if (!IsBroken && !_rules.HasSpread && !_rules.HasWrongSource && Replicas.First().Machine!.State != _rules.Latest)
+        Await(bound, () => FindFault() ?? (_group.HasConverged ? null : "a replica has not caught up"));
+        if (!HasViolations && !_rules.HasSpread && !_rules.HasCorruptSource && Replicas.First().Machine!.State != _rules.Latest)
         {
-            _rules.Violate("an acknowledged write was lost: all replicas have the same corrupt state");
+            _rules.ReportViolation("an acknowledged write was lost: all replicas have the same corrupt state");
         }
     }
 
@@ -203,7 +203,7 @@ internal sealed class CorruptionSimulation
     private void Note(Replica replica, string what)
     {
         _rules.Count(what);
-        _world.Note(_world.Outside, $"{replica.Name}: {what}");
+        _world.RecordEvent(_world.Outside, $"{replica.Name}: {what}");
     }
 
     private void Repeat(TimeSpan interval, Action action) => _world.Schedule(_random.Around(interval), null, () =>
@@ -217,44 +217,44 @@ internal sealed class CorruptionSimulation
     /// </summary>
     private void Await(TimeSpan bound, Func<string?> findFault)
     {
-        for (var end = _world.Elapsed + bound; !IsBroken && findFault() is { } fault;)
+        for (var end = _world.Elapsed + bound; !HasViolations && findFault() is { } fault;)
         {
             if (_world.Elapsed >= end)
             {
-                _rules.Violate($"liveness: after {bound.TotalSeconds} s without faults, {fault}; {_group.InWords()}");
+                _rules.ReportViolation($"liveness: after {bound.TotalSeconds} s without faults, {fault}; {_group.Describe()}");
             }
 
-            _world.RunUntil(_world.Elapsed + TimeSpan.FromMilliseconds(30), () => IsBroken);
+            _world.RunUntil(_world.Elapsed + TimeSpan.FromMilliseconds(30), () => HasViolations);
         }
     }
 
-    private void OnStepped(Life life, string path)
+    private void OnStepped(Incarnation incarnation, string path)
     {
         if (path.EndsWith("/node", StringComparison.Ordinal)
-            && _group.Servers.Find(server => server.Life == life) is { } server && server.Observe() is { } node)
+            && _group.Servers.Find(server => server.Incarnation == incarnation) is { } server && server.Observe() is { } node)
         {
             _rules.OnStep(ReplicaOf(server), node);
         }
     }
 
-    private void OnSaid(SimulatedServer server, IPeerMessage message, string? asker)
+    private void OnMessageSent(SimulatedServer server, IPeerMessage message, string? requester)
     {
-        if (message is InstallSnapshot or StatePiece)
+        if (message is InstallSnapshot or StateChunk)
         {
             _rules.OnServed(ReplicaOf(server), "its state");
         }
     }
 
-    private void OnLogged(Life? life, LogEvent entry)
+    private void OnLogged(Incarnation? incarnation, LogEvent entry)
     {
         if (_world.Trace.KeepsText)
         {
-            _world.Trace.Line(_world.Now, life?.Name ?? string.Empty, $"{entry.LogLevel()} {entry.Message}");
+            _world.Trace.Line(_world.Now, incarnation?.Name ?? string.Empty, $"{entry.LogLevel()} {entry.Message}");
         }
 
         if (entry is Error { Cause: { } cause })
         {
-            _rules.Violate($"an actor of {life} threw {cause.GetBaseException()}");
+            _rules.ReportViolation($"an actor of {incarnation} threw {cause.GetBaseException()}");
         }
     }
 }

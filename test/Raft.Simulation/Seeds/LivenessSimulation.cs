@@ -24,7 +24,7 @@ internal sealed class LivenessSimulation
     private static readonly TimeSpan TimerDelay = TimeSpan.FromSeconds(15);
 
     // Allows for the default raft.log-time-interval plus a leadership transfer.
-    private static readonly TimeSpan LossPerLeader = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan DelayPerLeaderChange = TimeSpan.FromSeconds(3);
 
     private readonly SimulatedWorld _clock;
     private readonly LivenessWorld _world;
@@ -43,7 +43,7 @@ internal sealed class LivenessSimulation
 
     private SimulatedGroup Group => _world.Group;
 
-    private bool IsBroken => _world.Violations.Count > 0;
+    private bool HasViolations => _world.Violations.Count > 0;
 
     public static SimulationResult Run(ulong seed, SimulationOptions options) =>
         new LivenessSimulation(seed, options).Run(options);
@@ -51,30 +51,30 @@ internal sealed class LivenessSimulation
     private SimulationResult Run(SimulationOptions options)
     {
         var (faults, replacement) = (new GroupFaults(_clock, Group), new ReplacingOperator(_world));
-        _clock.RunUntil(options.Until ?? options.Duration / 3, () => IsBroken);
-        faults.End();
-        _clock.Note(_clock.Outside, "all faults end");
+        _clock.RunUntil(options.Until ?? options.Duration / 3, () => HasViolations);
+        faults.Stop();
+        _clock.RecordEvent(_clock.Outside, "all faults end");
         Await(options.RecoveryTime, () => replacement.Remaining > 1 ? "the operator is stuck" : null);
-        _clock.RunUntil(_clock.Elapsed + RefreshTime, () => IsBroken);
+        _clock.RunUntil(_clock.Elapsed + RefreshTime, () => HasViolations);
         replacement.MayReplaceLast = true;
         Await(options.RecoveryTime, () => replacement.Remaining > 0 ? "the operator is stuck" : null);
-        StrikeForGood();
+        FailLeaderPermanently();
         CheckProgress();
         CheckTimer();
-        if (!IsBroken && LinearizabilityChecker.Check(_world.History) is { } flaw)
+        if (!HasViolations && LinearizabilityChecker.Check(_world.History) is { } violation)
         {
-            _world.Violate(flaw);
+            _world.ReportViolation(violation);
         }
 
         var leader = Group.Leader?.Observe();
         return new SimulationResult(
             _clock.Seed, _clock.Trace.Hash, _world.Violations, _clock.Elapsed, _clock.Steps, Group.Network.Delivered,
-            (int)(leader?.Term ?? 0), Group.Servers.Sum(static server => server.Lives - 1), 0, _counts, leader?.CommitIndex ?? 0,
+            (int)(leader?.Term ?? 0), Group.Servers.Sum(static server => server.IncarnationCount - 1), 0, _counts, leader?.CommitIndex ?? 0,
             _world.History.Count, _world.History.Count(static one => one.Outcome == OperationOutcome.Done), _clock.Trace.Text);
     }
 
     /// <summary>Permanently kills or isolates the leader.</summary>
-    private void StrikeForGood()
+    private void FailLeaderPermanently()
     {
         AwaitLeader();
         if (Group.Leader is { } leader)
@@ -109,24 +109,24 @@ internal sealed class LivenessSimulation
         _callers.ForEach(static caller => caller.IsIdle = true);
         var (sentAt, isSet, isOver) = (_clock.Elapsed, false, false);
         AwaitLeader();
-        if (IsBroken)
+        if (HasViolations)
         {
             return;
         }
 
         Group.Ask(Group.Leader!, new Apply((int)TimerDelay.TotalMilliseconds), response => isSet = response is Applied);
         Await(ProgressBound, () => isSet ? null : "the timer was not set");
-        var (deadline, transfers) = (_clock.Elapsed + TimerDelay + LossPerLeader, 0);
+        var (deadline, transfers) = (_clock.Elapsed + TimerDelay + DelayPerLeaderChange, 0);
         TransferLater();
-        while (!IsBroken && !HasFired() && _clock.Elapsed < deadline + (transfers * LossPerLeader))
+        while (!HasViolations && !HasFired() && _clock.Elapsed < deadline + (transfers * DelayPerLeaderChange))
         {
-            _clock.RunUntil(deadline + (transfers * LossPerLeader), () => IsBroken || HasFired());
+            _clock.RunUntil(deadline + (transfers * DelayPerLeaderChange), () => HasViolations || HasFired());
         }
 
         isOver = true;
-        if (!IsBroken && (!HasFired() || _clock.Elapsed - sentAt < TimerDelay))
+        if (!HasViolations && (!HasFired() || _clock.Elapsed - sentAt < TimerDelay))
         {
-            _world.Violate(
+            _world.ReportViolation(
                 $"log time: a timer of {TimerDelay.TotalSeconds} s {(HasFired() ? "fired" : "has not fired")} after "
                 + $"{(_clock.Elapsed - sentAt).TotalSeconds:F1} s and {transfers} leadership transfers");
         }
@@ -151,14 +151,14 @@ internal sealed class LivenessSimulation
     /// </summary>
     private void Await(TimeSpan bound, Func<string?> findStalled)
     {
-        for (var end = _clock.Elapsed + bound; !IsBroken && findStalled() is { } stall;)
+        for (var end = _clock.Elapsed + bound; !HasViolations && findStalled() is { } stall;)
         {
             if (_clock.Elapsed >= end)
             {
-                _world.Violate($"liveness: after {bound.TotalSeconds} s without faults, {stall}; {Group.InWords()}");
+                _world.ReportViolation($"liveness: after {bound.TotalSeconds} s without faults, {stall}; {Group.Describe()}");
             }
 
-            _clock.RunUntil(_clock.Elapsed + TimeSpan.FromMilliseconds(100), () => IsBroken);
+            _clock.RunUntil(_clock.Elapsed + TimeSpan.FromMilliseconds(100), () => HasViolations);
         }
     }
 }

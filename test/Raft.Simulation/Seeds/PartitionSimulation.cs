@@ -13,7 +13,7 @@ internal static class PartitionSimulation
 {
     public const ulong FirstSeed = 2_000_000_000_000_000;
 
-    private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
 
     public static SimulationResult Run(ulong seed, SimulationOptions options)
     {
@@ -30,16 +30,16 @@ internal static class PartitionSimulation
         {
             foreach (var server in state.Map.Servers.Where(static server => server.Use != ServerUse.Full))
             {
-                nemesis.Order(new SetUse(server.Id, ServerUse.Full));
+                nemesis.SendMapCommand(new SetUse(server.Id, ServerUse.Full));
             }
 
-            return state.IsSettled && load.Open == 0;
+            return state.IsSettled && load.PendingCount == 0;
         });
         var last = load.ReadAll();
         Await("a slot cannot be read", () => last.TrueForAll(static read => read.Outcome == OperationOutcome.Done));
-        if (LinearizabilityChecker.Check(load.History) is { } flaw)
+        if (LinearizabilityChecker.Check(load.History) is { } violation)
         {
-            rules.Violate(flaw);
+            rules.ReportViolation(violation);
         }
 
         var leaders = state.Map.Partitions.Select(partition => state.LeaderOf(partition.Id)?.Observe()).ToList();
@@ -49,14 +49,14 @@ internal static class PartitionSimulation
             rules.Counts.GetValueOrDefault("cut"), rules.Counts, leaders.Sum(static leader => leader?.CommitIndex ?? 0),
             load.History.Count, load.History.Count(static one => one.Outcome == OperationOutcome.Done), world.Trace.Text);
 
-        void Await(string otherwise, Func<bool> holds)
+        void Await(string failureMessage, Func<bool> condition)
         {
-            for (var end = world.Elapsed + (2 * options.RecoveryTime); rules.Violations.Count == 0 && !holds();)
+            for (var end = world.Elapsed + (2 * options.RecoveryTime); rules.Violations.Count == 0 && !condition();)
             {
-                world.RunUntil(world.Elapsed + Look);
+                world.RunUntil(world.Elapsed + PollInterval);
                 if (world.Elapsed > end)
                 {
-                    rules.Violate($"{otherwise}: {Encoding.UTF8.GetString(PartitionJson.Write(state.Map with { Owners = [] }))}");
+                    rules.ReportViolation($"{failureMessage}: {Encoding.UTF8.GetString(PartitionJson.Write(state.Map with { Owners = [] }))}");
                 }
             }
         }

@@ -16,7 +16,7 @@ internal static class SeedThreads
     {
         var gate = new Lock();
         var failures = new List<Exception>();
-        using var drawn = seeds.GetEnumerator();
+        using var enumerator = seeds.GetEnumerator();
         var running = Enumerable.Range(0, threads).Select(_ => new Thread(RunAll)).ToArray();
         Array.ForEach(running, static thread => thread.Start());
         Array.ForEach(running, static thread => thread.Join());
@@ -47,7 +47,7 @@ internal static class SeedThreads
             {
                 try
                 {
-                    return failures.Count == 0 && drawn.MoveNext() ? drawn.Current : null;
+                    return failures.Count == 0 && enumerator.MoveNext() ? enumerator.Current : null;
                 }
                 catch (Exception failure)
                 {

@@ -42,7 +42,7 @@ internal sealed record SimulationOptions
     /// Selects a variant of the seed, which keeps its parameters and faults but redraws all other random choices: delays,
     /// scheduling and client requests.
     /// </summary>
-    public int Luck { get; init; }
+    public int Variant { get; init; }
 
     /// <summary>
     /// Whether the disks lose votes during recovery. This is a deliberate bug for testing the simulation itself.
@@ -96,7 +96,7 @@ internal static class Simulation
     private static readonly TimeSpan SettlingTime = TimeSpan.FromSeconds(9);
 
     // Longer than any response may take in a healthy group.
-    private static readonly TimeSpan AnswerTime = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan MaxResponseTime = TimeSpan.FromSeconds(15);
 
     public static SimulationResult Run(ulong seed, SimulationOptions? options = null)
     {
@@ -118,24 +118,24 @@ internal static class Simulation
 
         var swarm = options.SwarmOf(seed);
         var trace = new Trace(options.KeepsText);
-        var world = new SimulatedWorld(options.Luck == 0 ? seed : Digest.Mix(seed, (ulong)options.Luck), trace)
+        var world = new SimulatedWorld(options.Variant == 0 ? seed : Digest.Mix(seed, (ulong)options.Variant), trace)
         {
-            LongestTurn = swarm.LongestTurn,
+            MaxTurnDuration = swarm.LongestTurn,
         };
         var group = new CheckedGroup(world, swarm);
         var rules = group.Rules;
-        world.Logged = (life, entry) => OnLogged(world, rules, life, entry);
+        world.Logged = (incarnation, entry) => OnLogged(world, rules, incarnation, entry);
         var history = new History(rules, new ReadDeadlines(world, rules, swarm.Settings));
         group.StartAll();
-        group.KeepAddresses();
+        group.KeepAddressesUpdated();
         if (swarm.IsUpgraded)
         {
             group.KeepUpgraded();
         }
 
-        if (swarm.IsFounded)
+        if (swarm.IsBootstrapped)
         {
-            _ = new Founder(world, group);
+            _ = new BootstrapDriver(world, group);
         }
 
         var nemesis = new Nemesis(world, group, options.ScheduleOf(seed));
@@ -158,7 +158,7 @@ internal static class Simulation
         world.RunUntil(options.Until ?? options.Duration, () => rules.Violations.Count > 0);
         if (rules.Violations.Count == 0)
         {
-            world.Note(world.Outside, "all faults end");
+            world.RecordEvent(world.Outside, "all faults end");
             nemesis.Stop();
             leases?.Finish();
             world.RunUntil(world.Elapsed + SettlingTime, () => rules.Violations.Count > 0);
@@ -175,17 +175,17 @@ internal static class Simulation
         if (rules.Violations.Count == 0 && group.Network.Lost == 0)
         {
             // Session clients keep sending requests, so check only the requests that are pending now.
-            var asked = history.Unanswered;
-            world.RunUntil(world.Elapsed + AnswerTime, () => rules.Violations.Count > 0 || !asked.Any(history.IsUnanswered));
-            history.CheckAnswered(asked);
+            var pending = history.PendingRequests;
+            world.RunUntil(world.Elapsed + MaxResponseTime, () => rules.Violations.Count > 0 || !pending.Any(history.IsPending));
+            history.CheckAllResponded(pending);
         }
 
-        if (rules.Violations.Count == 0 && LinearizabilityChecker.Check(history.Operations) is { } flaw)
+        if (rules.Violations.Count == 0 && LinearizabilityChecker.Check(history.Operations) is { } violation)
         {
-            rules.Report(flaw);
+            rules.Report(violation);
         }
 
-        var counts = new Dictionary<string, int>(nemesis.Struck) { ["rest"] = group.Rests, ["consistency check"] = rules.Checks };
+        var counts = new Dictionary<string, int>(nemesis.InjectedCounts) { ["rest"] = group.QuiesceCount, ["consistency check"] = rules.Checks };
         return new SimulationResult(
             seed, trace.Hash, rules.Violations, world.Elapsed, world.Steps, group.Network.Delivered, rules.Elections,
             group.Crashes, nemesis.Partitions, counts, rules.Committed, history.Operations.Count, history.Done, trace.Text);
@@ -208,7 +208,7 @@ internal static class Simulation
 
         if (Array.Find(clients, static client => !client.IsFinished) is { } waiting)
         {
-            rules.Report($"liveness: there were no faults for {bound.TotalSeconds} s, but {waiting.Waits}; {States(group)}");
+            rules.Report($"liveness: there were no faults for {bound.TotalSeconds} s, but {waiting.PendingDescription}; {DescribeServers(group)}");
             return;
         }
 
@@ -217,35 +217,35 @@ internal static class Simulation
         long applied;
         do
         {
-            applied = group.LeastApplied;
-            world.RunUntil(world.Elapsed + TimeSpan.FromSeconds(15), () => rules.Violations.Count > 0 || group.IsAtRest);
+            applied = group.MinAppliedIndex;
+            world.RunUntil(world.Elapsed + TimeSpan.FromSeconds(15), () => rules.Violations.Count > 0 || group.IsConverged);
         }
-        while (rules.Violations.Count == 0 && !group.IsAtRest && group.LeastApplied > applied);
+        while (rules.Violations.Count == 0 && !group.IsConverged && group.MinAppliedIndex > applied);
 
-        if (rules.Violations.Count == 0 && !group.IsAtRest)
+        if (rules.Violations.Count == 0 && !group.IsConverged)
         {
-            rules.Report($"liveness: a server has applied nothing for 15 s, and the group has not converged; {States(group)}");
+            rules.Report($"liveness: a server has applied nothing for 15 s, and the group has not converged; {DescribeServers(group)}");
         }
     }
 
-    private static string States(CheckedGroup group) => string.Join("; ", group.Servers.Select(static server =>
+    private static string DescribeServers(CheckedGroup group) => string.Join("; ", group.Servers.Select(static server =>
         CheckedGroup.Observe(server) is { } state
             ? $"{server.Id} {state.Role} t{state.Term} last {state.Log.LastIndex}/{state.Log.LastTerm} commit "
                 + $"{state.CommitIndex} applied {state.LastApplied} in flight {state.InFlight}"
             : $"{server.Id} {(server.IsUp ? "recovering" : "down")}"));
 
     /// <summary>Reports any actor exception other than an injected fault as a bug in the library.</summary>
-    private static void OnLogged(SimulatedWorld world, RaftRules rules, Life? life, LogEvent entry)
+    private static void OnLogged(SimulatedWorld world, RaftRules rules, Incarnation? incarnation, LogEvent entry)
     {
         if (world.Trace.KeepsText && entry.LogLevel() >= LogLevel.InfoLevel)
         {
-            world.Trace.Line(world.Now, life?.Name ?? string.Empty, $"log: {entry.Message}");
+            world.Trace.Line(world.Now, incarnation?.Name ?? string.Empty, $"log: {entry.Message}");
         }
 
-        if (entry is Error { Cause: { } cause } && !SimulatedFaultException.IsMade(cause))
+        if (entry is Error { Cause: { } cause } && !SimulatedFaultException.IsInjected(cause))
         {
             rules.Report(
-                $"an actor of {life} threw {cause.GetBaseException().GetType().Name}: {cause.GetBaseException().Message}");
+                $"an actor of {incarnation} threw {cause.GetBaseException().GetType().Name}: {cause.GetBaseException().Message}");
         }
     }
 }

@@ -17,10 +17,10 @@ internal sealed record FailingCase(ulong Seed, SimulationOptions Options, Simula
 /// </summary>
 internal sealed class Shrinker(ulong seed, SimulationOptions options, int maxRuns = 1500)
 {
-    private const int MaxLucks = 12;
+    private const int MaxVariants = 12;
 
     private FailingCase? _best;
-    private int _lucks = 3;
+    private int _variants = 3;
     private string _kind = string.Empty;
 
     /// <summary>The number of simulations run so far.</summary>
@@ -42,17 +42,17 @@ internal sealed class Shrinker(ulong seed, SimulationOptions options, int maxRun
 
         _kind = ViolationKind.Of(result.Violations[0]);
         Keep(whole, result);
-        while (_lucks <= MaxLucks && Runs < maxRuns)
+        while (_variants <= MaxVariants && Runs < maxRuns)
         {
             var before = SizeOf(_best!);
             ShortenTail();
             DeltaDebugging.Reduce(_best!.Schedule.Faults, ReduceTo);
-            FewerClients();
-            FewerKeys();
+            ReduceClients();
+            ReduceKeys();
             if (SizeOf(_best!) == before)
             {
                 // The smaller the case, the fewer interleavings still fail, so try more variants.
-                _lucks *= 4;
+                _variants *= 4;
             }
         }
 
@@ -64,7 +64,7 @@ internal sealed class Shrinker(ulong seed, SimulationOptions options, int maxRun
             ? _best!.Schedule.Faults
             : null;
 
-    private void FewerClients()
+    private void ReduceClients()
     {
         for (var clients = 1; clients < _best!.Options.SwarmOf(seed).Load.Clients; clients++)
         {
@@ -75,7 +75,7 @@ internal sealed class Shrinker(ulong seed, SimulationOptions options, int maxRun
         }
     }
 
-    private void FewerKeys()
+    private void ReduceKeys()
     {
         for (var keys = 1; keys < _best!.Options.SwarmOf(seed).Load.Keys; keys++)
         {
@@ -104,18 +104,18 @@ internal sealed class Shrinker(ulong seed, SimulationOptions options, int maxRun
     private bool Attempt(SimulationOptions smaller)
     {
         // The variant that produced the current case is the most likely to fail again.
-        foreach (var luck in Enumerable.Range(0, _lucks).Prepend(smaller.Luck).Distinct())
+        foreach (var variant in Enumerable.Range(0, _variants).Prepend(smaller.Variant).Distinct())
         {
             if (Runs >= maxRuns)
             {
                 return false;
             }
 
-            var lucky = smaller with { Luck = luck };
-            var result = RunOnce(lucky);
+            var candidate = smaller with { Variant = variant };
+            var result = RunOnce(candidate);
             if (result.Violations.Count > 0 && ViolationKind.Of(result.Violations[0]) == _kind)
             {
-                Keep(lucky, result);
+                Keep(candidate, result);
                 return true;
             }
         }

@@ -9,7 +9,7 @@ namespace Raft.Actors.Remoting.Sockets.Tls;
 /// The CA certificates that are trusted instead of the machine's trust store (<see cref="IPeerPolicy.AuthorityFiles"/>). The
 /// files are polled, and changes apply to new connections.
 /// </summary>
-internal sealed class Authorities : IDisposable
+internal sealed class TrustedAuthorities : IDisposable
 {
     private readonly string _setting;
     private readonly ImmutableArray<string> _files;
@@ -17,8 +17,8 @@ internal sealed class Authorities : IDisposable
     private readonly Lock _lock = new();
     private readonly ITimer _timer;
     private volatile X509Certificate2Collection _current;
-    private string _text;
-    private string? _unusable;
+    private string _pem;
+    private string? _lastError;
 
     /// <summary>Loads the files and starts polling them.</summary>
     /// <param name="setting">The name of the setting that lists the files, for error messages.</param>
@@ -26,13 +26,13 @@ internal sealed class Authorities : IDisposable
     /// <param name="log">Receives messages about reloads and invalid files.</param>
     /// <param name="time">Provides the polling timer.</param>
     /// <exception cref="ConfigurationException">A file cannot be loaded; the message gives the reason.</exception>
-    public Authorities(string setting, ImmutableArray<string> files, ILoggingAdapter log, TimeProvider time)
+    public TrustedAuthorities(string setting, ImmutableArray<string> files, ILoggingAdapter log, TimeProvider time)
     {
         (_setting, _files, _log) = (setting, files, log);
-        _text = Text(setting, files);
-        _current = Parse(setting, files, _text);
+        _pem = ReadFiles(setting, files);
+        _current = Parse(setting, files, _pem);
         _timer = time.CreateTimer(
-            static own => ((Authorities)own!).Refresh(), this, OwnCertificate.Interval, OwnCertificate.Interval);
+            static own => ((TrustedAuthorities)own!).Refresh(), this, LocalCertificate.PollInterval, LocalCertificate.PollInterval);
     }
 
     /// <summary>
@@ -56,7 +56,7 @@ internal sealed class Authorities : IDisposable
     /// <summary>Loads the files once, to validate them.</summary>
     /// <exception cref="ConfigurationException">A file cannot be loaded; the message gives the reason.</exception>
     public static X509Certificate2Collection Read(string setting, ImmutableArray<string> files) =>
-        Parse(setting, files, Text(setting, files));
+        Parse(setting, files, ReadFiles(setting, files));
 
     /// <summary>
     /// Reloads the files if they have changed. An invalid file is logged once, and the previous certificates stay in use.
@@ -70,21 +70,21 @@ internal sealed class Authorities : IDisposable
 
         try
         {
-            var text = Text(_setting, _files);
-            if (text != _text)
+            var text = ReadFiles(_setting, _files);
+            if (text != _pem)
             {
                 _current = Parse(_setting, _files, text);
-                _text = text;
+                _pem = text;
                 _log.Info("reloaded the CA certificates from {Files}; they apply to new connections", string.Join(", ", _files));
             }
 
-            _unusable = null;
+            _lastError = null;
         }
         catch (ConfigurationException unusable)
         {
-            if (_unusable != unusable.Message)
+            if (_lastError != unusable.Message)
             {
-                _unusable = unusable.Message;
+                _lastError = unusable.Message;
                 _log.Warning("failed to reload the CA certificates and kept the current ones: {Reason}", unusable.Message);
             }
         }
@@ -97,7 +97,7 @@ internal sealed class Authorities : IDisposable
     /// <inheritdoc />
     public void Dispose() => _timer.Dispose();
 
-    private static string Text(string setting, ImmutableArray<string> files) => string.Join('\n', files.Select(file =>
+    private static string ReadFiles(string setting, ImmutableArray<string> files) => string.Join('\n', files.Select(file =>
     {
         try
         {

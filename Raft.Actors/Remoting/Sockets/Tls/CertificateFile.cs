@@ -15,15 +15,15 @@ internal sealed record CertificateFile(string Path, string Password, X509KeyStor
 
     /// <summary>Reads and parses the file.</summary>
     /// <exception cref="ConfigurationException">The file cannot be read or parsed; the message gives the reason.</exception>
-    public (SslStreamCertificateContext Context, byte[] Bytes) Read()
+    public (SslStreamCertificateContext Context, byte[] ReadBytes) Read()
     {
-        var bytes = Bytes();
+        var bytes = ReadBytes();
         return (Parse(bytes), bytes);
     }
 
     /// <summary>Reads the file's raw content.</summary>
     /// <exception cref="ConfigurationException">The file cannot be read; the message gives the reason.</exception>
-    public byte[] Bytes()
+    public byte[] ReadBytes()
     {
         if (Path.Length == 0)
         {

@@ -10,7 +10,7 @@ internal static class CertificateMeter
     public const string Name = "Remoting.Sockets";
 
     private static readonly Meter Meter = new(Name);
-    private static readonly ConcurrentDictionary<OwnCertificate, bool> Shown = new();
+    private static readonly ConcurrentDictionary<LocalCertificate, bool> Certificates = new();
 
     static CertificateMeter() => Meter.CreateObservableGauge(
         "remoting.certificate.remaining",
@@ -20,9 +20,9 @@ internal static class CertificateMeter
             + "earliest expiry.");
 
     /// <summary>The number of days until the first certificate expires; null if there are no certificates.</summary>
-    public static double? DaysLeft => Shown.Keys.Select(static own => (double?)own.Left.TotalDays).Min();
+    public static double? DaysLeft => Certificates.Keys.Select(static own => (double?)own.RemainingValidity.TotalDays).Min();
 
-    public static void Add(OwnCertificate own) => Shown[own] = true;
+    public static void Add(LocalCertificate own) => Certificates[own] = true;
 
-    public static void Remove(OwnCertificate own) => Shown.TryRemove(own, out _);
+    public static void Remove(LocalCertificate own) => Certificates.TryRemove(own, out _);
 }

@@ -37,12 +37,12 @@ internal static class CertificateProblem
         var problems = new List<string>();
         if (errors.HasFlag(SslPolicyErrors.RemoteCertificateChainErrors))
         {
-            problems.AddRange(OfChain(certificate, chain, now, pinnedBy));
+            problems.AddRange(DescribeChainErrors(certificate, chain, now, pinnedBy));
         }
 
         if (errors.HasFlag(SslPolicyErrors.RemoteCertificateNameMismatch))
         {
-            problems.Add($"has the wrong host name: it is valid for {Names(certificate)}, not for '{host}'");
+            problems.Add($"has the wrong host name: it is valid for {FormatHostNames(certificate)}, not for '{host}'");
         }
 
         return $"its certificate ({certificate.Subject}) {string.Join("; and it ", problems)}";
@@ -54,18 +54,18 @@ internal static class CertificateProblem
         ?? X509ChainStatusFlags.NoError;
 
     /// <summary>Formats a time in UTC, as in other log messages.</summary>
-    public static string Moment(DateTime time) =>
+    public static string FormatTime(DateTime time) =>
         time.ToUniversalTime().ToString("yyyy-MM-dd HH:mm:ss'Z'", CultureInfo.InvariantCulture);
 
-    private static IEnumerable<string> OfChain(
+    private static IEnumerable<string> DescribeChainErrors(
         X509Certificate2 certificate, X509ChainStatusFlags chain, DateTimeOffset now, string? pinnedBy)
     {
         const X509ChainStatusFlags unknown = X509ChainStatusFlags.UntrustedRoot | X509ChainStatusFlags.PartialChain;
         const X509ChainStatusFlags time = X509ChainStatusFlags.NotTimeValid;
         if ((chain & time) != 0)
         {
-            yield return certificate.NotAfter < now ? $"expired at {Moment(certificate.NotAfter)}"
-                : certificate.NotBefore > now ? $"is not valid before {Moment(certificate.NotBefore)}"
+            yield return certificate.NotAfter < now ? $"expired at {FormatTime(certificate.NotAfter)}"
+                : certificate.NotBefore > now ? $"is not valid before {FormatTime(certificate.NotBefore)}"
                 : $"has an issuer ({certificate.Issuer}) whose own certificate has expired or is not valid yet";
         }
 
@@ -77,14 +77,14 @@ internal static class CertificateProblem
                     + $"'{certificate.Issuer}', or an intermediate certificate is missing";
         }
 
-        var rest = chain & ~(unknown | time);
-        if (rest != 0 || chain == 0)
+        var otherErrors = chain & ~(unknown | time);
+        if (otherErrors != 0 || chain == 0)
         {
-            yield return $"is not accepted by this machine ({(rest == 0 ? "no reason given" : rest)})";
+            yield return $"is not accepted by this machine ({(otherErrors == 0 ? "no reason given" : otherErrors)})";
         }
     }
 
-    private static string Names(X509Certificate2 certificate)
+    private static string FormatHostNames(X509Certificate2 certificate)
     {
         var names = certificate.Extensions.OfType<X509SubjectAlternativeNameExtension>()
             .SelectMany(static extension => extension.EnumerateDnsNames()

@@ -9,13 +9,13 @@ namespace Raft.Actors.Remoting.Sockets.Tls;
 /// The certificate that this process presents. A certificate file is polled, and a new certificate applies to new connections
 /// without a restart. A new certificate that is not currently valid is not used while the previous one still is.
 /// </summary>
-internal sealed class OwnCertificate : IDisposable
+internal sealed class LocalCertificate : IDisposable
 {
     /// <summary>The polling interval for the file.</summary>
-    public static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);
+    public static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(5);
 
     /// <summary>How long before expiry warnings start.</summary>
-    public static readonly TimeSpan Foresight = TimeSpan.FromDays(14);
+    public static readonly TimeSpan ExpiryWarningPeriod = TimeSpan.FromDays(14);
 
     private static readonly TimeSpan WarningInterval = TimeSpan.FromDays(1);
 
@@ -32,7 +32,7 @@ internal sealed class OwnCertificate : IDisposable
 
     /// <summary>Loads a certificate from a file.</summary>
     /// <exception cref="ConfigurationException">The file cannot be loaded; the message gives the reason.</exception>
-    public OwnCertificate(CertificateFile file, ILoggingAdapter log, TimeProvider time)
+    public LocalCertificate(CertificateFile file, ILoggingAdapter log, TimeProvider time)
         : this(file, file.Read(), log, time)
     {
     }
@@ -40,19 +40,19 @@ internal sealed class OwnCertificate : IDisposable
     /// <summary>
     /// Wraps a certificate that is never reloaded: one from the machine's store, or supplied by the application.
     /// </summary>
-    public OwnCertificate(X509Certificate2 certificate, ILoggingAdapter log, TimeProvider time)
+    public LocalCertificate(X509Certificate2 certificate, ILoggingAdapter log, TimeProvider time)
         : this(
             null, (SslStreamCertificateContext.Create(certificate, additionalCertificates: null, offline: true), []), log, time)
     {
     }
 
-    private OwnCertificate(
-        CertificateFile? file, (SslStreamCertificateContext Context, byte[] Bytes) read, ILoggingAdapter log, TimeProvider time)
+    private LocalCertificate(
+        CertificateFile? file, (SslStreamCertificateContext Context, byte[] ReadBytes) read, ILoggingAdapter log, TimeProvider time)
     {
         (_file, _log, _time) = (file, log, time);
         (_current, _bytes) = read;
-        WarnOfItsEnd();
-        _timer = time.CreateTimer(static own => ((OwnCertificate)own!).Refresh(), this, Interval, Interval);
+        WarnIfExpiring();
+        _timer = time.CreateTimer(static own => ((LocalCertificate)own!).Refresh(), this, PollInterval, PollInterval);
         CertificateMeter.Add(this);
     }
 
@@ -60,7 +60,7 @@ internal sealed class OwnCertificate : IDisposable
     public SslStreamCertificateContext Current => _current;
 
     /// <summary>The time until the certificate expires; negative if it has expired.</summary>
-    public TimeSpan Left => _current.TargetCertificate.NotAfter.ToUniversalTime() - _time.GetUtcNow();
+    public TimeSpan RemainingValidity => _current.TargetCertificate.NotAfter.ToUniversalTime() - _time.GetUtcNow();
 
     /// <summary>
     /// Reloads the file if it has changed. An invalid file is logged once, and the previous certificate stays in use.
@@ -80,7 +80,7 @@ internal sealed class OwnCertificate : IDisposable
                 Reload(_file);
             }
 
-            WarnOfItsEnd();
+            WarnIfExpiring();
         }
         finally
         {
@@ -100,14 +100,14 @@ internal sealed class OwnCertificate : IDisposable
         byte[] bytes = [];
         try
         {
-            bytes = file.Bytes();
+            bytes = file.ReadBytes();
             if (bytes.AsSpan().SequenceEqual(_bytes) || (bytes.Length > 0 && bytes.AsSpan().SequenceEqual(_unreadable)))
             {
                 return;
             }
 
             var next = file.Parse(bytes);
-            if (WhyInvalid(next) is { } reason && WhyInvalid(_current) is null)
+            if (GetValidityError(next) is { } reason && GetValidityError(_current) is null)
             {
                 // The file is checked again at the next poll, because the certificate may simply not be valid yet.
                 if (!bytes.AsSpan().SequenceEqual(_notValid))
@@ -115,7 +115,7 @@ internal sealed class OwnCertificate : IDisposable
                     _log.Warning(
                         "kept the current certificate, valid until {ExpiresAt}, because the new one in {Path} ({Subject}) "
                             + "{Reason}",
-                        CertificateProblem.Moment(_current.TargetCertificate.NotAfter), file.Path,
+                        CertificateProblem.FormatTime(_current.TargetCertificate.NotAfter), file.Path,
                         next.TargetCertificate.Subject, reason);
                 }
 
@@ -128,7 +128,7 @@ internal sealed class OwnCertificate : IDisposable
             var certificate = _current.TargetCertificate;
             _log.Info(
                 "reloaded the certificate from {Path} ({Subject}, valid until {ExpiresAt}); new connections will use it",
-                file.Path, certificate.Subject, CertificateProblem.Moment(certificate.NotAfter));
+                file.Path, certificate.Subject, CertificateProblem.FormatTime(certificate.NotAfter));
         }
         catch (ConfigurationException unusable)
         {
@@ -139,7 +139,7 @@ internal sealed class OwnCertificate : IDisposable
             {
                 _log.Warning(
                     "kept the current certificate, valid until {ExpiresAt}, because the new one failed to load: {Reason}",
-                    CertificateProblem.Moment(_current.TargetCertificate.NotAfter), unusable.Message);
+                    CertificateProblem.FormatTime(_current.TargetCertificate.NotAfter), unusable.Message);
             }
 
             _unreadable = seen;
@@ -150,30 +150,30 @@ internal sealed class OwnCertificate : IDisposable
     /// Returns a sentence fragment that explains why the certificate is outside its validity period, or null if it is within
     /// it.
     /// </summary>
-    private string? WhyInvalid(SslStreamCertificateContext context)
+    private string? GetValidityError(SslStreamCertificateContext context)
     {
         var (now, certificate) = (_time.GetUtcNow(), context.TargetCertificate);
-        return certificate.NotAfter < now ? $"expired at {CertificateProblem.Moment(certificate.NotAfter)}: replace it"
+        return certificate.NotAfter < now ? $"expired at {CertificateProblem.FormatTime(certificate.NotAfter)}: replace it"
             : certificate.NotBefore > now
-                ? $"is not valid before {CertificateProblem.Moment(certificate.NotBefore)}; it will be used from then on"
+                ? $"is not valid before {CertificateProblem.FormatTime(certificate.NotBefore)}; it will be used from then on"
             : null;
     }
 
-    private void WarnOfItsEnd()
+    private void WarnIfExpiring()
     {
         var now = _time.GetUtcNow();
-        var end = _current.TargetCertificate.NotAfter.ToUniversalTime();
-        if (end - now > Foresight || now < _nextWarning)
+        var expiresAt = _current.TargetCertificate.NotAfter.ToUniversalTime();
+        if (expiresAt - now > ExpiryWarningPeriod || now < _nextWarning)
         {
             return;
         }
 
         _nextWarning = now + WarningInterval;
         _log.Warning(
-            end < now
+            expiresAt < now
                 ? "this server's certificate ({0}) expired at {1}, so peers reject it. Replace the file, and it is reloaded "
                     + "automatically"
                 : "this server's certificate ({0}) expires at {1}. Replace the file, and it is reloaded automatically",
-            _current.TargetCertificate.Subject, CertificateProblem.Moment(end));
+            _current.TargetCertificate.Subject, CertificateProblem.FormatTime(expiresAt));
     }
 }

@@ -10,7 +10,7 @@ namespace Raft.Actors.Remoting.Sockets.Tls;
 /// <param name="target">The address that this side connected to; null for an inbound connection.</param>
 /// <param name="peer">The peer's name, passed to the application's custom validator.</param>
 /// <param name="log">The logger passed to the application's custom validator.</param>
-internal sealed class PeerCheck(TlsSettings settings, IPeerPolicy? policy, Address? target, string peer, ILoggingAdapter log)
+internal sealed class PeerCertificateCheck(TlsSettings settings, IPeerPolicy? policy, Address? target, string peer, ILoggingAdapter log)
 {
     /// <summary>The reason why the certificate was rejected; null if it was accepted or has not been checked yet.</summary>
     public string? Refusal { get; private set; }
@@ -19,19 +19,19 @@ internal sealed class PeerCheck(TlsSettings settings, IPeerPolicy? policy, Addre
     public PeerVerdict Verdict { get; private set; }
 
     /// <summary>Validates the certificate. Called by <see cref="SslStream"/> during the handshake.</summary>
-    public bool Accepts(object sender, X509Certificate? certificate, X509Chain? chain, SslPolicyErrors errors)
+    public bool Validate(object sender, X509Certificate? certificate, X509Chain? chain, SslPolicyErrors errors)
     {
-        var shown = certificate as X509Certificate2;
+        var presented = certificate as X509Certificate2;
         var pinnedBy = policy is { AuthorityFiles.IsEmpty: false } ? policy.AuthoritySetting : null;
 
         // A custom validator replaces the built-in checks, except that the configured CAs are still enforced.
         if (settings.Validator is null || pinnedBy is not null)
         {
-            var forgiven = settings.Validator is null ? settings.Forgiven : SslPolicyErrors.RemoteCertificateNameMismatch;
+            var ignored = settings.Validator is null ? settings.IgnoredErrors : SslPolicyErrors.RemoteCertificateNameMismatch;
             Refusal = CertificateProblem.Describe(
-                shown,
+                presented,
                 CertificateProblem.StatusOf(chain),
-                errors & ~forgiven,
+                errors & ~ignored,
                 target?.Host,
                 TimeProvider.System.GetUtcNow(),
                 pinnedBy);
@@ -39,14 +39,14 @@ internal sealed class PeerCheck(TlsSettings settings, IPeerPolicy? policy, Addre
 
         if (Refusal is null && settings.Validator is { } validator)
         {
-            Refusal = shown is not null && validator(shown, chain, peer, errors, log)
+            Refusal = presented is not null && validator(presented, chain, peer, errors, log)
                 ? null
-                : $"its certificate ({shown?.Subject ?? "none"}) was rejected by the application's custom validator";
+                : $"its certificate ({presented?.Subject ?? "none"}) was rejected by the application's custom validator";
         }
 
         if (Refusal is null && policy is { JudgesPeers: true })
         {
-            Verdict = shown is null ? new PeerVerdict(null, "it presented no certificate") : policy.Judge(shown, target);
+            Verdict = presented is null ? new PeerVerdict(null, "it presented no certificate") : policy.Judge(presented, target);
             Refusal = Verdict.Refusal;
         }
 

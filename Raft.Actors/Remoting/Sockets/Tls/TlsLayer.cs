@@ -10,8 +10,8 @@ namespace Raft.Actors.Remoting.Sockets.Tls;
 /// </summary>
 internal sealed class TlsLayer : IDisposable
 {
-    private readonly OwnCertificate _certificate;
-    private readonly Authorities? _authorities;
+    private readonly LocalCertificate _certificate;
+    private readonly TrustedAuthorities? _authorities;
     private readonly IPeerPolicy? _policy;
     private readonly ILoggingAdapter _log;
 
@@ -21,11 +21,11 @@ internal sealed class TlsLayer : IDisposable
     {
         (_policy, _log) = (policy, log);
         Settings = TlsSettings.Create(system, config, policy);
-        _certificate = TlsSettings.Certificate(system, config, log);
+        _certificate = TlsSettings.LoadCertificate(system, config, log);
         try
         {
             _authorities = policy is { AuthorityFiles.IsEmpty: false }
-                ? new Authorities(policy.AuthoritySetting, policy.AuthorityFiles, log, TimeProvider.System)
+                ? new TrustedAuthorities(policy.AuthoritySetting, policy.AuthorityFiles, log, TimeProvider.System)
                 : null;
         }
         catch (ConfigurationException)
@@ -40,11 +40,11 @@ internal sealed class TlsLayer : IDisposable
     /// <summary>Creates the certificate check for one peer.</summary>
     /// <param name="target">The address that this side connects to; null for an inbound connection.</param>
     /// <param name="peer">The peer's name, passed to the application's custom validator.</param>
-    public PeerCheck Check(Address? target, string peer) => new(Settings, _policy, target, peer, _log);
+    public PeerCertificateCheck CreateCheck(Address? target, string peer) => new(Settings, _policy, target, peer, _log);
 
     /// <summary>Performs the client side of the handshake.</summary>
     /// <exception cref="System.Security.Authentication.AuthenticationException">The handshake failed.</exception>
-    public async Task<SslStream> AsClientAsync(Stream inner, string host, PeerCheck check, CancellationToken patience)
+    public async Task<SslStream> AuthenticateAsClientAsync(Stream inner, string host, PeerCertificateCheck check, CancellationToken cancellationToken)
     {
         var stream = new SslStream(inner);
         await stream.AuthenticateAsClientAsync(
@@ -52,19 +52,19 @@ internal sealed class TlsLayer : IDisposable
             {
                 TargetHost = host,
                 ClientCertificateContext = Settings.Mutual ? _certificate.Current : null,
-                RemoteCertificateValidationCallback = check.Accepts,
+                RemoteCertificateValidationCallback = check.Validate,
                 CertificateRevocationCheckMode = X509RevocationMode.NoCheck,
                 CertificateChainPolicy = _authorities?.Policy,
                 AllowRenegotiation = false,
                 AllowTlsResume = false,
             },
-            patience).ConfigureAwait(false);
+            cancellationToken).ConfigureAwait(false);
         return stream;
     }
 
     /// <summary>Performs the server side of the handshake.</summary>
     /// <exception cref="System.Security.Authentication.AuthenticationException">The handshake failed.</exception>
-    public async Task<SslStream> AsServerAsync(Stream inner, PeerCheck check, CancellationToken patience)
+    public async Task<SslStream> AuthenticateAsServerAsync(Stream inner, PeerCertificateCheck check, CancellationToken cancellationToken)
     {
         var stream = new SslStream(inner);
         await stream.AuthenticateAsServerAsync(
@@ -72,13 +72,13 @@ internal sealed class TlsLayer : IDisposable
             {
                 ServerCertificateContext = _certificate.Current,
                 ClientCertificateRequired = Settings.Mutual,
-                RemoteCertificateValidationCallback = Settings.Mutual ? check.Accepts : null,
+                RemoteCertificateValidationCallback = Settings.Mutual ? check.Validate : null,
                 CertificateRevocationCheckMode = X509RevocationMode.NoCheck,
                 CertificateChainPolicy = _authorities?.Policy,
                 AllowRenegotiation = false,
                 AllowTlsResume = false,
             },
-            patience).ConfigureAwait(false);
+            cancellationToken).ConfigureAwait(false);
         return stream;
     }
 

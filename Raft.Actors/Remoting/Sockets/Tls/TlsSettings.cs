@@ -19,13 +19,13 @@ internal sealed record TlsSettings
     public required bool Mutual { get; init; }
 
     /// <summary>The validation errors to ignore in a peer's certificate.</summary>
-    public required SslPolicyErrors Forgiven { get; init; }
+    public required SslPolicyErrors IgnoredErrors { get; init; }
 
     /// <summary>The application's custom validator, which replaces the built-in checks.</summary>
     public required CertificateValidationCallback? Validator { get; init; }
 
     /// <summary>Whether a peer's certificate must match the host name that this side connects to.</summary>
-    public bool ChecksHosts => !Forgiven.HasFlag(SslPolicyErrors.RemoteCertificateNameMismatch);
+    public bool ChecksHosts => !IgnoredErrors.HasFlag(SslPolicyErrors.RemoteCertificateNameMismatch);
 
     /// <summary>Reads the settings.</summary>
     /// <param name="system">The actor system, which may have a <see cref="DotNettySslSetup"/>.</param>
@@ -36,7 +36,7 @@ internal sealed record TlsSettings
     {
         var setup = SetupOf(system);
         var suppressed = setup?.SuppressValidation ?? config.GetBoolean("ssl.suppress-validation", false);
-        var named = setup?.ValidateCertificateHostname ?? config.GetBoolean("ssl.validate-certificate-hostname", false);
+        var validatesHostname = setup?.ValidateCertificateHostname ?? config.GetBoolean("ssl.validate-certificate-hostname", false);
         var mutual = setup?.RequireMutualAuthentication ?? config.GetBoolean("ssl.require-mutual-authentication", true);
         if (suppressed && policy is { AuthorityFiles.IsEmpty: false })
         {
@@ -53,25 +53,25 @@ internal sealed record TlsSettings
         return new TlsSettings
         {
             Mutual = mutual,
-            Forgiven = (suppressed ? SslPolicyErrors.RemoteCertificateChainErrors : SslPolicyErrors.None)
-                | (named ? SslPolicyErrors.None : SslPolicyErrors.RemoteCertificateNameMismatch),
+            IgnoredErrors = (suppressed ? SslPolicyErrors.RemoteCertificateChainErrors : SslPolicyErrors.None)
+                | (validatesHostname ? SslPolicyErrors.None : SslPolicyErrors.RemoteCertificateNameMismatch),
             Validator = setup?.CustomValidator,
         };
     }
 
     /// <summary>Loads the configured certificate.</summary>
     /// <exception cref="ConfigurationException">The certificate cannot be loaded; the message gives the reason.</exception>
-    public static OwnCertificate Certificate(ActorSystem system, Config config, ILoggingAdapter log)
+    public static LocalCertificate LoadCertificate(ActorSystem system, Config config, ILoggingAdapter log)
     {
-        if (SetupOf(system)?.Certificate is { } made)
+        if (SetupOf(system)?.Certificate is { } supplied)
         {
-            return new OwnCertificate(made, log, TimeProvider.System);
+            return new LocalCertificate(supplied, log, TimeProvider.System);
         }
 
         var section = config.GetConfig("ssl.certificate") ?? Config.Empty;
         return section.GetBoolean("use-thumbprint-over-file", false)
-            ? new OwnCertificate(OutOfStore(section), log, TimeProvider.System)
-            : new OwnCertificate(FileOf(section), log, TimeProvider.System);
+            ? new LocalCertificate(LoadFromStore(section), log, TimeProvider.System)
+            : new LocalCertificate(FileOf(section), log, TimeProvider.System);
     }
 
     /// <summary>Returns the certificate file configured in the <c>ssl.certificate</c> section.</summary>
@@ -95,7 +95,7 @@ internal sealed record TlsSettings
     private static DotNettySslSetup? SetupOf(ActorSystem system) =>
         system.Settings.Setup.Get<DotNettySslSetup>() is { HasValue: true } setup ? setup.Value : null;
 
-    private static X509Certificate2 OutOfStore(Config section)
+    private static X509Certificate2 LoadFromStore(Config section)
     {
         var thumbprint = section.GetString("thumbprint", string.Empty);
         var location = section.GetString("store-location", "current-user") == "local-machine"

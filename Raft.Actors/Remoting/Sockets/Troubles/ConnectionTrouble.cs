@@ -4,28 +4,28 @@ using System.Security.Authentication;
 namespace Raft.Actors.Remoting.Sockets.Troubles;
 
 /// <summary>Classifies connection exceptions and describes them for log messages.</summary>
-internal static class ConnectionTrouble
+internal static class ConnectionErrors
 {
     /// <summary>Returns whether an exception was caused by the network or the peer, rather than by a local bug.</summary>
-    public static bool IsOfConnection(Exception failure) =>
+    public static bool IsConnectionError(Exception failure) =>
         failure is SocketException or IOException or AuthenticationException
             or OperationCanceledException or ObjectDisposedException or InvalidDataException;
 
     /// <summary>Describes why a TLS handshake failed.</summary>
     /// <param name="failure">The exception.</param>
     /// <param name="refusal">The reason why the peer's certificate was rejected; null if it was not.</param>
-    /// <param name="patience">The handshake timeout.</param>
-    public static string OfHandshake(Exception failure, string? refusal, TimeSpan patience) => refusal ?? failure switch
+    /// <param name="timeout">The handshake timeout.</param>
+    public static string DescribeHandshakeFailure(Exception failure, string? refusal, TimeSpan timeout) => refusal ?? failure switch
     {
-        OperationCanceledException => $"it did not respond to the TLS handshake within {patience.TotalSeconds:0.#} s",
-        AuthenticationException { InnerException: null } => $"the peer does not use TLS ({Innermost(failure)})",
+        OperationCanceledException => $"it did not respond to the TLS handshake within {timeout.TotalSeconds:0.#} s",
+        AuthenticationException { InnerException: null } => $"the peer does not use TLS ({InnermostMessage(failure)})",
         AuthenticationException when IsAlert(failure) =>
-            $"it rejected the handshake ({Innermost(failure)}); it may not accept this server's certificate",
-        AuthenticationException => $"the TLS handshake failed ({Innermost(failure)})",
+            $"it rejected the handshake ({InnermostMessage(failure)}); it may not accept this server's certificate",
+        AuthenticationException => $"the TLS handshake failed ({InnermostMessage(failure)})",
         _ when IsReset(failure) => "it reset the connection during the TLS handshake",
         _ when IsAlert(failure) =>
-            $"it rejected the handshake ({Innermost(failure)}); it may not accept this server's certificate",
-        _ => $"it closed the connection during the TLS handshake ({Innermost(failure)})",
+            $"it rejected the handshake ({InnermostMessage(failure)}); it may not accept this server's certificate",
+        _ => $"it closed the connection during the TLS handshake ({InnermostMessage(failure)})",
     };
 
     /// <summary>
@@ -41,7 +41,7 @@ internal static class ConnectionTrouble
             inner is SocketException { SocketErrorCode: SocketError.ConnectionReset or SocketError.Shutdown });
 
     /// <summary>Returns the message of the innermost exception, which is the most specific.</summary>
-    public static string Innermost(Exception failure) => Chain(failure).Last().Message.Trim().TrimEnd('.');
+    public static string InnermostMessage(Exception failure) => Chain(failure).Last().Message.Trim().TrimEnd('.');
 
     private static IEnumerable<Exception> Chain(Exception failure)
     {

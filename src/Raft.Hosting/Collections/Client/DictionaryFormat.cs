@@ -43,7 +43,7 @@ internal sealed class DictionaryFormat<TKey, TValue>
             _ => throw new NotSupportedException(
                 $"Dictionary '{name}' cannot have keys of type '{typeof(TKey)}'; use string, int, long or Guid."),
         };
-        _json = typeof(TValue) == typeof(string) || typeof(TValue) == typeof(byte[]) ? null : JsonContract.InfoOf<TValue>();
+        _json = typeof(TValue) == typeof(string) || typeof(TValue) == typeof(byte[]) ? null : JsonContract.GetTypeInfo<TValue>();
     }
 
     public ReadOnlyMemory<byte> Prefix { get; }

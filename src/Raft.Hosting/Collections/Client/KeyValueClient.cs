@@ -15,52 +15,52 @@ internal sealed class KeyValueClient(RaftClient client)
     private const int CopyAttempts = 3;
 
     private static readonly TimeSpan CatchUpTimeout = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(200);
 
-    public async Task<KeyValueResult> ApplyAsync(byte[] command, CancellationToken cancellation)
+    public async Task<KeyValueResult> ApplyAsync(byte[] command, CancellationToken cancellationToken)
     {
-        cancellation.ThrowIfCancellationRequested();
-        var applied = await client.ApplyAsync(command, null, cancellation).ConfigureAwait(false);
+        cancellationToken.ThrowIfCancellationRequested();
+        var applied = await client.ApplyAsync(command, null, cancellationToken).ConfigureAwait(false);
         return KeyValueResult.Decode(BytesOf(applied.Result)) switch
         {
-            null => throw Foreign(applied.Result, Outcome.Unknown),
+            null => throw UnexpectedResult(applied.Result, Outcome.Unknown),
             { Kind: KeyValueResultKind.Malformed } refusal => throw new RaftRequestException(new InvalidRequest(refusal.Reason)),
             var result => result,
         };
     }
 
-    public async Task<(T Answer, long Index)> ReadAsync<T>(Read read, CancellationToken cancellation)
-        where T : KeyValueAnswer
+    public async Task<(T Response, long Index)> ReadAsync<T>(Read read, CancellationToken cancellationToken)
+        where T : KeyValueQueryResult
     {
-        var (index, result) = await client.RequestAsync<ReadResult>(read, null, cancellation).ConfigureAwait(false);
-        return (KeyValueAnswer.Decode(BytesOf(result)) as T ?? throw Foreign(result, Outcome.NotDone), index);
+        var (index, result) = await client.RequestAsync<ReadResult>(read, null, cancellationToken).ConfigureAwait(false);
+        return (KeyValueQueryResult.Decode(BytesOf(result)) as T ?? throw UnexpectedResult(result, Outcome.NotDone), index);
     }
 
     /// <summary>Reads all keys with a prefix as of a single log index. The servers keep no state for the reader.</summary>
-    public async Task<KeyValueCopy> CopyAsync(ReadOnlyMemory<byte> prefix, CancellationToken cancellation)
+    public async Task<KeyValueCopy> CopyAsync(ReadOnlyMemory<byte> prefix, CancellationToken cancellationToken)
     {
         for (var attempt = 0; attempt < CopyAttempts; attempt++)
         {
-            if (await TryCopyAsync(prefix, cancellation).ConfigureAwait(false) is { } copy)
+            if (await TryCopyAsync(prefix, cancellationToken).ConfigureAwait(false) is { } copy)
             {
                 return copy;
             }
         }
 
-        throw new RaftRequestException(new DeadlinePassed(
+        throw new RaftRequestException(new DeadlineExceeded(
             Outcome.NotDone, CopyAttempts, "no server returned the changes that were made while the keys were being read; raise raft.watch.max-bytes"));
     }
 
     /// <summary>Yields one batch for each command after an index that changed keys with a prefix.</summary>
     public async IAsyncEnumerable<ImmutableArray<KeyChange>> WatchAsync(
-        ReadOnlyMemory<byte> prefix, long after, [EnumeratorCancellation] CancellationToken cancellation)
+        ReadOnlyMemory<byte> prefix, long after, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        var reads = client.ReadChangesAsync(after + 1, prefix, client.Settings.WatchWait, cancellation);
+        var reads = client.ReadChangesAsync(after + 1, prefix, client.Settings.WatchWait, cancellationToken);
         await foreach (var read in reads.ConfigureAwait(false))
         {
-            foreach (var step in read.Changes.GroupBy(static change => change.Index))
+            foreach (var batch in read.Changes.GroupBy(static change => change.Index))
             {
-                yield return [.. step];
+                yield return [.. batch];
             }
         }
     }
@@ -70,34 +70,34 @@ internal sealed class KeyValueClient(RaftClient client)
     /// empty.
     /// </summary>
     public async IAsyncEnumerable<ImmutableArray<KeyChange>> FollowAsync(
-        ReadOnlyMemory<byte> prefix, KeyValueCopy copy, [EnumeratorCancellation] CancellationToken cancellation)
+        ReadOnlyMemory<byte> prefix, KeyValueCopy copy, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         while (true)
         {
-            yield return copy.Become(await CopyWithRetriesAsync(prefix, cancellation).ConfigureAwait(false));
-            var steps = WatchAsync(prefix, copy.Index, cancellation).GetAsyncEnumerator(cancellation);
-            await using (steps.ConfigureAwait(false))
+            yield return copy.ReplaceWith(await CopyWithRetriesAsync(prefix, cancellationToken).ConfigureAwait(false));
+            var batches = WatchAsync(prefix, copy.Index, cancellationToken).GetAsyncEnumerator(cancellationToken);
+            await using (batches.ConfigureAwait(false))
             {
-                while (await MoveUnlessForgottenAsync(steps).ConfigureAwait(false))
+                while (await MoveNextUnlessCompactedAsync(batches).ConfigureAwait(false))
                 {
-                    foreach (var change in steps.Current)
+                    foreach (var change in batches.Current)
                     {
                         copy.Apply(change);
                     }
 
-                    yield return steps.Current;
+                    yield return batches.Current;
                 }
             }
         }
     }
 
-    private static async Task<bool> MoveUnlessForgottenAsync(IAsyncEnumerator<ImmutableArray<KeyChange>> steps)
+    private static async Task<bool> MoveNextUnlessCompactedAsync(IAsyncEnumerator<ImmutableArray<KeyChange>> batches)
     {
         try
         {
-            return await steps.MoveNextAsync().ConfigureAwait(false);
+            return await batches.MoveNextAsync().ConfigureAwait(false);
         }
-        catch (RaftRequestException failed) when (failed.Failure is ChangesForgotten)
+        catch (RaftRequestException failed) when (failed.Failure is ChangesCompacted)
         {
             return false;
         }
@@ -106,21 +106,21 @@ internal sealed class KeyValueClient(RaftClient client)
     private static ReadOnlyMemory<byte> BytesOf(object? result) =>
         result is ReadOnlyMemory<byte> bytes ? bytes : result as byte[];
 
-    private static RaftRequestException Foreign(object? result, Outcome outcome) =>
+    private static RaftRequestException UnexpectedResult(object? result, Outcome outcome) =>
         new(new WrongResultType($"result of a {nameof(KeyValueStateMachine)}", result?.GetType().ToString(), outcome));
 
-    private async Task<KeyValueCopy> CopyWithRetriesAsync(ReadOnlyMemory<byte> prefix, CancellationToken cancellation)
+    private async Task<KeyValueCopy> CopyWithRetriesAsync(ReadOnlyMemory<byte> prefix, CancellationToken cancellationToken)
     {
         for (var clock = Stopwatch.StartNew(); ;)
         {
             try
             {
-                return await CopyAsync(prefix, cancellation).ConfigureAwait(false);
+                return await CopyAsync(prefix, cancellationToken).ConfigureAwait(false);
             }
             catch (RaftRequestException failed) when (
-                failed.Failure is DeadlinePassed or Overloaded && clock.Elapsed < client.Settings.WatchTimeout)
+                failed.Failure is DeadlineExceeded or Overloaded && clock.Elapsed < client.Settings.WatchTimeout)
             {
-                await Task.Delay(Pause, cancellation).ConfigureAwait(false);
+                await Task.Delay(RetryDelay, cancellationToken).ConfigureAwait(false);
             }
         }
     }
@@ -130,16 +130,16 @@ internal sealed class KeyValueClient(RaftClient client)
     /// replayed onto the copy. This happens after every page, because a busy server does not retain changes for as long as a
     /// large copy takes.
     /// </summary>
-    private async Task<KeyValueCopy?> TryCopyAsync(ReadOnlyMemory<byte> prefix, CancellationToken cancellation)
+    private async Task<KeyValueCopy?> TryCopyAsync(ReadOnlyMemory<byte> prefix, CancellationToken cancellationToken)
     {
         var copy = new KeyValueCopy();
-        var page = await AddPageAsync(copy, prefix, default, cancellation).ConfigureAwait(false);
+        var page = await AddPageAsync(copy, prefix, default, cancellationToken).ConfigureAwait(false);
         while (page.Truncated)
         {
             var before = copy.Index;
-            page = await AddPageAsync(copy, prefix, page.Entries[^1].Key, cancellation).ConfigureAwait(false);
+            page = await AddPageAsync(copy, prefix, page.Entries[^1].Key, cancellationToken).ConfigureAwait(false);
             var last = Math.Min(page.LastCommand, copy.Index);
-            if (last > before && !await TryCatchUpAsync(copy, prefix, before, last, cancellation).ConfigureAwait(false))
+            if (last > before && !await TryCatchUpAsync(copy, prefix, before, last, cancellationToken).ConfigureAwait(false))
             {
                 return null;
             }
@@ -148,11 +148,11 @@ internal sealed class KeyValueClient(RaftClient client)
         return copy;
     }
 
-    private async Task<KeyValueAnswer.Page> AddPageAsync(
-        KeyValueCopy copy, ReadOnlyMemory<byte> prefix, ReadOnlyMemory<byte> after, CancellationToken cancellation)
+    private async Task<KeyValueQueryResult.Page> AddPageAsync(
+        KeyValueCopy copy, ReadOnlyMemory<byte> prefix, ReadOnlyMemory<byte> after, CancellationToken cancellationToken)
     {
         var read = new Read(KeyValueQuery.Page(prefix, after).Encode());
-        var (page, index) = await ReadAsync<KeyValueAnswer.Page>(read, cancellation).ConfigureAwait(false);
+        var (page, index) = await ReadAsync<KeyValueQueryResult.Page>(read, cancellationToken).ConfigureAwait(false);
 
         // A slot numbers its commands with its own indexes, whereas the response carries the partition's index.
         copy.Index = PartitionClient.IsSlotClient(client) ? page.LastCommand : index;
@@ -168,9 +168,9 @@ internal sealed class KeyValueClient(RaftClient client)
     /// Replays the changes between two indexes onto a copy. Returns false if no server supplies them in time.
     /// </summary>
     private async Task<bool> TryCatchUpAsync(
-        KeyValueCopy copy, ReadOnlyMemory<byte> prefix, long after, long last, CancellationToken cancellation)
+        KeyValueCopy copy, ReadOnlyMemory<byte> prefix, long after, long last, CancellationToken cancellationToken)
     {
-        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         timeout.CancelAfter(CatchUpTimeout);
         try
         {
@@ -196,8 +196,8 @@ internal sealed class KeyValueClient(RaftClient client)
 
             return true;
         }
-        catch (Exception failed) when (failed is RaftRequestException { Failure: ChangesForgotten }
-            || (failed is OperationCanceledException && !cancellation.IsCancellationRequested))
+        catch (Exception failed) when (failed is RaftRequestException { Failure: ChangesCompacted }
+            || (failed is OperationCanceledException && !cancellationToken.IsCancellationRequested))
         {
             return false;
         }

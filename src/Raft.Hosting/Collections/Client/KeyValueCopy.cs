@@ -24,7 +24,7 @@ internal sealed class KeyValueCopy
     }
 
     /// <summary>Replaces the entries with those of a newer copy, and returns the differences in version order.</summary>
-    public ImmutableArray<KeyChange> Become(KeyValueCopy newer)
+    public ImmutableArray<KeyChange> ReplaceWith(KeyValueCopy newer)
     {
         // Compare the values too, because an imported state has versions from another log.
         ImmutableArray<KeyChange> changes =

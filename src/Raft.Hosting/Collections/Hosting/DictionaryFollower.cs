@@ -11,24 +11,24 @@ namespace Raft.Collections.Hosting;
 /// <param name="client">The client of the dictionary's group.</param>
 /// <param name="name">The dictionary's name.</param>
 /// <param name="delaysStart">Whether hosted services start only after the callback has run once.</param>
-/// <param name="changed">The callback.</param>
+/// <param name="onChanged">The callback.</param>
 /// <param name="logger">The logger.</param>
-internal sealed partial class DictionaryFollower(
-    RaftClient client, string name, bool delaysStart, Func<KeyValueCopy, CancellationToken, Task> changed, ILogger logger)
+internal sealed partial class DictionaryWatchService(
+    RaftClient client, string name, bool delaysStart, Func<KeyValueCopy, CancellationToken, Task> onChanged, ILogger logger)
     : BackgroundService, IHostedLifecycleService
 {
-    private static readonly TimeSpan Reminder = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(10);
 
-    private readonly TaskCompletionSource _shown = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _firstNotification = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     public async Task StartingAsync(CancellationToken cancellationToken)
     {
         await base.StartAsync(CancellationToken.None).ConfigureAwait(false);
-        while (delaysStart && !_shown.Task.IsCompleted)
+        while (delaysStart && !_firstNotification.Task.IsCompleted)
         {
             try
             {
-                await _shown.Task.WaitAsync(Reminder, cancellationToken).ConfigureAwait(false);
+                await _firstNotification.Task.WaitAsync(RetryInterval, cancellationToken).ConfigureAwait(false);
             }
             catch (TimeoutException)
             {
@@ -56,13 +56,13 @@ internal sealed partial class DictionaryFollower(
             {
                 await foreach (var _ in store.FollowAsync(prefix, copy, stoppingToken).ConfigureAwait(false))
                 {
-                    await ShowAsync(copy, stoppingToken).ConfigureAwait(false);
+                    await NotifyAsync(copy, stoppingToken).ConfigureAwait(false);
                 }
             }
             catch (RaftRequestException failed)
             {
-                LogUnread(logger, name, failed.Message);
-                await Task.Delay(Reminder, stoppingToken).ConfigureAwait(false);
+                LogReadFailed(logger, name, failed.Message);
+                await Task.Delay(RetryInterval, stoppingToken).ConfigureAwait(false);
             }
         }
     }
@@ -71,16 +71,16 @@ internal sealed partial class DictionaryFollower(
     private static partial void LogWaiting(ILogger logger, string name);
 
     [LoggerMessage(LogLevel.Error, "Failed to read dictionary '{Name}', retrying: {Reason}")]
-    private static partial void LogUnread(ILogger logger, string name, string reason);
+    private static partial void LogReadFailed(ILogger logger, string name, string reason);
 
     [LoggerMessage(LogLevel.Error, "The application rejected the current contents of dictionary '{Name}'; correct them")]
     private static partial void LogRefused(ILogger logger, string name, Exception cause);
 
-    private async Task ShowAsync(KeyValueCopy copy, CancellationToken stopping)
+    private async Task NotifyAsync(KeyValueCopy copy, CancellationToken stopping)
     {
         try
         {
-            await changed(copy, stopping).ConfigureAwait(false);
+            await onChanged(copy, stopping).ConfigureAwait(false);
         }
         catch (Exception cause) when (!stopping.IsCancellationRequested)
         {
@@ -89,6 +89,6 @@ internal sealed partial class DictionaryFollower(
             LogRefused(logger, name, cause);
         }
 
-        _shown.TrySetResult();
+        _firstNotification.TrySetResult();
     }
 }

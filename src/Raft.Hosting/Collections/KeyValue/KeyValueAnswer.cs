@@ -1,7 +1,7 @@
 namespace Raft.Collections.KeyValue;
 
 /// <summary>The result of a <see cref="KeyValueQuery"/>.</summary>
-internal abstract record KeyValueAnswer
+internal abstract record KeyValueQueryResult
 {
     private const byte FormatVersion = 1;
     private const byte ValueKind = 1;
@@ -9,14 +9,14 @@ internal abstract record KeyValueAnswer
     private const byte KeysKind = 3;
     private const byte PageKind = 4;
 
-    private KeyValueAnswer()
+    private KeyValueQueryResult()
     {
     }
 
     /// <summary>The result of a get query.</summary>
     /// <param name="Version">The key's version, or 0 if the key does not exist.</param>
     /// <param name="Bytes">The key's value.</param>
-    public sealed record Value(long Version, ReadOnlyMemory<byte> Bytes) : KeyValueAnswer
+    public sealed record Value(long Version, ReadOnlyMemory<byte> Bytes) : KeyValueQueryResult
     {
         public bool Exists => Version > 0;
     }
@@ -24,12 +24,12 @@ internal abstract record KeyValueAnswer
     /// <summary>The result of a count query.</summary>
     /// <param name="KeyCount">The number of keys.</param>
     /// <param name="Bytes">The total size of all keys and values.</param>
-    public sealed record Count(long KeyCount, long Bytes) : KeyValueAnswer;
+    public sealed record Count(long KeyCount, long Bytes) : KeyValueQueryResult;
 
     /// <summary>The result of a list query.</summary>
     /// <param name="Entries">The keys and their versions, ordered by key bytes.</param>
     /// <param name="Truncated">Whether more keys follow.</param>
-    public sealed record KeyList(ImmutableArray<ListedKey> Entries, bool Truncated) : KeyValueAnswer;
+    public sealed record KeyList(ImmutableArray<ListedKey> Entries, bool Truncated) : KeyValueQueryResult;
 
     /// <summary>The result of a page query.</summary>
     /// <param name="Entries">The entries, ordered by key bytes.</param>
@@ -38,7 +38,7 @@ internal abstract record KeyValueAnswer
     /// The last index that this server has published to its change feed. The read's own index may belong to an entry without
     /// a command, which a watcher would wait for forever.
     /// </param>
-    public sealed record Page(ImmutableArray<KeyValueEntry> Entries, bool Truncated, long LastCommand) : KeyValueAnswer;
+    public sealed record Page(ImmutableArray<KeyValueEntry> Entries, bool Truncated, long LastCommand) : KeyValueQueryResult;
 
     public byte[] Encode()
     {
@@ -95,7 +95,7 @@ internal abstract record KeyValueAnswer
     }
 
     /// <summary>Decodes a query result, or returns null if the bytes are malformed.</summary>
-    public static KeyValueAnswer? Decode(ReadOnlyMemory<byte> bytes)
+    public static KeyValueQueryResult? Decode(ReadOnlyMemory<byte> bytes)
     {
         var reader = new ByteReader(bytes);
         if (!reader.TryReadByte(out var format) || format != FormatVersion || !reader.TryReadByte(out var kind))
@@ -103,26 +103,26 @@ internal abstract record KeyValueAnswer
             return null;
         }
 
-        KeyValueAnswer? answer = null;
+        KeyValueQueryResult? result = null;
         switch (kind)
         {
             case ValueKind when reader.TryReadInt64(out var version)
                 && reader.TryReadBytes(0, KeyValueLimits.MaxValueBytes, out var value):
-                answer = new Value(version, value);
+                result = new Value(version, value);
                 break;
             case CountKind when reader.TryReadInt64(out var count) && reader.TryReadInt64(out var total):
-                answer = new Count(count, total);
+                result = new Count(count, total);
                 break;
             case KeysKind when reader.TryReadByte(out var truncated) && truncated <= 1
                 && reader.TryReadInt32(out var length) && length is >= 0 and <= KeyValueLimits.MaxListedKeys:
-                answer = ReadKeys(ref reader, length, truncated == 1);
+                result = ReadKeys(ref reader, length, truncated == 1);
                 break;
             case PageKind when reader.TryReadByte(out var truncated) && truncated <= 1 && reader.TryReadInt64(out var last):
-                answer = ReadPage(ref reader, truncated == 1, last);
+                result = ReadPage(ref reader, truncated == 1, last);
                 break;
         }
 
-        return reader.AtEnd ? answer : null;
+        return reader.AtEnd ? result : null;
     }
 
     private static Page? ReadPage(ref ByteReader reader, bool truncated, long lastCommand)

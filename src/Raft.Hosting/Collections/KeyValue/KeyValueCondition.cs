@@ -47,7 +47,7 @@ internal readonly record struct KeyValueCondition(ConditionKind Kind, long Versi
     public static KeyValueCondition ValueIs(ReadOnlyMemory<byte> value) => new(ConditionKind.Value, Value: value);
 
     /// <summary>Evaluates the condition against a key's current entry, which is null if the key does not exist.</summary>
-    public bool HoldsFor(KeyValueEntry? current) => Kind switch
+    public bool IsSatisfiedBy(KeyValueEntry? current) => Kind switch
     {
         ConditionKind.None => true,
         ConditionKind.Absent => current is null,

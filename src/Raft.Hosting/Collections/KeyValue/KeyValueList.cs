@@ -4,14 +4,14 @@ namespace Raft.Collections.KeyValue;
 internal static class KeyValueList
 {
     /// <summary>Lists the keys that have the query's prefix and sort after its start key, up to the size limits.</summary>
-    public static KeyValueAnswer.KeyList Keys(ImmutableSortedSet<KeyValueEntry> entries, KeyValueQuery query)
+    public static KeyValueQueryResult.KeyList Keys(ImmutableSortedSet<KeyValueEntry> entries, KeyValueQuery query)
     {
         var (listed, truncated) = Take(entries, query, KeyValueLimits.MaxListedBytes, static entry => entry.Key.Length);
         return new([.. listed.Select(static entry => new ListedKey(entry.Key, entry.Version))], truncated);
     }
 
     /// <summary>Lists keys like <see cref="Keys"/>, but includes their values.</summary>
-    public static KeyValueAnswer.Page Page(ImmutableSortedSet<KeyValueEntry> entries, KeyValueQuery query, long lastCommand)
+    public static KeyValueQueryResult.Page Page(ImmutableSortedSet<KeyValueEntry> entries, KeyValueQuery query, long lastCommand)
     {
         var (listed, truncated) =
             Take(entries, query, KeyValueLimits.MaxPageBytes, static entry => entry.Key.Length + entry.Value.Length);
@@ -24,7 +24,7 @@ internal static class KeyValueList
         var limit = Math.Min(query.Limit, KeyValueLimits.MaxListedKeys);
         var listed = new List<KeyValueEntry>();
         var bytes = 0;
-        for (var position = First(entries, query.Key, query.After); position < entries.Count; position++)
+        for (var position = FindStart(entries, query.Key, query.After); position < entries.Count; position++)
         {
             var entry = entries[position];
             if (!entry.Key.Span.StartsWith(query.Key.Span))
@@ -44,12 +44,12 @@ internal static class KeyValueList
         return (listed, false);
     }
 
-    private static int First(ImmutableSortedSet<KeyValueEntry> entries, ReadOnlyMemory<byte> prefix, ReadOnlyMemory<byte> after)
+    private static int FindStart(ImmutableSortedSet<KeyValueEntry> entries, ReadOnlyMemory<byte> prefix, ReadOnlyMemory<byte> after)
     {
-        var behind = after.Length > 0 && after.Span.SequenceCompareTo(prefix.Span) >= 0;
-        var position = entries.IndexOf(KeyValueEntry.Probe(behind ? after : prefix));
+        var startsAfter = after.Length > 0 && after.Span.SequenceCompareTo(prefix.Span) >= 0;
+        var position = entries.IndexOf(KeyValueEntry.Probe(startsAfter ? after : prefix));
 
         // If the key does not exist, IndexOf returns the complement of the position that it would have.
-        return position < 0 ? ~position : behind ? position + 1 : position;
+        return position < 0 ? ~position : startsAfter ? position + 1 : position;
     }
 }

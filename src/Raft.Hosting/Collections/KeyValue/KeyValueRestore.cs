@@ -23,7 +23,7 @@ internal sealed class KeyValueRestore(Action<ImmutableSortedSet<KeyValueEntry>.B
 
         while (!block.IsEmpty)
         {
-            block = block[TakeEntry(block.Span)..];
+            block = block[ReadEntry(block.Span)..];
         }
     }
 
@@ -69,11 +69,11 @@ internal sealed class KeyValueRestore(Action<ImmutableSortedSet<KeyValueEntry>.B
     }
 
     /// <summary>Reads the entry at the start of a block, and returns its encoded length.</summary>
-    private int TakeEntry(ReadOnlySpan<byte> block)
+    private int ReadEntry(ReadOnlySpan<byte> block)
     {
         if (block.Length < KeyValueSnapshot.EntryHeaderBytes)
         {
-            throw CutOff();
+            throw Truncated();
         }
 
         var version = BinaryPrimitives.ReadInt64LittleEndian(block);
@@ -91,7 +91,7 @@ internal sealed class KeyValueRestore(Action<ImmutableSortedSet<KeyValueEntry>.B
         var body = block[KeyValueSnapshot.EntryHeaderBytes..];
         if (body.Length < keyLength + valueLength)
         {
-            throw CutOff();
+            throw Truncated();
         }
 
         var entry = new KeyValueEntry(body[..keyLength].ToArray(), body.Slice(keyLength, valueLength).ToArray(), version);
@@ -106,5 +106,5 @@ internal sealed class KeyValueRestore(Action<ImmutableSortedSet<KeyValueEntry>.B
         return KeyValueSnapshot.EntryHeaderBytes + keyLength + valueLength;
     }
 
-    private InvalidDataException CutOff() => new($"entry {_entries.Count} of the key-value store's snapshot is truncated");
+    private InvalidDataException Truncated() => new($"entry {_entries.Count} of the key-value store's snapshot is truncated");
 }

@@ -64,9 +64,9 @@ internal sealed class KeyValueSnapshot(ImmutableSortedSet<KeyValueEntry> entries
     private void WriteHeader(ArrayBufferWriter<byte> block)
     {
         block.Write(Magic);
-        var rest = block.GetSpan(1 + sizeof(long));
-        rest[0] = FormatVersion;
-        BinaryPrimitives.WriteInt64LittleEndian(rest[1..], entries.Count);
+        var header = block.GetSpan(1 + sizeof(long));
+        header[0] = FormatVersion;
+        BinaryPrimitives.WriteInt64LittleEndian(header[1..], entries.Count);
         block.Advance(1 + sizeof(long));
     }
 }

@@ -38,7 +38,7 @@ public sealed class KeyValueStateMachine : IStateMachine, IRestoreObserver
             return Malformed("a command of the key-value store is bytes, not an object").Encode();
         }
 
-        if (KeyValueTransaction.Is(command.Bytes.Span))
+        if (KeyValueTransaction.IsTransaction(command.Bytes.Span))
         {
             var changes = new List<KeyChange>();
             var outcome = Commit(command.Bytes, command.Index, changes);
@@ -56,22 +56,22 @@ public sealed class KeyValueStateMachine : IStateMachine, IRestoreObserver
     /// <inheritdoc />
     public object? Query(object query)
     {
-        var asked = query switch
+        var decoded = query switch
         {
             ReadOnlyMemory<byte> bytes => KeyValueQuery.Decode(bytes),
             byte[] bytes => KeyValueQuery.Decode(bytes),
             _ => throw new FormatException($"a key-value store query must be bytes, not {query.GetType().Name}"),
         };
-        KeyValueAnswer answer = asked.Kind switch
+        KeyValueQueryResult result = decoded.Kind switch
         {
-            KeyValueQueryKind.Get => Find(asked.Key) is { } found
-                ? new KeyValueAnswer.Value(found.Version, found.Value)
-                : new KeyValueAnswer.Value(0, default),
-            KeyValueQueryKind.Count => new KeyValueAnswer.Count(_entries.Count, _bytes),
-            KeyValueQueryKind.Page => KeyValueList.Page(_entries.ToImmutable(), asked, _feed?.Last ?? 0),
-            _ => KeyValueList.Keys(_entries.ToImmutable(), asked),
+            KeyValueQueryKind.Get => Find(decoded.Key) is { } found
+                ? new KeyValueQueryResult.Value(found.Version, found.Value)
+                : new KeyValueQueryResult.Value(0, default),
+            KeyValueQueryKind.Count => new KeyValueQueryResult.Count(_entries.Count, _bytes),
+            KeyValueQueryKind.Page => KeyValueList.Page(_entries.ToImmutable(), decoded, _feed?.Last ?? 0),
+            _ => KeyValueList.Keys(_entries.ToImmutable(), decoded),
         };
-        return answer.Encode();
+        return result.Encode();
     }
 
     /// <inheritdoc />
@@ -106,7 +106,7 @@ public sealed class KeyValueStateMachine : IStateMachine, IRestoreObserver
             return Malformed(error);
         }
 
-        if (!commands.All(command => command.Condition.HoldsFor(Find(command.Key))))
+        if (!commands.All(command => command.Condition.IsSatisfiedBy(Find(command.Key))))
         {
             return new KeyValueResult(KeyValueResultKind.ConditionFailed, Existed: false, Version: 0);
         }
@@ -126,7 +126,7 @@ public sealed class KeyValueStateMachine : IStateMachine, IRestoreObserver
     {
         var current = Find(command.Key);
         var existed = current is not null;
-        if (!command.Condition.HoldsFor(current))
+        if (!command.Condition.IsSatisfiedBy(current))
         {
             return new KeyValueResult(KeyValueResultKind.ConditionFailed, existed, current?.Version ?? 0);
         }

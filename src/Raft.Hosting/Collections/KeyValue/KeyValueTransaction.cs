@@ -10,7 +10,7 @@ internal static class KeyValueTransaction
     // Stored in the byte where a single command has its KeyValueCommandKind.
     private const byte Kind = 128;
 
-    public static bool Is(ReadOnlySpan<byte> bytes) => bytes is [KeyValueCommandCodec.FormatVersion, Kind, ..];
+    public static bool IsTransaction(ReadOnlySpan<byte> bytes) => bytes is [KeyValueCommandCodec.FormatVersion, Kind, ..];
 
     public static byte[] Encode(IEnumerable<KeyValueCommand> commands)
     {
@@ -29,7 +29,7 @@ internal static class KeyValueTransaction
     }
 
     /// <summary>
-    /// Decodes bytes for which <see cref="Is"/> returns true. The error message is identical on every replica.
+    /// Decodes bytes for which <see cref="IsTransaction"/> returns true. The error message is identical on every replica.
     /// </summary>
     public static bool TryDecode(ReadOnlyMemory<byte> bytes, out ImmutableArray<KeyValueCommand> commands, out string error)
     {

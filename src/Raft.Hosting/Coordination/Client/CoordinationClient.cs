@@ -26,14 +26,14 @@ namespace Raft.Coordination.Client;
 public sealed class CoordinationClient : IAsyncDisposable
 {
     // Never change this number or the hash function: two releases would then map the same lock to different slots.
-    private const int PartitionedLanes = 32;
+    private const int PartitionedBucketCount = 32;
 
-    private readonly Lane[] _lanes;
+    private readonly OwnerRegistration[] _registrations;
     private readonly CoordinationSettings _settings;
     private readonly TimeProvider _time;
     private readonly Func<string> _newName;
     private readonly CancellationTokenSource _stopping = new();
-    private readonly OpenReleases _releases = new();
+    private readonly PendingReleases _releases = new();
     private long _lastTicket;
     private int _isStopped;
 
@@ -56,7 +56,7 @@ public sealed class CoordinationClient : IAsyncDisposable
     /// </remarks>
     public CoordinationClient(Func<string, RaftClient> clientFor, CoordinationSettings? settings = null)
         : this(
-            Enumerable.Range(0, PartitionedLanes).Select(lane => new CoordinationGroup(clientFor(KeyOfLane(lane)))),
+            Enumerable.Range(0, PartitionedBucketCount).Select(bucket => new CoordinationGroup(clientFor(KeyOfBucket(bucket)))),
             settings ?? new(),
             TimeProvider.System,
             NewName)
@@ -70,8 +70,8 @@ public sealed class CoordinationClient : IAsyncDisposable
 
     private CoordinationClient(
         IEnumerable<ICoordinationGroup> groups, CoordinationSettings settings, TimeProvider time, Func<string> newName) =>
-        (_lanes, _settings, _time, _newName) =
-            ([.. groups.Select(static group => new Lane(group))], settings.Validate(), time, newName);
+        (_registrations, _settings, _time, _newName) =
+            ([.. groups.Select(static group => new OwnerRegistration(group))], settings.Validate(), time, newName);
 
     internal TimeProvider Time => _time;
 
@@ -91,7 +91,7 @@ public sealed class CoordinationClient : IAsyncDisposable
     /// <param name="permits">
     /// The maximum number of concurrent holders, 1 by default. All callers must pass the same number.
     /// </param>
-    /// <param name="cancellation">Cancels the wait and leaves the queue.</param>
+    /// <param name="cancellationToken">Cancels the wait and leaves the queue.</param>
     /// <returns>
     /// The permit, which is released by disposing it; or <see langword="null"/> if none became available in time.
     /// </returns>
@@ -99,122 +99,122 @@ public sealed class CoordinationClient : IAsyncDisposable
     /// <exception cref="CoordinationException">The coordinator rejected the request.</exception>
     /// <exception cref="ObjectDisposedException">This client was disposed. Nothing is held.</exception>
     public async Task<HeldResource?> AcquireAsync(
-        string name, TimeSpan? waitUpTo = null, int permits = 1, CancellationToken cancellation = default)
+        string name, TimeSpan? waitUpTo = null, int permits = 1, CancellationToken cancellationToken = default)
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
-        await _releases.EndAsync(name).WaitAsync(cancellation).ConfigureAwait(false);
-        var begun = _time.GetTimestamp();
-        var lane = LaneOf(name);
-        var line = new WaitingLine(lane.Group, _time, _settings.PollInterval);
-        var (life, claim, isOpen) = ((OwnerLife?)null, new Claim(name, 0), true);
+        await _releases.WaitAsync(name).WaitAsync(cancellationToken).ConfigureAwait(false);
+        var startedAt = _time.GetTimestamp();
+        var bucket = BucketOf(name);
+        var queue = new WaitQueuePoller(bucket.Group, _time, _settings.PollInterval);
+        var (incarnation, claim, isUnresolved) = ((OwnerIncarnation?)null, new Claim(name, 0), true);
         try
         {
             while (true)
             {
-                var left = waitUpTo == Timeout.InfiniteTimeSpan ? TimeSpan.MaxValue
-                    : (waitUpTo ?? TimeSpan.Zero) - _time.GetElapsedTime(begun);
+                var remaining = waitUpTo == Timeout.InfiniteTimeSpan ? TimeSpan.MaxValue
+                    : (waitUpTo ?? TimeSpan.Zero) - _time.GetElapsedTime(startedAt);
                 try
                 {
-                    if (life is null)
+                    if (incarnation is null)
                     {
-                        life = await LifeAsync(lane, cancellation).ConfigureAwait(false);
-                        claim = NextClaim(life);
+                        incarnation = await GetIncarnationAsync(bucket, cancellationToken).ConfigureAwait(false);
+                        claim = NextClaim(incarnation);
                     }
 
-                    var acquire = new Acquire(name, claim.Owner, claim.Ticket, left > TimeSpan.Zero, permits, life.Number);
-                    var answer = await ApplyAsync(name, acquire, cancellation).ConfigureAwait(false);
-                    switch (answer)
+                    var acquire = new Acquire(name, claim.Owner, claim.Ticket, remaining > TimeSpan.Zero, permits, incarnation.Number);
+                    var result = await ApplyAsync(name, acquire, cancellationToken).ConfigureAwait(false);
+                    switch (result)
                     {
                         case Granted granted:
-                            isOpen = false;
-                            return new HeldResource(this, life, name, claim, granted.Token);
+                            isUnresolved = false;
+                            return new HeldResource(this, incarnation, name, claim, granted.Token);
                         case Held or Refused:
-                            isOpen = false;
-                            return answer is Held ? null : throw CoordinationException.Of(answer);
+                            isUnresolved = false;
+                            return result is Held ? null : throw CoordinationException.From(result);
                         case Expired:
                             // The owner expired while the group was unreachable. A new incarnation joins the end of the
                             // queue.
-                            life.End();
-                            life = null;
+                            incarnation.Expire();
+                            incarnation = null;
                             break;
                         case Outdated:
                             // A concurrent claim with a higher ticket was applied first.
-                            claim = NextClaim(life);
+                            claim = NextClaim(incarnation);
                             break;
-                        case Waiting when left <= TimeSpan.Zero:
+                        case Waiting when remaining <= TimeSpan.Zero:
                             return null;
                         case Waiting waiting:
-                            await line.TurnAsync(name, claim, waiting, left, cancellation).ConfigureAwait(false);
+                            await queue.WaitForTurnAsync(name, claim, waiting, remaining, cancellationToken).ConfigureAwait(false);
                             break;
                         default:
-                            throw CoordinationException.Of(answer);
+                            throw CoordinationException.From(result);
                     }
                 }
-                catch (RaftRequestException silence) when (!silence.IsPermanent && left > TimeSpan.Zero)
+                catch (RaftRequestException silence) when (!silence.IsPermanent && remaining > TimeSpan.Zero)
                 {
                     // A caller that waits for the resource also waits out an outage, and keeps its queue position if the
                     // group recovers in time.
-                    await Task.Delay(_settings.PollInterval, _time, cancellation).ConfigureAwait(false);
+                    await Task.Delay(_settings.PollInterval, _time, cancellationToken).ConfigureAwait(false);
                 }
             }
         }
         finally
         {
-            if (isOpen && life is not null)
+            if (isUnresolved && incarnation is not null)
             {
                 // The claim may be queued, or even granted if a response was lost. Release it in the background.
-                _releases.Add(name, ReleaseAsync(life, name, claim));
+                _releases.Add(name, ReleaseAsync(incarnation, name, claim));
             }
         }
     }
 
     /// <summary>Reads a resource's holders, the values that they have published, and its waiters.</summary>
     /// <param name="name">The resource's name.</param>
-    /// <param name="cancellation">Cancels the read.</param>
+    /// <param name="cancellationToken">Cancels the read.</param>
     /// <returns>The resource's current state.</returns>
     /// <exception cref="RaftRequestException">The group did not respond in time.</exception>
-    public Task<ResourceInfo> InspectAsync(string name, CancellationToken cancellation = default) =>
-        LaneOf(name).Group.InspectAsync(name, cancellation);
+    public Task<ResourceInfo> InspectAsync(string name, CancellationToken cancellationToken = default) =>
+        BucketOf(name).Group.InspectAsync(name, cancellationToken);
 
     /// <summary>
     /// Streams a resource's holders, initially and after every change, for example to follow the leader of an election.
     /// </summary>
     /// <param name="name">The resource's name.</param>
-    /// <param name="cancellation">Ends the stream.</param>
+    /// <param name="cancellationToken">Ends the stream.</param>
     /// <returns>An endless sequence of the resource's states.</returns>
     /// <remarks>
     /// It polls every <see cref="CoordinationSettings.PollInterval"/>, so it can miss a short-lived holder. It yields nothing
     /// while the group is unavailable.
     /// </remarks>
     public async IAsyncEnumerable<ResourceInfo> ObserveAsync(
-        string name, [EnumeratorCancellation] CancellationToken cancellation = default)
+        string name, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         ResourceInfo? known = null;
         while (true)
         {
-            if (await TryInspectAsync(name, cancellation).ConfigureAwait(false) is { } now
+            if (await TryInspectAsync(name, cancellationToken).ConfigureAwait(false) is { } now
                 && !(known?.Holders.SequenceEqual(now.Holders) ?? false))
             {
                 known = now;
                 yield return now;
             }
 
-            await Task.Delay(_settings.PollInterval, _time, cancellation).ConfigureAwait(false);
+            await Task.Delay(_settings.PollInterval, _time, cancellationToken).ConfigureAwait(false);
         }
     }
 
     /// <summary>Atomically adds to a counter. Counters start at 0.</summary>
     /// <param name="name">The counter's name.</param>
     /// <param name="delta">The amount to add, which may be negative.</param>
-    /// <param name="cancellation">Stops waiting; the addition may still be applied.</param>
+    /// <param name="cancellationToken">Stops waiting; the addition may still be applied.</param>
     /// <returns>The counter's new value.</returns>
     /// <exception cref="RaftRequestException">The addition was not applied, or its outcome is unknown.</exception>
     /// <exception cref="CoordinationException">The coordinator rejected the request.</exception>
-    public async Task<long> AddAsync(string name, long delta, CancellationToken cancellation = default) =>
-        await ApplyAsync(name, new Add(name, delta), cancellation).ConfigureAwait(false) is var answer
-            && answer is Counted counted
+    public async Task<long> AddAsync(string name, long delta, CancellationToken cancellationToken = default) =>
+        await ApplyAsync(name, new Add(name, delta), cancellationToken).ConfigureAwait(false) is var result
+            && result is Counted counted
             ? counted.Value
-            : throw CoordinationException.Of(answer);
+            : throw CoordinationException.From(result);
 
     /// <summary>Releases all permits that this client holds, and stops it.</summary>
     public ValueTask DisposeAsync() => IsStoppedByOwner ? ValueTask.CompletedTask : StopAsync(isLeaving: true);
@@ -232,15 +232,15 @@ public sealed class CoordinationClient : IAsyncDisposable
 
         // Cancel any registration in progress, and prevent new ones.
         await _stopping.CancelAsync().ConfigureAwait(false);
-        await Task.WhenAll(_lanes.Select(async lane =>
+        await Task.WhenAll(_registrations.Select(async bucket =>
         {
-            await lane.Beginning.WaitAsync().ConfigureAwait(false);
-            if (lane.Life is { } life)
+            await bucket.StartLock.WaitAsync().ConfigureAwait(false);
+            if (bucket.Incarnation is { } incarnation)
             {
-                await life.StopAsync(isLeaving).ConfigureAwait(false);
+                await incarnation.StopAsync(isLeaving).ConfigureAwait(false);
             }
 
-            lane.Dispose();
+            bucket.Dispose();
         })).ConfigureAwait(false);
         _stopping.Dispose();
     }
@@ -251,11 +251,11 @@ public sealed class CoordinationClient : IAsyncDisposable
     /// </summary>
     /// <param name="name">The resource's name.</param>
     /// <param name="time">The remaining time to live; at least one second is used.</param>
-    internal async Task LeaveBehindAsync(string name, TimeSpan time)
+    internal async Task ExpireAfterAsync(string name, TimeSpan time)
     {
-        var least = TimeSpan.FromSeconds(1);
-        var settings = _settings with { TimeToLive = time > least ? time : least, RenewalInterval = null };
-        var last = new CoordinationClient(LaneOf(name).Group, settings, _time, _newName);
+        var minimum = TimeSpan.FromSeconds(1);
+        var settings = _settings with { TimeToLive = time > minimum ? time : minimum, RenewalInterval = null };
+        var last = new CoordinationClient(BucketOf(name).Group, settings, _time, _newName);
         await last.AcquireAsync(name).ConfigureAwait(false);
         await last.StopAsync(isLeaving: false).ConfigureAwait(false);
     }
@@ -263,21 +263,21 @@ public sealed class CoordinationClient : IAsyncDisposable
     /// <summary>Tracks a background release, so that this process's next acquisition of the resource waits for it.</summary>
     internal void TrackRelease(string name, Task release) => _releases.Add(name, release);
 
-    internal async Task SendAsync(Proclaim command, CancellationToken cancellation)
+    internal async Task SendAsync(Proclaim command, CancellationToken cancellationToken)
     {
-        var answer = await ApplyAsync(command.Name, command, cancellation).ConfigureAwait(false);
-        if (answer is not Done)
+        var result = await ApplyAsync(command.Name, command, cancellationToken).ConfigureAwait(false);
+        if (result is not Done)
         {
-            throw CoordinationException.Of(answer);
+            throw CoordinationException.From(result);
         }
     }
 
     /// <summary>
     /// Releases a claim. Retries until the group responds or the owner's incarnation expires, which also ends the claim.
     /// </summary>
-    internal async Task ReleaseAsync(OwnerLife life, string name, Claim claim)
+    internal async Task ReleaseAsync(OwnerIncarnation incarnation, string name, Claim claim)
     {
-        while (!life.IsOver)
+        while (!incarnation.IsExpired)
         {
             try
             {
@@ -292,11 +292,11 @@ public sealed class CoordinationClient : IAsyncDisposable
         }
     }
 
-    private async Task<ResourceInfo?> TryInspectAsync(string name, CancellationToken cancellation)
+    private async Task<ResourceInfo?> TryInspectAsync(string name, CancellationToken cancellationToken)
     {
         try
         {
-            return await InspectAsync(name, cancellation).ConfigureAwait(false);
+            return await InspectAsync(name, cancellationToken).ConfigureAwait(false);
         }
         catch (RaftRequestException silence) when (!silence.IsPermanent)
         {
@@ -312,52 +312,52 @@ public sealed class CoordinationClient : IAsyncDisposable
     /// Returns the partition key for a name when locks are partitioned. The name's bucket is the 64-bit FNV-1a hash of its
     /// UTF-8 bytes, modulo the number of buckets.
     /// </summary>
-    internal static string PartitionKeyOf(string name) => KeyOfLane(LaneOf(name, PartitionedLanes));
+    internal static string PartitionKeyOf(string name) => KeyOfBucket(BucketOf(name, PartitionedBucketCount));
 
-    private static string KeyOfLane(int lane) => $"lane-{lane}";
+    private static string KeyOfBucket(int bucket) => $"lane-{bucket}";
 
-    private static int LaneOf(string name, int lanes) => (int)(Abilities.Hash(Encoding.UTF8.GetBytes(name)) % (ulong)lanes);
+    private static int BucketOf(string name, int bucketCount) => (int)(Capabilities.Hash(Encoding.UTF8.GetBytes(name)) % (ulong)bucketCount);
 
-    private Lane LaneOf(string name) => _lanes[LaneOf(name, _lanes.Length)];
+    private OwnerRegistration BucketOf(string name) => _registrations[BucketOf(name, _registrations.Length)];
 
-    private Task<CoordinationAnswer> ApplyAsync(string name, CoordinationCommand command, CancellationToken cancellation) =>
-        LaneOf(name).Group.ApplyAsync(command, _settings.RequestTimeout, cancellation);
+    private Task<CoordinationResult> ApplyAsync(string name, CoordinationCommand command, CancellationToken cancellationToken) =>
+        BucketOf(name).Group.ApplyAsync(command, _settings.RequestTimeout, cancellationToken);
 
-    private Claim NextClaim(OwnerLife life) => new(life.Name, Interlocked.Increment(ref _lastTicket));
+    private Claim NextClaim(OwnerIncarnation incarnation) => new(incarnation.Name, Interlocked.Increment(ref _lastTicket));
 
-    private async Task<OwnerLife> LifeAsync(Lane lane, CancellationToken cancellation)
+    private async Task<OwnerIncarnation> GetIncarnationAsync(OwnerRegistration bucket, CancellationToken cancellationToken)
     {
         ObjectDisposedException.ThrowIf(Volatile.Read(ref _isStopped) == 1, this);
-        using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellation, _stopping.Token);
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _stopping.Token);
         try
         {
-            await lane.Beginning.WaitAsync(ended.Token).ConfigureAwait(false);
+            await bucket.StartLock.WaitAsync(ended.Token).ConfigureAwait(false);
             try
             {
-                return lane.Life is { IsOver: false } known
+                return bucket.Incarnation is { IsExpired: false } known
                     ? known
-                    : await BeginLifeAsync(lane, ended.Token).ConfigureAwait(false);
+                    : await StartIncarnationAsync(bucket, ended.Token).ConfigureAwait(false);
             }
             finally
             {
-                lane.Beginning.Release();
+                bucket.StartLock.Release();
             }
         }
-        catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
+        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
             throw new ObjectDisposedException(nameof(CoordinationClient));
         }
     }
 
-    private async Task<OwnerLife> BeginLifeAsync(Lane lane, CancellationToken cancellation)
+    private async Task<OwnerIncarnation> StartIncarnationAsync(OwnerRegistration bucket, CancellationToken cancellationToken)
     {
-        if (lane.Life is { } past)
+        if (bucket.Incarnation is { } previous)
         {
-            lane.Life = null;
-            await past.DisposeAsync().ConfigureAwait(false);
+            bucket.Incarnation = null;
+            await previous.DisposeAsync().ConfigureAwait(false);
         }
 
-        return lane.Life =
-            await OwnerLife.BeginAsync(lane.Group, _settings, _time, _newName(), cancellation).ConfigureAwait(false);
+        return bucket.Incarnation =
+            await OwnerIncarnation.StartAsync(bucket.Group, _settings, _time, _newName(), cancellationToken).ConfigureAwait(false);
     }
 }

@@ -21,10 +21,10 @@ public sealed class CoordinationException : Exception
     internal int? MaxPermits => Message.Split(' ') is ["permits", "=", _, "use", "1", "to", var text]
         && int.TryParse(text, CultureInfo.InvariantCulture, out var limit) && limit > 0 ? limit : null;
 
-    internal static CoordinationException Of(CoordinationAnswer answer) => new(answer switch
+    internal static CoordinationException From(CoordinationResult result) => new(result switch
     {
         Refused refused => refused.Reason,
         Expired => "The owner has expired in the group",
-        _ => $"The coordinator returned the unexpected result {answer}; check that all servers run the same version",
+        _ => $"The coordinator returned the unexpected result {result}; check that all servers run the same version",
     });
 }

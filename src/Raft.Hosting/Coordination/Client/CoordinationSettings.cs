@@ -41,28 +41,28 @@ public sealed record CoordinationSettings
     /// </summary>
     public TimeSpan PollInterval { get; init; } = TimeSpan.FromMilliseconds(100);
 
-    internal TimeSpan RenewEvery => RenewalInterval ?? (TimeToLive / 3);
+    internal TimeSpan EffectiveRenewalInterval => RenewalInterval ?? (TimeToLive / 3);
 
     /// <summary>
     /// How long a holder may rely on its locks, measured from when it sent the last acknowledged renewal. Besides the clock
     /// drift, 2 ms are subtracted because the group rounds both the time to live and the elapsed time to whole milliseconds.
     /// </summary>
-    internal TimeSpan Usable => (TimeToLive * (1 - MaxClockDrift)) - TimeSpan.FromMilliseconds(2);
+    internal TimeSpan SafeHoldTime => (TimeToLive * (1 - MaxClockDrift)) - TimeSpan.FromMilliseconds(2);
 
     /// <exception cref="RaftConfigurationException">A value is out of range.</exception>
     internal CoordinationSettings Validate()
     {
         Check(TimeToLive >= TimeSpan.FromSeconds(1), nameof(TimeToLive), TimeToLive, "use at least 1 second");
         Check(MaxClockDrift is >= 0 and < 0.5, nameof(MaxClockDrift), MaxClockDrift, "use 0 to 0.5");
-        Check(RenewEvery > TimeSpan.Zero && RenewEvery <= TimeToLive / 2, nameof(RenewalInterval), RenewEvery,
+        Check(EffectiveRenewalInterval > TimeSpan.Zero && EffectiveRenewalInterval <= TimeToLive / 2, nameof(RenewalInterval), EffectiveRenewalInterval,
             $"use more than 0, and at most half of {nameof(TimeToLive)} ({TimeToLive})");
         Check(RequestTimeout > TimeSpan.Zero, nameof(RequestTimeout), RequestTimeout, "use a value greater than 0");
         Check(PollInterval > TimeSpan.Zero, nameof(PollInterval), PollInterval, "use a value greater than 0");
         return this;
 
-        static void Check(bool isRight, string name, object value, string advice)
+        static void Check(bool isValid, string name, object value, string advice)
         {
-            if (!isRight)
+            if (!isValid)
             {
                 throw new RaftConfigurationException($"{nameof(CoordinationSettings)}.{name} = {value}: {advice}");
             }

@@ -6,12 +6,12 @@ namespace Raft.Coordination.Client;
 public sealed class HeldResource : IAsyncDisposable
 {
     private readonly CoordinationClient _client;
-    private readonly OwnerLife _life;
+    private readonly OwnerIncarnation _incarnation;
     private readonly Claim _claim;
     private int _isReleased;
 
-    internal HeldResource(CoordinationClient client, OwnerLife life, string name, Claim claim, long token) =>
-        (_client, _life, Name, _claim, Token) = (client, life, name, claim, token);
+    internal HeldResource(CoordinationClient client, OwnerIncarnation incarnation, string name, Claim claim, long token) =>
+        (_client, _incarnation, Name, _claim, Token) = (client, incarnation, name, claim, token);
 
     /// <summary>The resource's name.</summary>
     public string Name { get; }
@@ -27,28 +27,28 @@ public sealed class HeldResource : IAsyncDisposable
     /// Whether this process still holds the permit, according to its own clock. The value can be stale as soon as it is
     /// returned; use <see cref="Token"/> for fencing.
     /// </summary>
-    public bool IsHeld => Volatile.Read(ref _isReleased) == 0 && !_life.IsOver;
+    public bool IsHeld => Volatile.Read(ref _isReleased) == 0 && !_incarnation.IsExpired;
 
     /// <summary>
     /// A token that is canceled when the permit is lost, because the group was unreachable or this process was paused for too
     /// long.
     /// </summary>
-    public CancellationToken Lost => _life.Over;
+    public CancellationToken Lost => _incarnation.ExpiredToken;
 
     /// <summary>
     /// Publishes a value with this permit, such as the address of the elected leader. Any client that inspects the resource
     /// can read it.
     /// </summary>
     /// <param name="value">The value to publish.</param>
-    /// <param name="cancellation">Cancels the wait. The value may still be published.</param>
+    /// <param name="cancellationToken">Cancels the wait. The value may still be published.</param>
     /// <exception cref="CoordinationException">
     /// The permit was lost, or the value is too long. Nothing was published.
     /// </exception>
     /// <exception cref="Raft.Actors.Client.RaftRequestException">
     /// The group did not respond. The value may have been published.
     /// </exception>
-    public Task ProclaimAsync(string value, CancellationToken cancellation = default) =>
-        _client.SendAsync(new Proclaim(Name, Token, value), cancellation);
+    public Task ProclaimAsync(string value, CancellationToken cancellationToken = default) =>
+        _client.SendAsync(new Proclaim(Name, Token, value), cancellationToken);
 
     /// <summary>
     /// Releases the permit to the next waiter. If the group is unreachable, the permit is freed when this process's time to
@@ -58,7 +58,7 @@ public sealed class HeldResource : IAsyncDisposable
     {
         if (Interlocked.Exchange(ref _isReleased, 1) == 0)
         {
-            await _client.ReleaseAsync(_life, Name, _claim).ConfigureAwait(false);
+            await _client.ReleaseAsync(_incarnation, Name, _claim).ConfigureAwait(false);
         }
     }
 

@@ -7,33 +7,33 @@ namespace Raft.Coordination.Client;
 internal interface ICoordinationGroup
 {
     /// <exception cref="RaftRequestException">The command was not applied, or its outcome is unknown.</exception>
-    Task<CoordinationAnswer> ApplyAsync(CoordinationCommand command, TimeSpan timeout, CancellationToken cancellation);
+    Task<CoordinationResult> ApplyAsync(CoordinationCommand command, TimeSpan timeout, CancellationToken cancellationToken);
 
     /// <exception cref="RaftRequestException">The group did not respond.</exception>
-    Task<ResourceInfo> InspectAsync(string name, CancellationToken cancellation);
+    Task<ResourceInfo> InspectAsync(string name, CancellationToken cancellationToken);
 }
 
 /// <summary>An <see cref="ICoordinationGroup"/> that sends its requests through a <see cref="RaftClient"/>.</summary>
 internal sealed class CoordinationGroup(RaftClient client) : ICoordinationGroup
 {
     /// <inheritdoc />
-    public async Task<CoordinationAnswer> ApplyAsync(
-        CoordinationCommand command, TimeSpan timeout, CancellationToken cancellation)
+    public async Task<CoordinationResult> ApplyAsync(
+        CoordinationCommand command, TimeSpan timeout, CancellationToken cancellationToken)
     {
         // Renewals bypass the client's session, so that the application's pending commands cannot delay them and make locks
         // expire.
         var bytes = CoordinationJson.Write(command);
         var applied = await (command is KeepAlive
-            ? client.ApplyIdempotentAsync(bytes, timeout, cancellation)
-            : client.ApplyAsync(bytes, timeout, cancellation)).ConfigureAwait(false);
-        return CoordinationJson.ReadAnswer(BytesOf(applied.Result));
+            ? client.ApplyIdempotentAsync(bytes, timeout, cancellationToken)
+            : client.ApplyAsync(bytes, timeout, cancellationToken)).ConfigureAwait(false);
+        return CoordinationJson.ReadResult(BytesOf(applied.Result));
     }
 
     /// <inheritdoc />
-    public async Task<ResourceInfo> InspectAsync(string name, CancellationToken cancellation)
+    public async Task<ResourceInfo> InspectAsync(string name, CancellationToken cancellationToken)
     {
         ReadOnlyMemory<byte> query = CoordinationJson.Write(new Inspect(name));
-        var read = await client.ReadAsync(query, ReadConsistency.Linearizable, null, cancellation).ConfigureAwait(false);
+        var read = await client.ReadAsync(query, ReadConsistency.Linearizable, null, cancellationToken).ConfigureAwait(false);
         return CoordinationJson.ReadResource(BytesOf(read.Result));
     }
 

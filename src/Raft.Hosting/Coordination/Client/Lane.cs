@@ -1,14 +1,14 @@
 namespace Raft.Coordination.Client;
 
 /// <summary>A coordination group, together with this process's current owner incarnation in it.</summary>
-internal sealed class Lane(ICoordinationGroup group) : IDisposable
+internal sealed class OwnerRegistration(ICoordinationGroup group) : IDisposable
 {
     public ICoordinationGroup Group => group;
 
     /// <summary>Ensures that only one caller at a time starts a new incarnation.</summary>
-    public SemaphoreSlim Beginning { get; } = new(1);
+    public SemaphoreSlim StartLock { get; } = new(1);
 
-    public OwnerLife? Life { get; set; }
+    public OwnerIncarnation? Incarnation { get; set; }
 
-    public void Dispose() => Beginning.Dispose();
+    public void Dispose() => StartLock.Dispose();
 }

@@ -6,7 +6,7 @@ namespace Raft.Coordination.Client;
 /// Tracks releases that the group may not have applied yet. A caller that acquires the same resource again waits for them
 /// first; otherwise it would find the lock still held by its own process.
 /// </summary>
-internal sealed class OpenReleases
+internal sealed class PendingReleases
 {
     private readonly ConcurrentDictionary<string, Task> _byName = new(StringComparer.Ordinal);
 
@@ -14,13 +14,13 @@ internal sealed class OpenReleases
     public void Add(string name, Task release)
     {
         var all = _byName.AddOrUpdate(name, release, (_, earlier) => Task.WhenAll(earlier, release));
-        _ = ForgetAsync(name, all);
+        _ = RemoveWhenDoneAsync(name, all);
     }
 
     /// <summary>Returns a task that completes when the resource's pending releases have finished.</summary>
-    public Task EndAsync(string name) => _byName.GetValueOrDefault(name, Task.CompletedTask);
+    public Task WaitAsync(string name) => _byName.GetValueOrDefault(name, Task.CompletedTask);
 
-    private async Task ForgetAsync(string name, Task all)
+    private async Task RemoveWhenDoneAsync(string name, Task all)
     {
         // Failures are reported to the callers that await the release.
         await all.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

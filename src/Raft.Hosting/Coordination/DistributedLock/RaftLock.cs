@@ -48,25 +48,25 @@ internal sealed class RaftLock(CoordinationClient client, string name, int permi
     // Never change it: two releases would then look for one lock under two names. The input is the name's UTF-16 code units.
     private string HashedName() => $"sha256:{Convert.ToHexStringLower(SHA256.HashData(MemoryMarshal.AsBytes(name.AsSpan())))}";
 
-    private async Task<IDistributedSynchronizationHandle> AcquireCoreAsync(TimeSpan timeout, CancellationToken cancellation) =>
-        await TryAcquireCoreAsync(timeout, cancellation).ConfigureAwait(false)
+    private async Task<IDistributedSynchronizationHandle> AcquireCoreAsync(TimeSpan timeout, CancellationToken cancellationToken) =>
+        await TryAcquireCoreAsync(timeout, cancellationToken).ConfigureAwait(false)
         ?? throw new TimeoutException($"Failed to acquire '{name}' within {timeout}");
 
-    private async Task<IDistributedSynchronizationHandle?> TryAcquireCoreAsync(TimeSpan timeout, CancellationToken cancellation)
+    private async Task<IDistributedSynchronizationHandle?> TryAcquireCoreAsync(TimeSpan timeout, CancellationToken cancellationToken)
     {
         var (started, resource) = (client.Time.GetTimestamp(), name.Length > 0 ? name : HashedName());
         HeldResource? held;
         try
         {
-            held = await client.AcquireAsync(resource, timeout, permits, cancellation).ConfigureAwait(false);
+            held = await client.AcquireAsync(resource, timeout, permits, cancellationToken).ConfigureAwait(false);
         }
         catch (CoordinationException refusal) when (refusal.MaxPermits is { } shardSize)
         {
-            held = await AcquireShardedAsync(shardSize, Remaining, cancellation).ConfigureAwait(false);
+            held = await AcquireShardedAsync(shardSize, Remaining, cancellationToken).ConfigureAwait(false);
         }
         catch (CoordinationException refusal) when (refusal.IsNameRefused)
         {
-            held = await client.AcquireAsync(HashedName(), Remaining(), permits, cancellation).ConfigureAwait(false);
+            held = await client.AcquireAsync(HashedName(), Remaining(), permits, cancellationToken).ConfigureAwait(false);
         }
 
         return held is null ? null : new RaftLockHandle(held);
@@ -79,7 +79,7 @@ internal sealed class RaftLock(CoordinationClient client, string name, int permi
     /// <summary>
     /// Acquires a permit of a semaphore that is sharded over several resources, from the first shard that has one free.
     /// </summary>
-    private async Task<HeldResource?> AcquireShardedAsync(int shardSize, Func<TimeSpan> remaining, CancellationToken cancellation)
+    private async Task<HeldResource?> AcquireShardedAsync(int shardSize, Func<TimeSpan> remaining, CancellationToken cancellationToken)
     {
         var (prefix, wait) = (HashedName(), TimeSpan.Zero);
         do
@@ -89,7 +89,7 @@ internal sealed class RaftLock(CoordinationClient client, string name, int permi
                 for (var first = 0L; first < permits; first += shardSize)
                 {
                     var size = (int)Math.Min(shardSize, permits - first);
-                    var acquiring = client.AcquireAsync($"{prefix}/{first}", first == 0 ? wait : null, size, cancellation);
+                    var acquiring = client.AcquireAsync($"{prefix}/{first}", first == 0 ? wait : null, size, cancellationToken);
                     if (await acquiring.ConfigureAwait(false) is { } held)
                     {
                         return held;

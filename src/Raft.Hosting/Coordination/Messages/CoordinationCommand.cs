@@ -31,14 +31,14 @@ internal sealed record Enter(string Owner, long TimeToLive, string? Address = nu
 /// all locks of a process, so the group's load grows with the number of processes, not of locks.
 /// </summary>
 /// <param name="Owner">The owner's name.</param>
-/// <param name="Life">The incarnation number from <see cref="Entered"/>; 0 for the current incarnation.</param>
+/// <param name="Incarnation">The incarnation number from <see cref="Entered"/>; 0 for the current incarnation.</param>
 /// <param name="Token">The token of a grant that the owner must still hold; 0 for none.</param>
-internal sealed record KeepAlive(string Owner, long Life = 0, long Token = 0) : CoordinationCommand;
+internal sealed record KeepAlive(string Owner, [property: JsonPropertyName("life")] long Incarnation = 0, long Token = 0) : CoordinationCommand;
 
 /// <summary>Deregisters an owner and passes its permits to the next waiters. The result is <see cref="Done"/>.</summary>
 /// <param name="Owner">The owner's name. An unknown owner is treated as having left already.</param>
-/// <param name="Life">The incarnation number from <see cref="Entered"/>; 0 for the current incarnation.</param>
-internal sealed record Leave(string Owner, long Life = 0) : CoordinationCommand;
+/// <param name="Incarnation">The incarnation number from <see cref="Entered"/>; 0 for the current incarnation.</param>
+internal sealed record Leave(string Owner, [property: JsonPropertyName("life")] long Incarnation = 0) : CoordinationCommand;
 
 /// <summary>
 /// Acquires a permit of a resource. Locks, Akka leases and elections are resources with one permit. The result is
@@ -56,7 +56,7 @@ internal sealed record Leave(string Owner, long Life = 0) : CoordinationCommand;
 /// <param name="Permits">
 /// The maximum number of concurrent holders. All claims must agree on it while the resource is held.
 /// </param>
-/// <param name="Life">
+/// <param name="Incarnation">
 /// The incarnation number from <see cref="Entered"/>. A delayed duplicate of a dead owner's <see cref="Enter"/> revives the
 /// owner but not its claims, because they name the earlier incarnation. 0 matches any incarnation, but does not take over
 /// permits from an earlier owner at the same address.
@@ -70,7 +70,7 @@ internal sealed record Acquire(
     long Ticket,
     bool IsWaiting = false,
     int Permits = 1,
-    long Life = 0,
+    [property: JsonPropertyName("life")] long Incarnation = 0,
     long TimeToLive = 0) : CoordinationCommand;
 
 /// <summary>

@@ -14,7 +14,7 @@ namespace Raft.Coordination.Messages;
     RespectRequiredConstructorParameters = true)]
 [JsonSerializable(typeof(CoordinationCommand))]
 [JsonSerializable(typeof(CoordinationQuery))]
-[JsonSerializable(typeof(CoordinationAnswer))]
+[JsonSerializable(typeof(CoordinationResult))]
 [JsonSerializable(typeof(ResourceInfo))]
 internal sealed partial class CoordinationJson : JsonSerializerContext
 {
@@ -24,8 +24,8 @@ internal sealed partial class CoordinationJson : JsonSerializerContext
     public static byte[] Write(CoordinationQuery query) =>
         JsonSerializer.SerializeToUtf8Bytes(query, Default.CoordinationQuery);
 
-    public static byte[] Write(CoordinationAnswer answer) =>
-        JsonSerializer.SerializeToUtf8Bytes(answer, Default.CoordinationAnswer);
+    public static byte[] Write(CoordinationResult result) =>
+        JsonSerializer.SerializeToUtf8Bytes(result, Default.CoordinationResult);
 
     /// <summary>Deserializes a command; returns null if the bytes are not a valid command.</summary>
     public static CoordinationCommand? ReadCommand(ReadOnlySpan<byte> bytes)
@@ -45,15 +45,15 @@ internal sealed partial class CoordinationJson : JsonSerializerContext
     /// <param name="query">The serialized query.</param>
     /// <param name="inspect">Looks up a resource by name.</param>
     /// <exception cref="ArgumentException">The bytes are not a known query.</exception>
-    public static byte[] Answer(ReadOnlySpan<byte> query, Func<string, ResourceInfo> inspect) =>
-        JsonSerializer.Deserialize(query, Default.CoordinationQuery) is Inspect asked
-            ? JsonSerializer.SerializeToUtf8Bytes(inspect(asked.Name), Default.ResourceInfo)
+    public static byte[] ExecuteQuery(ReadOnlySpan<byte> query, Func<string, ResourceInfo> inspect) =>
+        JsonSerializer.Deserialize(query, Default.CoordinationQuery) is Inspect request
+            ? JsonSerializer.SerializeToUtf8Bytes(inspect(request.Name), Default.ResourceInfo)
             : throw new ArgumentException("The bytes are not a query that this version supports", nameof(query));
 
     /// <summary>Deserializes the result of a command.</summary>
     /// <exception cref="JsonException">The result was written by a later version.</exception>
-    public static CoordinationAnswer ReadAnswer(ReadOnlySpan<byte> bytes) =>
-        JsonSerializer.Deserialize(bytes, Default.CoordinationAnswer) ?? throw new JsonException("the result is null");
+    public static CoordinationResult ReadResult(ReadOnlySpan<byte> bytes) =>
+        JsonSerializer.Deserialize(bytes, Default.CoordinationResult) ?? throw new JsonException("the result is null");
 
     /// <summary>Deserializes the result of a query.</summary>
     /// <exception cref="JsonException">The result was written by a later version.</exception>

@@ -18,7 +18,7 @@ internal sealed class CoordinationRestore(Action<CoordinationState> complete) : 
             Math.Max(_state.LastToken, saved.LastToken),
             _state.Owners.AddRange(saved.Owners.Select(static owner => KeyValuePair.Create(
                 owner.Name,
-                Owner.Begin(owner.ExpiresAt - owner.TimeToLive, owner.TimeToLive, owner.BegunAt, owner.Address) with
+                Owner.Create(owner.ExpiresAt - owner.TimeToLive, owner.TimeToLive, owner.BegunAt, owner.Address) with
                 {
                     LastTicket = owner.LastTicket,
                     Tokens = owner.Tokens,
@@ -35,7 +35,7 @@ internal sealed class CoordinationRestore(Action<CoordinationState> complete) : 
         var owners = _state.Owners.ToBuilder();
         foreach (var (name, resource) in _state.Resources)
         {
-            foreach (var (owner, _) in resource.Holders.Select(static holder => holder.Claim).Concat(resource.Line))
+            foreach (var (owner, _) in resource.Holders.Select(static holder => holder.Claim).Concat(resource.Waiters))
             {
                 owners[owner] = owners[owner] with { Resources = owners[owner].Resources.Add(name) };
             }

@@ -37,7 +37,7 @@ internal sealed class CoordinationSnapshot(CoordinationState state) : ICanonical
             yield return SnapshotJson.Write(new SavedBlock
             {
                 Resources = [.. resources.Select(static resource => new SavedResource(
-                    resource.Key, resource.Value.Permits, resource.Value.Holders, resource.Value.Line))],
+                    resource.Key, resource.Value.Permits, resource.Value.Holders, resource.Value.Waiters))],
             });
         }
 

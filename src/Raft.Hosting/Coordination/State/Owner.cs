@@ -22,9 +22,9 @@ internal sealed record Owner(
     long RememberedUntil)
 {
     /// <summary>How long an owner's record is retained after a request, in milliseconds.</summary>
-    private const long Remembered = 60_000;
+    private const long RetentionMillis = 60_000;
 
-    public static Owner Begin(long now, long timeToLive, long index, string? address) => new(
+    public static Owner Create(long now, long timeToLive, long index, string? address) => new(
         now + timeToLive,
         timeToLive,
         index,
@@ -37,7 +37,7 @@ internal sealed record Owner(
     /// <summary>
     /// Whether this owner replaced another one at the same address, which implies that the other one is dead.
     /// </summary>
-    public bool Succeeds(Owner other) => Address is not null && Address == other.Address && BegunAt > other.BegunAt;
+    public bool Supersedes(Owner other) => Address is not null && Address == other.Address && BegunAt > other.BegunAt;
 
     /// <summary>
     /// Handles a repeated registration. An owner with permits or queued claims keeps its time to live; otherwise the new one
@@ -45,14 +45,14 @@ internal sealed record Owner(
     /// </summary>
     public Owner Enter(long now, long timeToLive)
     {
-        var owner = (RememberedUntil > 0 ? Remember(now) : this) with { Tokens = Math.Max(Tokens, 1) };
+        var owner = (RememberedUntil > 0 ? Retain(now) : this) with { Tokens = Math.Max(Tokens, 1) };
         return Resources.IsEmpty ? owner with { TimeToLive = timeToLive, ExpiresAt = now + timeToLive } : owner.Renew(now);
     }
 
     public Owner Renew(long now) => this with { ExpiresAt = Math.Max(ExpiresAt, now + TimeToLive) };
 
     /// <summary>Records a granted token, raises the time to live to at least the given value, and renews the owner.</summary>
-    public Owner Take(long now, long timeToLive) => (this with
+    public Owner RecordGrant(long now, long timeToLive) => (this with
     {
         TimeToLive = Math.Max(TimeToLive, timeToLive),
         Tokens = Tokens + 1,
@@ -61,7 +61,7 @@ internal sealed record Owner(
     /// <summary>
     /// Extends the record's retention after an acquire or release, because a release without a token may arrive late.
     /// </summary>
-    public Owner Remember(long now) => this with { RememberedUntil = now + Remembered };
+    public Owner Retain(long now) => this with { RememberedUntil = now + RetentionMillis };
 
     /// <summary>Ends this incarnation. Returns the record to retain, or null if its retention has elapsed too.</summary>
     /// <param name="now">The coordinator's clock.</param>
@@ -76,5 +76,5 @@ internal sealed record Owner(
     };
 
     /// <summary>Records a ticket as used, so that no new claim can start with this ticket or a lower one.</summary>
-    public Owner Use(long ticket) => this with { LastTicket = Math.Max(LastTicket, ticket) };
+    public Owner UseTicket(long ticket) => this with { LastTicket = Math.Max(LastTicket, ticket) };
 }

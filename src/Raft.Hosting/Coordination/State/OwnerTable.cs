@@ -27,9 +27,9 @@ internal sealed class OwnerTable
     /// <summary>Adds or replaces an owner.</summary>
     public void Set(string name, Owner owner)
     {
-        if (_owners.TryGetValue(name, out var known))
+        if (_owners.TryGetValue(name, out var existing))
         {
-            _byExpiry.Remove((known.ExpiresAt, name));
+            _byExpiry.Remove((existing.ExpiresAt, name));
         }
 
         _owners = _owners.SetItem(name, owner);
@@ -38,21 +38,21 @@ internal sealed class OwnerTable
 
     public void Remove(string name)
     {
-        if (_owners.TryGetValue(name, out var known))
+        if (_owners.TryGetValue(name, out var existing))
         {
-            _byExpiry.Remove((known.ExpiresAt, name));
+            _byExpiry.Remove((existing.ExpiresAt, name));
             _owners = _owners.Remove(name);
         }
     }
 
     /// <summary>Evicts the older half of the retained owners that have no permits or queued claims.</summary>
-    public void MakeRoom()
+    public void EvictIdle()
     {
-        var remembered = _owners
+        var idle = _owners
             .Where(static owner => owner.Value is { RememberedUntil: > 0, Resources.IsEmpty: true })
             .OrderBy(static owner => owner.Value.RememberedUntil)
             .ToArray();
-        foreach (var owner in remembered.Take((remembered.Length + 1) / 2))
+        foreach (var owner in idle.Take((idle.Length + 1) / 2))
         {
             Remove(owner.Key);
         }

@@ -10,36 +10,36 @@ namespace Raft.Partitions.Client;
 /// </summary>
 internal static class ClientSurvey
 {
-    private static readonly TimeSpan Round = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan RoundDuration = TimeSpan.FromSeconds(1);
 
-    public static async Task<Survey> TakeAsync(GroupAccess groups, PartitionMap map, CancellationToken cancellation)
+    public static async Task<Survey> RunAsync(GroupAccess groups, PartitionMap map, CancellationToken cancellationToken)
     {
         var (survey, clock) = (new Survey(TimeSpan.Zero), Stopwatch.StartNew());
-        await Task.WhenAll(AskAllAsync(), Task.Delay(Round, cancellation)).ConfigureAwait(false);
+        await Task.WhenAll(AskAllAsync(), Task.Delay(RoundDuration, cancellationToken)).ConfigureAwait(false);
         await AskAllAsync().ConfigureAwait(false);
         return survey;
 
         async Task AskAllAsync()
         {
             var askedAt = clock.Elapsed;
-            var answers = Survey.ReplicasOf(map).Select(replica => AskAsync(replica.Partition, replica.Address));
-            foreach (var (partition, answer) in await Task.WhenAll(answers).ConfigureAwait(false))
+            var responses = Survey.ReplicasOf(map).Select(replica => AskAsync(replica.Partition, replica.Address));
+            foreach (var (partition, response) in await Task.WhenAll(responses).ConfigureAwait(false))
             {
-                if (answer is RaftStatus status)
+                if (response is RaftStatus status)
                 {
-                    survey.Note(partition, status);
+                    survey.Record(partition, status);
                 }
             }
 
             survey.EndRound(map, askedAt);
         }
 
-        async Task<(int Partition, object? Answer)> AskAsync(int partition, string address)
+        async Task<(int Partition, object? Response)> AskAsync(int partition, string address)
         {
             try
             {
                 var replica = groups.Resolve(partition, address);
-                return (partition, await replica.Ask<object>(new GetStatus(), Round, cancellation).ConfigureAwait(false));
+                return (partition, await replica.Ask<object>(new GetStatus(), RoundDuration, cancellationToken).ConfigureAwait(false));
             }
             catch (AskTimeoutException)
             {

@@ -13,7 +13,7 @@ namespace Raft.Partitions.Client;
 internal abstract class MapActor(GroupAccess groups) : UntypedActor, IWithTimers
 {
     private readonly Dictionary<int, GroupClient> _clients = [];
-    private readonly Dictionary<DirectRequest, AnswerRef> _direct = [];
+    private readonly Dictionary<DirectRequest, ResponseRef> _direct = [];
     private readonly Random _random = new(groups.Seed);
 
     // Volatile, because the child client actors read their contacts from it.
@@ -26,7 +26,7 @@ internal abstract class MapActor(GroupAccess groups) : UntypedActor, IWithTimers
         Any,
         Step,
         Members,
-        Piece,
+        Chunk,
         Map,
     }
 
@@ -45,26 +45,26 @@ internal abstract class MapActor(GroupAccess groups) : UntypedActor, IWithTimers
     protected ILoggingAdapter Log { get; } = Context.GetLogger();
 
     /// <summary>This actor's name in the reply addresses of its requests.</summary>
-    protected ActorPath Asker { get; } = AnswerRef.NameClient(Context.Self, "partitions");
+    protected ActorPath ReplyPath { get; } = ResponseRef.GetClientPath(Context.Self, "partitions");
 
     protected static TimeSpan Now => Context.System.Scheduler.HighResMonotonicClock;
 
-    private ReadMap Known => new(Map.Generation) { Identity = Identity };
+    private ReadMap ConditionalRead => new(Map.Generation) { Identity = Identity };
 
     protected override void OnReceive(object message)
     {
         switch (message)
         {
-            case Answered { Question: GroupRequest request } answered when request.Asker == this:
-                request.Client.Open--;
+            case ReplyReceived { Request: GroupRequest request } reply when request.Requester == this:
+                request.Client.PendingRequests--;
                 StopIfRetired(request.Client);
-                OnResponse(request, answered.Answer);
+                OnResponse(request, reply.Response);
                 break;
-            case Answered { Question: DirectRequest request } answered when request.Asker == this:
-                Complete(request, answered.Answer);
+            case ReplyReceived { Request: DirectRequest request } reply when request.Requester == this:
+                Complete(request, reply.Response);
                 break;
-            case DirectRequest late:
-                Complete(late, new DeadlinePassed(Outcome.Unknown, 1, $"{late.Address} did not respond"));
+            case DirectRequest timedOut:
+                Complete(timedOut, new DeadlineExceeded(Outcome.Unknown, 1, $"{timedOut.Address} did not respond"));
                 break;
             default:
                 Unhandled(message);
@@ -85,44 +85,44 @@ internal abstract class MapActor(GroupAccess groups) : UntypedActor, IWithTimers
     protected void AskOnce(int partition, string address, IRaftRequest request, object step)
     {
         var direct = new DirectRequest(this, ++_lastDirect, address, step);
-        var responses = _direct[direct] = new AnswerRef(Self, direct, Asker);
+        var responses = _direct[direct] = new ResponseRef(Self, direct, ReplyPath);
         Timers.StartSingleTimer(direct, direct, groups.Client.Timeout);
         groups.Resolve(partition, address).Tell(request, responses);
     }
 
-    /// <summary>Applies a command to a partition. The result is a <see cref="StepAnswer"/>.</summary>
+    /// <summary>Applies a command to a partition. The result is a <see cref="StepResult"/>.</summary>
     protected void Command(int partition, PartitionCommand command, object step) =>
         SendIdempotent(partition, new Apply(PartitionJson.Write(command)), step, ResultKind.Step);
 
-    /// <summary>Reads a partition's <see cref="Members"/>, or a <see cref="Piece"/> of its moving slots.</summary>
+    /// <summary>Reads a partition's <see cref="Members"/>, or a <see cref="SlotChunk"/> of its moving slots.</summary>
     protected void Query(int partition, PartitionQuery query, object step) => SendIdempotent(
-        partition, new Read(PartitionJson.Write(query)), step, query is ReadPiece ? ResultKind.Piece : ResultKind.Members);
+        partition, new Read(PartitionJson.Write(query)), step, query is ReadSlotChunk ? ResultKind.Chunk : ResultKind.Members);
 
     /// <summary>
     /// Applies a command to the map. When the step continues, <see cref="Map"/> contains the change, or the newer state that
     /// made it obsolete.
     /// </summary>
     protected void Change(MapCommand command, object step) =>
-        SendIdempotent(Partition.OfMap, new Apply(PartitionJson.Write(command)), step, ResultKind.Map);
+        SendIdempotent(Partition.MapId, new Apply(PartitionJson.Write(command)), step, ResultKind.Map);
 
     /// <summary>
     /// Reads the map. When the step continues, <see cref="Map"/> reflects all changes that completed before this call.
     /// </summary>
     protected void Refresh(object step) =>
-        SendIdempotent(Partition.OfMap, new Read(PartitionJson.Write(Known)), step, ResultKind.Map, Known);
+        SendIdempotent(Partition.MapId, new Read(PartitionJson.Write(ConditionalRead)), step, ResultKind.Map, ConditionalRead);
 
-    private void SendIdempotent(int partition, IRaftRequest request, object step, ResultKind kind, ReadMap? known = null) =>
-        Send(partition, new ClientRequest(request) { IsIdempotent = true }, step, kind, known);
+    private void SendIdempotent(int partition, IRaftRequest request, object step, ResultKind kind, ReadMap? conditionalRead = null) =>
+        Send(partition, new ClientRequest(request) { IsIdempotent = true }, step, kind, conditionalRead);
 
-    private void Send(int partition, ClientRequest request, object step, ResultKind kind, ReadMap? known = null)
+    private void Send(int partition, ClientRequest request, object step, ResultKind kind, ReadMap? conditionalRead = null)
     {
         if (!_clients.TryGetValue(partition, out var client))
         {
             _clients[partition] = client = StartClient(partition);
         }
 
-        client.Open++;
-        client.Actor.Tell(request, new AnswerRef(Self, new GroupRequest(this, client, step, kind, known), Asker));
+        client.PendingRequests++;
+        client.Actor.Tell(request, new ResponseRef(Self, new GroupRequest(this, client, step, kind, conditionalRead), ReplyPath));
     }
 
     private void Complete(DirectRequest request, object response)
@@ -140,10 +140,10 @@ internal abstract class MapActor(GroupAccess groups) : UntypedActor, IWithTimers
         var bytes = (response as Applied)?.Result ?? (response as ReadResult)?.Result;
         var result = request.Kind switch
         {
-            ResultKind.Step => PartitionJson.TryRead<StepAnswer>(bytes),
+            ResultKind.Step => PartitionJson.TryRead<StepResult>(bytes),
             ResultKind.Members => PartitionJson.TryRead<Members>(bytes),
-            ResultKind.Piece => PartitionJson.TryRead<Piece>(bytes),
-            ResultKind.Map => PartitionJson.TryRead<MapAnswer>(bytes),
+            ResultKind.Chunk => PartitionJson.TryRead<SlotChunk>(bytes),
+            ResultKind.Map => PartitionJson.TryRead<MapResult>(bytes),
             _ => response,
         };
         if (result is null)
@@ -153,22 +153,22 @@ internal abstract class MapActor(GroupAccess groups) : UntypedActor, IWithTimers
             return;
         }
 
-        if (result is MapAnswer map)
+        if (result is MapResult map)
         {
             // A read is linearizable, so its result replaces any map cached before it began, even one with a higher
             // generation.
-            Learn(map, isLatest: request.Known == Known);
+            UpdateMap(map, isLatest: request.ConditionalRead == ConditionalRead);
         }
 
         OnResult(request.Step, result);
     }
 
-    private void Learn(MapAnswer answer, bool isLatest)
+    private void UpdateMap(MapResult response, bool isLatest)
     {
-        if (answer.Map is { } map && (isLatest || map.Generation > Map.Generation || Known.IsOtherState(map)))
+        if (response.Map is { } map && (isLatest || map.Generation > Map.Generation || ConditionalRead.IsOtherIncarnation(map)))
         {
-            var isOtherState = Known.IsOtherState(map);
-            if (isOtherState)
+            var isOtherIncarnation = ConditionalRead.IsOtherIncarnation(map);
+            if (isOtherIncarnation)
             {
                 Log.Warning(
                     "The map of {State} was bootstrapped again: its identity changed from {Old} to {New}",
@@ -176,12 +176,12 @@ internal abstract class MapActor(GroupAccess groups) : UntypedActor, IWithTimers
             }
 
             _map = map;
-            foreach (var client in _clients.Values.Where(static client => client.Partition != Partition.OfMap).ToList())
+            foreach (var client in _clients.Values.Where(static client => client.Partition != Partition.MapId).ToList())
             {
                 // A re-bootstrapped map reuses partition IDs, and a partition of the old map may still have a leader, so drop
                 // the old clients.
-                client.IsRetired = isOtherState || IsRetired(client.Partition);
-                if (isOtherState)
+                client.IsRetired = isOtherIncarnation || IsRetired(client.Partition);
+                if (isOtherIncarnation)
                 {
                     _clients.Remove(client.Partition);
                 }
@@ -191,12 +191,12 @@ internal abstract class MapActor(GroupAccess groups) : UntypedActor, IWithTimers
         }
     }
 
-    private bool IsRetired(int partition) => partition != Partition.OfMap && Map.Find(partition) is null;
+    private bool IsRetired(int partition) => partition != Partition.MapId && Map.Find(partition) is null;
 
     private GroupClient StartClient(int partition)
     {
         var settings = groups.Client with { Group = Partition.GroupOf(Name, partition) };
-        Func<ImmutableArray<string>>? replicas = partition == Partition.OfMap ? null : () => ReplicasOf(Map, partition);
+        Func<ImmutableArray<string>>? replicas = partition == Partition.MapId ? null : () => ReplicasOf(Map, partition);
         var props = RaftClientActor.Props(settings, address => groups.Resolve(partition, address), _random.Next(), replicas);
         var actor = Context.ActorOf(props.WithDispatcher(Context.Props.Dispatcher), $"client-{++_lastClient}");
         return new GroupClient(partition, actor) { IsRetired = IsRetired(partition) };
@@ -207,7 +207,7 @@ internal abstract class MapActor(GroupAccess groups) : UntypedActor, IWithTimers
 
     private void StopIfRetired(GroupClient client)
     {
-        if (client is { IsRetired: true, Open: 0 })
+        if (client is { IsRetired: true, PendingRequests: 0 })
         {
             if (ReferenceEquals(_clients.GetValueOrDefault(client.Partition), client))
             {
@@ -220,14 +220,14 @@ internal abstract class MapActor(GroupAccess groups) : UntypedActor, IWithTimers
 
     private sealed record GroupClient(int Partition, IActorRef Actor)
     {
-        public int Open { get; set; }
+        public int PendingRequests { get; set; }
 
         public bool IsRetired { get; set; }
     }
 
     // Both requests record the actor instance that sent them, so that a restarted actor ignores the steps of its predecessor.
-    private sealed record GroupRequest(MapActor Asker, GroupClient Client, object Step, ResultKind Kind, ReadMap? Known);
+    private sealed record GroupRequest(MapActor Requester, GroupClient Client, object Step, ResultKind Kind, ReadMap? ConditionalRead);
 
-    private sealed record DirectRequest(MapActor Asker, long Number, string Address, object Step)
+    private sealed record DirectRequest(MapActor Requester, long Number, string Address, object Step)
         : INoSerializationVerificationNeeded;
 }

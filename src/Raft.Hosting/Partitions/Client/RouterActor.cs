@@ -12,7 +12,7 @@ internal sealed record SlotRequest(int Slot, ClientRequest Request) : INoSeriali
 /// A request for one replica of a slot's partition, selected by its position in the map. It is dropped if there is no such
 /// replica.
 /// </summary>
-internal sealed record ReplicaQuestion(int Slot, int Place, object Question) : INoSerializationVerificationNeeded;
+internal sealed record ReplicaRequest(int Slot, int Position, object Request) : INoSerializationVerificationNeeded;
 
 /// <summary>
 /// Routes each request to its slot's partition. A command is retried at that partition, within a session there, until its log
@@ -22,10 +22,10 @@ internal sealed record ReplicaQuestion(int Slot, int Place, object Question) : I
 internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapActor(groups)
 {
     private static readonly TimeSpan RefreshInterval = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan LongestPause = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan MaxBackoff = TimeSpan.FromMilliseconds(250);
 
     private List<Call> _waiting = [];
-    private int _open;
+    private int _pendingCount;
     private bool _isRefreshing;
     private string? _mapFailure;
 
@@ -41,20 +41,20 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
     {
         switch (message)
         {
-            case SlotRequest when _open >= Groups.Client.MaxRequests:
-                Sender.Tell(new Overloaded(_open, Groups.Client.MinBackoff));
+            case SlotRequest when _pendingCount >= Groups.Client.MaxRequests:
+                Sender.Tell(new Overloaded(_pendingCount, Groups.Client.MinBackoff));
                 break;
-            case SlotRequest request when request.Request.RefusalBy(Identity) is { } forgotten:
-                Sender.Tell(forgotten);
+            case SlotRequest request when request.Request.CheckGroupIdentity(Identity) is { } rejection:
+                Sender.Tell(rejection);
                 break;
             case SlotRequest request:
-                Begin(request.Slot, request.Request);
+                StartCall(request.Slot, request.Request);
                 break;
-            case ReplicaQuestion question:
-                Forward(question);
+            case ReplicaRequest query:
+                Forward(query);
                 break;
             case ClientRequest request:
-                Ask(Partition.OfMap, request, new MapCall(Sender));
+                Ask(Partition.MapId, request, new MapCall(Sender));
                 break;
             case Tick.Refresh:
                 RefreshOnce();
@@ -78,10 +78,10 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
         switch (step)
         {
             case MapCall call:
-                call.User.Tell(result, Self);
+                call.ReplyTo.Tell(result, Self);
                 break;
             case SlotCall sent:
-                OnAnswer(sent.Call, sent.Partition, result);
+                OnSlotResponse(sent.Call, sent.Partition, result);
                 break;
             case SignalWait wait:
                 Finish(wait.Call, wait.Changes);
@@ -95,18 +95,18 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
     // Only a refresh ends up here. Other requests deliver their failure as their result.
     protected override void OnFailure(object step, string reason) => OnRefreshed(reason);
 
-    private Partition? FoundedPartitionOf(int slot) =>
-        !Map.Owners.IsEmpty && Map.Find(Map.Owners[slot]) is { IsFounded: true } partition ? partition : null;
+    private Partition? BootstrappedPartitionOf(int slot) =>
+        !Map.Owners.IsEmpty && Map.Find(Map.Owners[slot]) is { IsBootstrapped: true } partition ? partition : null;
 
-    private void Forward(ReplicaQuestion question)
+    private void Forward(ReplicaRequest request)
     {
-        if (FoundedPartitionOf(question.Slot) is { } partition && question.Place < partition.Replicas.Length)
+        if (BootstrappedPartitionOf(request.Slot) is { } partition && request.Position < partition.Replicas.Length)
         {
-            Groups.Resolve(partition.Id, Map.FindServer(partition.Replicas[question.Place])!.Address).Forward(question.Question);
+            Groups.Resolve(partition.Id, Map.FindServer(partition.Replicas[request.Position])!.Address).Forward(request.Request);
         }
     }
 
-    private void Begin(int slot, ClientRequest request)
+    private void StartCall(int slot, ClientRequest request)
     {
         try
         {
@@ -119,7 +119,7 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
                 var other => throw new PayloadException(
                     $"a key's client supports only Read, ReadChanges, and Apply without a session, but got {other}"),
             };
-            _open++;
+            _pendingCount++;
             var deadline = Now + (request.Timeout ?? Groups.Client.Timeout);
 
             // A watch is bound to the map's identity instead of a partition's, because its slot may move.
@@ -137,41 +137,41 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
 
     private void Send(Call call)
     {
-        var left = call.Deadline - Now;
-        if (left <= TimeSpan.Zero)
+        var remaining = call.Deadline - Now;
+        if (remaining <= TimeSpan.Zero)
         {
             var reason = _mapFailure ?? (call.Refusals > 0 ? $"slot {call.Slot} is moving" : "its partition has not been bootstrapped yet");
-            Finish(call, new DeadlinePassed(Outcome.NotDone, call.Refusals, reason));
+            Finish(call, new DeadlineExceeded(Outcome.NotDone, call.Refusals, reason));
         }
-        else if (FoundedPartitionOf(call.Slot) is { } partition)
+        else if (BootstrappedPartitionOf(call.Slot) is { } partition)
         {
-            Ask(partition.Id, call.Request with { Timeout = left }, new SlotCall(call, partition.Id));
+            Ask(partition.Id, call.Request with { Timeout = remaining }, new SlotCall(call, partition.Id));
         }
         else
         {
-            Wait(call);
+            ScheduleRetry(call);
         }
     }
 
-    private void OnAnswer(Call call, int partition, object answer)
+    private void OnSlotResponse(Call call, int partition, object response)
     {
-        if (SlotEnvelope.IsRefusal((answer as Applied)?.Result ?? (answer as ReadResult)?.Result))
+        if (SlotEnvelope.IsRefusal((response as Applied)?.Result ?? (response as ReadResult)?.Result))
         {
-            Wait(call with { Refusals = call.Refusals + 1 });
+            ScheduleRetry(call with { Refusals = call.Refusals + 1 });
             return;
         }
 
-        if (call.Watch is { } watch && answer is ReadResult changes)
+        if (call.Watch is { } watch && response is ReadResult changes)
         {
             OnChanges(call, partition, watch, changes);
             return;
         }
 
-        Finish(call, answer switch
+        Finish(call, response switch
         {
             Applied applied => applied with { Result = SlotEnvelope.ResultOf(applied.Result) },
             ReadResult read => read with { Result = SlotEnvelope.ResultOf(read.Result) },
-            _ => answer,
+            _ => response,
         });
     }
 
@@ -181,44 +181,44 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
     /// </summary>
     private void OnChanges(Call call, int partition, ReadChanges watch, ReadResult result)
     {
-        var answer = SlotChanges.Read(SlotEnvelope.BytesOf(SlotEnvelope.ResultOf(result.Result))!.Value, codec);
-        var left = call.Deadline - Now;
-        if (answer is not ChangesRead read || read.Next != watch.From || watch.Wait <= TimeSpan.Zero || left <= TimeSpan.Zero)
+        var response = SlotChanges.Read(SlotEnvelope.BytesOf(SlotEnvelope.ResultOf(result.Result))!.Value, codec);
+        var remaining = call.Deadline - Now;
+        if (response is not ChangesRead read || read.Next != watch.From || watch.Wait <= TimeSpan.Zero || remaining <= TimeSpan.Zero)
         {
-            Finish(call, answer);
+            Finish(call, response);
             return;
         }
 
         var signal = new ReadChanges(result.Index + 1, SlotEnvelope.Wrap(call.Slot, [])) { Wait = watch.Wait };
 
         // The signal only avoids busy polling. If it fails, the next read returns the changes or the error.
-        var timeout = left < 2 * watch.Wait ? left : 2 * watch.Wait;
+        var timeout = remaining < 2 * watch.Wait ? remaining : 2 * watch.Wait;
         Ask(partition, new ClientRequest(signal, timeout), new SignalWait(call, read));
     }
 
-    private void Finish(Call call, object answer)
+    private void Finish(Call call, object response)
     {
-        _open--;
-        answer = call.IsPoll ? WatchPoll.Stamp(answer, Identity) : answer;
+        _pendingCount--;
+        response = call.IsPoll ? WatchPoll.Stamp(response, Identity) : response;
 
         // Without a session, a refusal proves only that this attempt was not applied. A duplicate may have been.
-        var mayBeDone = call is { Refusals: > 0, Request.IsIdempotent: true };
-        call.User.Tell(
-            mayBeDone && answer is RaftFailure { Outcome: Outcome.NotDone } failure
+        var mayBeApplied = call is { Refusals: > 0, Request.IsIdempotent: true };
+        call.ReplyTo.Tell(
+            mayBeApplied && response is RaftFailure { Outcome: Outcome.NotDone } failure
                 ? failure with { Outcome = Outcome.Unknown }
-                : answer,
+                : response,
             Self);
     }
 
     // Each refused command costs a log entry, so the backoff grows with the time that the request has waited.
-    private void Wait(Call call)
+    private void ScheduleRetry(Call call)
     {
         _waiting.Add(call);
         if (_waiting.Count == 1)
         {
-            var waited = (Now - call.Began) / 2;
-            var pause = Groups.Client.MinBackoff + (waited < LongestPause ? waited : LongestPause);
-            Timers.StartSingleTimer(Tick.SendWaiting, Tick.SendWaiting, pause);
+            var waited = (Now - call.StartedAt) / 2;
+            var backoff = Groups.Client.MinBackoff + (waited < MaxBackoff ? waited : MaxBackoff);
+            Timers.StartSingleTimer(Tick.SendWaiting, Tick.SendWaiting, backoff);
             RefreshOnce();
         }
     }
@@ -238,13 +238,13 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
         Timers.StartSingleTimer(Tick.Refresh, Tick.Refresh, RefreshInterval);
     }
 
-    private sealed record MapCall(IActorRef User);
+    private sealed record MapCall(IActorRef ReplyTo);
 
     private sealed record SlotCall(Call Call, int Partition);
 
     private sealed record SignalWait(Call Call, ChangesRead Changes);
 
-    private sealed record Call(int Slot, ClientRequest Request, IActorRef User, TimeSpan Began, TimeSpan Deadline)
+    private sealed record Call(int Slot, ClientRequest Request, IActorRef ReplyTo, TimeSpan StartedAt, TimeSpan Deadline)
     {
         public int Refusals { get; init; }
 

@@ -18,7 +18,7 @@ internal sealed class PartitionedServer
 {
     // A group name has at most 64 characters, and a partition appends its ID.
     private const int MaxNameLength = 52;
-    private const int MaxPieceBytes = 256 * 1024;
+    private const int MaxChunkBytes = 256 * 1024;
 
     private readonly RaftSettings _settings;
     private readonly PartitionSettings _placement;
@@ -32,7 +32,7 @@ internal sealed class PartitionedServer
     /// </exception>
     public PartitionedServer(
         Config config, string name, int partitions, Func<ChangeFeed, IStateMachine> stateMachine, bool isWatched)
-        : this(config, name, partitions, GroupKind.Map, (settings, codec) => InSlots(stateMachine, isWatched, settings, codec))
+        : this(config, name, partitions, GroupKind.Map, (settings, codec) => CreateSlottedReplica(stateMachine, isWatched, settings, codec))
     {
     }
 
@@ -45,7 +45,7 @@ internal sealed class PartitionedServer
             partitions is > 0 and <= PartitionMap.MaxPartitions, nameof(partitions), partitions,
             $"use 1 to {PartitionMap.MaxPartitions}");
         RaftSettings.Check(
-            _settings.Intake.MaxCommandBytes >= 16 * 1024, "raft.intake.max-command-bytes", _settings.Intake.MaxCommandBytes,
+            _settings.Admission.MaxCommandBytes >= 16 * 1024, "raft.intake.max-command-bytes", _settings.Admission.MaxCommandBytes,
             "partitions need at least 16KiB");
         (newReplica(_settings, new PayloadCodec([])).StateMachine() as IDisposable)?.Dispose();
         _directories = new ReplicaDirectories(_settings, GroupSections.Read(config, name, RaftStorageSettings.Read));
@@ -74,10 +74,10 @@ internal sealed class PartitionedServer
         RaftExtension.Get(system).Start(_settings, static () => new MapMachine());
         var (name, codec) = (_settings.Group, RaftSerialization.CodecOf(system));
         var health = new ReplicaHealth(system, _settings);
-        var checks = FurtherChecks.Of(system).All;
-        checks[(name, HealthQuestion.Ready)] = health.WhyNotReadyAsync;
-        checks[(name, HealthQuestion.Replication)] = health.WhyNotReplicatingAsync;
-        checks[(name, HealthQuestion.Integrity)] = health.FindIntegrityProblemAsync;
+        var checks = AdditionalHealthChecks.Of(system).All;
+        checks[(name, HealthCheckKind.Ready)] = health.FindReadinessProblemAsync;
+        checks[(name, HealthCheckKind.Replication)] = health.FindReplicationProblemAsync;
+        checks[(name, HealthCheckKind.Integrity)] = health.FindIntegrityProblemAsync;
         var client = new RaftClientSettings { Group = name, Contacts = contacts };
         var environment = new ServerEnvironment(
             _settings.ServerId.Value,
@@ -86,20 +86,20 @@ internal sealed class PartitionedServer
             _placement,
             PartitionClient.GroupsOf(system, client),
             new LocalReplicas(system, _settings, _placement, _directories, () => _newReplica(_settings, codec)),
-            Math.Min(MaxPieceBytes, _settings.Intake.MaxCommandBytes / 2))
+            Math.Min(MaxChunkBytes, _settings.Admission.MaxCommandBytes / 2))
         {
             IsFixed = _settings.Kind == GroupKind.FixedMap,
         };
         system.ActorOf(
-            Props.Create(() => new KeeperActor(environment)).WithDispatcher("raft.disk-dispatcher"), $"partition-keeper-{name}");
+            Props.Create(() => new ReplicaManagerActor(environment)).WithDispatcher("raft.disk-dispatcher"), $"partition-keeper-{name}");
         system.ActorOf(Props.Create(() => new PlannerActor(environment)), $"partition-planner-{name}");
     }
 
-    private static (Func<IStateMachine> StateMachine, ChangeFeed? Changes) InSlots(
+    private static (Func<IStateMachine> StateMachine, ChangeFeed? Changes) CreateSlottedReplica(
         Func<ChangeFeed, IStateMachine> stateMachine, bool isWatched, RaftSettings settings, PayloadCodec codec)
     {
         var feeds = new SlotFeeds(stateMachine, settings.Watch.MaxBytes);
         var watched = isWatched ? feeds : null;
-        return (() => new PartitionMachine(feeds.NewMachine, codec) { Feeds = watched }, watched?.Signals);
+        return (() => new PartitionMachine(feeds.CreateMachine, codec) { Feeds = watched }, watched?.Signals);
     }
 }

@@ -4,10 +4,10 @@ using Raft.Partitions.Model;
 namespace Raft.Partitions.Messages;
 
 /// <summary>
-/// A command that changes the partition map. The result is a <see cref="MapAnswer"/>. Commands sent by servers name the state
+/// A command that changes the partition map. The result is a <see cref="MapResult"/>. Commands sent by servers name the state
 /// that they are based on, so a delayed duplicate or a command from a deposed planner has no effect.
 /// </summary>
-[JsonDerivedType(typeof(BeginState), "begin")]
+[JsonDerivedType(typeof(InitializeMap), "begin")]
 [JsonDerivedType(typeof(SplitPartition), "split")]
 [JsonDerivedType(typeof(MergePartitions), "merge")]
 [JsonDerivedType(typeof(CancelReshaping), "cancel")]
@@ -16,15 +16,15 @@ namespace Raft.Partitions.Messages;
 [JsonDerivedType(typeof(ConfirmDiscards), "discarded")]
 [JsonDerivedType(typeof(WantReplicas), "want")]
 [JsonDerivedType(typeof(ConfirmReplicas), "placed")]
-[JsonDerivedType(typeof(ConfirmFounding), "founded")]
-[JsonDerivedType(typeof(RestartFounding), "refound")]
+[JsonDerivedType(typeof(ConfirmBootstrap), "founded")]
+[JsonDerivedType(typeof(RestartBootstrap), "refound")]
 [JsonDerivedType(typeof(RetirePartition), "retire")]
 [JsonDerivedType(typeof(BeginMove), "move")]
 [JsonDerivedType(typeof(DecideMove), "decide")]
 [JsonDerivedType(typeof(EndMove), "moved")]
 internal abstract record MapCommand;
 
-internal sealed record BeginState(int Partitions) : MapCommand
+internal sealed record InitializeMap(int Partitions) : MapCommand
 {
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool IsFixed { get; init; }
@@ -55,10 +55,10 @@ internal sealed record WantReplicas(int Id, long Changed, ImmutableArray<string>
 /// </summary>
 internal sealed record ConfirmReplicas(int Id, long Changed) : PartitionChange(Id, Changed);
 
-internal sealed record ConfirmFounding(int Id, long Changed) : PartitionChange(Id, Changed);
+internal sealed record ConfirmBootstrap(int Id, long Changed) : PartitionChange(Id, Changed);
 
 /// <summary>Replaces a partition that failed to bootstrap with one that has a new ID.</summary>
-internal sealed record RestartFounding(int Id, long Changed) : PartitionChange(Id, Changed);
+internal sealed record RestartBootstrap(int Id, long Changed) : PartitionChange(Id, Changed);
 
 internal sealed record RetirePartition(int Id, long Changed) : PartitionChange(Id, Changed);
 
@@ -81,10 +81,10 @@ internal sealed record ReadMap(long Known)
     /// <summary>
     /// Whether a map differs from the cached one. Its generation can be lower, if its group was recovered from older data.
     /// </summary>
-    public bool Differs(PartitionMap map) => map.Generation != Known || IsOtherState(map);
+    public bool Differs(PartitionMap map) => map.Generation != Known || IsOtherIncarnation(map);
 
     /// <summary>Whether a map belongs to another incarnation of the partitioned group.</summary>
-    public bool IsOtherState(PartitionMap map) => Identity is not null && map.Identity.Length > 0 && map.Identity != Identity;
+    public bool IsOtherIncarnation(PartitionMap map) => Identity is not null && map.Identity.Length > 0 && map.Identity != Identity;
 }
 
-internal sealed record MapAnswer(PartitionMap? Map, string? Refusal = null);
+internal sealed record MapResult(PartitionMap? Map, string? Refusal = null);

@@ -3,12 +3,12 @@ using System.Text.Json.Serialization;
 namespace Raft.Partitions.Messages;
 
 /// <summary>
-/// A control command for a partition, as opposed to an application command. The result is a <see cref="StepAnswer"/>. A
+/// A control command for a partition, as opposed to an application command. The result is a <see cref="StepResult"/>. A
 /// delayed duplicate has no effect.
 /// </summary>
 [JsonDerivedType(typeof(OpenPartition), "open")]
 [JsonDerivedType(typeof(FreezeSlots), "freeze")]
-[JsonDerivedType(typeof(TakePiece), "take")]
+[JsonDerivedType(typeof(InstallSlotChunk), "take")]
 [JsonDerivedType(typeof(ConcludeMove), "conclude")]
 [JsonDerivedType(typeof(RunTimedCommand), "timed")]
 internal abstract record PartitionCommand;
@@ -30,7 +30,7 @@ internal sealed record FreezeSlots(long Move, ImmutableArray<int> Slots) : Parti
 /// <summary>
 /// Delivers one chunk of the moving slots to the target partition. The step is done when the target has the complete copy.
 /// </summary>
-internal sealed record TakePiece(Piece Piece) : PartitionCommand;
+internal sealed record InstallSlotChunk([property: JsonPropertyName("Piece")] SlotChunk Chunk) : PartitionCommand;
 
 /// <summary>Delivers the map's commit or abort decision to the source or the target.</summary>
 internal sealed record ConcludeMove(long Move, bool IsCommitted) : PartitionCommand;
@@ -40,9 +40,9 @@ internal sealed record RunTimedCommand(int Slot, ReadOnlyMemory<byte> Bytes) : P
 /// <summary>The result of a <see cref="PartitionCommand"/>.</summary>
 /// <param name="IsDone">Whether the partition has reached the state that the command asked for.</param>
 /// <param name="Taken">After a chunk, the number of bytes of that copy that the target has received.</param>
-internal sealed record StepAnswer(bool IsDone, int Taken = 0);
+internal sealed record StepResult(bool IsDone, int Taken = 0);
 
-[JsonDerivedType(typeof(ReadPiece), "piece")]
+[JsonDerivedType(typeof(ReadSlotChunk), "piece")]
 [JsonDerivedType(typeof(ReadMembers), "members")]
 [JsonDerivedType(typeof(ReadSlotChanges), "changes")]
 internal abstract record PartitionQuery;
@@ -53,8 +53,8 @@ internal abstract record PartitionQuery;
 /// </summary>
 internal sealed record ReadSlotChanges(int Slot, long From, ReadOnlyMemory<byte> Prefix) : PartitionQuery;
 
-/// <summary>Reads a chunk of the frozen slots from the source partition. The result is a <see cref="Piece"/>.</summary>
-internal sealed record ReadPiece(long Move, int Offset, int MaxBytes) : PartitionQuery;
+/// <summary>Reads a chunk of the frozen slots from the source partition. The result is a <see cref="SlotChunk"/>.</summary>
+internal sealed record ReadSlotChunk(long Move, int Offset, int MaxBytes) : PartitionQuery;
 
 /// <summary>Reads a partition's <see cref="Members"/>. Unlike a server's status, this read is linearizable.</summary>
 internal sealed record ReadMembers : PartitionQuery;
@@ -67,9 +67,9 @@ internal sealed record ReadMembers : PartitionQuery;
 /// <param name="Length">The length in bytes.</param>
 /// <param name="Hash">The SHA-256 hash of the bytes.</param>
 /// <param name="Version">The state machine version that is required to read the copy.</param>
-internal sealed record CopyName(long Move, int Length, string Hash, int Version);
+internal sealed record SlotCopyId(long Move, int Length, string Hash, int Version);
 
-internal sealed record Piece(CopyName Copy, int Offset, ReadOnlyMemory<byte> Bytes);
+internal sealed record SlotChunk(SlotCopyId Copy, int Offset, ReadOnlyMemory<byte> Bytes);
 
 /// <summary>A partition's committed configuration.</summary>
 internal sealed record Members(long Index, ImmutableArray<Member> All)

@@ -8,12 +8,12 @@ namespace Raft.Partitions.Messages;
 /// </summary>
 internal static class SlotChanges
 {
-    public static byte[] Write(IRaftReply answer, PayloadCodec codec)
+    public static byte[] Write(IRaftReply response, PayloadCodec codec)
     {
-        var format = MessageTable.ByType[answer.GetType()];
+        var format = MessageTable.ByType[response.GetType()];
         var writer = new WireWriter(0);
         writer.Text(format.Manifest);
-        format.Write(ref writer, answer, codec);
+        format.Write(ref writer, response, codec);
         return writer.ToArray();
     }
 

@@ -12,17 +12,17 @@ internal static class SlotEnvelope
     public const int Length = 3;
 
     // Neither byte can start a JSON document.
-    private const byte OfApplication = 0xF5;
-    private const byte OfRefusal = 0xF6;
+    private const byte ApplicationTag = 0xF5;
+    private const byte RefusalTag = 0xF6;
 
     /// <summary>The result of a request for a slot that the partition does not serve. The request was not applied.</summary>
-    public static object Refusal { get; } = new[] { OfRefusal };
+    public static object Refusal { get; } = new[] { RefusalTag };
 
-    public static byte[] Wrap(int slot, ReadOnlySpan<byte> rest) => [OfApplication, (byte)slot, (byte)(slot >> 8), .. rest];
+    public static byte[] Wrap(int slot, ReadOnlySpan<byte> payload) => [ApplicationTag, (byte)slot, (byte)(slot >> 8), .. payload];
 
     /// <summary>Returns the slot in an envelope; null if the bytes are not an envelope.</summary>
     public static int? SlotOf(ReadOnlySpan<byte> bytes) =>
-        bytes is [OfApplication, _, _, ..] ? BinaryPrimitives.ReadUInt16LittleEndian(bytes[1..]) : null;
+        bytes is [ApplicationTag, _, _, ..] ? BinaryPrimitives.ReadUInt16LittleEndian(bytes[1..]) : null;
 
     public static byte[] WrapQuery(int slot, EncodedPayload query) => Wrap(slot, [(byte)query.Format, .. query.Bytes.Span]);
 
@@ -31,11 +31,11 @@ internal static class SlotEnvelope
         ?? throw new InvalidDataException("the query is null");
 
     public static object? WrapResult(object? result) =>
-        BytesOf(result) is { } bytes ? (byte[])[OfApplication, .. bytes.Span] : result;
+        BytesOf(result) is { } bytes ? (byte[])[ApplicationTag, .. bytes.Span] : result;
 
     public static object? ResultOf(object? wrapped) => BytesOf(wrapped) is { IsEmpty: false } bytes ? bytes[1..] : wrapped;
 
-    public static bool IsRefusal(object? wrapped) => BytesOf(wrapped) is { Span: [OfRefusal] };
+    public static bool IsRefusal(object? wrapped) => BytesOf(wrapped) is { Span: [RefusalTag] };
 
     public static ReadOnlyMemory<byte>? BytesOf(object? payload) => payload switch
     {

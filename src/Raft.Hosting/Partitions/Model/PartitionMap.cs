@@ -64,7 +64,7 @@ public sealed record PartitionMap
 public sealed record Partition(int Id)
 {
     /// <summary>The pseudo partition ID of the map's own group.</summary>
-    internal const int OfMap = 0;
+    internal const int MapId = 0;
 
     /// <summary>The IDs of the servers that run a replica; empty until the partition is placed.</summary>
     public ImmutableArray<string> Replicas { get; init; } = [];
@@ -79,13 +79,14 @@ public sealed record Partition(int Id)
     /// Whether the partition's group has been bootstrapped. Until then it serves no requests; afterwards, a server with an
     /// empty disk never bootstraps it again.
     /// </summary>
-    public bool IsFounded { get; init; }
+    [JsonPropertyName("IsFounded")]
+    public bool IsBootstrapped { get; init; }
 
     /// <summary>The map generation in which the partition last changed.</summary>
     public long Changed { get; init; }
 
     /// <summary>The name of a partition's group, such as <c>stock.p7</c>.</summary>
-    internal static string GroupOf(string state, int id) => id == OfMap ? state : $"{state}.p{id}";
+    internal static string GroupOf(string state, int id) => id == MapId ? state : $"{state}.p{id}";
 }
 
 /// <summary>A server that can host replicas.</summary>

@@ -46,14 +46,14 @@ internal sealed record PartitionSettings
         var raft = config.GetConfig("raft");
         return new PartitionSettings
         {
-            Replicas = RaftSettingsReader.Number(raft, "partitions.replicas"),
-            Zone = RaftSettingsReader.Text(raft, "partitions.zone"),
-            Interval = RaftSettingsReader.Duration(raft, "partitions.interval"),
-            ReplaceAfter = RaftSettingsReader.Duration(raft, "partitions.replace-after"),
-            MinLeadership = RaftSettingsReader.Duration(raft, "partitions.min-leadership"),
-            RetireAfter = RaftSettingsReader.Duration(raft, "partitions.retire-after"),
-            SlotsPerMove = RaftSettingsReader.Number(raft, "partitions.slots-per-move"),
-            MaxBytesPerSecond = RaftSettingsReader.Bytes(raft, "partitions.max-bytes-per-second", long.MaxValue),
+            Replicas = RaftSettingsReader.ReadInt(raft, "partitions.replicas"),
+            Zone = RaftSettingsReader.ReadString(raft, "partitions.zone"),
+            Interval = RaftSettingsReader.ReadDuration(raft, "partitions.interval"),
+            ReplaceAfter = RaftSettingsReader.ReadDuration(raft, "partitions.replace-after"),
+            MinLeadership = RaftSettingsReader.ReadDuration(raft, "partitions.min-leadership"),
+            RetireAfter = RaftSettingsReader.ReadDuration(raft, "partitions.retire-after"),
+            SlotsPerMove = RaftSettingsReader.ReadInt(raft, "partitions.slots-per-move"),
+            MaxBytesPerSecond = RaftSettingsReader.ReadByteSize(raft, "partitions.max-bytes-per-second", long.MaxValue),
         }.Validate();
     }
 
@@ -61,13 +61,13 @@ internal sealed record PartitionSettings
     {
         RaftSettings.Check(Replicas is 3 or 5, "raft.partitions.replicas", Replicas, "use 3 or 5");
         RaftSettings.Check(Zone is { Length: <= 64 }, "raft.partitions.zone", Zone, "use at most 64 characters");
-        RaftSettings.Positive(Interval, "raft.partitions.interval");
+        RaftSettings.CheckPositive(Interval, "raft.partitions.interval");
         RaftSettings.Check(
             ReplaceAfter >= 5 * Interval, "raft.partitions.replace-after", ReplaceAfter, "must be at least five intervals");
-        RaftSettings.Positive(MinLeadership, "raft.partitions.min-leadership");
-        RaftSettings.Positive(RetireAfter, "raft.partitions.retire-after");
-        RaftSettings.Positive(SlotsPerMove, "raft.partitions.slots-per-move");
-        RaftSettings.Positive(MaxBytesPerSecond, "raft.partitions.max-bytes-per-second");
+        RaftSettings.CheckPositive(MinLeadership, "raft.partitions.min-leadership");
+        RaftSettings.CheckPositive(RetireAfter, "raft.partitions.retire-after");
+        RaftSettings.CheckPositive(SlotsPerMove, "raft.partitions.slots-per-move");
+        RaftSettings.CheckPositive(MaxBytesPerSecond, "raft.partitions.max-bytes-per-second");
         return this;
     }
 }

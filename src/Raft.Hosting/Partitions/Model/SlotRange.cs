@@ -6,14 +6,14 @@ internal readonly record struct SlotRange(int First, int Count)
     public bool Contains(int slot) => slot >= First && slot < First + Count;
 
     /// <summary>Returns the zero-based position of a slot's partition, for the given number of partitions.</summary>
-    public static int PlaceOf(int slot, int partitions) => slot * partitions / Slots.Count;
+    public static int PositionOf(int slot, int partitions) => slot * partitions / Slots.Count;
 
     /// <summary>Returns the slots of the partition at a zero-based position.</summary>
-    public static SlotRange Of(int place, int partitions)
+    public static SlotRange Of(int position, int partitions)
     {
-        return new(FirstOf(place), FirstOf(place + 1) - FirstOf(place));
+        return new(FirstOf(position), FirstOf(position + 1) - FirstOf(position));
 
-        int FirstOf(int some) => ((some * Slots.Count) + partitions - 1) / partitions;
+        int FirstOf(int index) => ((index * Slots.Count) + partitions - 1) / partitions;
     }
 }
 

@@ -5,7 +5,7 @@ namespace Raft.Partitions.Planning;
 /// <summary>
 /// A proposed leadership transfer. The partition's leader decides, and transfers once the target has its entire log.
 /// </summary>
-internal sealed record HandOver(int Partition, string From, string To, string Reason);
+internal sealed record PlannedTransfer(int Partition, string From, string To, string Reason);
 
 /// <summary>
 /// Balances leaders across servers: first off draining or slow servers, then by leader count, then by load. A plan transfers
@@ -15,69 +15,69 @@ internal sealed class LeaderPlan
 {
     // A transfer briefly stalls commands. To be worthwhile for load balancing, it must relieve the busiest server of at least
     // this fraction of its load and this many entries per second.
-    private const double LeastShare = 0.2;
-    private const double LeastLoad = 50;
+    private const double MinLoadFraction = 0.2;
+    private const double MinLoadGain = 50;
 
     private readonly PartitionMap _map;
     private readonly Survey _survey;
     private readonly TimeSpan _minLeadership;
     private readonly List<Leadership> _unmoved;
-    private readonly List<HandOver> _steps = [];
+    private readonly List<PlannedTransfer> _steps = [];
 
     // The leader count and load of each server that is eligible to lead.
-    private readonly SortedDictionary<string, (int Count, double Load)> _shares = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<string, (int Count, double Load)> _serverLoads = new(StringComparer.Ordinal);
 
     private LeaderPlan(PartitionMap map, Survey survey, TimeSpan minLeadership)
     {
         (_map, _survey, _minLeadership) = (map, survey, minLeadership);
         var used = map.Partitions.Where(partition => !map.IsUnused(partition.Id));
         _unmoved = [.. used.Select(partition => survey.LeaderOf(partition.Id)).OfType<Leadership>()];
-        foreach (var server in map.Servers.Where(one => !IsEmptied(one.Id) && survey.IsUp(one.Id) && !survey.IsSlow(one.Id)))
+        foreach (var server in map.Servers.Where(one => !IsDraining(one.Id) && survey.IsUp(one.Id) && !survey.IsSlow(one.Id)))
         {
             var led = _unmoved.FindAll(leader => leader.Server == server.Id);
-            _shares[server.Id] = (led.Count, led.Sum(static leader => leader.Load ?? 0));
+            _serverLoads[server.Id] = (led.Count, led.Sum(static leader => leader.Load ?? 0));
         }
     }
 
-    public static IReadOnlyList<HandOver> Of(PartitionMap map, Survey survey, TimeSpan minLeadership)
+    public static IReadOnlyList<PlannedTransfer> Of(PartitionMap map, Survey survey, TimeSpan minLeadership)
     {
         var plan = new LeaderPlan(map, survey, minLeadership);
-        plan.EmptyUnfitServers();
-        plan.EvenCounts();
-        if (plan._steps.Count == 0 && plan._shares.Count > 0)
+        plan.DrainUnfitServers();
+        plan.BalanceCounts();
+        if (plan._steps.Count == 0 && plan._serverLoads.Count > 0)
         {
-            plan.EvenLoad();
+            plan.BalanceLoad();
         }
 
         return plan._steps;
     }
 
-    private bool IsEmptied(string server) => _map.FindServer(server) is not { IsMember: true, Use: ServerUse.Full };
+    private bool IsDraining(string server) => _map.FindServer(server) is not { IsMember: true, Use: ServerUse.Full };
 
-    private IEnumerable<string> SuccessorsOf(Leadership leader) =>
-        _survey.Now - leader.Since < _minLeadership && !IsEmptied(leader.Server)
+    private IEnumerable<string> TransferTargetsOf(Leadership leader) =>
+        _survey.Now - leader.Since < _minLeadership && !IsDraining(leader.Server)
             ? []
             : _map.Find(leader.Partition)!.Wanted
-                .Where(server => server != leader.Server && _shares.ContainsKey(server))
+                .Where(server => server != leader.Server && _serverLoads.ContainsKey(server))
                 .Where(server => _survey.CouldLead(leader.Partition, server));
 
     private IEnumerable<(Leadership Leader, string To)> StepsFrom(string server) =>
-        _unmoved.Where(leader => leader.Server == server).SelectMany(SuccessorsOf, static (leader, to) => (leader, to));
+        _unmoved.Where(leader => leader.Server == server).SelectMany(TransferTargetsOf, static (leader, to) => (leader, to));
 
-    private void EmptyUnfitServers()
+    private void DrainUnfitServers()
     {
-        foreach (var leader in _unmoved.FindAll(leader => IsEmptied(leader.Server) || _survey.IsSlow(leader.Server)))
+        foreach (var leader in _unmoved.FindAll(leader => IsDraining(leader.Server) || _survey.IsSlow(leader.Server)))
         {
-            if (SuccessorsOf(leader).MinBy(server => _shares[server]) is { } to)
+            if (TransferTargetsOf(leader).MinBy(server => _serverLoads[server]) is { } to)
             {
-                Move(leader, to, IsEmptied(leader.Server) ? "its server is being drained" : "its server is slow");
+                Move(leader, to, IsDraining(leader.Server) ? "its server is being drained" : "its server is slow");
             }
         }
     }
 
-    private void EvenCounts()
+    private void BalanceCounts()
     {
-        while (_shares.Keys.OrderByDescending(server => _shares[server]).Select(ChainFrom)
+        while (_serverLoads.Keys.OrderByDescending(server => _serverLoads[server]).Select(ChainFrom)
             .FirstOrDefault(static found => !found.IsEmpty) is { } chain)
         {
             chain.ForEach(step => Move(step.Leader, step.To, "the leader counts are uneven"));
@@ -93,10 +93,10 @@ internal sealed class LeaderPlan
         var chains = new Dictionary<string, ImmutableList<(Leadership, string)>> { [first] = [] };
         for (var open = new Queue<string>([first]); open.TryDequeue(out var server);)
         {
-            foreach (var step in StepsFrom(server).OrderBy(step => _shares[step.To]).Where(step => !chains.ContainsKey(step.To)))
+            foreach (var step in StepsFrom(server).OrderBy(step => _serverLoads[step.To]).Where(step => !chains.ContainsKey(step.To)))
             {
                 chains[step.To] = chains[server].Add(step);
-                if (_shares[step.To].Count + 2 <= _shares[first].Count)
+                if (_serverLoads[step.To].Count + 2 <= _serverLoads[first].Count)
                 {
                     return chains[step.To];
                 }
@@ -112,17 +112,17 @@ internal sealed class LeaderPlan
     /// Plans the best transfer away from the busiest server, paired with a transfer back if that is needed to keep the counts
     /// even.
     /// </summary>
-    private void EvenLoad()
+    private void BalanceLoad()
     {
-        var (busiest, most) = _shares.MaxBy(static share => share.Value.Load);
+        var (busiest, highest) = _serverLoads.MaxBy(static share => share.Value.Load);
         var trades =
             from step in StepsFrom(busiest)
             from back in StepsFrom(step.To).Where(back => back.To == busiest)
                 .Select(Leadership? (back) => back.Leader).Append(null)
-            where back is not null || most.Count > _shares[step.To].Count
+            where back is not null || highest.Count > _serverLoads[step.To].Count
             let moved = step.Leader.Load - (back?.Load ?? 0) ?? 0
-            let gain = Math.Min(moved, most.Load - _shares[step.To].Load - moved)
-            where gain >= Math.Max(LeastLoad, LeastShare * most.Load)
+            let gain = Math.Min(moved, highest.Load - _serverLoads[step.To].Load - moved)
+            where gain >= Math.Max(MinLoadGain, MinLoadFraction * highest.Load)
             orderby gain descending
             select (step.Leader, step.To, Back: back);
         if (trades.FirstOrDefault() is { Leader: not null } best)
@@ -137,12 +137,12 @@ internal sealed class LeaderPlan
 
     private void Move(Leadership leader, string to, string reason)
     {
-        _steps.Add(new HandOver(leader.Partition, leader.Server, to, reason));
+        _steps.Add(new PlannedTransfer(leader.Partition, leader.Server, to, reason));
         _unmoved.Remove(leader);
-        _shares[to] = (_shares[to].Count + 1, _shares[to].Load + (leader.Load ?? 0));
-        if (_shares.TryGetValue(leader.Server, out var share))
+        _serverLoads[to] = (_serverLoads[to].Count + 1, _serverLoads[to].Load + (leader.Load ?? 0));
+        if (_serverLoads.TryGetValue(leader.Server, out var share))
         {
-            _shares[leader.Server] = (share.Count - 1, share.Load - (leader.Load ?? 0));
+            _serverLoads[leader.Server] = (share.Count - 1, share.Load - (leader.Load ?? 0));
         }
     }
 }

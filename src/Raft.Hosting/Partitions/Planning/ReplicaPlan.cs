@@ -14,21 +14,21 @@ internal sealed class ReplicaPlan(PartitionMap map, Survey survey, PartitionSett
     private readonly Dictionary<string, int> _counts = map.Partitions.Where(partition => !map.IsUnused(partition.Id))
         .SelectMany(static partition => partition.Wanted).CountBy(static server => server).ToDictionary();
 
-    private int Size => Math.Min(settings.Replicas, map.Servers.Count(static server => server.IsMember));
+    private int ReplicationFactor => Math.Min(settings.Replicas, map.Servers.Count(static server => server.IsMember));
 
     /// <summary>
     /// Chooses the initial servers of a new partition. Returns null while too few servers are up, or one of them has not
     /// reported its zone.
     /// </summary>
-    public Placement? Place(Partition partition)
+    public Placement? PlanInitialPlacement(Partition partition)
     {
         ImmutableArray<string> servers = [];
-        while (servers.Length < Size && BestBeside(servers, partition) is { } next)
+        while (servers.Length < ReplicationFactor && BestAdditionalServer(servers, partition) is { } next)
         {
             servers = servers.Add(next);
         }
 
-        return servers.Length == Size && !map.Servers.Any(server => server.Zone is null && survey.IsUp(server.Id))
+        return servers.Length == ReplicationFactor && !map.Servers.Any(server => server.Zone is null && survey.IsUp(server.Id))
             ? new Placement(partition, servers, "it is new")
             : null;
     }
@@ -39,62 +39,62 @@ internal sealed class ReplicaPlan(PartitionMap map, Survey survey, PartitionSett
     /// </summary>
     public Placement? Next()
     {
-        var led = map.Partitions.Where(one => one.IsFounded && !map.IsUnused(one.Id) && survey.LeaderOf(one.Id) is not null);
-        var isCalm = map.Servers.All(server => survey.IsUp(server.Id) || WhyLeave(server.Id) is not null)
-            && led.All(static one => one.Replicas.Length == one.Wanted.Length);
-        return led.Select(Repair).FirstOrDefault(static repair => repair is not null)
-            ?? (isCalm ? led.SelectMany(Improvements).OrderByDescending(static one => one.Gain).FirstOrDefault().Step : null);
+        var withLeader = map.Partitions.Where(one => one.IsBootstrapped && !map.IsUnused(one.Id) && survey.LeaderOf(one.Id) is not null);
+        var isStable = map.Servers.All(server => survey.IsUp(server.Id) || GetEvictionReason(server.Id) is not null)
+            && withLeader.All(static one => one.Replicas.Length == one.Wanted.Length);
+        return withLeader.Select(Repair).FirstOrDefault(static repair => repair is not null)
+            ?? (isStable ? withLeader.SelectMany(Improvements).OrderByDescending(static one => one.Gain).FirstOrDefault().Step : null);
     }
 
     /// <summary>
     /// Returns the next membership change toward the wanted servers, or null if there is none left. No voter is removed until
     /// all wanted servers are voters, so the replication factor never drops.
     /// </summary>
-    public MembershipRequest? StepOf(Partition partition, Members members)
+    public MembershipRequest? NextMembershipChange(Partition partition, Members members)
     {
         var spare = members.All.Where(member => !partition.Wanted.Contains(member.Id))
-            .OrderBy(member => (member.IsVoter, survey.Runs(partition.Id, member.Id))).FirstOrDefault();
+            .OrderBy(member => (member.IsVoter, survey.IsRunning(partition.Id, member.Id))).FirstOrDefault();
         var missing = partition.Wanted.Select(id => new Member(id, map.FindServer(id)!.Address, IsVoter: true))
-            .Except(members.All).MaxBy(member => survey.Runs(partition.Id, member.Id));
+            .Except(members.All).MaxBy(member => survey.IsRunning(partition.Id, member.Id));
         return spare is not null && (missing is null || !spare.IsVoter || spare.Address == missing.Address)
             ? new RemoveServer(new ServerId(spare.Id)) { PreviousIndex = members.Index }
             : missing is not null ? new AddVoter(new ServerId(missing.Id), missing.Address) { PreviousIndex = members.Index }
             : null;
     }
 
-    private string? WhyLeave(string id) => map.FindServer(id) switch
+    private string? GetEvictionReason(string id) => map.FindServer(id) switch
     {
         null or { IsMember: false } => $"{id} was removed",
         { Use: ServerUse.None } => $"{id} is being drained",
-        _ => survey.SilenceOf(id) >= settings.ReplaceAfter ? $"{id} is unreachable" : null,
+        _ => survey.TimeSinceLastSeen(id) >= settings.ReplaceAfter ? $"{id} is unreachable" : null,
     };
 
     private Placement? Repair(Partition partition)
     {
-        var leaving = partition.Wanted.Where(server => WhyLeave(server) is not null).MinBy(survey.IsUp);
+        var leaving = partition.Wanted.Where(server => GetEvictionReason(server) is not null).MinBy(survey.IsUp);
         var staying = partition.Wanted.RemoveAll(server => server == leaving);
-        return (leaving is not null || staying.Length < Size) && BestBeside(staying, partition) is { } next
-            ? new Placement(partition, staying.Add(next), leaving is null ? "it has too few replicas" : WhyLeave(leaving)!)
+        return (leaving is not null || staying.Length < ReplicationFactor) && BestAdditionalServer(staying, partition) is { } next
+            ? new Placement(partition, staying.Add(next), leaving is null ? "it has too few replicas" : GetEvictionReason(leaving)!)
             : null;
     }
 
     private IEnumerable<(Placement Step, (int Zones, int Count) Gain)> Improvements(Partition partition) =>
         from leaving in partition.Wanted
         let staying = partition.Wanted.Remove(leaving)
-        let next = BestBeside(staying, partition)
+        let next = BestAdditionalServer(staying, partition)
         where next is not null
-        let zones = InZoneOf(leaving, staying) - InZoneOf(next, staying)
+        let zones = CountInSameZone(leaving, staying) - CountInSameZone(next, staying)
         let count = _counts[leaving] - _counts.GetValueOrDefault(next)
         where zones > 0 || (zones == 0 && count >= 2)
         let reason = zones > 0 ? "its replicas share a zone" : "the replica counts are uneven"
         select (new Placement(partition, staying.Add(next), reason), (zones, count));
 
-    private string? BestBeside(ImmutableArray<string> others, Partition partition) => map.Servers
+    private string? BestAdditionalServer(ImmutableArray<string> others, Partition partition) => map.Servers
         .Where(server => server.Zone is not null && !server.Discards.Contains(partition.Id))
         .Select(static server => server.Id)
-        .Where(id => !others.Contains(id) && survey.IsUp(id) && WhyLeave(id) is null)
-        .MinBy(id => (InZoneOf(id, others), _counts.GetValueOrDefault(id)));
+        .Where(id => !others.Contains(id) && survey.IsUp(id) && GetEvictionReason(id) is null)
+        .MinBy(id => (CountInSameZone(id, others), _counts.GetValueOrDefault(id)));
 
-    private int InZoneOf(string server, ImmutableArray<string> others) =>
+    private int CountInSameZone(string server, ImmutableArray<string> others) =>
         map.FindServer(server)!.Zone is { Length: > 0 } zone ? others.Count(other => map.FindServer(other)!.Zone == zone) : 0;
 }

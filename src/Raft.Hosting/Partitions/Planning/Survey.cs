@@ -6,48 +6,48 @@ namespace Raft.Partitions.Planning;
 /// Collects the replicas' status reports in polling rounds. They are only hints for the planner; safety never depends on
 /// them.
 /// </summary>
-internal sealed class Survey(TimeSpan began)
+internal sealed class Survey(TimeSpan startedAt)
 {
     private const int RoundsUntilSlow = 3;
     private const double WeightOfNewLoad = 0.2;
 
     // Term 1 never has a leader, so the leader of term 2 cannot result from a leadership transfer.
-    private const long FirstLedTerm = 2;
+    private const long FirstTermWithLeader = 2;
 
-    private readonly Dictionary<string, TimeSpan> _heard = [];
-    private Dictionary<(int Partition, string Server), RaftStatus> _coming = [];
-    private Dictionary<(int Partition, string Server), RaftStatus> _last = [];
+    private readonly Dictionary<string, TimeSpan> _lastSeen = [];
+    private Dictionary<(int Partition, string Server), RaftStatus> _currentRound = [];
+    private Dictionary<(int Partition, string Server), RaftStatus> _lastRound = [];
     private Dictionary<string, int> _slowRounds = [];
     private Dictionary<int, Leadership> _leaders = [];
     private TimeSpan? _now;
 
     /// <summary>The time at which the last round ended.</summary>
-    public TimeSpan Now => _now ?? began;
+    public TimeSpan Now => _now ?? startedAt;
 
     /// <summary>Returns the replicas to poll in a round. Those of the map's group show which servers are up.</summary>
     public static IEnumerable<(int Partition, string Address)> ReplicasOf(PartitionMap map) =>
-        map.Servers.Select(static server => (Partition.OfMap, server.Address)).Concat(
+        map.Servers.Select(static server => (Partition.MapId, server.Address)).Concat(
             map.Partitions.SelectMany(one => map.AddressesOf(one.Replicas), static (one, address) => (one.Id, address)));
 
-    public void Note(int partition, RaftStatus status) => _coming[(partition, status.ServerId.Value)] = status;
+    public void Record(int partition, RaftStatus status) => _currentRound[(partition, status.ServerId.Value)] = status;
 
     public void EndRound(PartitionMap map, TimeSpan now)
     {
-        _slowRounds = _coming.Where(report => _last.TryGetValue(report.Key, out var before) && Lags(report.Value, before))
+        _slowRounds = _currentRound.Where(report => _lastRound.TryGetValue(report.Key, out var before) && Lags(report.Value, before))
             .Select(static report => report.Key.Server).Distinct()
             .ToDictionary(static server => server, server => _slowRounds.GetValueOrDefault(server) + 1);
-        (_last, _coming, _now) = (_coming, [], now);
+        (_lastRound, _currentRound, _now) = (_currentRound, [], now);
         foreach (var server in map.Servers.Where(server => IsUp(server.Id)))
         {
-            _heard[server.Id] = now;
+            _lastSeen[server.Id] = now;
         }
 
-        _leaders = map.Partitions.Select(Follow).OfType<Leadership>().ToDictionary(static leadership => leadership.Partition);
+        _leaders = map.Partitions.Select(TrackLeader).OfType<Leadership>().ToDictionary(static leadership => leadership.Partition);
     }
 
-    public bool IsUp(string server) => _last.ContainsKey((Partition.OfMap, server));
+    public bool IsUp(string server) => _lastRound.ContainsKey((Partition.MapId, server));
 
-    public TimeSpan SilenceOf(string server) => Now - _heard.GetValueOrDefault(server, began);
+    public TimeSpan TimeSinceLastSeen(string server) => Now - _lastSeen.GetValueOrDefault(server, startedAt);
 
     /// <summary>
     /// Whether a server's disk or one of its state machines lagged by a full round, several rounds in a row.
@@ -58,26 +58,26 @@ internal sealed class Survey(TimeSpan began)
     public Leadership? LeaderOf(int partition) =>
         _leaders.TryGetValue(partition, out var leadership) && leadership.SeenAt == Now ? leadership : null;
 
-    public bool Runs(int partition, string server) => _last.GetValueOrDefault((partition, server)) is not null;
+    public bool IsRunning(int partition, string server) => _lastRound.GetValueOrDefault((partition, server)) is not null;
 
     /// <summary>Whether a replica is a voter and has applied everything that was committed one round ago.</summary>
     public bool CouldLead(int partition, string server) =>
         LeaderOf(partition) is { } leadership && leadership.Status.Configuration.IsVoter(new ServerId(server))
-        && _last.GetValueOrDefault((partition, server)) is { NotServing: null } status
+        && _lastRound.GetValueOrDefault((partition, server)) is { NotServing: null } status
         && status.LastApplied >= leadership.CommittedBefore;
 
     /// <summary>
     /// Records a transfer attempt. A failed transfer stalls commands too, so it counts like a successful one.
     /// </summary>
-    public void NoteHandOver(int partition) => _leaders[partition] = _leaders[partition] with { Since = Now };
+    public void RecordTransfer(int partition) => _leaders[partition] = _leaders[partition] with { Since = Now };
 
     private static bool Lags(RaftStatus status, RaftStatus before) => status.Configuration.IsVoter(status.ServerId)
         && (status.DurableIndex < before.LastLogIndex || (status.NotServing is null && status.LastApplied < before.CommitIndex));
 
-    private Leadership? Follow(Partition partition)
+    private Leadership? TrackLeader(Partition partition)
     {
         var before = _leaders.GetValueOrDefault(partition.Id);
-        var status = partition.Replicas.Select(server => _last.GetValueOrDefault((partition.Id, server)))
+        var status = partition.Replicas.Select(server => _lastRound.GetValueOrDefault((partition.Id, server)))
             .Where(static one => one?.Role == RaftRole.Leader).MaxBy(static one => one!.Term);
         if (status is null)
         {
@@ -86,7 +86,7 @@ internal sealed class Survey(TimeSpan began)
 
         if (before is null)
         {
-            return new Leadership(partition.Id, status, Now, status.Term > FirstLedTerm ? Now : null, status.CommitIndex, null);
+            return new Leadership(partition.Id, status, Now, status.Term > FirstTermWithLeader ? Now : null, status.CommitIndex, null);
         }
 
         var committed = before.Status.CommitIndex;
@@ -95,11 +95,11 @@ internal sealed class Survey(TimeSpan began)
             partition.Id, status, Now, status.Term == before.Status.Term ? before.Since : Now, committed,
             double.Lerp(before.Load ?? load, load, WeightOfNewLoad))
         {
-            IsFilling = status.Followers.Any(follower => Gains(follower, status, before.Status)),
+            HasCatchingUpReplica = status.Followers.Any(follower => IsMakingProgress(follower, status, before.Status)),
         };
     }
 
-    private static bool Gains(FollowerStatus follower, RaftStatus leader, RaftStatus before) =>
+    private static bool IsMakingProgress(FollowerStatus follower, RaftStatus leader, RaftStatus before) =>
         !leader.Configuration.IsVoter(follower.ServerId) && follower.MatchIndex < before.CommitIndex
         && before.Followers.FirstOrDefault(one => one.ServerId == follower.ServerId) is { } earlier
         && (follower.MatchIndex > earlier.MatchIndex || follower.Transfer != earlier.Transfer);
@@ -118,5 +118,5 @@ internal sealed record Leadership(
     public string Server => Status.ServerId.Value;
 
     /// <summary>Whether a lagging nonvoter made progress in the last round.</summary>
-    public bool IsFilling { get; init; }
+    public bool HasCatchingUpReplica { get; init; }
 }

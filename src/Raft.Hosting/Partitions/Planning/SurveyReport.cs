@@ -21,7 +21,7 @@ internal static class SurveyReport
     {
         foreach (var partition in map.Partitions)
         {
-            if (map.IsUnused(partition.Id) || !partition.IsFounded)
+            if (map.IsUnused(partition.Id) || !partition.IsBootstrapped)
             {
                 yield return (partition.Id, map.IsUnused(partition.Id) ? "retire" : "begin");
             }
@@ -31,9 +31,9 @@ internal static class SurveyReport
             }
         }
 
-        if (map.Reshaping is { } rest)
+        if (map.Reshaping is { } reshaping)
         {
-            yield return (rest.From, $"move {rest.Slots.Length} slots to {rest.To}");
+            yield return (reshaping.From, $"move {reshaping.Slots.Length} slots to {reshaping.To}");
         }
 
         if (map.Move is { } move)

@@ -10,9 +10,9 @@ namespace Raft.Partitions.Serving;
 /// Reconciles this server's replicas with the partition map: starts those that are assigned to it, and deletes those that the
 /// map marks as discarded.
 /// </summary>
-internal sealed class KeeperActor(ServerEnvironment environment) : MapActor(environment.Groups)
+internal sealed class ReplicaManagerActor(ServerEnvironment environment) : MapActor(environment.Groups)
 {
-    private readonly LinePace _errors = new(TimeSpan.FromSeconds(30));
+    private readonly LogRateLimiter _errors = new(TimeSpan.FromSeconds(30));
 
     private enum Step
     {
@@ -42,14 +42,14 @@ internal sealed class KeeperActor(ServerEnvironment environment) : MapActor(envi
         }
         else
         {
-            Wait();
+            ScheduleReconcile();
         }
     }
 
     protected override void OnFailure(object step, string reason)
     {
         Log.Debug("{Server} failed to read or update the partition map, and kept its cached one: {Reason}", environment.Self, reason);
-        Wait();
+        ScheduleReconcile();
     }
 
     private void Reconcile()
@@ -57,15 +57,15 @@ internal sealed class KeeperActor(ServerEnvironment environment) : MapActor(envi
         // No partition is placed until this server reports its zone. Checking the disk first prevents a new map from
         // bootstrapping empty partitions next to the data of a lost map.
         if (Map.FindServer(environment.Self) is not { } self
-            || (self.Zone is null && !Try("use", Partition.OfMap, () => environment.Replicas.RequireOwn(Map))))
+            || (self.Zone is null && !Try("use", Partition.MapId, () => environment.Replicas.VerifyOwnership(Map))))
         {
-            Wait();
+            ScheduleReconcile();
             return;
         }
 
         foreach (var partition in Map.Partitions.Where(partition => partition.Replicas.Contains(self.Id)))
         {
-            Try("start", partition.Id, () => environment.Replicas.Start(Map, partition.Id, FoundersOf(partition)));
+            Try("start", partition.Id, () => environment.Replicas.Start(Map, partition.Id, BootstrapConfigurationOf(partition)));
         }
 
         var deleted = self.Discards.Count(id => Try("delete", id, () => environment.Replicas.Discard(Map, id)));
@@ -79,11 +79,11 @@ internal sealed class KeeperActor(ServerEnvironment environment) : MapActor(envi
         }
         else
         {
-            Wait();
+            ScheduleReconcile();
         }
     }
 
-    private Configuration FoundersOf(Partition partition) => partition.IsFounded
+    private Configuration BootstrapConfigurationOf(Partition partition) => partition.IsBootstrapped
         ? Configuration.Empty
         : new([.. partition.Replicas.Select(id => new Server(new ServerId(id), Map.FindServer(id)!.Address))]);
 
@@ -97,7 +97,7 @@ internal sealed class KeeperActor(ServerEnvironment environment) : MapActor(envi
         }
         catch (Exception failure)
         {
-            if (_errors.IsTold(Now, out _))
+            if (_errors.ShouldLog(Now, out _))
             {
                 Log.Error("{Server} failed to {Action} its replica of {Group}: {Reason}",
                     environment.Self, verb, Partition.GroupOf(Name, partition), failure.Message);
@@ -107,5 +107,5 @@ internal sealed class KeeperActor(ServerEnvironment environment) : MapActor(envi
         }
     }
 
-    private void Wait() => Timers.StartSingleTimer(Step.Reconcile, Step.Reconcile, environment.Settings.Interval);
+    private void ScheduleReconcile() => Timers.StartSingleTimer(Step.Reconcile, Step.Reconcile, environment.Settings.Interval);
 }

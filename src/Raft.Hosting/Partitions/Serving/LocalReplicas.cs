@@ -10,7 +10,7 @@ using Raft.Partitions.Model;
 namespace Raft.Partitions.Serving;
 
 /// <summary>
-/// Starts, stops and deletes this process's partition replicas. Called by the <see cref="KeeperActor"/> and during the actor
+/// Starts, stops and deletes this process's partition replicas. Called by the <see cref="ReplicaManagerActor"/> and during the actor
 /// system's shutdown.
 /// </summary>
 internal sealed class LocalReplicas : IReplicas
@@ -27,7 +27,7 @@ internal sealed class LocalReplicas : IReplicas
     // replica may return.
     private readonly Dictionary<int, IActorRef> _supervisors = [];
     private volatile PartitionMap _map = new();
-    private bool _isEnding;
+    private bool _isShuttingDown;
 
     public LocalReplicas(
         ActorSystem system, RaftSettings settings, PartitionSettings partitions, ReplicaDirectories directories,
@@ -44,20 +44,20 @@ internal sealed class LocalReplicas : IReplicas
             Journal = settings.Journal with { Plugin = SharedStorage.JournalPlugin },
             Snapshots = settings.Snapshots with { Plugin = SharedStorage.SnapshotPlugin, RestoreOnStart = true },
         };
-        _arePeersProven = RaftExtension.Get(system).ArePeersProven();
+        _arePeersProven = RaftExtension.Get(system).ArePeersAuthenticated();
         CoordinatedShutdown.Get(system).AddTask(
             CoordinatedShutdown.PhaseBeforeServiceUnbind, $"shut-down-partitions-{settings.Group}", ShutDownAsync);
         system.RegisterOnTermination(Release);
     }
 
-    public void RequireOwn(PartitionMap map) => _directories.RequireOwn(map);
+    public void VerifyOwnership(PartitionMap map) => _directories.VerifyOwnership(map);
 
-    public void Start(PartitionMap map, int partition, Configuration founders)
+    public void Start(PartitionMap map, int partition, Configuration initialConfiguration)
     {
         _map = map;
         lock (_gate)
         {
-            if (_isEnding || _running.ContainsKey(partition))
+            if (_isShuttingDown || _running.ContainsKey(partition))
             {
                 return;
             }
@@ -66,24 +66,24 @@ internal sealed class LocalReplicas : IReplicas
             SharedStorage.Of(_system).Add(storage);
             var (stateMachine, changes) = _newReplica();
             var environment = new RaftEnvironment(
-                _settings with { Group = storage.Group, InitialConfiguration = founders },
-                new PeersByMap(this, RaftExtension.Get(_system).PeersOf(storage.Group)),
+                _settings with { Group = storage.Group, InitialConfiguration = initialConfiguration },
+                new MapPeerResolver(this, RaftExtension.Get(_system).CreatePeerResolver(storage.Group)),
                 stateMachine,
                 RaftSerialization.CodecOf(_system),
                 RaftExtension.NewSeed())
             {
                 Changes = changes,
                 StateDirectory = () => _directories.CreateStateDirectory(partition),
-                Pulse = RaftExtension.Get(_system).PulseFor(_settings),
+                CoalescedHeartbeat = RaftExtension.Get(_system).GetHeartbeatCoalescer(_settings),
                 Elections = RaftExtension.Get(_system).Elections,
-                ArePeersProven = _arePeersProven,
+                ArePeersAuthenticated = _arePeersProven,
                 HasGauges = true,
                 AnnouncesBuild = true,
                 Files = _directories.FilesOf(partition),
             };
             if (_supervisors.TryGetValue(partition, out var supervisor))
             {
-                supervisor.Tell(new StartAgain(environment));
+                supervisor.Tell(new RestartNode(environment));
             }
             else
             {
@@ -120,14 +120,14 @@ internal sealed class LocalReplicas : IReplicas
         // Switch to another thread: the replica manager may hold the lock while a disk hangs, and the shutdown phase has a
         // timeout.
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
-        Task[] ends;
+        Task[] shutdowns;
         lock (_gate)
         {
-            _isEnding = true;
-            ends = [.. _supervisors.Values.Select(supervisor => RaftExtension.ShutDownAsync(supervisor, _settings))];
+            _isShuttingDown = true;
+            shutdowns = [.. _supervisors.Values.Select(supervisor => RaftExtension.ShutDownAsync(supervisor, _settings))];
         }
 
-        await Task.WhenAll(ends).ConfigureAwait(false);
+        await Task.WhenAll(shutdowns).ConfigureAwait(false);
         return Akka.Done.Instance;
     }
 
@@ -146,7 +146,7 @@ internal sealed class LocalReplicas : IReplicas
     /// Resolves peers by their addresses in the map, which is the first to be updated. A partition whose servers have all
     /// changed address could not update its own configuration.
     /// </summary>
-    private sealed class PeersByMap(LocalReplicas replicas, IPeerResolver peers) : IPeerResolver
+    private sealed class MapPeerResolver(LocalReplicas replicas, IPeerResolver peers) : IPeerResolver
     {
         public IActorRef Resolve(Server server) => peers.Resolve(
             replicas._map.FindServer(server.Id.Value) is { } known ? server with { Address = known.Address } : server);

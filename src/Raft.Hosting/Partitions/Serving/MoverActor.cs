@@ -15,7 +15,7 @@ internal sealed record ReshapingDue : INoSerializationVerificationNeeded;
 internal sealed class MoverActor(ServerEnvironment environment) : MapActor(environment.Groups)
 {
     private bool _isBusy;
-    private TimeSpan _calledAt;
+    private TimeSpan _notifiedAt;
 
     // The delay after a move, to honor the bandwidth limit or to back off after a failure. It never applies while slots are
     // frozen.
@@ -38,7 +38,7 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
         switch (message)
         {
             case ReshapingDue:
-                _calledAt = Now;
+                _notifiedAt = Now;
                 if (!_isBusy)
                 {
                     _isBusy = true;
@@ -69,19 +69,19 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
                 Timers.StartSingleTimer(Step.Continue, Step.Continue, _pause);
                 _pause = TimeSpan.Zero;
                 break;
-            case (Freezing freezing, StepAnswer { IsDone: false }):
+            case (Freezing freezing, StepResult { IsDone: false }):
                 OnFailure(step, $"partition {freezing.Move.From} rejected {nameof(FreezeSlots)}");
                 break;
             case (Freezing freezing, _):
                 Copy(freezing.Move, 0);
                 break;
-            case (Reading reading, Piece piece):
-                Command(reading.Move.To, new TakePiece(piece), new Writing(reading.Move, piece));
+            case (Reading reading, SlotChunk chunk):
+                Command(reading.Move.To, new InstallSlotChunk(chunk), new Writing(reading.Move, chunk));
                 break;
-            case (Writing writing, StepAnswer answer):
-                OnTaken(writing.Move, writing.Piece, answer);
+            case (Writing writing, StepResult response):
+                OnChunkInstalled(writing.Move, writing.Chunk, response);
                 break;
-            case (Concluding concluding, StepAnswer { IsDone: false }):
+            case (Concluding concluding, StepResult { IsDone: false }):
                 OnFailure(step, $"partition {concluding.Partition} rejected {nameof(ConcludeMove)}");
                 break;
             case (Concluding { Next: { } next } concluding, _):
@@ -110,7 +110,7 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
 
     private void Continue()
     {
-        var leads = Now - _calledAt < 3 * environment.Settings.Interval;
+        var isLeader = Now - _notifiedAt < 3 * environment.Settings.Interval;
         switch (Map)
         {
             case { Move: { IsCommitted: null } move }:
@@ -123,9 +123,9 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
                 var conclude = new ConcludeMove(move.Id, isCommitted);
                 Command(owner, conclude, new Concluding(move, conclude, owner, other));
                 break;
-            case { Reshaping: { } rest } when leads && Map.Find(rest.To)!.IsFounded:
+            case { Reshaping: { } reshaping } when isLeader && Map.Find(reshaping.To)!.IsBootstrapped:
                 // Probe the target first, so that no slot is frozen for a target that does not respond.
-                Query(rest.To, new ReadMembers(), Step.BeginMove);
+                Query(reshaping.To, new ReadMembers(), Step.BeginMove);
                 break;
             default:
                 _isBusy = false;
@@ -134,18 +134,18 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
     }
 
     private void Copy(SlotMove move, int offset) =>
-        Query(move.From, new ReadPiece(move.Id, offset, environment.PieceBytes), new Reading(move));
+        Query(move.From, new ReadSlotChunk(move.Id, offset, environment.ChunkBytes), new Reading(move));
 
-    private void OnTaken(SlotMove move, Piece piece, StepAnswer answer)
+    private void OnChunkInstalled(SlotMove move, SlotChunk chunk, StepResult response)
     {
-        _pause += TimeSpan.FromSeconds((double)piece.Bytes.Length / environment.Settings.MaxBytesPerSecond);
-        if (answer.IsDone)
+        _pause += TimeSpan.FromSeconds((double)chunk.Bytes.Length / environment.Settings.MaxBytesPerSecond);
+        if (response.IsDone)
         {
             Change(new DecideMove(move.Id, Commits: true), Step.Continue);
         }
-        else if (answer.Taken > piece.Offset)
+        else if (response.Taken > chunk.Offset)
         {
-            Copy(move, answer.Taken);
+            Copy(move, response.Taken);
         }
         else
         {
@@ -167,7 +167,7 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
 
     private sealed record Reading(SlotMove Move) : Undecided(Move);
 
-    private sealed record Writing(SlotMove Move, Piece Piece) : Undecided(Move);
+    private sealed record Writing(SlotMove Move, SlotChunk Chunk) : Undecided(Move);
 
     /// <summary>Delivers the decision to one partition, and then to the next one, if any.</summary>
     private sealed record Concluding(SlotMove Move, ConcludeMove Command, int Partition, int? Next);

@@ -13,18 +13,18 @@ namespace Raft.Partitions.Serving;
 /// </summary>
 internal sealed class PlannerActor(ServerEnvironment environment) : MapActor(environment.Groups)
 {
-    private const int MostHandOvers = 16;
-    private const int RoundsToFound = 30;
+    private const int MaxTransfersPerRound = 16;
+    private const int BootstrapTimeoutRounds = 30;
 
     private readonly IActorRef _mover = Context.ActorOf(Props.Create(() => new MoverActor(environment)), "mover");
-    private readonly List<AnswerRef> _asked = [];
-    private readonly HashSet<Job> _busy = [];
+    private readonly List<ResponseRef> _statusRequests = [];
+    private readonly HashSet<Job> _runningJobs = [];
 
     // The time since which each partition has been waiting to be bootstrapped or retired.
     private Dictionary<(int Id, long Changed), TimeSpan> _waiting = [];
     private Survey? _survey;
-    private bool _leads;
-    private TimeSpan _noHandOversUntil;
+    private bool _isLeader;
+    private TimeSpan _noTransfersUntil;
     private int _lastChanged;
 
     private enum Round
@@ -37,18 +37,18 @@ internal sealed class PlannerActor(ServerEnvironment environment) : MapActor(env
 
     protected override void PreStart() => BeginRound();
 
-    protected override void PostStop() => CloseQuestions();
+    protected override void PostStop() => CloseRequests();
 
     protected override void OnReceive(object message)
     {
         switch (message)
         {
-            case Answered { Question: int partition, Answer: RaftStatus status }:
-                _survey?.Note(partition, status);
-                _leads |= partition == Partition.OfMap && status.Role == RaftRole.Leader
+            case ReplyReceived { Request: int partition, Response: RaftStatus status }:
+                _survey?.Record(partition, status);
+                _isLeader |= partition == Partition.MapId && status.Role == RaftRole.Leader
                     && status.ServerId.Value == environment.Self;
                 break;
-            case Answered { Question: int }:
+            case ReplyReceived { Request: int }:
                 // A replica that is starting or stopping counts as unresponsive.
                 break;
             case Round.End:
@@ -86,7 +86,7 @@ internal sealed class PlannerActor(ServerEnvironment environment) : MapActor(env
                 Fail(requesting.Job, $"partition {requesting.Partition}: {failure.Message}");
                 break;
             default:
-                _busy.Remove(((JobStep)step).Job);
+                _runningJobs.Remove(((JobStep)step).Job);
                 break;
         }
     }
@@ -106,20 +106,20 @@ internal sealed class PlannerActor(ServerEnvironment environment) : MapActor(env
     private void BeginRound()
     {
         var replicas = _survey is null ? [] : Survey.ReplicasOf(Map);
-        foreach (var (partition, address) in replicas.Append((Partition.OfMap, environment.Address)).Distinct())
+        foreach (var (partition, address) in replicas.Append((Partition.MapId, environment.Address)).Distinct())
         {
-            _asked.Add(new AnswerRef(Self, partition, Asker));
-            Groups.Resolve(partition, address).Tell(new GetStatus(), _asked[^1]);
+            _statusRequests.Add(new ResponseRef(Self, partition, ReplyPath));
+            Groups.Resolve(partition, address).Tell(new GetStatus(), _statusRequests[^1]);
         }
 
-        _leads = false;
+        _isLeader = false;
         Timers.StartSingleTimer(Round.End, Round.End, Settings.Interval);
     }
 
     private void EndRound()
     {
-        CloseQuestions();
-        if (!_leads)
+        CloseRequests();
+        if (!_isLeader)
         {
             (_survey, _waiting) = (null, []);
             BeginRound();
@@ -130,26 +130,26 @@ internal sealed class PlannerActor(ServerEnvironment environment) : MapActor(env
         Refresh(Round.Plan);
     }
 
-    private void CloseQuestions()
+    private void CloseRequests()
     {
-        _asked.ForEach(static question => question.Close());
-        _asked.Clear();
+        _statusRequests.ForEach(static request => request.Close());
+        _statusRequests.Clear();
     }
 
     private void Plan(Survey survey)
     {
-        if (TryBegin("placing new partitions", Partition.OfMap) is { } placing)
+        if (TryBegin("placing new partitions", Partition.MapId) is { } placing)
         {
             PlaceNew(survey, placing);
         }
 
-        FoundAndRetire(survey);
-        if (TryBegin("moving a replica", Partition.OfMap) is { } moving)
+        BootstrapAndRetire(survey);
+        if (TryBegin("moving a replica", Partition.MapId) is { } moving)
         {
             MoveReplica(survey, moving);
         }
 
-        SpreadLeaders(survey);
+        BalanceLeaders(survey);
         if (Map.Reshaping is not null || Map.Move is not null)
         {
             _mover.Tell(new ReshapingDue());
@@ -157,41 +157,41 @@ internal sealed class PlannerActor(ServerEnvironment environment) : MapActor(env
     }
 
     /// <summary>Returns a new job, or null if the same one is in progress.</summary>
-    private Job? TryBegin(string name, int partition) => new Job(name, partition) is var job && _busy.Add(job) ? job : null;
+    private Job? TryBegin(string name, int partition) => new Job(name, partition) is var job && _runningJobs.Add(job) ? job : null;
 
     private void Fail(Job job, string reason)
     {
         Log.Info("{Group}: postponed {Job}: {Reason}", Name, job.Name, reason);
-        _busy.Remove(job);
+        _runningJobs.Remove(job);
     }
 
     private void PlaceNew(Survey survey, Job job)
     {
         if (Map.Owners.IsEmpty)
         {
-            Change(new BeginState(environment.Partitions) { IsFixed = environment.IsFixed }, new LastStep(job));
+            Change(new InitializeMap(environment.Partitions) { IsFixed = environment.IsFixed }, new LastStep(job));
         }
         else if (Map.Partitions.FirstOrDefault(one => one.Replicas.IsEmpty && !Map.IsUnused(one.Id)) is { } partition
-            && new ReplicaPlan(Map, survey, Settings).Place(partition) is { } placement)
+            && new ReplicaPlan(Map, survey, Settings).PlanInitialPlacement(partition) is { } placement)
         {
-            Want(placement, new Placing(job, survey));
+            ProposePlacement(placement, new Placing(job, survey));
         }
         else
         {
-            _busy.Remove(job);
+            _runningJobs.Remove(job);
         }
     }
 
-    private void Want(Placement placement, JobStep next)
+    private void ProposePlacement(Placement placement, JobStep next)
     {
         var (partition, servers, reason) = placement;
         Log.Info("Chose servers for {Partition}: {Servers}, because {Reason}", Partition.GroupOf(Name, partition.Id), string.Join(", ", servers), reason);
         Change(new WantReplicas(partition.Id, partition.Changed, servers), next);
     }
 
-    private void FoundAndRetire(Survey survey)
+    private void BootstrapAndRetire(Survey survey)
     {
-        _waiting = Map.Partitions.Where(one => Map.IsUnused(one.Id) || one is { IsFounded: false, Replicas.IsEmpty: false })
+        _waiting = Map.Partitions.Where(one => Map.IsUnused(one.Id) || one is { IsBootstrapped: false, Replicas.IsEmpty: false })
             .Select(static one => (one.Id, one.Changed))
             .ToDictionary(static key => key, key => _waiting.GetValueOrDefault(key, Now));
         foreach (var ((id, changed), since) in _waiting)
@@ -208,15 +208,15 @@ internal sealed class PlannerActor(ServerEnvironment environment) : MapActor(env
                 var open = new OpenPartition(Map.SlotsOf(id)) { Map = Map.IsFixed ? Map.Identity : null };
                 if (TryBegin("founding", id) is { } job)
                 {
-                    Command(id, open, new Opening(job, new ConfirmFounding(id, changed)));
+                    Command(id, open, new Opening(job, new ConfirmBootstrap(id, changed)));
                 }
             }
-            else if (Now - since >= RoundsToFound * Settings.Interval)
+            else if (Now - since >= BootstrapTimeoutRounds * Settings.Interval)
             {
                 Log.Warning("{Partition} failed to bootstrap; replacing it with a new partition", Partition.GroupOf(Name, id));
                 if (TryBegin("founding", id) is { } job)
                 {
-                    Change(new RestartFounding(id, changed), new LastStep(job));
+                    Change(new RestartBootstrap(id, changed), new LastStep(job));
                 }
             }
         }
@@ -229,26 +229,26 @@ internal sealed class PlannerActor(ServerEnvironment environment) : MapActor(env
         var plan = new ReplicaPlan(Map, survey, Settings);
         if (plan.Next() is { } placement)
         {
-            Want(placement, new LastStep(job));
+            ProposePlacement(placement, new LastStep(job));
         }
-        else if (Map.Partitions.Where(CanGoOn).MinBy(one => (!IsFilling(one), one.Id <= _lastChanged, one.Id)) is { } partition)
+        else if (Map.Partitions.Where(CanProceed).MinBy(one => (!HasCatchingUpReplica(one), one.Id <= _lastChanged, one.Id)) is { } partition)
         {
             _lastChanged = partition.Id;
             Query(partition.Id, new ReadMembers(), new ReadingMembers(job, survey, partition));
         }
         else
         {
-            _busy.Remove(job);
+            _runningJobs.Remove(job);
         }
 
         // A partition keeps its turn while its new replica is catching up, because that uses the bandwidth budget.
-        bool IsFilling(Partition one) => survey.LeaderOf(one.Id)!.IsFilling;
+        bool HasCatchingUpReplica(Partition one) => survey.LeaderOf(one.Id)!.HasCatchingUpReplica;
 
-        bool CanGoOn(Partition one) => one.IsFounded && survey.LeaderOf(one.Id) is { } leader
-            && plan.StepOf(one, Members.Of(0, leader.Status.Configuration)) switch
+        bool CanProceed(Partition one) => one.IsBootstrapped && survey.LeaderOf(one.Id) is { } leader
+            && plan.NextMembershipChange(one, Members.Of(0, leader.Status.Configuration)) switch
             {
                 null => one.Replicas.Length > one.Wanted.Length,
-                AddVoter add => survey.Runs(one.Id, add.Server.Value),
+                AddVoter add => survey.IsRunning(one.Id, add.Server.Value),
                 _ => true,
             };
     }
@@ -257,19 +257,19 @@ internal sealed class PlannerActor(ServerEnvironment environment) : MapActor(env
     {
         if (Map.Find(partition.Id)?.Changed != partition.Changed)
         {
-            _busy.Remove(job);
+            _runningJobs.Remove(job);
             return;
         }
 
-        switch (new ReplicaPlan(Map, survey, Settings).StepOf(partition, members))
+        switch (new ReplicaPlan(Map, survey, Settings).NextMembershipChange(partition, members))
         {
             case null:
                 Change(new ConfirmReplicas(partition.Id, partition.Changed), new LastStep(job));
                 break;
             case RemoveServer remove when survey.LeaderOf(partition.Id)?.Server == remove.Server.Value:
                 // Transfer leadership first. If a leader removed itself, its clients would have to wait for an election.
-                var successor = partition.Wanted.MaxBy(server => survey.CouldLead(partition.Id, server))!;
-                Request(partition.Id, new TransferLeadership(new ServerId(successor)), job);
+                var target = partition.Wanted.MaxBy(server => survey.CouldLead(partition.Id, server))!;
+                Request(partition.Id, new TransferLeadership(new ServerId(target)), job);
                 break;
             case var step:
                 Request(partition.Id, step, job);
@@ -277,18 +277,18 @@ internal sealed class PlannerActor(ServerEnvironment environment) : MapActor(env
         }
     }
 
-    private void SpreadLeaders(Survey survey)
+    private void BalanceLeaders(Survey survey)
     {
-        if (Now < _noHandOversUntil)
+        if (Now < _noTransfersUntil)
         {
             return;
         }
 
-        foreach (var (id, from, to, reason) in LeaderPlan.Of(Map, survey, Settings.MinLeadership).Take(MostHandOvers))
+        foreach (var (id, from, to, reason) in LeaderPlan.Of(Map, survey, Settings.MinLeadership).Take(MaxTransfersPerRound))
         {
             // The next rounds may still show the old leaders.
-            _noHandOversUntil = Now + (2.5 * Settings.Interval);
-            survey.NoteHandOver(id);
+            _noTransfersUntil = Now + (2.5 * Settings.Interval);
+            survey.RecordTransfer(id);
             Log.Info("{Partition}: asked {Leader} to transfer leadership to {Target}: {Reason}", Partition.GroupOf(Name, id), from, to, reason);
             if (TryBegin("a leadership transfer", id) is { } job)
             {
@@ -319,7 +319,7 @@ internal sealed class PlannerActor(ServerEnvironment environment) : MapActor(env
 
     private sealed record Placing(Job Job, Survey Survey) : JobStep(Job);
 
-    private sealed record Opening(Job Job, ConfirmFounding Confirmation) : JobStep(Job);
+    private sealed record Opening(Job Job, ConfirmBootstrap Confirmation) : JobStep(Job);
 
     private sealed record ReadingMembers(Job Job, Survey Survey, Partition Partition) : JobStep(Job);
 

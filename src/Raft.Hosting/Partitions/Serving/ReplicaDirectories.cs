@@ -12,7 +12,7 @@ namespace Raft.Partitions.Serving;
 /// </summary>
 internal sealed class ReplicaDirectories(RaftSettings server, RaftStorageSettings storage)
 {
-    private const string OfPartition = "partition-of-";
+    private const string MarkerPrefix = "partition-of-";
 
     private readonly string _root = Path.GetFullPath(storage.Directory);
 
@@ -29,18 +29,18 @@ internal sealed class ReplicaDirectories(RaftSettings server, RaftStorageSetting
             storage.Provider == StorageProvider.Files, "raft.storage.provider", storage.Provider, "partitions require the 'files' provider");
         RaftSettings.Check(storage.Journal != JournalKind.Sql, "raft.storage.journal", "sql", "partitions require the 'segments' journal");
         using var opened = RaftStorage.Open(storage, server.ServerId, server.Group);
-        KindMark.Require(storage.Directory, server);
-        Mark(DirectoryOf(Partition.OfMap), KindMark.NameOf(server.Kind));
+        GroupKindMarker.Require(storage.Directory, server);
+        WriteMarker(DirectoryOf(Partition.MapId), GroupKindMarker.NameOf(server.Kind));
     }
 
-    public void RequireOwn(PartitionMap map)
+    public void VerifyOwnership(PartitionMap map)
     {
         var prefix = $"{server.Group}.p";
         foreach (var group in new DirectoryInfo(_root).EnumerateDirectories($"{prefix}*"))
         {
             if (int.TryParse(group.Name.AsSpan(prefix.Length), out var id) && id > 0 && Directory.Exists(DirectoryOf(id)))
             {
-                RequireOwn(map, DirectoryOf(id));
+                VerifyOwnership(map, DirectoryOf(id));
             }
         }
     }
@@ -49,8 +49,8 @@ internal sealed class ReplicaDirectories(RaftSettings server, RaftStorageSetting
     {
         var group = Partition.GroupOf(server.Group, partition);
         var directory = DurableDirectory.Create(_root, group, server.ServerId.Value);
-        RequireOwn(map, directory);
-        Mark(directory, OfPartition + map.Identity);
+        VerifyOwnership(map, directory);
+        WriteMarker(directory, MarkerPrefix + map.Identity);
         return DirectoryStorage.Open(storage with { Journal = JournalKind.Segments }, new Databases(), group, server.ServerId);
     }
 
@@ -63,24 +63,24 @@ internal sealed class ReplicaDirectories(RaftSettings server, RaftStorageSetting
     {
         // Rename before deleting. If the marker were deleted before the data, a crash would leave data without an owner.
         var directory = DirectoryOf(partition);
-        var doomed = directory + "~deleted";
+        var tombstone = directory + "~deleted";
         if (Directory.Exists(directory))
         {
-            RequireOwn(map, directory);
-            Directory.Move(directory, doomed);
+            VerifyOwnership(map, directory);
+            Directory.Move(directory, tombstone);
         }
 
-        if (Directory.Exists(doomed))
+        if (Directory.Exists(tombstone))
         {
-            DurableDirectory.Sync(Path.GetDirectoryName(doomed)!);
-            Directory.Delete(doomed, recursive: true);
+            DurableDirectory.Sync(Path.GetDirectoryName(tombstone)!);
+            Directory.Delete(tombstone, recursive: true);
         }
     }
 
     // If all replicas of a map are lost, a new map is bootstrapped and reuses the partition IDs, so check the map's identity.
-    private static void RequireOwn(PartitionMap map, string directory)
+    private static void VerifyOwnership(PartitionMap map, string directory)
     {
-        if (!File.Exists(Path.Combine(directory, OfPartition + map.Identity)) && Directory.EnumerateFiles(directory).Any())
+        if (!File.Exists(Path.Combine(directory, MarkerPrefix + map.Identity)) && Directory.EnumerateFiles(directory).Any())
         {
             throw new InvalidOperationException(
                 $"{directory} does not belong to the map {map.Identity}; restore the map that it belongs to, or move the "
@@ -88,12 +88,12 @@ internal sealed class ReplicaDirectories(RaftSettings server, RaftStorageSetting
         }
     }
 
-    private static void Mark(string directory, string name)
+    private static void WriteMarker(string directory, string name)
     {
-        var mark = Path.Combine(directory, name);
-        if (!File.Exists(mark))
+        var marker = Path.Combine(directory, name);
+        if (!File.Exists(marker))
         {
-            File.OpenHandle(mark, FileMode.CreateNew, FileAccess.Write).Dispose();
+            File.OpenHandle(marker, FileMode.CreateNew, FileAccess.Write).Dispose();
             DurableDirectory.Sync(directory);
         }
     }

@@ -17,7 +17,7 @@ internal sealed class ReplicaHealth(ActorSystem system, RaftSettings settings)
     /// up once. Later problems are ignored, because one moving or leaderless partition must not take the server out of
     /// service for all others.
     /// </summary>
-    public async Task<string?> WhyNotReadyAsync(TimeSpan timeout, CancellationToken cancellation)
+    public async Task<string?> FindReadinessProblemAsync(TimeSpan timeout, CancellationToken cancellationToken)
     {
         var before = _behind;
         if (before is [])
@@ -25,21 +25,21 @@ internal sealed class ReplicaHealth(ActorSystem system, RaftSettings settings)
             return null;
         }
 
-        var answer = await ReadAsync(Partition.OfMap, PartitionJson.Write(new ReadMap(Known: -1))).ConfigureAwait(false);
-        if (PartitionJson.TryRead<MapAnswer>(answer?.Result)?.Map is not { } map)
+        var response = await ReadAsync(Partition.MapId, PartitionJson.Write(new ReadMap(Known: -1))).ConfigureAwait(false);
+        if (PartitionJson.TryRead<MapResult>(response?.Result)?.Map is not { } map)
         {
             return "the server cannot read the map yet";
         }
 
-        if (map.Owners.IsEmpty || map.Partitions.Any(one => !one.IsFounded && map.Owners.Contains(one.Id)))
+        if (map.Owners.IsEmpty || map.Partitions.Any(one => !one.IsBootstrapped && map.Owners.Contains(one.Id)))
         {
             return "the partitions have not been bootstrapped yet";
         }
 
         var own = OwnPartitions(map).Where(id => before is null || before.Contains(id)).ToList();
         var query = PartitionJson.Write<PartitionQuery>(new ReadMembers());
-        var answers = await Task.WhenAll(own.Select(id => ReadAsync(id, query))).ConfigureAwait(false);
-        int[] behind = [.. own.Where((_, place) => answers[place] is null)];
+        var responses = await Task.WhenAll(own.Select(id => ReadAsync(id, query))).ConfigureAwait(false);
+        int[] behind = [.. own.Where((_, index) => responses[index] is null)];
         if (_behind is not [])
         {
             _behind = behind;
@@ -48,8 +48,8 @@ internal sealed class ReplicaHealth(ActorSystem system, RaftSettings settings)
         return behind is [] ? null : $"the replicas of these partitions have not caught up yet: {string.Join(", ", behind)}";
 
         // A follower read completes only after the replica has applied everything that its leader had committed.
-        async Task<ReadResult?> ReadAsync(int partition, byte[] question) =>
-            await AskAsync(partition, new Read(question, ReadConsistency.Follower), timeout / 2, cancellation)
+        async Task<ReadResult?> ReadAsync(int partition, byte[] serializedQuery) =>
+            await AskAsync(partition, new Read(serializedQuery, ReadConsistency.Follower), timeout / 2, cancellationToken)
                 .ConfigureAwait(false) as ReadResult;
     }
 
@@ -57,14 +57,14 @@ internal sealed class ReplicaHealth(ActorSystem system, RaftSettings settings)
     /// Reports the partitions whose majority was removed by force, and those whose local replica is down or is a voter
     /// without a leader. Returns null if there are none, or if the map is not known yet, which the readiness check reports.
     /// </summary>
-    public async Task<string?> WhyNotReplicatingAsync(TimeSpan timeout, CancellationToken cancellation)
+    public async Task<string?> FindReplicationProblemAsync(TimeSpan timeout, CancellationToken cancellationToken)
     {
-        if (await ReadOwnMapAsync(timeout / 2, cancellation).ConfigureAwait(false) is not { } map)
+        if (await ReadOwnMapAsync(timeout / 2, cancellationToken).ConfigureAwait(false) is not { } map)
         {
             return null;
         }
 
-        var stranded = map.Partitions.Where(one => one.IsFounded && !map.IsUnused(one.Id)
+        var stranded = map.Partitions.Where(one => one.IsBootstrapped && !map.IsUnused(one.Id)
             && 2 * one.Replicas.Count(id => map.FindServer(id) is { IsMember: true }) <= one.Replicas.Length);
         if (string.Join(", ", stranded.Select(static one => one.Id)) is { Length: > 0 } strandedIds)
         {
@@ -73,7 +73,7 @@ internal sealed class ReplicaHealth(ActorSystem system, RaftSettings settings)
         }
 
         var own = OwnPartitions(map).ToList();
-        var statuses = await Task.WhenAll(own.Select(id => AskAsync(id, new GetStatus(), timeout / 2, cancellation)))
+        var statuses = await Task.WhenAll(own.Select(id => AskAsync(id, new GetStatus(), timeout / 2, cancellationToken)))
             .ConfigureAwait(false);
         var leaderless = own.Where((_, index) => statuses[index] is not RaftStatus status
             || (status.LeaderId.IsNone && status.Configuration.IsVoter(status.ServerId)));
@@ -86,12 +86,12 @@ internal sealed class ReplicaHealth(ActorSystem system, RaftSettings settings)
     /// Describes the first partition whose local replica reports corruption or divergence, and lists the others. Returns null
     /// if there are none.
     /// </summary>
-    public async Task<string?> FindIntegrityProblemAsync(TimeSpan timeout, CancellationToken cancellation)
+    public async Task<string?> FindIntegrityProblemAsync(TimeSpan timeout, CancellationToken cancellationToken)
     {
-        List<int> own = await ReadOwnMapAsync(timeout / 2, cancellation).ConfigureAwait(false) is { } map
+        List<int> own = await ReadOwnMapAsync(timeout / 2, cancellationToken).ConfigureAwait(false) is { } map
             ? [.. OwnPartitions(map)]
             : [];
-        var statuses = await Task.WhenAll(own.Select(id => AskAsync(id, new GetStatus(), timeout / 2, cancellation)))
+        var statuses = await Task.WhenAll(own.Select(id => AskAsync(id, new GetStatus(), timeout / 2, cancellationToken)))
             .ConfigureAwait(false);
         var problems = own.Zip(statuses, static (id, status) => (Id: id, (status as RaftStatus)?.Integrity.Problem))
             .Where(static replica => replica.Problem is not null).ToList();
@@ -101,24 +101,24 @@ internal sealed class ReplicaHealth(ActorSystem system, RaftSettings settings)
             : null;
     }
 
-    private async Task<PartitionMap?> ReadOwnMapAsync(TimeSpan timeout, CancellationToken cancellation)
+    private async Task<PartitionMap?> ReadOwnMapAsync(TimeSpan timeout, CancellationToken cancellationToken)
     {
         var read = new Read(PartitionJson.Write(new ReadMap(Known: -1)), ReadConsistency.Stale);
-        var result = await AskAsync(Partition.OfMap, read, timeout, cancellation).ConfigureAwait(false) as ReadResult;
-        return PartitionJson.TryRead<MapAnswer>(result?.Result)?.Map;
+        var result = await AskAsync(Partition.MapId, read, timeout, cancellationToken).ConfigureAwait(false) as ReadResult;
+        return PartitionJson.TryRead<MapResult>(result?.Result)?.Map;
     }
 
     private IEnumerable<int> OwnPartitions(PartitionMap map) => map.Partitions
-        .Where(one => one.IsFounded && !map.IsUnused(one.Id) && one.Replicas.Contains(settings.ServerId.Value))
+        .Where(one => one.IsBootstrapped && !map.IsUnused(one.Id) && one.Replicas.Contains(settings.ServerId.Value))
         .Select(static one => one.Id);
 
     /// <summary>Returns the response of this server's replica, or null after the timeout.</summary>
-    private async Task<object?> AskAsync(int partition, IRaftRequest request, TimeSpan timeout, CancellationToken cancellation)
+    private async Task<object?> AskAsync(int partition, IRaftRequest request, TimeSpan timeout, CancellationToken cancellationToken)
     {
         try
         {
             return await system.ActorSelection($"/user/{RaftSupervisor.NameOf(Partition.GroupOf(settings.Group, partition))}")
-                .Ask<object>(request, timeout, cancellation).ConfigureAwait(false);
+                .Ask<object>(request, timeout, cancellationToken).ConfigureAwait(false);
         }
         catch (AskTimeoutException)
         {

@@ -13,12 +13,12 @@ namespace Raft.Partitions.Serving;
 /// <param name="Settings">The placement settings.</param>
 /// <param name="Groups">Provides access to the map's group and the partitions.</param>
 /// <param name="Replicas">This server's replicas.</param>
-/// <param name="PieceBytes">
+/// <param name="ChunkBytes">
 /// The chunk size for moving slots. JSON encoding adds a third, and the result must fit in a command.
 /// </param>
 internal sealed record ServerEnvironment(
     string Self, string Address, int Partitions, PartitionSettings Settings, GroupAccess Groups, IReplicas Replicas,
-    int PieceBytes)
+    int ChunkBytes)
 {
     /// <inheritdoc cref="PartitionMap.IsFixed"/>
     public bool IsFixed { get; init; }
@@ -28,13 +28,13 @@ internal sealed record ServerEnvironment(
 internal interface IReplicas
 {
     /// <summary>Throws if the disk holds a replica that belongs to another map.</summary>
-    void RequireOwn(PartitionMap map);
+    void VerifyOwnership(PartitionMap map);
 
     /// <summary>Starts a replica from its data on disk, unless it is already running.</summary>
     /// <param name="map">The map that assigns the replica to this server.</param>
     /// <param name="partition">The partition's ID.</param>
-    /// <param name="founders">The bootstrap configuration; empty if the group is already bootstrapped.</param>
-    void Start(PartitionMap map, int partition, Configuration founders);
+    /// <param name="initialConfiguration">The bootstrap configuration; empty if the group is already bootstrapped.</param>
+    void Start(PartitionMap map, int partition, Configuration initialConfiguration);
 
     /// <summary>Stops a replica if it is running, and deletes its data, if any.</summary>
     void Discard(PartitionMap map, int partition);

@@ -3,15 +3,15 @@ using Raft.Actors.StateMachine;
 namespace Raft.Partitions.State;
 
 /// <summary>A snapshot that consists of some in-memory blocks, followed by the blocks of another snapshot.</summary>
-internal sealed class BlockSnapshot(IEnumerable<ReadOnlyMemory<byte>> first, IStateMachineSnapshot? rest = null)
+internal sealed class BlockSnapshot(IEnumerable<ReadOnlyMemory<byte>> first, IStateMachineSnapshot? inner = null)
     : IStateMachineSnapshot
 {
-    public static NotSupportedException NotByHand() => new(
+    public static NotSupportedException ManualRestoreNotSupported() => new(
         "one group of a partitioned state cannot be restored on its own: a slot could end up in two partitions, or in none");
 
-    public IEnumerable<ReadOnlyMemory<byte>> Blocks() => first.Concat(rest?.Blocks() ?? []);
+    public IEnumerable<ReadOnlyMemory<byte>> Blocks() => first.Concat(inner?.Blocks() ?? []);
 
-    public void Dispose() => rest?.Dispose();
+    public void Dispose() => inner?.Dispose();
 
     /// <summary>
     /// Wraps this snapshot as a canonical one, which replicas can compare. Both functions run on a background thread.

@@ -15,10 +15,10 @@ internal sealed class FixedPartitionMachine(IDurableStateMachine state, PayloadC
     : IDurableStateMachine, IConfigurationObserver, IVersionedStateMachine, IRestoreObserver, IStateMachineWrapper
 {
     // Cannot be confused with the library's bookmarks, which start with a small format number.
-    private const byte OfPartition = 0xF7;
-    private const int BeforeHead = 1 + sizeof(int);
+    private const byte HeaderTag = 0xF7;
+    private const int HeaderOffset = 1 + sizeof(int);
 
-    private Head _head = new(null, new Members(0, []));
+    private Header _header = new(null, new Members(0, []));
 
     public IStateMachine Inner => state;
 
@@ -27,14 +27,14 @@ internal sealed class FixedPartitionMachine(IDurableStateMachine state, PayloadC
     /// <summary>
     /// Returns the partition that stored a bookmark; null for an ordinary group, or for a partition that is not open yet.
     /// </summary>
-    public static FixedPartition? PartitionOf(ReadOnlyMemory<byte> bookmark) => HeadOf(ref bookmark)?.Partition;
+    public static FixedPartition? PartitionOf(ReadOnlyMemory<byte> bookmark) => ReadHeader(ref bookmark)?.Partition;
 
     public ReadOnlyMemory<byte> Open(string directory)
     {
         var bookmark = state.Open(directory);
         if (!bookmark.IsEmpty)
         {
-            _head = HeadOf(ref bookmark)
+            _header = ReadHeader(ref bookmark)
                 ?? throw new InvalidDataException($"{directory} holds the state of an unpartitioned group; move it away");
         }
 
@@ -53,26 +53,26 @@ internal sealed class FixedPartitionMachine(IDurableStateMachine state, PayloadC
             return SlotEnvelope.Refusal;
         }
 
-        _head = _head with { Partition = _head.Partition ?? new(open.Map, new SlotRange(open.Slots[0], open.Slots.Length)) };
-        return PartitionJson.Write(new StepAnswer(IsDone: true));
+        _header = _header with { Partition = _header.Partition ?? new(open.Map, new SlotRange(open.Slots[0], open.Slots.Length)) };
+        return PartitionJson.Write(new StepResult(IsDone: true));
     }
 
     public object? Query(object query) =>
         Unwrap(query) is { } own ? SlotEnvelope.WrapResult(state.Query(own))
-        : PartitionJson.TryRead<PartitionQuery>(query) is ReadMembers ? PartitionJson.Write(_head.Members)
+        : PartitionJson.TryRead<PartitionQuery>(query) is ReadMembers ? PartitionJson.Write(_header.Members)
         : SlotEnvelope.Refusal;
 
     public Func<object?>? BeginQuery(object query) =>
         Unwrap(query) is { } own && state.BeginQuery(own) is { } work ? () => SlotEnvelope.WrapResult(work()) : null;
 
     public void OnConfiguration(long index, Configuration configuration) =>
-        _head = _head with { Members = Members.Of(index, configuration) };
+        _header = _header with { Members = Members.Of(index, configuration) };
 
     public void Commit(ReadOnlyMemory<byte> bookmark)
     {
-        var head = PartitionJson.Write(_head);
-        byte[] whole = [OfPartition, 0, 0, 0, 0, .. head, .. bookmark.Span];
-        BinaryPrimitives.WriteInt32LittleEndian(whole.AsSpan(1), head.Length);
+        var header = PartitionJson.Write(_header);
+        byte[] whole = [HeaderTag, 0, 0, 0, 0, .. header, .. bookmark.Span];
+        BinaryPrimitives.WriteInt32LittleEndian(whole.AsSpan(1), header.Length);
         state.Commit(whole);
     }
 
@@ -84,19 +84,19 @@ internal sealed class FixedPartitionMachine(IDurableStateMachine state, PayloadC
 
     public IStateMachineSnapshot TakeSnapshot()
     {
-        var (head, view) = (_head, state.TakeSnapshot());
-        var snapshot = new BlockSnapshot([PartitionJson.Write(head)], view);
+        var (header, view) = (_header, state.TakeSnapshot());
+        var snapshot = new BlockSnapshot([PartitionJson.Write(header)], view);
 
         // The members are excluded from the comparison, because they only mirror the log's configuration.
         return view is ICanonicalSnapshot canonical
             ? snapshot.AsCanonical(
                 () => $"fixed-partition/1 {canonical.Format}",
-                () => canonical.CanonicalBlocks().Prepend(PartitionJson.Write(head.Partition)))
+                () => canonical.CanonicalBlocks().Prepend(PartitionJson.Write(header.Partition)))
             : snapshot;
     }
 
     public IStateMachineSnapshot TakeChanges(ReadOnlyMemory<byte> mark) =>
-        new BlockSnapshot([PartitionJson.Write(_head)], state.TakeChanges(mark));
+        new BlockSnapshot([PartitionJson.Write(_header)], state.TakeChanges(mark));
 
     public IStateMachineRestore BeginRestore() => new Restore(this, state.BeginRestore());
 
@@ -105,22 +105,22 @@ internal sealed class FixedPartitionMachine(IDurableStateMachine state, PayloadC
     public void Dispose() => state.Dispose();
 
     /// <summary>Removes the header from a stored bookmark and returns it; null if there is none.</summary>
-    private static Head? HeadOf(ref ReadOnlyMemory<byte> bookmark)
+    private static Header? ReadHeader(ref ReadOnlyMemory<byte> bookmark)
     {
-        if (bookmark.Length < BeforeHead || bookmark.Span[0] != OfPartition)
+        if (bookmark.Length < HeaderOffset || bookmark.Span[0] != HeaderTag)
         {
             return null;
         }
 
         var length = BinaryPrimitives.ReadUInt32LittleEndian(bookmark.Span[1..]);
-        var end = BeforeHead + (int)Math.Min(length, bookmark.Length - BeforeHead);
-        var head = PartitionJson.Read<Head>(bookmark[BeforeHead..end]);
+        var end = HeaderOffset + (int)Math.Min(length, bookmark.Length - HeaderOffset);
+        var header = PartitionJson.Read<Header>(bookmark[HeaderOffset..end]);
         bookmark = bookmark[end..];
-        return head;
+        return header;
     }
 
     private bool Serves(ReadOnlySpan<byte> envelope) =>
-        SlotEnvelope.SlotOf(envelope) is { } slot && _head.Partition?.Slots.Contains(slot) == true;
+        SlotEnvelope.SlotOf(envelope) is { } slot && _header.Partition?.Slots.Contains(slot) == true;
 
     /// <summary>
     /// Returns the application's query from an envelope; null if there is no envelope, or its slot belongs to another
@@ -129,17 +129,17 @@ internal sealed class FixedPartitionMachine(IDurableStateMachine state, PayloadC
     private object? Unwrap(object query) =>
         SlotEnvelope.BytesOf(query) is { } bytes && Serves(bytes.Span) ? SlotEnvelope.QueryOf(bytes, codec) : null;
 
-    private sealed record Head(FixedPartition? Partition, Members Members);
+    private sealed record Header(FixedPartition? Partition, Members Members);
 
     private sealed class Restore(FixedPartitionMachine machine, IStateMachineRestore state) : IStateMachineRestore
     {
-        private Head? _head;
+        private Header? _header;
 
         public void Add(ReadOnlyMemory<byte> block)
         {
-            if (_head is null)
+            if (_header is null)
             {
-                _head = PartitionJson.Read<Head>(block);
+                _header = PartitionJson.Read<Header>(block);
             }
             else
             {
@@ -147,13 +147,13 @@ internal sealed class FixedPartitionMachine(IDurableStateMachine state, PayloadC
             }
         }
 
-        public void Check() => throw BlockSnapshot.NotByHand();
+        public void Check() => throw BlockSnapshot.ManualRestoreNotSupported();
 
         public void Complete()
         {
-            var head = _head ?? throw new InvalidDataException("the snapshot has no header");
+            var header = _header ?? throw new InvalidDataException("the snapshot has no header");
             state.Complete();
-            machine._head = head;
+            machine._header = header;
         }
 
         public void Dispose() => state.Dispose();

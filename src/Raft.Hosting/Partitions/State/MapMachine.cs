@@ -16,26 +16,26 @@ internal sealed class MapMachine : IStateMachine, IConfigurationObserver, IVersi
 
     public PartitionMap Map { get; private set; } = new();
 
-    public string? WhyNot(EncodedPayload command) =>
-        command.IsObject || PartitionJson.TryRead<MapCommand>(command.Bytes) is null ? MapRules.NoMapCommand : null;
+    public string? GetRejectionReason(EncodedPayload command) =>
+        command.IsObject || PartitionJson.TryRead<MapCommand>(command.Bytes) is null ? MapRules.NotAMapCommand : null;
 
     public Func<ServerId, string?> CreateRemovalCheck()
     {
         var map = Map;
-        return server => MapRules.WhyNotRemovable(map, server.Value);
+        return server => MapRules.GetRemovalRejection(map, server.Value);
     }
 
     public object? Apply(in Command command)
     {
-        var answer = MapRules.Apply(Map, PartitionJson.TryRead<MapCommand>(command.Bytes));
-        Map = answer.Map ?? Map;
-        return PartitionJson.Write(answer with { Map = Map });
+        var result = MapRules.Apply(Map, PartitionJson.TryRead<MapCommand>(command.Bytes));
+        Map = result.Map ?? Map;
+        return PartitionJson.Write(result with { Map = Map });
     }
 
-    public void OnConfiguration(long index, Configuration configuration) => Map = MapRules.Follow(Map, configuration);
+    public void OnConfiguration(long index, Configuration configuration) => Map = MapRules.ApplyConfiguration(Map, configuration);
 
     public object? Query(object query) =>
-        PartitionJson.Write(new MapAnswer(PartitionJson.Read<ReadMap>(query).Differs(Map) ? Map : null));
+        PartitionJson.Write(new MapResult(PartitionJson.Read<ReadMap>(query).Differs(Map) ? Map : null));
 
     public IStateMachineSnapshot TakeSnapshot()
     {
@@ -52,7 +52,7 @@ internal sealed class MapMachine : IStateMachine, IConfigurationObserver, IVersi
 
         public void Add(ReadOnlyMemory<byte> block) => _map = PartitionJson.Read<PartitionMap>(block);
 
-        public void Check() => throw BlockSnapshot.NotByHand();
+        public void Check() => throw BlockSnapshot.ManualRestoreNotSupported();
 
         public void Complete() => machine.Map = _map ?? throw new InvalidDataException("the snapshot has no map");
 

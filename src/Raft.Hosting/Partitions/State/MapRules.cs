@@ -9,18 +9,18 @@ namespace Raft.Partitions.State;
 /// </summary>
 internal static class MapRules
 {
-    public const string NoMapCommand = "this group holds the map of a partitioned state; send commands through a PartitionClient";
+    public const string NotAMapCommand = "this group holds the map of a partitioned state; send commands through a PartitionClient";
 
-    private static readonly MapAnswer Outdated = Refuse("the map has changed meanwhile");
+    private static readonly MapResult Outdated = Refuse("the map has changed meanwhile");
 
     /// <summary>Applies a command. Returns the new map, or a refusal without a map.</summary>
-    public static MapAnswer Apply(PartitionMap before, MapCommand? command)
+    public static MapResult Apply(PartitionMap before, MapCommand? command)
     {
         var map = before with { Generation = before.Generation + 1 };
         return command switch
         {
-            BeginState { Partitions: > 0 and <= PartitionMap.MaxPartitions } begin when map.Owners.IsEmpty =>
-                new(Begin(map, begin.Partitions) with { IsFixed = begin.IsFixed }),
+            InitializeMap { Partitions: > 0 and <= PartitionMap.MaxPartitions } begin when map.Owners.IsEmpty =>
+                new(Initialize(map, begin.Partitions) with { IsFixed = begin.IsFixed }),
             SplitPartition or MergePartitions when map.IsFixed =>
                 Refuse("these partitions are fixed, because each keeps one state on disk; copy the data into a new state"),
             SplitPartition or MergePartitions when map.Reshaping is not null || map.Move is not null =>
@@ -33,12 +33,12 @@ internal static class MapRules
                 : Refuse($"there is no such server, only {string.Join(", ", map.Servers.Select(static one => one.Id))}"),
             PartitionChange change when map.Find(change.Id) is { } partition && partition.Changed == change.Changed =>
                 Change(map, partition, change),
-            BeginMove { Slots: > 0 } begin when map is { Move: null, Reshaping: { } rest } && map.Find(rest.To)!.IsFounded =>
-                new(map with { Move = new(map.Generation, rest.From, rest.To, [.. rest.Slots.Take(begin.Slots)], null) }),
+            BeginMove { Slots: > 0 } begin when map is { Move: null, Reshaping: { } reshaping } && map.Find(reshaping.To)!.IsBootstrapped =>
+                new(map with { Move = new(map.Generation, reshaping.From, reshaping.To, [.. reshaping.Slots.Take(begin.Slots)], null) }),
             DecideMove decide when map.Move is { IsCommitted: null } move && move.Id == decide.Move =>
                 new((decide.Commits ? Commit(map, move) : map) with { Move = move with { IsCommitted = decide.Commits } }),
             EndMove end when map.Move is { IsCommitted: not null } move && move.Id == end.Move => new(map with { Move = null }),
-            null => Refuse(NoMapCommand),
+            null => Refuse(NotAMapCommand),
             _ => Outdated,
         };
     }
@@ -47,7 +47,7 @@ internal static class MapRules
     /// Updates the map's servers from the configuration of the map's group, so that one membership change propagates to all
     /// partitions.
     /// </summary>
-    public static PartitionMap Follow(PartitionMap map, Configuration configuration)
+    public static PartitionMap ApplyConfiguration(PartitionMap map, Configuration configuration)
     {
         var members = configuration.Servers.Select(server => map.FindServer(server.Id.Value) is { } known
             ? known with { Address = server.Address, IsMember = true }
@@ -55,7 +55,7 @@ internal static class MapRules
         var former = map.Servers
             .Where(server => !configuration.Contains(new ServerId(server.Id)))
             .Select(static server => server with { IsMember = false });
-        return ForgetFormerMembers(map with
+        return PruneFormerMembers(map with
         {
             Identity = map.Identity.Length > 0 ? map.Identity : configuration.Identity.ToString(),
             Generation = map.Generation + 1,
@@ -66,7 +66,7 @@ internal static class MapRules
     /// <summary>
     /// Returns why a server must not be removed while it hosts replicas of partitions in use, or null if it may be.
     /// </summary>
-    public static string? WhyNotRemovable(PartitionMap map, string server)
+    public static string? GetRemovalRejection(PartitionMap map, string server)
     {
         var held = map.Partitions.Where(partition => partition.Replicas.Contains(server) && !map.IsUnused(partition.Id)).ToList();
         if (held.Count == 0)
@@ -82,19 +82,19 @@ internal static class MapRules
             + "Force the removal only if the server is gone for good";
     }
 
-    private static MapAnswer Refuse(string reason) => new(null, reason);
+    private static MapResult Refuse(string reason) => new(null, reason);
 
-    private static PartitionMap Begin(PartitionMap map, int count) => map with
+    private static PartitionMap Initialize(PartitionMap map, int count) => map with
     {
         LastId = count,
         Partitions = [.. Enumerable.Range(1, count).Select(static id => new Partition(id))],
-        Owners = [.. Enumerable.Range(0, Slots.Count).Select(slot => 1 + SlotRange.PlaceOf(slot, count))],
+        Owners = [.. Enumerable.Range(0, Slots.Count).Select(slot => 1 + SlotRange.PositionOf(slot, count))],
     };
 
-    private static MapAnswer Split(PartitionMap map, int id)
+    private static MapResult Split(PartitionMap map, int id)
     {
         var slots = map.SlotsOf(id);
-        var refusal = WhyNotServing(map, id)
+        var refusal = CheckServing(map, id)
             ?? (slots.Length == 1 ? $"partition {id} has only one slot"
                 : map.Partitions.Length >= PartitionMap.MaxPartitions ? $"there are {map.Partitions.Length} partitions already"
                 : null);
@@ -103,14 +103,14 @@ internal static class MapRules
             : Refuse(refusal);
     }
 
-    private static MapAnswer Merge(PartitionMap map, MergePartitions merge) =>
+    private static MapResult Merge(PartitionMap map, MergePartitions merge) =>
         merge.From == merge.Into ? Refuse($"partition {merge.From} is named twice")
-        : (WhyNotServing(map, merge.From) ?? WhyNotServing(map, merge.Into)) is { } refusal ? Refuse(refusal)
+        : (CheckServing(map, merge.From) ?? CheckServing(map, merge.Into)) is { } refusal ? Refuse(refusal)
         : new(map with { Reshaping = new Reshaping(merge.From, merge.Into, map.SlotsOf(merge.From)) });
 
-    private static string? WhyNotServing(PartitionMap map, int id) =>
+    private static string? CheckServing(PartitionMap map, int id) =>
         !map.Owners.Contains(id) ? $"no partition {id} has slots"
-        : !map.Find(id)!.IsFounded ? $"partition {id} has not begun yet; try again in a moment"
+        : !map.Find(id)!.IsBootstrapped ? $"partition {id} has not begun yet; try again in a moment"
         : null;
 
     private static PartitionMap AddPartition(PartitionMap map, out int id)
@@ -122,10 +122,10 @@ internal static class MapRules
     private static PartitionMap Commit(PartitionMap map, SlotMove move) => map with
     {
         Owners = [.. map.Owners.Select((owner, slot) => move.Slots.Contains(slot) ? move.To : owner)],
-        Reshaping = map.Reshaping?.Slots[move.Slots.Length..] is [_, ..] rest ? map.Reshaping with { Slots = rest } : null,
+        Reshaping = map.Reshaping?.Slots[move.Slots.Length..] is [_, ..] remaining ? map.Reshaping with { Slots = remaining } : null,
     };
 
-    private static MapAnswer Change(PartitionMap map, PartitionServer server, ServerChange change)
+    private static MapResult Change(PartitionMap map, PartitionServer server, ServerChange change)
     {
         var changed = change switch
         {
@@ -137,13 +137,13 @@ internal static class MapRules
         return changed is null ? Outdated : new(map with { Servers = map.Servers.Replace(server, changed) });
     }
 
-    private static MapAnswer Change(PartitionMap map, Partition partition, PartitionChange change) => change switch
+    private static MapResult Change(PartitionMap map, Partition partition, PartitionChange change) => change switch
     {
-        WantReplicas { Servers: var wanted } when MayWant(map, partition, wanted) =>
+        WantReplicas { Servers: var wanted } when IsValidPlacement(map, partition, wanted) =>
             new(Replace(map, partition, partition with { Wanted = wanted, Replicas = [.. partition.Replicas.Union(wanted)] })),
         ConfirmReplicas => new(Replace(map, partition, partition with { Replicas = partition.Wanted })),
-        ConfirmFounding when !partition.Replicas.IsEmpty => new(Replace(map, partition, partition with { IsFounded = true })),
-        RestartFounding when !partition.IsFounded => new(AddPartition(Replace(map, partition, null), out var added) with
+        ConfirmBootstrap when !partition.Replicas.IsEmpty => new(Replace(map, partition, partition with { IsBootstrapped = true })),
+        RestartBootstrap when !partition.IsBootstrapped => new(AddPartition(Replace(map, partition, null), out var added) with
         {
             Owners = [.. map.Owners.Select(owner => owner == partition.Id ? added : owner)],
             Reshaping = map.Reshaping?.To == partition.Id ? map.Reshaping with { To = added } : map.Reshaping,
@@ -154,8 +154,8 @@ internal static class MapRules
 
     // The initial servers never change before bootstrap, because two different lists could bootstrap two groups. A server
     // with a pending discard is excluded, because it would delete a replica that is needed again.
-    private static bool MayWant(PartitionMap map, Partition partition, ImmutableArray<string> servers) =>
-        (partition.IsFounded || partition.Replicas.IsEmpty)
+    private static bool IsValidPlacement(PartitionMap map, Partition partition, ImmutableArray<string> servers) =>
+        (partition.IsBootstrapped || partition.Replicas.IsEmpty)
         && !servers.IsEmpty && servers.Distinct().Count() == servers.Length
         && servers.All(id => map.FindServer(id) is { } server && !server.Discards.Contains(partition.Id));
 
@@ -164,11 +164,11 @@ internal static class MapRules
     /// </summary>
     private static PartitionMap Replace(PartitionMap map, Partition before, Partition? after)
     {
-        var left = before.Replicas.RemoveRange(after?.Replicas ?? []);
-        var servers = map.Servers.Select(server => left.Contains(server.Id)
+        var vacated = before.Replicas.RemoveRange(after?.Replicas ?? []);
+        var servers = map.Servers.Select(server => vacated.Contains(server.Id)
             ? server with { Discards = server.Discards.Add(before.Id), Ordered = map.Generation }
             : server);
-        return ForgetFormerMembers(map with
+        return PruneFormerMembers(map with
         {
             Servers = [.. servers],
             Partitions = after is null
@@ -177,7 +177,7 @@ internal static class MapRules
         });
     }
 
-    private static PartitionMap ForgetFormerMembers(PartitionMap map) => map with
+    private static PartitionMap PruneFormerMembers(PartitionMap map) => map with
     {
         Servers = map.Servers.RemoveAll(
             server => !server.IsMember && !map.Partitions.Any(one => one.Replicas.Contains(server.Id))),

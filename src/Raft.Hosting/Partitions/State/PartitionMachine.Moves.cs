@@ -9,7 +9,7 @@ namespace Raft.Partitions.State;
 /// </summary>
 internal sealed partial class PartitionMachine
 {
-    private long _concluded;
+    private long _lastConcludedMove;
     private Frozen? _frozen;
     private SlotCopy? _incoming;
 
@@ -19,11 +19,11 @@ internal sealed partial class PartitionMachine
     /// <summary>
     /// A counter that increases whenever the set of served slots changes. The simulation's invariants use it.
     /// </summary>
-    public long Epoch => (2 * _concluded) + (_isOpen ? 1 : 0) + (_frozen is null ? 0 : 1);
+    public long Epoch => (2 * _lastConcludedMove) + (_isOpen ? 1 : 0) + (_frozen is null ? 0 : 1);
 
     private bool Freeze(FreezeSlots freeze, in Command command)
     {
-        if (freeze.Move > _concluded && _frozen is null && freeze.Slots.All(Serves))
+        if (freeze.Move > _lastConcludedMove && _frozen is null && freeze.Slots.All(Serves))
         {
             _frozen = new Frozen(freeze.Move, freeze.Slots, command.Index, command.LogTime, command.Version);
         }
@@ -31,7 +31,7 @@ internal sealed partial class PartitionMachine
         return _frozen?.Move == freeze.Move;
     }
 
-    private Piece PieceOf(ReadPiece read)
+    private SlotChunk ReadChunk(ReadSlotChunk read)
     {
         if (_frozen is not { } frozen || frozen.Move != read.Move)
         {
@@ -50,36 +50,36 @@ internal sealed partial class PartitionMachine
             _outgoing = copy;
         }
 
-        return new Piece(_outgoing.Name, read.Offset, _outgoing.Slice(read.Offset, read.MaxBytes));
+        return new SlotChunk(_outgoing.Name, read.Offset, _outgoing.Slice(read.Offset, read.MaxBytes));
     }
 
-    private StepAnswer Take(Piece piece, int version)
+    private StepResult InstallChunk(SlotChunk chunk, int version)
     {
-        var name = piece.Copy;
-        if (name.Move <= _concluded || name.Version > version || name.Length > SlotCopy.MaxBytes)
+        var name = chunk.Copy;
+        if (name.Move <= _lastConcludedMove || name.Version > version || name.Length > SlotCopy.MaxBytes)
         {
-            return new StepAnswer(false);
+            return new StepResult(false);
         }
 
         // Never replace a complete copy, because the map may already have committed the move based on it.
-        if (piece.Offset == 0 && _incoming?.Name != name && !HasCopyOf(name.Move))
+        if (chunk.Offset == 0 && _incoming?.Name != name && !HasCopyOf(name.Move))
         {
             _incoming = new SlotCopy(name);
         }
 
-        if (_incoming?.Name == name && _incoming.Bytes.Length == piece.Offset && piece.Offset < name.Length)
+        if (_incoming?.Name == name && _incoming.Bytes.Length == chunk.Offset && chunk.Offset < name.Length)
         {
-            _incoming.Add(piece.Bytes.Span);
+            _incoming.Add(chunk.Bytes.Span);
         }
 
-        return new StepAnswer(HasCopyOf(name.Move), _incoming?.Name == name ? _incoming.Bytes.Length : 0);
+        return new StepResult(HasCopyOf(name.Move), _incoming?.Name == name ? _incoming.Bytes.Length : 0);
     }
 
-    private bool HasCopyOf(long move) => _incoming?.Name.Move == move && _incoming.IsWhole;
+    private bool HasCopyOf(long move) => _incoming?.Name.Move == move && _incoming.IsComplete;
 
     private bool Conclude(ConcludeMove conclude, in Command command)
     {
-        if (conclude.Move <= _concluded)
+        if (conclude.Move <= _lastConcludedMove)
         {
             return true;
         }
@@ -106,7 +106,7 @@ internal sealed partial class PartitionMachine
             }
         }
 
-        (_concluded, _frozen, _incoming, _outgoing) = (conclude.Move, null, null, null);
+        (_lastConcludedMove, _frozen, _incoming, _outgoing) = (conclude.Move, null, null, null);
         return true;
     }
 

@@ -12,9 +12,9 @@ internal sealed partial class PartitionMachine
 
     public IStateMachineSnapshot TakeSnapshot()
     {
-        var head = new Head(_isOpen, _members, _concluded, _frozen, _incoming?.Name, _incoming?.Bytes.Length ?? 0);
-        List<ReadOnlyMemory<byte>> blocks = [PartitionJson.Write(head)];
-        for (var offset = 0; offset < head.Taken; offset += BlockBytes)
+        var header = new Header(_isOpen, _members, _lastConcludedMove, _frozen, _incoming?.Name, _incoming?.Bytes.Length ?? 0);
+        List<ReadOnlyMemory<byte>> blocks = [PartitionJson.Write(header)];
+        for (var offset = 0; offset < header.Taken; offset += BlockBytes)
         {
             blocks.Add(_incoming!.Slice(offset, BlockBytes));
         }
@@ -28,7 +28,7 @@ internal sealed partial class PartitionMachine
         return slots.IsCanonical
             ? snapshot.AsCanonical(
                 () => $"partition/1 {slots.Format}",
-                () => blocks.Skip(1).Prepend(PartitionJson.Write(head with { Members = new(0, []) }))
+                () => blocks.Skip(1).Prepend(PartitionJson.Write(header with { Members = new(0, []) }))
                     .Concat(slots.CanonicalBlocks()))
             : snapshot;
     }
@@ -44,22 +44,22 @@ internal sealed partial class PartitionMachine
         }
     }
 
-    private sealed record Head(bool IsOpen, Members Members, long Concluded, Frozen? Frozen, CopyName? Incoming, int Taken);
+    private sealed record Header(bool IsOpen, Members Members, long Concluded, Frozen? Frozen, SlotCopyId? Incoming, int Taken);
 
     private sealed class Restore(PartitionMachine machine) : IStateMachineRestore
     {
         private readonly SlotSnapshot.Reader _slots = new(machine._factory);
-        private Head? _head;
+        private Header? _header;
         private SlotCopy? _incoming;
 
         public void Add(ReadOnlyMemory<byte> block)
         {
-            if (_head is null)
+            if (_header is null)
             {
-                _head = PartitionJson.Read<Head>(block);
-                _incoming = _head.Incoming is { } name ? new SlotCopy(name) : null;
+                _header = PartitionJson.Read<Header>(block);
+                _incoming = _header.Incoming is { } name ? new SlotCopy(name) : null;
             }
-            else if (_incoming?.Bytes.Length < _head.Taken)
+            else if (_incoming?.Bytes.Length < _header.Taken)
             {
                 _incoming.Add(block.Span);
             }
@@ -69,12 +69,12 @@ internal sealed partial class PartitionMachine
             }
         }
 
-        public void Check() => throw BlockSnapshot.NotByHand();
+        public void Check() => throw BlockSnapshot.ManualRestoreNotSupported();
 
         public void Complete()
         {
             machine._slots = _slots.Complete();
-            (machine._isOpen, machine._members, machine._concluded, machine._frozen, _, _) = _head!;
+            (machine._isOpen, machine._members, machine._lastConcludedMove, machine._frozen, _, _) = _header!;
             (machine._incoming, machine._outgoing) = (_incoming, null);
         }
 

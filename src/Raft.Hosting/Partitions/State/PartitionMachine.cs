@@ -26,13 +26,13 @@ internal sealed partial class PartitionMachine
     public PartitionMachine(Func<IStateMachine> factory, PayloadCodec codec)
     {
         (_factory, _codec, _blank) = (factory, codec, factory());
-        var obstacle = _blank is IDurableStateMachine ? "it keeps its state on disk"
+        var reason = _blank is IDurableStateMachine ? "it keeps its state on disk"
             : _blank is IConfigurationObserver ? "it observes the members of one group"
             : ReferenceEquals(_blank, factory()) ? "the factory returns one instance, and each slot needs its own"
             : null;
-        if (obstacle is not null)
+        if (reason is not null)
         {
-            throw new RaftConfigurationException($"{_blank.GetType()} cannot be partitioned: {obstacle}");
+            throw new RaftConfigurationException($"{_blank.GetType()} cannot be partitioned: {reason}");
         }
     }
 
@@ -54,10 +54,10 @@ internal sealed partial class PartitionMachine
         : PartitionJson.TryRead<PartitionCommand>(command.Bytes) switch
         {
             RunTimedCommand timed => ApplyTo(timed.Slot, command with { Bytes = timed.Bytes }),
-            OpenPartition open => PartitionJson.Write(new StepAnswer(Open(open))),
-            FreezeSlots freeze => PartitionJson.Write(new StepAnswer(Freeze(freeze, command))),
-            TakePiece take => PartitionJson.Write(Take(take.Piece, command.Version)),
-            ConcludeMove conclude => PartitionJson.Write(new StepAnswer(Conclude(conclude, command))),
+            OpenPartition open => PartitionJson.Write(new StepResult(Open(open))),
+            FreezeSlots freeze => PartitionJson.Write(new StepResult(Freeze(freeze, command))),
+            InstallSlotChunk take => PartitionJson.Write(InstallChunk(take.Chunk, command.Version)),
+            ConcludeMove conclude => PartitionJson.Write(new StepResult(Conclude(conclude, command))),
             _ => SlotEnvelope.Refusal,
         };
 
@@ -72,7 +72,7 @@ internal sealed partial class PartitionMachine
 
         return PartitionJson.Read<PartitionQuery>(query) switch
         {
-            ReadPiece read => PartitionJson.Write(PieceOf(read)),
+            ReadSlotChunk read => PartitionJson.Write(ReadChunk(read)),
             ReadSlotChanges read when !Serves(read.Slot) => SlotEnvelope.Refusal,
             ReadSlotChanges read => SlotEnvelope.WrapResult(SlotChanges.Write(
                 Feeds?.Read(_slots[read.Slot]!.Machine ?? _blank, read)

@@ -9,23 +9,23 @@ namespace Raft.Partitions.State;
 /// <summary>
 /// A complete or partial serialized copy of frozen slots: the blocks of their snapshot, each prefixed with its length.
 /// </summary>
-internal sealed class SlotCopy(CopyName name, ArrayBufferWriter<byte> bytes)
+internal sealed class SlotCopy(SlotCopyId name, ArrayBufferWriter<byte> bytes)
 {
     public const int MaxBytes = 256 * 1024 * 1024;
 
-    public SlotCopy(CopyName name)
+    public SlotCopy(SlotCopyId name)
         : this(name, new ArrayBufferWriter<byte>())
     {
     }
 
-    public CopyName Name => name;
+    public SlotCopyId Name => name;
 
     /// <summary>
     /// The bytes received so far. They are append-only, so a snapshot can read them while later commands are applied.
     /// </summary>
     public ReadOnlyMemory<byte> Bytes => bytes.WrittenMemory;
 
-    public bool IsWhole => Bytes.Length == name.Length && HashOf(Bytes.Span) == name.Hash;
+    public bool IsComplete => Bytes.Length == name.Length && HashOf(Bytes.Span) == name.Hash;
 
     public static SlotCopy Of(SlotSnapshot snapshot, long move, int version)
     {
@@ -42,25 +42,25 @@ internal sealed class SlotCopy(CopyName name, ArrayBufferWriter<byte> bytes)
             }
         }
 
-        return new SlotCopy(new CopyName(move, bytes.WrittenCount, HashOf(bytes.WrittenSpan), version), bytes);
+        return new SlotCopy(new SlotCopyId(move, bytes.WrittenCount, HashOf(bytes.WrittenSpan), version), bytes);
     }
 
-    public void Add(ReadOnlySpan<byte> piece) => bytes.Write(piece);
+    public void Add(ReadOnlySpan<byte> chunk) => bytes.Write(chunk);
 
-    public ReadOnlyMemory<byte> Slice(int offset, int most)
+    public ReadOnlyMemory<byte> Slice(int offset, int maxBytes)
     {
-        var rest = Bytes[Math.Min(offset, Bytes.Length)..];
-        return rest[..Math.Min(most, rest.Length)];
+        var remaining = Bytes[Math.Min(offset, Bytes.Length)..];
+        return remaining[..Math.Min(maxBytes, remaining.Length)];
     }
 
     public Slot?[] Read(Func<IStateMachine> factory)
     {
         using var reader = new SlotSnapshot.Reader(factory);
-        for (var rest = Bytes; !rest.IsEmpty;)
+        for (var remaining = Bytes; !remaining.IsEmpty;)
         {
-            var end = sizeof(int) + BinaryPrimitives.ReadInt32LittleEndian(rest.Span);
-            reader.Add(rest[sizeof(int)..end]);
-            rest = rest[end..];
+            var end = sizeof(int) + BinaryPrimitives.ReadInt32LittleEndian(remaining.Span);
+            reader.Add(remaining[sizeof(int)..end]);
+            remaining = remaining[end..];
         }
 
         return reader.Complete();

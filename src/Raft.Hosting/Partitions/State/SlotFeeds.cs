@@ -15,19 +15,19 @@ namespace Raft.Partitions.State;
 /// </param>
 internal sealed class SlotFeeds(Func<ChangeFeed, IStateMachine> factory, long maxBytes)
 {
-    private const int Share = 16;
-    private const int AnswerBytes = 64 * 1024;
+    private const int FeedSizeDivisor = 16;
+    private const int MaxResponseBytes = 64 * 1024;
 
     private readonly ConditionalWeakTable<IStateMachine, ChangeFeed> _feeds = [];
 
     /// <summary>
     /// The replica's signal feed. Its keys are <see cref="SlotEnvelope"/>s, and its indexes are the partition's.
     /// </summary>
-    public ChangeFeed Signals { get; } = new(maxBytes / Share);
+    public ChangeFeed Signals { get; } = new(maxBytes / FeedSizeDivisor);
 
-    public IStateMachine NewMachine()
+    public IStateMachine CreateMachine()
     {
-        var feed = new ChangeFeed(maxBytes / Share);
+        var feed = new ChangeFeed(maxBytes / FeedSizeDivisor);
         var machine = factory(feed);
         _feeds.AddOrUpdate(machine, feed);
         return machine;
@@ -36,7 +36,7 @@ internal sealed class SlotFeeds(Func<ChangeFeed, IStateMachine> factory, long ma
     public void Signal(int slot, long index) => Signals.Applied(index, new KeyChange(index, SlotEnvelope.Wrap(slot, []), null));
 
     /// <summary>
-    /// Reads the changes of a slot's state machine. Returns <see cref="ChangesRead"/> or <see cref="ChangesForgotten"/>.
+    /// Reads the changes of a slot's state machine. Returns <see cref="ChangesRead"/> or <see cref="ChangesCompacted"/>.
     /// </summary>
     public IRaftReply Read(IStateMachine machine, ReadSlotChanges read)
     {
@@ -46,9 +46,9 @@ internal sealed class SlotFeeds(Func<ChangeFeed, IStateMachine> factory, long ma
         // The read is linearizable, so a watcher that is ahead of the feed has seen a state that no longer exists, and would
         // miss changes.
         return read.From == 0 ? new ChangesRead(feed.Last + 1, [])
-            : read.From > feed.Last + 1 ? new ChangesForgotten(feed.Last)
-            : feed.Take(read.From, read.Prefix.Span, AnswerBytes, changes, out _, out var next) == FeedState.Forgotten
-                ? new ChangesForgotten(feed.Forgotten)
+            : read.From > feed.Last + 1 ? new ChangesCompacted(feed.Last)
+            : feed.Take(read.From, read.Prefix.Span, MaxResponseBytes, changes, out _, out var next) == FeedState.Compacted
+                ? new ChangesCompacted(feed.CompactedIndex)
             : new ChangesRead(next, [.. changes]);
     }
 }

@@ -13,7 +13,7 @@ internal sealed class Cleaner(SqliteRows rows)
     private long _entity;
 
     /// <summary>Schedules an entity's newly deleted events for removal.</summary>
-    public void Note(EntityHead before, EntityHead head)
+    public void Schedule(EntityHead before, EntityHead head)
     {
         _database["INSERT OR REPLACE INTO garbage VALUES (?, ?)"].With(head.Id).With(head.DeletedTo).Run();
         if (head.DeletedTo > before.Highest && before.Last > 0)
@@ -70,7 +70,7 @@ internal sealed class Cleaner(SqliteRows rows)
     }
 
     private long? GarbageAfter(long entity) =>
-        _database["SELECT entity FROM garbage WHERE entity > ? ORDER BY entity LIMIT 1"].With(entity).Number();
+        _database["SELECT entity FROM garbage WHERE entity > ? ORDER BY entity LIMIT 1"].With(entity).Scalar();
 
     private void Remove(EventRow row)
     {

@@ -34,7 +34,7 @@ internal sealed class Database : IDisposable
 
         // Without this, VACUUM reports a failed checksum as a plain I/O error, even through sqlite3_extended_errcode.
         Check(raw.sqlite3_extended_result_codes(_handle, 1));
-        WaitForLocks(TimeSpan.FromMinutes(1));
+        SetBusyTimeout(TimeSpan.FromMinutes(1));
     }
 
     public string Path { get; }
@@ -79,11 +79,11 @@ internal sealed class Database : IDisposable
     /// <summary>Returns whether a statement failed because of a duplicate key.</summary>
     public static bool IsDuplicate(Exception error) => error is IOException { HResult: raw.SQLITE_CONSTRAINT };
 
-    public void WaitForLocks(TimeSpan patience) => Check(raw.sqlite3_busy_timeout(_handle, (int)patience.TotalMilliseconds));
+    public void SetBusyTimeout(TimeSpan timeout) => Check(raw.sqlite3_busy_timeout(_handle, (int)timeout.TotalMilliseconds));
 
     /// <summary>Interrupts long-running statements when the token is cancelled.</summary>
-    public void StopAt(CancellationToken cancellation) =>
-        raw.sqlite3_progress_handler(_handle, 10_000, _ => cancellation.IsCancellationRequested ? 1 : 0, null);
+    public void InterruptOn(CancellationToken cancellationToken) =>
+        raw.sqlite3_progress_handler(_handle, 10_000, _ => cancellationToken.IsCancellationRequested ? 1 : 0, null);
 
     /// <summary>Executes one-off SQL without caching a prepared statement.</summary>
     public void Execute(string sql) => Check(raw.sqlite3_exec(_handle, sql));

@@ -70,7 +70,7 @@ internal sealed class FormatUpgrade(string directory, StoreLimits limits)
     private static void RemoveWal(string path)
     {
         using var database = new Database(path, isReadOnly: false);
-        database.Execute($"{Schema.Syncing} PRAGMA journal_mode = DELETE");
+        database.Execute($"{Schema.SyncPragmas} PRAGMA journal_mode = DELETE");
     }
 
     private bool IsNeeded()
@@ -123,7 +123,7 @@ internal sealed class FormatUpgrade(string directory, StoreLimits limits)
         old.Load();
         var bookmark = StateRow.ReadBookmark(old.Database);
         using var target = OpenTarget(bookmark);
-        var needed = old.Bytes - (old.Database["PRAGMA freelist_count"].Number() * Schema.PageBytes) - target.Rows.Bytes;
+        var needed = old.Bytes - (old.Database["PRAGMA freelist_count"].Scalar() * Schema.PageBytes) - target.Rows.Bytes;
         if (FreeBytes() is var free && free < needed)
         {
             throw new IOException(

@@ -21,7 +21,7 @@ internal sealed class ReaderPool(string path) : IDisposable
     /// </summary>
     public EventView TakeShort(EntityHead? head, long generation)
     {
-        return Begin(_idle.TryPop(out var idle) ? idle : Connect(), StillRecent, GiveBack);
+        return Begin(_idle.TryPop(out var idle) ? idle : Connect(), StillRecent, ReturnToPool);
 
         // The view may see a later commit. If the row has been written since, prefer it, because it reflects deletions that
         // the cached head does not.
@@ -64,7 +64,7 @@ internal sealed class ReaderPool(string path) : IDisposable
 
     private SqliteRows Connect() => new(new Database(path, isReadOnly: true));
 
-    private void GiveBack(SqliteRows rows)
+    private void ReturnToPool(SqliteRows rows)
     {
         // An error may have ended the transaction.
         if (_idle.Count >= MaxIdle || !rows.Database.IsInTransaction)

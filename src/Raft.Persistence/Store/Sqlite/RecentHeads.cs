@@ -25,7 +25,7 @@ internal sealed class RecentHeads
     public RecentHeads Copy() => new() { _heads = new(_heads), Bytes = Bytes };
 
     /// <summary>Writes the cached heads to the database in page order, and clears the cache.</summary>
-    public void MoveTo(Database database)
+    public void FlushTo(Database database)
     {
         var update = database["UPDATE entity SET last = ?, highest = ?, stretch = ? WHERE id = ?"];
         foreach (var head in _heads.Values.OrderBy(static head => head.Id))

@@ -15,7 +15,7 @@ internal static class Schema
     public const int Format = 2;
 
     /// <summary>Pragmas with which a checkpoint fsyncs the database and the WAL, and a commit fsyncs neither.</summary>
-    public const string Syncing = "PRAGMA synchronous = NORMAL; PRAGMA checkpoint_fullfsync = ON;";
+    public const string SyncPragmas = "PRAGMA synchronous = NORMAL; PRAGMA checkpoint_fullfsync = ON;";
 
     // The "garbage" table lists the entities whose deleted events may still have rows. Manifests and tags are stored as IDs
     // into the "word" table.
@@ -38,14 +38,14 @@ internal static class Schema
         ("snapshot", "entity, number"), ("part", "stamp"), ("garbage", "entity"),
     ];
 
-    public static bool IsEmpty(Database database) => database["SELECT count(*) FROM sqlite_schema"].Number() == 0;
+    public static bool IsEmpty(Database database) => database["SELECT count(*) FROM sqlite_schema"].Scalar() == 0;
 
     /// <summary>
     /// Rejects a database file that was truncated to zero length. Call it before SQLite opens the file, because SQLite would
     /// treat an empty file as a new database and delete its WAL.
     /// </summary>
     /// <exception cref="StateDamagedException">The file was truncated.</exception>
-    public static void RefuseTruncated(string path)
+    public static void ThrowIfTruncated(string path)
     {
         // SQLite treats a file of one byte as empty. A checkpoint implies a database that was synced before.
         if (new FileInfo(path) is { Exists: true, Length: <= 1 } && File.Exists(path + CheckpointMark.Suffix))
@@ -92,12 +92,12 @@ internal static class Schema
     /// <exception cref="InvalidDataException">This version of the software cannot read the file.</exception>
     public static long Check(Database database)
     {
-        if (database["PRAGMA application_id"].Number() != ChecksumVfs.ApplicationId)
+        if (database["PRAGMA application_id"].Scalar() != ChecksumVfs.ApplicationId)
         {
             throw new InvalidDataException($"{database.Path} is not a Raft.Persistence database. Check the path.");
         }
 
-        var format = database["PRAGMA user_version"].Number() ?? 0;
+        var format = database["PRAGMA user_version"].Scalar() ?? 0;
         if (format is < 1 or > Format)
         {
             throw new InvalidDataException(

@@ -28,7 +28,7 @@ internal static class Scrubber
         foreach (var (table, key, columns) in Trees)
         {
             var width = key.Split(',').Length;
-            var (select, marks) = ($"SELECT {key}, {columns} FROM {table}", string.Join(", ", Enumerable.Repeat("?", width)));
+            var (select, placeholders) = ($"SELECT {key}, {columns} FROM {table}", string.Join(", ", Enumerable.Repeat("?", width)));
 
             // The scan stops at the current last key; otherwise it might never catch up with the writer.
             var descending = key.Replace(",", " DESC,", StringComparison.Ordinal) + " DESC";
@@ -36,9 +36,9 @@ internal static class Scrubber
             yield return bytes;
             for (object[]? after = []; last is not null && after is not null;)
             {
-                var lowerBound = after is [] ? string.Empty : $"AND ({key}) > ({marks})";
+                var lowerBound = after is [] ? string.Empty : $"AND ({key}) > ({placeholders})";
                 object[] bounds = [.. last, .. after];
-                (after, bytes) = Step(path, $"{select} WHERE ({key}) <= ({marks}) {lowerBound} ORDER BY {key}", bounds, width);
+                (after, bytes) = Step(path, $"{select} WHERE ({key}) <= ({placeholders}) {lowerBound} ORDER BY {key}", bounds, width);
                 yield return bytes;
             }
         }

@@ -12,7 +12,7 @@ internal sealed class SqliteEventStore(StoreLimits limits) : IEventStore
     private const long MaxCleaning = 32 << 20;
 
     private SqliteRows _rows = null!;
-    private WriteAheadLog _log = null!;
+    private WriteAheadLog _wal = null!;
     private ReaderPool _readers = null!;
     private Cleaner _cleaner = null!;
     private bool _isWriting;
@@ -22,7 +22,7 @@ internal sealed class SqliteEventStore(StoreLimits limits) : IEventStore
     {
         get
         {
-            _log.ThrowIfDamaged();
+            _wal.ThrowIfDamaged();
             return _rows;
         }
     }
@@ -37,18 +37,18 @@ internal sealed class SqliteEventStore(StoreLimits limits) : IEventStore
     {
         directory = Path.GetFullPath(directory);
         var path = Path.Combine(directory, Schema.FileName);
-        Schema.RefuseTruncated(path);
+        Schema.ThrowIfTruncated(path);
         new FormatUpgrade(directory, limits).Run();
         var database = new Database(path, isReadOnly: false);
         _rows = new SqliteRows(database);
-        database.Execute($"{Schema.Syncing} PRAGMA cache_size = -32768; PRAGMA temp_store = MEMORY");
+        database.Execute($"{Schema.SyncPragmas} PRAGMA cache_size = -32768; PRAGMA temp_store = MEMORY");
         Schema.Prepare(database);
 
         // The first read recovers the WAL. Rows from a WAL that is too short must not be interpreted.
         var bookmark = StateRow.ReadBookmark(database);
         database.VerifyWal();
         _rows.Load();
-        _log = new WriteAheadLog(database, limits.WriteAheadLog);
+        _wal = new WriteAheadLog(database, limits.WriteAheadLog);
         (_readers, _cleaner) = (new ReaderPool(database.Path), new Cleaner(_rows));
 
         // The WAL file may be new, and an fsync of the file does not make its directory entry durable.
@@ -58,19 +58,19 @@ internal sealed class SqliteEventStore(StoreLimits limits) : IEventStore
 
     public void Commit(ReadOnlyMemory<byte> bookmark)
     {
-        var database = Writing();
+        var database = EnsureTransaction();
         _cleaner.Clean(Math.Min(MaxCleaning, limits.Cleaning + (limits.CleaningFactor * _addedWeight)));
         var state = _rows.State with { Backlog = _rows.State.Backlog + _addedWeight };
         if (state.Backlog > limits.Backlog || _rows.Recent.Bytes > limits.RecentHeads)
         {
-            _rows.Recent.MoveTo(database);
+            _rows.Recent.FlushTo(database);
         }
 
         _rows.State = _rows.Recent.Bytes == 0 ? state with { HeadsTo = Totals.LastPosition, Backlog = 0 } : state;
         _rows.State.Write(database, bookmark.Span);
         database["COMMIT"].Run();
         (_isWriting, _addedWeight) = (false, 0);
-        _log.Shorten();
+        _wal.CheckpointIfNeeded();
     }
 
     public void Rollback()
@@ -83,10 +83,10 @@ internal sealed class SqliteEventStore(StoreLimits limits) : IEventStore
 
         (_isWriting, _addedWeight) = (false, 0);
         _rows.Load();
-        _log.Shorten();
+        _wal.CheckpointIfNeeded();
     }
 
-    public void Sync() => _log.Sync();
+    public void Sync() => _wal.Sync();
 
     public IEnumerable<long> Scrub() => Scrubber.Scrub(_rows.Database.Path);
 
@@ -94,7 +94,7 @@ internal sealed class SqliteEventStore(StoreLimits limits) : IEventStore
     {
         if (Totals.Entities > 0)
         {
-            Schema.Retire(Writing(), _rows.State.Generation);
+            Schema.Retire(EnsureTransaction(), _rows.State.Generation);
         }
 
         (_rows.State, _rows.Recent) = (new StateRow(default, _rows.State.Generation + 1, 0, 0, 0), new RecentHeads());
@@ -108,7 +108,7 @@ internal sealed class SqliteEventStore(StoreLimits limits) : IEventStore
                 last_change = ?9, unfinished = ?10, next_part = ?11, imported_to = ?12, has_written = ?13
             WHERE id = ?1
             """;
-        Writing()[before is null ? Insert : Update]
+        EnsureTransaction()[before is null ? Insert : Update]
             .With(head.Id).With(head.Name).With(head.Last).With(head.Highest).With(head.Stretch).With(head.DeletedTo)
             .With(head.Changed).With(head.Revision).With(head.LastChange).With(head.Unfinished).With(head.NextPart)
             .With(head.ImportedTo).With(head.HasWritten).Run();
@@ -116,7 +116,7 @@ internal sealed class SqliteEventStore(StoreLimits limits) : IEventStore
         _rows.ChangeHash(RowHash.Of(head), before is null ? 0 : RowHash.Of(before));
         if (before is not null && head.DeletedTo > before.DeletedTo)
         {
-            _cleaner.Note(before, head);
+            _cleaner.Schedule(before, head);
         }
     }
 
@@ -128,16 +128,16 @@ internal sealed class SqliteEventStore(StoreLimits limits) : IEventStore
 
     public void Add(EventRow row)
     {
-        var (database, words, data) = (Writing(), _rows.Words, row.Data);
+        var (database, strings, data) = (EnsureTransaction(), _rows.Strings, row.Data);
         using var insert = database["INSERT INTO event VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)"];
         insert.With(row.Position).With(row.Previous).With(row.Entity).With(data.Number).With(row.Stretch)
-            .With(words.Pack(data.Tags)).With(data.Timestamp);
+            .With(strings.Pack(data.Tags)).With(data.Timestamp);
         (AsGuid(row.Writer) is { } writer ? insert.With(writer) : insert.With(row.Writer))
-            .With(data.Serializer).With(words.FindOrAdd(data.SerializerManifest)).With(words.FindOrAdd(data.AdapterManifest))
+            .With(data.Serializer).With(strings.FindOrAdd(data.SerializerManifest)).With(strings.FindOrAdd(data.AdapterManifest))
             .With(data.Payload.Span).Next();
         foreach (var tag in data.Tags)
         {
-            database["INSERT OR IGNORE INTO tagged VALUES (?, ?)"].With(words.FindOrAdd(tag)).With(row.Position).Run();
+            database["INSERT OR IGNORE INTO tagged VALUES (?, ?)"].With(strings.FindOrAdd(tag)).With(row.Position).Run();
         }
 
         if (row.Stretch == 0)
@@ -151,29 +151,29 @@ internal sealed class SqliteEventStore(StoreLimits limits) : IEventStore
 
     public void Add(SnapshotRow row)
     {
-        using var insert = Writing()["INSERT INTO snapshot VALUES (?, ?, ?, ?, ?, ?, ?)"];
+        using var insert = EnsureTransaction()["INSERT INTO snapshot VALUES (?, ?, ?, ?, ?, ?, ?)"];
         insert.With(row.Entity).With(row.Header.Number).With(row.Stamp).With(row.Header.Timestamp).With(row.Header.Serializer)
-            .With(_rows.Words.FindOrAdd(row.Header.Manifest)).With(row.Header.Parts).Next();
+            .With(_rows.Strings.FindOrAdd(row.Header.Manifest)).With(row.Header.Parts).Next();
         _rows.ChangeHash(added: RowHash.Of(row));
     }
 
     public void Add(PartRow row)
     {
-        Writing()["INSERT INTO part VALUES (?, ?, ?, ?)"]
+        EnsureTransaction()["INSERT INTO part VALUES (?, ?, ?, ?)"]
             .With(row.Stamp).With(row.Snapshot).With(row.Part).With(row.Bytes.Span).Run();
         _rows.ChangeHash(added: RowHash.Of(row));
     }
 
     public void Remove(SnapshotRow row)
     {
-        Writing()["DELETE FROM snapshot WHERE entity = ? AND number = ?"].With(row.Entity).With(row.Header.Number).Run();
+        EnsureTransaction()["DELETE FROM snapshot WHERE entity = ? AND number = ?"].With(row.Entity).With(row.Header.Number).Run();
         _rows.ChangeHash(removed: RowHash.Of(row));
         RemoveParts(row.Stamp);
     }
 
     public void RemoveParts(long snapshot)
     {
-        var database = Writing();
+        var database = EnsureTransaction();
         foreach (var part in _rows.PartsOf(snapshot))
         {
             _rows.ChangeHash(removed: RowHash.Of(part));
@@ -184,7 +184,7 @@ internal sealed class SqliteEventStore(StoreLimits limits) : IEventStore
 
     public EventView TakeView()
     {
-        _log.ThrowIfDamaged();
+        _wal.ThrowIfDamaged();
         return _isWriting
             ? throw new InvalidOperationException("The entity store has uncommitted changes. Commit before opening a view.")
             : _readers.TakeLong(_rows.Recent.Copy());
@@ -200,7 +200,7 @@ internal sealed class SqliteEventStore(StoreLimits limits) : IEventStore
     {
         // These fields are null if Open failed before assigning them.
         _readers?.Dispose();
-        _log?.Dispose();
+        _wal?.Dispose();
         _rows?.Dispose();
     }
 
@@ -210,15 +210,15 @@ internal sealed class SqliteEventStore(StoreLimits limits) : IEventStore
     /// </summary>
     private static Guid? AsGuid(string writer)
     {
-        Span<char> spelling = stackalloc char[36];
-        return Guid.TryParseExact(writer, "D", out var id) && id.TryFormat(spelling, out _) && spelling.SequenceEqual(writer)
+        Span<char> formatted = stackalloc char[36];
+        return Guid.TryParseExact(writer, "D", out var id) && id.TryFormat(formatted, out _) && formatted.SequenceEqual(writer)
             ? id
             : null;
     }
 
-    private Database Writing()
+    private Database EnsureTransaction()
     {
-        _log.ThrowIfDamaged();
+        _wal.ThrowIfDamaged();
         if (!_isWriting)
         {
             _rows.Database["BEGIN IMMEDIATE"].Run();

@@ -12,7 +12,7 @@ internal sealed class SqliteRows(Database database) : IEventRows, IDisposable
 
     public Database Database => database;
 
-    public Words Words { get; } = new(database);
+    public StringTable Strings { get; } = new(database);
 
     public StateRow State { get; set; }
 
@@ -21,12 +21,12 @@ internal sealed class SqliteRows(Database database) : IEventRows, IDisposable
 
     public Totals Totals => State.Totals;
 
-    public long Bytes => database["SELECT page_count * page_size FROM pragma_page_count, pragma_page_size"].Number() ?? 0;
+    public long Bytes => database["SELECT page_count * page_size FROM pragma_page_count, pragma_page_size"].Scalar() ?? 0;
 
     /// <summary>Loads the state of the last commit, and rebuilds the cached heads from the most recent events.</summary>
     public void Load()
     {
-        Words.Forget();
+        Strings.ClearCache();
         (State, Recent) = (StateRow.Read(database), new RecentHeads());
         var newest = new Dictionary<long, (long Position, long Number, int Stretch)>();
         using var row = database["SELECT entity, position, number, stretch FROM event WHERE position > ? ORDER BY position"]
@@ -53,14 +53,14 @@ internal sealed class SqliteRows(Database database) : IEventRows, IDisposable
         }
 
         using var row = database["SELECT * FROM entity WHERE name = ?"].With(name);
-        return row.Next() ? HeadIn(row, name) : null;
+        return row.Next() ? ReadHead(row, name) : null;
     }
 
     public EntityHead HeadOf(long entity)
     {
         using var row = database["SELECT * FROM entity WHERE id = ?"].With(entity);
         row.Expect("an entity");
-        return HeadIn(row, row.Text(1));
+        return ReadHead(row, row.Text(1));
     }
 
     public string NameOf(long entity)
@@ -75,12 +75,12 @@ internal sealed class SqliteRows(Database database) : IEventRows, IDisposable
         using var row = database["SELECT * FROM entity WHERE id > ? ORDER BY id"].With(after);
         while (row.Next())
         {
-            yield return HeadIn(row, row.Text(1));
+            yield return ReadHead(row, row.Text(1));
         }
     }
 
     public bool HasEventAtHighest(EntityHead head) =>
-        database["SELECT number FROM event WHERE position = ?"].With(head.Last).Number() == head.Highest;
+        database["SELECT number FROM event WHERE position = ?"].With(head.Last).Scalar() == head.Highest;
 
     /// <summary>
     /// Returns the position of an entity's first milestone after a sequence number, or of its newest event if there is no
@@ -89,7 +89,7 @@ internal sealed class SqliteRows(Database database) : IEventRows, IDisposable
     public long EndOfStretch(EntityHead head, long after) => Math.Min(
         head.Last,
         database["SELECT position FROM milestone WHERE entity = ? AND number > ? ORDER BY number LIMIT 1"]
-            .With(head.Id).With(after).Number() ?? head.Last);
+            .With(head.Id).With(after).Scalar() ?? head.Last);
 
     public IReadOnlyList<EventRow> Stretch(EntityHead head, long after)
     {
@@ -102,7 +102,7 @@ internal sealed class SqliteRows(Database database) : IEventRows, IDisposable
                 break;
             }
 
-            rows.Add(EventIn(row));
+            rows.Add(ReadEvent(row));
         }
 
         rows.Reverse();
@@ -117,11 +117,11 @@ internal sealed class SqliteRows(Database database) : IEventRows, IDisposable
         row.With(after);
         while (row.Next())
         {
-            yield return (row[0], row[12] == 0 ? EventIn(row) : null);
+            yield return (row[0], row[12] == 0 ? ReadEvent(row) : null);
         }
     }
 
-    public IEnumerable<(long Position, bool IsDeleted)> PositionsDown(string? tag, long from)
+    public IEnumerable<(long Position, bool IsDeleted)> PositionsDescending(string? tag, long from)
     {
         using var row = tag is null
             ? database[$"SELECT position, {IsDeleted} FROM event e WHERE position <= ? ORDER BY 1 DESC"]
@@ -139,7 +139,7 @@ internal sealed class SqliteRows(Database database) : IEventRows, IDisposable
             .With(entity).With(lowest).With(highest);
         while (row.Next())
         {
-            yield return new(entity, row[2], new SnapshotHeader(row[1], row[3], (int)row[4], Words.TextOf(row[5]), (int)row[6]));
+            yield return new(entity, row[2], new SnapshotHeader(row[1], row[3], (int)row[4], Strings.GetString(row[5]), (int)row[6]));
         }
     }
 
@@ -155,7 +155,7 @@ internal sealed class SqliteRows(Database database) : IEventRows, IDisposable
         using var row = database["SELECT * FROM part WHERE stamp > ? ORDER BY stamp"].With(after);
         while (row.Next())
         {
-            yield return PartIn(row);
+            yield return ReadPart(row);
         }
     }
 
@@ -164,7 +164,7 @@ internal sealed class SqliteRows(Database database) : IEventRows, IDisposable
         using var row = database["SELECT * FROM part WHERE snapshot = ?"].With(snapshot);
         while (row.Next())
         {
-            yield return PartIn(row);
+            yield return ReadPart(row);
         }
     }
 
@@ -180,7 +180,7 @@ internal sealed class SqliteRows(Database database) : IEventRows, IDisposable
         }
     }
 
-    public long IdOf(string tag) => Words.Find(tag) ?? -1;
+    public long IdOf(string tag) => Strings.Find(tag) ?? -1;
 
     public void ChangeHash(ulong added = 0, ulong removed = 0) => State = State with { Hash = State.Hash + added - removed };
 
@@ -213,15 +213,15 @@ internal sealed class SqliteRows(Database database) : IEventRows, IDisposable
 
     public void Dispose() => database.Dispose();
 
-    private static PartRow PartIn(Statement row) => new(row[0], row[1], (int)row[2], row.Bytes(3).ToArray());
+    private static PartRow ReadPart(Statement row) => new(row[0], row[1], (int)row[2], row.Bytes(3).ToArray());
 
     private EventRow? EventAt(long position)
     {
         using var row = database["SELECT * FROM event WHERE position = ?"].With(position);
-        return row.Next() ? EventIn(row) : null;
+        return row.Next() ? ReadEvent(row) : null;
     }
 
-    private EntityHead HeadIn(Statement row, string name) => Recent.Find(name) ?? new(row[0], name)
+    private EntityHead ReadHead(Statement row, string name) => Recent.Find(name) ?? new(row[0], name)
     {
         Last = row[2],
         Highest = row[3],
@@ -236,11 +236,11 @@ internal sealed class SqliteRows(Database database) : IEventRows, IDisposable
         HasWritten = row[12] != 0,
     };
 
-    private EventRow EventIn(Statement row)
+    private EventRow ReadEvent(Statement row)
     {
-        ImmutableArray<string> tags = row.Bytes(5) is { IsEmpty: false } ids ? [.. Words.Unpack(ids).Select(Words.TextOf)] : [];
+        ImmutableArray<string> tags = row.Bytes(5) is { IsEmpty: false } ids ? [.. StringTable.Unpack(ids).Select(Strings.GetString)] : [];
         var data = new EventData(
-            row[3], row[6], (int)row[8], Words.TextOf(row[9]), Words.TextOf(row[10]), row.Bytes(11).ToArray(), tags);
+            row[3], row[6], (int)row[8], Strings.GetString(row[9]), Strings.GetString(row[10]), row.Bytes(11).ToArray(), tags);
         return new(row[0], row[1], row[2], (int)row[4], row.IsText(7) ? row.Text(7) : WriterOf(row.Id(7)), data);
     }
 

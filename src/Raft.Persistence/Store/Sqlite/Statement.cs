@@ -36,18 +36,18 @@ internal sealed class Statement(Database database, sqlite3_stmt handle) : IDispo
     };
 
     /// <summary>Advances to a row that must exist, and reports the database as corrupt if it does not.</summary>
-    public void Expect(string what)
+    public void Expect(string description)
     {
         if (!Next())
         {
-            throw database.Damage($"it is missing {what}");
+            throw database.Damage($"it is missing {description}");
         }
     }
 
-    public void Run() => Number();
+    public void Run() => Scalar();
 
     /// <summary>Executes the statement and returns the first column of the first row, or null if there are no rows.</summary>
-    public long? Number()
+    public long? Scalar()
     {
         using (this)
         {

@@ -6,19 +6,19 @@ namespace Raft.Persistence.Store.Sqlite;
 /// Interns manifests and tags as integer IDs, with a bounded cache. IDs are local to this server and never change once
 /// committed. The empty string has ID 0.
 /// </summary>
-internal sealed class Words(Database database)
+internal sealed class StringTable(Database database)
 {
     private const int MaxCachedBytes = 2 * 1024 * 1024;
 
     private readonly Dictionary<string, long> _ids = [];
-    private readonly Dictionary<long, string> _texts = [];
+    private readonly Dictionary<long, string> _strings = [];
     private int _cachedBytes;
 
     /// <summary>Decodes the string IDs in an event's <c>tags</c> column.</summary>
     public static List<long> Unpack(ReadOnlySpan<byte> packed)
     {
         var ids = new List<long>();
-        for (var reader = WireReader.OfNames(packed); reader.Remaining > 0;)
+        for (var reader = WireReader.FromSpan(packed); reader.Remaining > 0;)
         {
             ids.Add(reader.Index());
         }
@@ -45,7 +45,7 @@ internal sealed class Words(Database database)
     public long? Find(string text) =>
         text.Length == 0 ? 0
         : _ids.TryGetValue(text, out var cached) ? cached
-        : database["SELECT id FROM word WHERE text = ?"].With(text).Number() is { } id ? Remember(id, text)
+        : database["SELECT id FROM word WHERE text = ?"].With(text).Scalar() is { } id ? AddToCache(id, text)
         : null;
 
     public long FindOrAdd(string text)
@@ -56,41 +56,41 @@ internal sealed class Words(Database database)
         }
 
         database["INSERT INTO word (text) VALUES (?)"].With(text).Run();
-        return Remember(database.LastRowId, text);
+        return AddToCache(database.LastRowId, text);
     }
 
-    public string TextOf(long id)
+    public string GetString(long id)
     {
         if (id == 0)
         {
             return string.Empty;
         }
 
-        if (!_texts.TryGetValue(id, out var text))
+        if (!_strings.TryGetValue(id, out var text))
         {
             using var row = database["SELECT text FROM word WHERE id = ?"].With(id);
             row.Expect("a manifest or a tag");
-            Remember(id, text = row.Text(0));
+            AddToCache(id, text = row.Text(0));
         }
 
         return text;
     }
 
-    public void Forget()
+    public void ClearCache()
     {
         _ids.Clear();
-        _texts.Clear();
+        _strings.Clear();
         _cachedBytes = 0;
     }
 
-    private long Remember(long id, string text)
+    private long AddToCache(long id, string text)
     {
         if (_cachedBytes > MaxCachedBytes)
         {
-            Forget();
+            ClearCache();
         }
 
-        (_ids[text], _texts[id]) = (id, text);
+        (_ids[text], _strings[id]) = (id, text);
         _cachedBytes += 100 + (2 * text.Length);
         return id;
     }

@@ -9,14 +9,14 @@ namespace Raft.Persistence.Store.Sqlite;
 /// </summary>
 internal sealed class WriteAheadLog : IDisposable
 {
-    private static readonly TimeSpan PatienceWithReaders = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan ReaderWaitTimeout = TimeSpan.FromMilliseconds(50);
 
     private readonly Database _database;
     private readonly SafeFileHandle _file;
     private readonly string _path;
     private readonly long _limit;
     private long _lengthAtFailure;
-    private Task<bool>? _copying;
+    private Task<bool>? _checkpointTask;
 
     /// <summary>Disables automatic checkpoints on the writing connection, which must outlive this instance.</summary>
     public WriteAheadLog(Database writer, long limit)
@@ -28,8 +28,8 @@ internal sealed class WriteAheadLog : IDisposable
         _database = new Database(writer.Path, isReadOnly: false);
         try
         {
-            _database.Execute(Schema.Syncing);
-            _database.WaitForLocks(PatienceWithReaders);
+            _database.Execute(Schema.SyncPragmas);
+            _database.SetBusyTimeout(ReaderWaitTimeout);
 
             // Closing any descriptor releases all of the process's POSIX locks on that file. Opening this one is safe: SQLite
             // locks its other files, but not the WAL.
@@ -56,7 +56,7 @@ internal sealed class WriteAheadLog : IDisposable
     /// <summary>Throws if the background checkpoint has detected corruption. Thread-safe.</summary>
     public void ThrowIfDamaged()
     {
-        if (Volatile.Read(ref _copying)?.Exception?.InnerException is StateDamagedException damage)
+        if (Volatile.Read(ref _checkpointTask)?.Exception?.InnerException is StateDamagedException damage)
         {
             throw new StateDamagedException(damage.Message, damage);
         }
@@ -67,19 +67,19 @@ internal sealed class WriteAheadLog : IDisposable
     /// transactions. The WAL restarts only once it is fully copied, so the finishing call copies the frames written in the
     /// meantime.
     /// </summary>
-    public void Shorten()
+    public void CheckpointIfNeeded()
     {
         var length = RandomAccess.GetLength(_file);
-        if (_copying is { IsCompleted: true } copied)
+        if (_checkpointTask is { IsCompleted: true } copied)
         {
-            _copying = null;
-            var isDone = copied.GetAwaiter().GetResult() && _database["PRAGMA wal_checkpoint(RESTART)"].Number() == 0;
+            _checkpointTask = null;
+            var isDone = copied.GetAwaiter().GetResult() && _database["PRAGMA wal_checkpoint(RESTART)"].Scalar() == 0;
             _lengthAtFailure = isDone ? 0 : length;
         }
-        else if (_copying is null && length > _limit && length > _lengthAtFailure + (_limit / 4))
+        else if (_checkpointTask is null && length > _limit && length > _lengthAtFailure + (_limit / 4))
         {
-            _copying = Task.Factory.StartNew(
-                () => Copy(length), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+            _checkpointTask = Task.Factory.StartNew(
+                () => RunCheckpoint(length), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
         }
         else if (length <= _limit)
         {
@@ -90,7 +90,7 @@ internal sealed class WriteAheadLog : IDisposable
     public void Dispose()
     {
         // A failed checkpoint can be ignored: the WAL is kept, and the next checkpoint reports the same error.
-        ((Task?)_copying)?.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing).GetAwaiter().GetResult();
+        ((Task?)_checkpointTask)?.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing).GetAwaiter().GetResult();
         _file.Dispose();
         _database.Dispose();
     }
@@ -99,7 +99,7 @@ internal sealed class WriteAheadLog : IDisposable
     /// Runs a passive checkpoint. A long-running reader, such as a state transfer or a backup, can block its progress.
     /// </summary>
     /// <returns>Whether the part of the WAL that remains uncopied is within the size limit.</returns>
-    private bool Copy(long length)
+    private bool RunCheckpoint(long length)
     {
         using (var pages = _database["PRAGMA wal_checkpoint(PASSIVE)"])
         {
