@@ -132,7 +132,8 @@ public sealed class RaftExtension : IExtension
 
         ShutDownWithSystem(supervisor, settings);
         EarlyCompilation.Schedule(_system);
-        var started = new StartedServer(_system, settings, supervisor, () => Volatile.Read(ref stateMachineType)) { Changes = changes };
+        var started = new StartedServer(
+            _system, settings, supervisor, () => Volatile.Read(ref stateMachineType)) { Changes = changes };
         ImmutableInterlocked.Update(ref _servers, known => known.Add(started));
         return supervisor;
 
@@ -157,12 +158,14 @@ public sealed class RaftExtension : IExtension
         lock (_coalescerLock)
         {
             var (actor, dispatcher) = _heartbeatCoalescer ??=
-                (_system.SystemActorOf(CoalescedHeartbeatActor.Props(ResolveCoalescer, settings.Dispatcher), CoalescedHeartbeatActor.Name), settings.Dispatcher);
+                (_system.SystemActorOf(CoalescedHeartbeatActor.Props(
+                    ResolveCoalescer, settings.Dispatcher), CoalescedHeartbeatActor.Name), settings.Dispatcher);
             return dispatcher == settings.Dispatcher ? actor : null;
         }
 
         IActorRef ResolveCoalescer(Address process) => new FastPathActorRef(
-            _system.Provider.ResolveActorRef($"{process}/system/{CoalescedHeartbeatActor.Name}"), FastPathConnections.Of(_system), _codec);
+            _system.Provider.ResolveActorRef($"{process}/system/{CoalescedHeartbeatActor.Name}"), FastPathConnections.Of(_system),
+            _codec);
     }
 
     /// <summary>
@@ -170,7 +173,8 @@ public sealed class RaftExtension : IExtension
     /// the process alive.
     /// </summary>
     internal static Task ShutDownAsync(IActorRef supervisor, RaftSettings settings) => supervisor.Ask<object>(
-        new Shutdown { IsSystemShutdown = true }, settings.ElectionTimeout + settings.Journal.StallTimeout + settings.HeartbeatTimeout);
+        new Shutdown { IsSystemShutdown = true }, settings.ElectionTimeout + settings.Journal.StallTimeout
+            + settings.HeartbeatTimeout);
 
     /// <summary>
     /// Replaces this server's address in the initial configuration with the one that Akka.Remote has bound, if its port is 0.
@@ -279,7 +283,9 @@ public sealed class RaftExtension : IExtension
 
         var groupPlugin = RaftStorage.JournalPlugin(settings.Group);
         var config = _system.Settings.Config;
-        var plugin = config.HasPath(groupPlugin) ? groupPlugin : config.GetString("akka.persistence.journal.plugin", string.Empty);
+        var plugin = config.HasPath(groupPlugin)
+            ? groupPlugin
+            : config.GetString("akka.persistence.journal.plugin", string.Empty);
         return plugin.Length > 0 && !plugin.EndsWith(".inmem", StringComparison.Ordinal)
             ? plugin
             : throw new RaftConfigurationException(
@@ -301,7 +307,9 @@ public sealed class RaftExtension : IExtension
 
         var groupPlugin = RaftStorage.SnapshotPlugin(settings.Group);
         var config = _system.Settings.Config;
-        var plugin = config.HasPath(groupPlugin) ? groupPlugin : config.GetString("akka.persistence.snapshot-store.plugin", string.Empty);
+        var plugin = config.HasPath(groupPlugin)
+            ? groupPlugin
+            : config.GetString("akka.persistence.snapshot-store.plugin", string.Empty);
         return plugin.Length > 0
             && !plugin.EndsWith(".local", StringComparison.Ordinal)
             && !plugin.EndsWith(".inmem", StringComparison.Ordinal)

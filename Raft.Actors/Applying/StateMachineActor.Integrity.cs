@@ -331,7 +331,8 @@ internal sealed partial class StateMachineActor
     private void Isolate(StateIsolated isolation)
     {
         _isolation = isolation;
-        (_invalidReason, _isWaitingForState, _mustQuarantineState) = (isolation.Reason, true, _stateMachine is IDurableStateMachine);
+        (_invalidReason, _isWaitingForState, _mustQuarantineState) =
+            (isolation.Reason, true, _stateMachine is IDurableStateMachine);
 
         // The open transaction may hold a partially applied command.
         _isCommitDue = false;

@@ -80,7 +80,8 @@ internal sealed partial class StateMachineActor
                 return new ReadResult(_lastApplied, _stateMachine.Query(query)) { Staleness = request.Staleness };
             }
 
-            _startedQueries.Add(CreateQueryWork(work, new ReadResult(_lastApplied, null) { Staleness = request.Staleness }, request.Client));
+            _startedQueries.Add(
+                CreateQueryWork(work, new ReadResult(_lastApplied, null) { Staleness = request.Staleness }, request.Client));
             return null;
         }
         catch (Exception thrown)
@@ -100,7 +101,8 @@ internal sealed partial class StateMachineActor
         }
         catch (Exception thrown)
         {
-            _startedQueries.ForEach(work => work.Receiver.Tell(new Unavailable($"it failed to commit its state: {thrown.Message}")));
+            _startedQueries.ForEach(
+                work => work.Receiver.Tell(new Unavailable($"it failed to commit its state: {thrown.Message}")));
             _startedQueries.Clear();
             throw;
         }

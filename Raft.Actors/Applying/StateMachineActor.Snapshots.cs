@@ -59,7 +59,8 @@ internal sealed partial class StateMachineActor
         }
         catch (Exception thrown)
         {
-            Context.Parent.Tell(new SnapshotFailed(take.Number, $"the state machine failed to take a snapshot: {thrown.Message}"));
+            Context.Parent.Tell(
+                new SnapshotFailed(take.Number, $"the state machine failed to take a snapshot: {thrown.Message}"));
             if (thrown is StateDamagedException damage)
             {
                 ReportDamage(damage);

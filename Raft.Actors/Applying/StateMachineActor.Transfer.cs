@@ -55,14 +55,16 @@ internal sealed partial class StateMachineActor
         catch (Exception thrown)
         {
             Context.GetLogger().Warning(
-                "{Server} failed to open a snapshot for follower {Follower}: {Reason}", settings.PersistenceId, link.Follower, thrown.Message);
+                "{Server} failed to open a snapshot for follower {Follower}: {Reason}", settings.PersistenceId, link.Follower,
+                thrown.Message);
             return null;
         }
 
         var (serverSettings, clock) = (settings, Context.System.Scheduler);
         var state = new OutgoingState(
             link.Header, wanted.Stream, Bookmark.Write(_sessions), view,
-            serverSettings.Replication.MaxBytesPerMessage, serverSettings.Snapshots.MaxMessagesInFlight, () => clock.HighResMonotonicClock);
+            serverSettings.Replication.MaxBytesPerMessage, serverSettings.Snapshots.MaxMessagesInFlight,
+            () => clock.HighResMonotonicClock);
         var props = Props.Create(() => new StateSender(send, state, serverSettings)).On(DiskWorkers.Dispatcher);
         var sender = Context.Watch(Context.ActorOf(props, $"sender-{++_sendersStarted}"));
         _senders.Add((link.Follower, wanted.Stream, sender));
@@ -120,13 +122,15 @@ internal sealed partial class StateMachineActor
         var mark = _invalidReason is null ? _disk.Mark().ToArray() : [];
         if (mark.Length > StateTransferRequest.MaxMarkBytes)
         {
-            var reason = $"the state machine's mark is {mark.Length} bytes long; the limit is {StateTransferRequest.MaxMarkBytes}";
+            var reason =
+                $"the state machine's mark is {mark.Length} bytes long; the limit is {StateTransferRequest.MaxMarkBytes}";
             Context.Parent.Tell(new SnapshotFailed(number, reason));
             return;
         }
 
         var wanted = new StateTransferRequest(request.Header, _random.NextInt64(), 0, IsRepeated: false, Bookmark.Lineage, mark);
-        _fetch = new Fetch(request, wanted, new IncomingState(bookmark => BeginRestore(ReadBookmark(bookmark).Bookmark, content)));
+        _fetch = new Fetch(
+            request, wanted, new IncomingState(bookmark => BeginRestore(ReadBookmark(bookmark).Bookmark, content)));
         RequestChunks(_fetch);
     }
 

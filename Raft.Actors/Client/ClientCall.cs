@@ -131,7 +131,8 @@ internal sealed class ClientCall(long number, IRaftRequest request, SendMode mod
     /// where the skip covers all attempts.
     /// </summary>
     public RaftFailure OnLastFailure(RaftFailure failure) =>
-        failure.Outcome == Outcome.NotDone && MayHaveBeenApplied && !(failure is CommandSkipped && Request is Apply { Session: not null })
+        failure.Outcome == Outcome.NotDone && MayHaveBeenApplied
+            && !(failure is CommandSkipped && Request is Apply { Session: not null })
             ? failure with { Outcome = Outcome.Unknown }
             : failure;
 

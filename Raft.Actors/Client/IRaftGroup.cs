@@ -43,8 +43,10 @@ public sealed class RaftGroup<TCommand, TResult>(RaftClient client) : IRaftGroup
     where TCommand : notnull
 {
     /// <inheritdoc />
-    public async Task<TResult> ApplyAsync(TCommand command, TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
-        CastResult<TResult>((await client.ApplyAsync(command, timeout, cancellationToken).ConfigureAwait(false)).Result, Outcome.Done);
+    public async Task<TResult> ApplyAsync(
+        TCommand command, TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
+        CastResult<TResult>(
+            (await client.ApplyAsync(command, timeout, cancellationToken).ConfigureAwait(false)).Result, Outcome.Done);
 
     /// <inheritdoc />
     public async Task<TQueryResult> ReadAsync<TQueryResult>(
@@ -53,7 +55,8 @@ public sealed class RaftGroup<TCommand, TResult>(RaftClient client) : IRaftGroup
         TimeSpan? timeout = null,
         CancellationToken cancellationToken = default) =>
         CastResult<TQueryResult>(
-            (await client.ReadAsync(query, consistency, timeout, cancellationToken).ConfigureAwait(false)).Result, Outcome.NotDone);
+            (await client.ReadAsync(query, consistency, timeout, cancellationToken).ConfigureAwait(false)).Result,
+            Outcome.NotDone);
 
     internal static T CastResult<T>(object? result, Outcome outcome) => result switch
     {

@@ -202,7 +202,8 @@ public sealed partial class RaftClient
     /// </exception>
     public Task<ReadResult> ReadBoundedAsync(
         object query, TimeSpan maxStaleness, TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
-        RequestAsync<ReadResult>(new Read(query, ReadConsistency.Bounded) { MaxStaleness = maxStaleness }, timeout, cancellationToken);
+        RequestAsync<ReadResult>(
+            new Read(query, ReadConsistency.Bounded) { MaxStaleness = maxStaleness }, timeout, cancellationToken);
 
     /// <summary>
     /// Sends any request to the group, such as a membership change or a status request, and returns the response.
@@ -259,16 +260,19 @@ public sealed partial class RaftClient
         {
             var pending = new ResponseTask(Actor, static response => response is not (RaftFailure or MalformedMessage));
             Send(request, pending, isOnlyCaller);
-            response = await pending.Response.WaitAsync(request.Timeout!.Value + GracePeriod, linked?.Token ?? stopped).ConfigureAwait(false);
+            response = await pending.Response.WaitAsync(request.Timeout!.Value + GracePeriod, linked?.Token ?? stopped)
+                .ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (stopped.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
         {
             throw new RaftRequestException(
-                new ClientStopped(RequestRules.Of(request.Request).Effect == RequestEffect.None ? Outcome.NotDone : Outcome.Unknown));
+                new ClientStopped(
+                    RequestRules.Of(request.Request).Effect == RequestEffect.None ? Outcome.NotDone : Outcome.Unknown));
         }
         catch (TimeoutException timeout)
         {
-            var reason = $"the client's actor has still not responded {GracePeriod.TotalSeconds} s after the timeout; check the log "
+            var reason =
+                $"the client's actor has still not responded {GracePeriod.TotalSeconds} s after the timeout; check the log "
                 + $"for a restart of the actor, and look for code that blocks the thread pool";
             throw new RaftRequestException(new DeadlineExceeded(Outcome.Unknown, 0, reason), timeout);
         }
@@ -281,7 +285,8 @@ public sealed partial class RaftClient
         {
             RaftFailure failure => throw new RaftRequestException(failure),
             T expected => expected,
-            _ => throw new InvalidOperationException($"{request.Request.GetType().Name} received an unexpected response: {response}"),
+            _ => throw new InvalidOperationException(
+                $"{request.Request.GetType().Name} received an unexpected response: {response}"),
         };
     }
 

@@ -41,7 +41,8 @@ internal sealed partial class RaftClientActor
     {
         if (sessionId == _session.Id && sessionId > 0)
         {
-            _logger.Warning("Session {SessionId} of the client of group {Group} expired; the client will register a new one", sessionId, _settings.Group);
+            _logger.Warning("Session {SessionId} of the client of group {Group} expired; the client will register a new one",
+                sessionId, _settings.Group);
             _session.End();
             Timers.Cancel(Tick.KeepAlive);
         }

@@ -13,7 +13,8 @@ internal sealed record ReplyReceived(object Request, object Response) : INoSeria
 /// <param name="request">The object by which the requester identifies the request.</param>
 /// <param name="client">The client on whose behalf the request is sent (<see cref="GetClientPath"/>).</param>
 /// <param name="task">The local task that awaits the request's result, if any.</param>
-internal sealed class ResponseRef(IActorRef requester, object request, ActorPath client, ResponseTask? task = null) : MinimalActorRef
+internal sealed class ResponseRef(IActorRef requester, object request, ActorPath client, ResponseTask? task = null)
+    : MinimalActorRef
 {
     private readonly Lock _lock = new();
     private ActorPath? _path;

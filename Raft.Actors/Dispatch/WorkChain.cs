@@ -93,7 +93,8 @@ internal sealed class WorkChain
         }
         finally
         {
-            (chain._isRunning, chain._isAbandoned, chain._replaceThread, chain._borrowBudget) = (false, false, null, TimeSpan.Zero);
+            (chain._isRunning, chain._isAbandoned, chain._replaceThread, chain._borrowBudget) =
+                (false, false, null, TimeSpan.Zero);
             chain.OffloadQueued();
         }
     }

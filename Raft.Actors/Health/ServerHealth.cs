@@ -49,8 +49,11 @@ internal sealed class ServerHealth(ActorSystem system, string group, HealthLimit
     public bool IsMember(RaftStatus status) => status.Configuration.Contains(status.ServerId) && MissedRemoval(status) is null;
 
     /// <summary>Returns a problem that the group's own node cannot see, such as one of a partition's replica, or null.</summary>
-    public async Task<string?> FindAdditionalProblemAsync(HealthCheckKind kind, TimeSpan timeout, CancellationToken cancellationToken) =>
-        AdditionalHealthChecks.Of(system).All.TryGetValue((group, kind), out var check) ? await check(timeout, cancellationToken) : null;
+    public async Task<string?> FindAdditionalProblemAsync(
+        HealthCheckKind kind, TimeSpan timeout, CancellationToken cancellationToken) =>
+        AdditionalHealthChecks.Of(system).All.TryGetValue((group, kind), out var check)
+            ? await check(timeout, cancellationToken)
+            : null;
 
     /// <summary>
     /// Returns the free and total bytes of the server's data disk, or null if the data is in an external database.

@@ -35,7 +35,8 @@ internal static class CheckRules
             var reference = states.Count == 1 ? states[0] : majority ?? chosen;
             var agreeing = reference?.Count(static member => member.IsVoter) ?? 0;
             var isConfirmed = majority is not null || chosen is not null || agreeing == voters;
-            var isIncomparable = states.Count == 1 && (formats.Count > 1 ? agreeing < quorum : format.Count() == 1 && members.Count > 1);
+            var isIncomparable = states.Count == 1
+                && (formats.Count > 1 ? agreeing < quorum : format.Count() == 1 && members.Count > 1);
             (hasQuorum, usedSource) = (hasQuorum || agreeing >= quorum, usedSource || chosen is not null);
             foreach (var check in format.Select(static member => member.Check))
             {

@@ -198,7 +198,8 @@ internal sealed class JsonContract
             return "a stack would be deserialized in reverse order; use a list";
         }
 
-        if (info.KeyType is { } key && (GetTypeInfo(key).Kind != JsonTypeInfoKind.None || Nullable.GetUnderlyingType(key) is not null))
+        if (info.KeyType is { } key
+            && (GetTypeInfo(key).Kind != JsonTypeInfoKind.None || Nullable.GetUnderlyingType(key) is not null))
         {
             return $"JSON does not support '{key}' as a key; use a list of pairs";
         }
@@ -247,7 +248,8 @@ internal sealed class JsonContract
                 // <Name>k__BackingField backs a property. Other names that start with < are captured constructor parameters.
                 var isCompilerGenerated = field.Name.StartsWith('<');
                 var name = isCompilerGenerated ? field.Name[1..field.Name.IndexOf('>', StringComparison.Ordinal)] : field.Name;
-                var isCapturedParameter = isCompilerGenerated && !field.Name.EndsWith("k__BackingField", StringComparison.Ordinal);
+                var isCapturedParameter = isCompilerGenerated && !field.Name.EndsWith(
+                    "k__BackingField", StringComparison.Ordinal);
                 var member = (MemberInfo?)level.GetProperty(name, Declared) ?? field;
                 if (!isCapturedParameter && !serialized.Contains(name) && !member.IsDefined(typeof(JsonIgnoreAttribute)))
                 {

@@ -49,7 +49,8 @@ internal sealed class LogView
         {
             if (index < FirstIndex || index > LastIndex)
             {
-                throw new ArgumentOutOfRangeException(nameof(index), index, $"the log contains entries {FirstIndex} to {LastIndex}");
+                throw new ArgumentOutOfRangeException(
+                    nameof(index), index, $"the log contains entries {FirstIndex} to {LastIndex}");
             }
 
             var offset = index - _origin;

@@ -141,7 +141,8 @@ public sealed class StoppedServer : IDisposable
         ArgumentNullException.ThrowIfNull(journal);
         return journal.BrokenSafety is not null
             ? AppendAsync(journal.LastSequenceNr, [new SafetyRestored()])
-            : throw new InvalidOperationException($"server {Server} of group {Group} has no recorded safety violation, so it does not need to be readmitted");
+            : throw new InvalidOperationException(
+                $"server {Server} of group {Group} has no recorded safety violation, so it does not need to be readmitted");
     }
 
     /// <summary>Converts the journal to another storage format, preserving its term, vote, log and identity.</summary>

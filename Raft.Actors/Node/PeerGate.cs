@@ -85,7 +85,8 @@ internal sealed class PeerFilter(string group, ServerId self, GroupKind groupKin
         }
 
         var carriesLogPosition = message is not (
-            IPeerResponse or Heartbeat or Quiesce or CoalescedHeartbeat or TimeoutNow or ForwardedRequest or RequestReadIndex or BootstrapEntryWritten
+            IPeerResponse or Heartbeat or Quiesce or CoalescedHeartbeat or TimeoutNow or ForwardedRequest or RequestReadIndex
+                or BootstrapEntryWritten
             or RequestBootstrap);
         return carriesLogPosition && !hasLiveLeader
             ? null

@@ -74,7 +74,8 @@ internal sealed partial class RaftNode
         if (message.Header.Term == _state.Term && message.Header.From == _state.Leader.Id && _state.Role == RaftRole.Follower
             && _state.IsVoter && IsEligibleToLead)
         {
-            _logger.Info("{Server} started an election: {Leader} is transferring leadership to it", PersistenceId, message.Header.From);
+            _logger.Info(
+                "{Server} started an election: {Leader} is transferring leadership to it", PersistenceId, message.Header.From);
             BecomeCandidate(leadershipTransfer: true);
         }
     }

@@ -52,7 +52,8 @@ internal sealed partial class RaftNode
     /// not serve.
     /// </summary>
     private bool IsEligibleToLead =>
-        (_machine.HasState || MayLeadToTransfer) && !_machine.Version.IsUnsupported && !_state.IsJournalStalled && !IsAwaitingStateMachine;
+        (_machine.HasState || MayLeadToTransfer) && !_machine.Version.IsUnsupported && !_state.IsJournalStalled
+            && !IsAwaitingStateMachine;
 
     /// <summary>
     /// An isolated server may have the longest log among the live voters, and then no other can win. It leads only to bring

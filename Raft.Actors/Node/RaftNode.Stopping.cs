@@ -31,7 +31,8 @@ internal sealed partial class RaftNode
 
     private void StopIfTransferEnded()
     {
-        if (_leadershipTransfer.IsShutdownRequested && !_termination.IsStopping && (_leader is null || !_leadershipTransfer.IsResultPending))
+        if (_leadershipTransfer.IsShutdownRequested && !_termination.IsStopping
+            && (_leader is null || !_leadershipTransfer.IsResultPending))
         {
             BecomeStopping();
         }

@@ -84,7 +84,8 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
         _membership = new LocalMembership(state, outbox);
         _retainedSnapshots = new RetainedSnapshots(state, outbox);
         _snapshots = new SnapshotCoordinator(state, outbox, _machine, _retainedSnapshots, _observations);
-        _snapshotInstaller = new SnapshotInstaller(state, outbox, _machine, _faults, _retainedSnapshots, _snapshots, _membership, _observations);
+        _snapshotInstaller = new SnapshotInstaller(
+            state, outbox, _machine, _faults, _retainedSnapshots, _snapshots, _membership, _observations);
         _snapshotLoader = new SnapshotLoader(state, outbox, _retainedSnapshots, _machine);
         _compaction = new LogCompactor(state, outbox, _retainedSnapshots, _machine);
         _exports = new SnapshotExporter(state, outbox, _retainedSnapshots, _machine);
@@ -129,16 +130,19 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
     {
         if (_state.Settings.Snapshots.IsEnabled)
         {
-            _retainedSnapshots.Start(Persistence.Instance.Apply(Context.System).SnapshotStoreFor(_state.Settings.Snapshots.Plugin));
+            _retainedSnapshots.Start(
+                Persistence.Instance.Apply(Context.System).SnapshotStoreFor(_state.Settings.Snapshots.Plugin));
         }
 
         NodeMessageQueue.AttachMetrics(Context, _environment.Metrics, isNode: true);
         var (minBackoff, maxBackoff) = (_state.Settings.RestartMinBackoff, _state.Settings.RestartMaxBackoff);
-        var source = new SnapshotSource(_retainedSnapshots.Store, _retainedSnapshots.Keys, minBackoff, maxBackoff, _state.Random.Next());
+        var source = new SnapshotSource(
+            _retainedSnapshots.Store, _retainedSnapshots.Keys, minBackoff, maxBackoff, _state.Random.Next());
 
         // Copy to locals first: Akka.NET compiles any computation inside the Props expression on every call.
         var (createStateMachine, codec, settings) = (_environment.StateMachine, _environment.Codec, _state.Settings);
-        var (directory, previousFailure, metrics) = (_environment.StateDirectory, _environment.PreviousFailure, _environment.Metrics);
+        var (directory, previousFailure, metrics) =
+            (_environment.StateDirectory, _environment.PreviousFailure, _environment.Metrics);
         var (files, reportsBuild) = (_environment.Files, _environment.AnnouncesBuild);
         var props = Akka.Actor.Props.Create(() => new StateMachineActor(
             createStateMachine, codec, settings, source, directory, previousFailure, metrics, files, reportsBuild));
@@ -193,7 +197,9 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
 
         public override IActorRef Supervisor => context.Parent;
 
-        public override IActorRef? CoalescedHeartbeat => node._state.Settings.QuiesceAfter > TimeSpan.Zero ? node._environment.CoalescedHeartbeat : null;
+        public override IActorRef? CoalescedHeartbeat => node._state.Settings.QuiesceAfter > TimeSpan.Zero
+            ? node._environment.CoalescedHeartbeat
+            : null;
 
         public override ILoggingAdapter Logger => node._logger;
 

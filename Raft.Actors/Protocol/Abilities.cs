@@ -53,7 +53,8 @@ internal sealed class Capabilities
 
     /// <summary>The version of the library in this process, including the commit that it was built from.</summary>
     internal static string LocalVersion { get; } =
-        typeof(Capabilities).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion ?? "unknown";
+        typeof(Capabilities).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion
+            ?? "unknown";
 
     /// <summary>Returns a copy with a different state machine version.</summary>
     internal Capabilities With(int stateMachineVersion) => new(Software, HighestEntryKind, Types, stateMachineVersion);

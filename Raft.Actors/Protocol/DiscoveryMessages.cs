@@ -11,7 +11,8 @@ public sealed record DescribeServer : IRaftRequest;
 /// <param name="Address">The address that the server advertises.</param>
 /// <param name="BootstrapExpect">The server's <c>raft.discovery.bootstrap-expect</c> setting.</param>
 /// <param name="IsEmpty">
-/// Whether the server has no log and no configuration, and has at most cast a bootstrap vote (<see cref="DiscoveryVoteRequest"/>).
+/// Whether the server has no log and no configuration, and has at most cast a bootstrap vote
+/// (<see cref="DiscoveryVoteRequest"/>).
 /// </param>
 /// <param name="Configuration">The server's current configuration.</param>
 public sealed record ServerDescription(

@@ -15,7 +15,8 @@ public sealed record ReadSnapshot(long Number, long Offset) : IRaftRequest;
 /// <param name="Content">The descriptor of the whole snapshot.</param>
 /// <param name="Offset">The byte offset of the chunk in the content.</param>
 /// <param name="Bytes">The chunk; empty only at the end of the content.</param>
-public sealed record SnapshotChunkRead(long Number, SnapshotDescriptor Content, long Offset, ReadOnlyMemory<byte> Bytes) : IRaftReply;
+public sealed record SnapshotChunkRead(long Number, SnapshotDescriptor Content, long Offset, ReadOnlyMemory<byte> Bytes)
+    : IRaftReply;
 
 /// <summary>The requested snapshot does not exist on this server, has been deleted, or cannot be read.</summary>
 /// <param name="Reason">A description of the cause.</param>

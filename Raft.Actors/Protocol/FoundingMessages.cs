@@ -27,8 +27,8 @@ internal sealed record RequestBootstrapVote(PeerHeader Header, Configuration Con
 }
 
 /// <summary>
-/// The response to <see cref="RequestBootstrapVote"/>. A granted vote is durable before this is sent, and the header identifies the
-/// journal that holds it.
+/// The response to <see cref="RequestBootstrapVote"/>. A granted vote is durable before this is sent, and the header
+/// identifies the journal that holds it.
 /// </summary>
 /// <param name="Header">The header, with the responding server's own term.</param>
 /// <param name="Refusal">The reason why the vote was refused; null if it was granted.</param>

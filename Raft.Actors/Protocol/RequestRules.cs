@@ -7,7 +7,8 @@ namespace Raft.Actors.Protocol;
 /// <param name="Effect">Whether the request changes state, and whether it is idempotent.</param>
 /// <param name="Forwarding">How a follower forwards it to the leader when <c>raft.apply-on-follower = forward</c>.</param>
 /// <param name="Bytes">The payload size in bytes; 0 for a request that holds only a few numbers.</param>
-internal readonly record struct RequestRules(ServedBy ServedBy, RequestEffect Effect, ForwardingMode Forwarding = ForwardingMode.Never, int Bytes = 0)
+internal readonly record struct RequestRules(
+    ServedBy ServedBy, RequestEffect Effect, ForwardingMode Forwarding = ForwardingMode.Never, int Bytes = 0)
 {
     /// <summary>Whether the request is idempotent, and therefore safe to retry.</summary>
     public bool IsIdempotent => Effect != RequestEffect.NonIdempotent;
@@ -25,7 +26,8 @@ internal readonly record struct RequestRules(ServedBy ServedBy, RequestEffect Ef
             new(ServedBy.AnyServer, RequestEffect.None, Bytes: SizeOf(read.Query)),
         Read read => new(ServedBy.Leader, RequestEffect.None, ForwardingMode.Tracked, SizeOf(read.Query)),
         ApplyBarrier => new(ServedBy.Log, RequestEffect.None, ForwardingMode.Tracked),
-        RegisterSession or KeepSessionAlive or CloseSession => new(ServedBy.Log, RequestEffect.Idempotent, ForwardingMode.Tracked),
+        RegisterSession or KeepSessionAlive or CloseSession =>
+            new(ServedBy.Log, RequestEffect.Idempotent, ForwardingMode.Tracked),
         VerifyReplicas => new(ServedBy.Log, RequestEffect.Idempotent, ForwardingMode.Tracked),
         SkipEntry => new(ServedBy.Log, RequestEffect.NonIdempotent, ForwardingMode.Tracked),
 

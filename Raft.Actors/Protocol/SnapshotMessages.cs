@@ -69,7 +69,8 @@ public enum InstallStatus : byte
 /// <param name="Offset">
 /// While receiving, the number of bytes that the follower has, which is the offset of the next chunk.
 /// </param>
-internal sealed record InstallSnapshotResponse(PeerHeader Header, long Sequence, InstallStatus Status, long Offset) : IPeerResponse
+internal sealed record InstallSnapshotResponse(PeerHeader Header, long Sequence, InstallStatus Status, long Offset)
+    : IPeerResponse
 {
     /// <inheritdoc />
     public IPeerMessage With(PeerHeader header) => this with { Header = header };

@@ -53,7 +53,8 @@ internal sealed class FollowerReads<T>(long firstSequence)
     /// timed out.
     /// </summary>
     public bool IsDue(TimeSpan now, TimeSpan timeout) =>
-        _neededSequence > _acknowledgedSequence && (_sentSequence == _acknowledgedSequence || _isLost || now - _sent[_sentSequence % HistorySize].SentAt >= timeout);
+        _neededSequence > _acknowledgedSequence
+            && (_sentSequence == _acknowledgedSequence || _isLost || now - _sent[_sentSequence % HistorySize].SentAt >= timeout);
 
     /// <summary>Marks the outstanding requests as lost, because the leader has changed.</summary>
     public void MarkRequestsLost() => _isLost = true;
@@ -70,7 +71,8 @@ internal sealed class FollowerReads<T>(long firstSequence)
     /// <summary>Handles the leader's read index response. Late and duplicate responses are tolerated.</summary>
     public void OnResponse(long sequence, long index)
     {
-        if (sequence <= _acknowledgedSequence || sequence > _sentSequence || _sent[sequence % HistorySize] is var sent && sent.Sequence != sequence)
+        if (sequence <= _acknowledgedSequence || sequence > _sentSequence || _sent[sequence % HistorySize] is var sent
+            && sent.Sequence != sequence)
         {
             return;
         }
@@ -133,7 +135,8 @@ internal sealed class FollowerReads<T>(long firstSequence)
         return taken;
     }
 
-    private static void ExtractWhere<TWaiting>(Queue<TWaiting> queue, Func<TWaiting, T> readOf, Func<T, bool> isExpired, List<T> taken)
+    private static void ExtractWhere<TWaiting>(
+        Queue<TWaiting> queue, Func<TWaiting, T> readOf, Func<T, bool> isExpired, List<T> taken)
     {
         for (var count = queue.Count; count > 0; count--)
         {

@@ -285,7 +285,8 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
     {
         var previous = _progress.NextIndex - 1;
         var previousTerm = _log.TermAt(previous)
-            ?? throw new InvalidOperationException($"entry {previous} is not in the log, which starts at index {_log.FirstIndex}");
+            ?? throw new InvalidOperationException(
+                $"entry {previous} is not in the log, which starts at index {_log.FirstIndex}");
         var entries = maxEntries == 0 ? [] : _log.Slice(_progress.NextIndex, maxEntries, _settings.MaxBytesPerMessage);
         var sequence = _progress.RecordSent(previous + entries.Length, Now);
         if (previous < _rateLimitUpTo)

@@ -19,7 +19,8 @@ internal sealed class QuiescenceTokenSet
     /// <summary>Adds a node's token. Returns false if the limit is reached or the token is already registered.</summary>
     public bool TryAdd(RegisterQuiescence registration, IActorRef node, TimeSpan now)
     {
-        if (Count >= CoalescedHeartbeat.MaxTokens || !_entries.TryAdd(registration.Token, new Entry(registration, node) { RenewedAt = now }))
+        if (Count >= CoalescedHeartbeat.MaxTokens || !_entries.TryAdd(
+            registration.Token, new Entry(registration, node) { RenewedAt = now }))
         {
             return false;
         }
@@ -36,7 +37,8 @@ internal sealed class QuiescenceTokenSet
     }
 
     /// <summary>Creates the next coalesced heartbeat for the remote process. The set must not be empty.</summary>
-    public CoalescedHeartbeat CreateHeartbeat() => new(_entries.Values.First().Registration.Header, _digest, _isInSync ? [] : [.. _entries.Keys]);
+    public CoalescedHeartbeat CreateHeartbeat() =>
+        new(_entries.Values.First().Registration.Header, _digest, _isInSync ? [] : [.. _entries.Keys]);
 
     /// <summary>
     /// Renews the tokens that a coalesced heartbeat covers. Only the remote process knows these tokens, so the sender need
@@ -72,7 +74,8 @@ internal sealed class QuiescenceTokenSet
     /// </param>
     public List<(IActorRef Node, QuiescenceExpired Ended)> GetExpired(TimeSpan now, TimeSpan timeSinceLastSend) =>
     [
-        .. _entries.Values.Where(entry => now - entry.RenewedAt >= entry.Registration.Timeout || timeSinceLastSend >= entry.Registration.Timeout)
+        .. _entries.Values.Where(entry => now - entry.RenewedAt >= entry.Registration.Timeout
+            || timeSinceLastSend >= entry.Registration.Timeout)
             .Select(static entry => (entry.Node, new QuiescenceExpired(entry.Registration.Token, entry.RenewedAt))),
     ];
 

@@ -38,7 +38,8 @@ internal sealed class JsonFormat : IObjectFormat
             carried.UnionWith(contract.DiscriminatorsIn(element).Select(discriminator => Derived(name, discriminator)));
             foreach (var type in new[] { element, element.MakeArrayType(), typeof(List<>).MakeGenericType(element) })
             {
-                types.Add(new JsonType(NameOf(type), name, contract.GetTypeInfo(type), contract.DiscriminatorsIn(element).Count > 0));
+                types.Add(
+                    new JsonType(NameOf(type), name, contract.GetTypeInfo(type), contract.DiscriminatorsIn(element).Count > 0));
             }
         }
 

@@ -56,7 +56,8 @@ internal static class MessageTable
         PeerWithOptionalFields<Heartbeat>(
             "p.hb", PeerFormat.Write, PeerFormat.ReadHeartbeat, CapabilitiesFormat.Write, CapabilitiesFormat.ReadHeartbeatFields),
         PeerWithOptionalFields<HeartbeatResponse>(
-            "p.hbr", PeerFormat.Write, PeerFormat.ReadHeartbeatResponse, CapabilitiesFormat.Write, CapabilitiesFormat.ReadResponseFields),
+            "p.hbr", PeerFormat.Write, PeerFormat.ReadHeartbeatResponse, CapabilitiesFormat.Write,
+            CapabilitiesFormat.ReadResponseFields),
         Peer<Quiesce>("p.r", PeerFormat.Write, PeerFormat.ReadRest),
         Peer<CoalescedHeartbeat>("p.p", PeerFormat.Write, PeerFormat.ReadCoalescedHeartbeat),
         Peer<TimeoutNow>("p.tn", static (ref _, _) => { }, static (ref _, header) => new TimeoutNow(header)),

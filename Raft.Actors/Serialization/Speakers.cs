@@ -38,8 +38,8 @@ internal static class SenderRules
     };
 
     /// <summary>
-    /// Reads the group and sender of a <see cref="AllowedSender.ServerInHeader"/> message from the version-independent part of its
-    /// header.
+    /// Reads the group and sender of a <see cref="AllowedSender.ServerInHeader"/> message from the version-independent part of
+    /// its header.
     /// </summary>
     /// <exception cref="MalformedMessageException">The header is malformed.</exception>
     public static void ReadHeader(ReadOnlySpan<byte> message, out ReadOnlySpan<byte> group, out ReadOnlySpan<byte> from)

@@ -119,7 +119,8 @@ internal ref struct WireReader
         var count = Varint();
         return count <= (ulong)(Remaining / minimumSize)
             ? (int)count
-            : throw new MalformedMessageException($"a count of {count} elements does not fit into the remaining {Remaining} bytes");
+            : throw new MalformedMessageException(
+                $"a count of {count} elements does not fit into the remaining {Remaining} bytes");
     }
 
     public ReadOnlyMemory<byte> Bytes()

@@ -108,7 +108,8 @@ internal sealed class ClientSession(long id, long timeout)
             var result = RetainedResult.Read(ref reader);
             if (sequence < session.LowestPendingSequence || !session._results.TryAdd(sequence, result))
             {
-                throw new MalformedMessageException($"session {session.Id} has a duplicate or already released result for command {sequence}");
+                throw new MalformedMessageException(
+                    $"session {session.Id} has a duplicate or already released result for command {sequence}");
             }
 
             session._sequences.Enqueue(sequence, sequence);

@@ -102,7 +102,8 @@ internal static class ConfigurationKeys
     /// <param name="reference">The configuration that defines all valid keys.</param>
     /// <param name="section">The name of the top-level section.</param>
     /// <param name="uncheckedSections">The paths of subsections that may contain any key.</param>
-    public static ImmutableArray<UnknownKey> FindUnknownInSection(Config config, Config reference, string section, ImmutableArray<string> uncheckedSections)
+    public static ImmutableArray<UnknownKey> FindUnknownInSection(
+        Config config, Config reference, string section, ImmutableArray<string> uncheckedSections)
     {
         ArgumentNullException.ThrowIfNull(config);
         ArgumentNullException.ThrowIfNull(reference);

@@ -51,7 +51,8 @@ internal static partial class GroupSections
         var sections = Sections(config);
         var groupConfig = ConfigurationFactory.ParseString($"raft.group = {HoconText.Quote(group)}");
         return sections.IsEmpty ? groupConfig.WithFallback(config)
-            : sections.TryGetValue(group, out var section) ? groupConfig.WithFallback(WrapSection("raft", section)).WithFallback(config)
+            : sections.TryGetValue(group, out var section)
+                ? groupConfig.WithFallback(WrapSection("raft", section)).WithFallback(config)
             : throw new RaftConfigurationException(
                 $"{Path}: there is no group '{group}', only {string.Join(", ", sections.Keys.Order())}; "
                 + $"correct the name, or add {Path}.{Quoted(group)} {{}}");

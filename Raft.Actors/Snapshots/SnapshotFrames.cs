@@ -69,7 +69,8 @@ internal static class SnapshotFrames
     {
         if (length > IStateMachineSnapshot.MaxBlockBytes)
         {
-            throw new InvalidOperationException($"a snapshot block of {length} bytes exceeds the limit of {IStateMachineSnapshot.MaxBlockBytes}");
+            throw new InvalidOperationException(
+                $"a snapshot block of {length} bytes exceeds the limit of {IStateMachineSnapshot.MaxBlockBytes}");
         }
 
         prefix[0] = (byte)section;

@@ -104,7 +104,8 @@ internal sealed class ReceivedSnapshotInput(
     /// </summary>
     public void Accept(InstallSnapshot message, IActorRef sender)
     {
-        if (message.Offset != _receivedBytes || message.Bytes.Length > content.Bytes - _receivedBytes || _waiting.Count == MaxWaiting)
+        if (message.Offset != _receivedBytes || message.Bytes.Length > content.Bytes - _receivedBytes
+            || _waiting.Count == MaxWaiting)
         {
             acknowledge(message, sender, Packer.Bytes);
             return;

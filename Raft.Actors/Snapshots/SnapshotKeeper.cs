@@ -39,7 +39,8 @@ internal sealed class Snapshotter : UntypedActor
                 Begin(new LocalSnapshotInput(write, _settings.Snapshots.ChunkBytes));
                 break;
             case BeginReceive begin:
-                var received = new ReceivedSnapshotInput(begin.Number, begin.First.Content, Acknowledge, _settings.Snapshots.ChunkBytes);
+                var received = new ReceivedSnapshotInput(
+                    begin.Number, begin.First.Content, Acknowledge, _settings.Snapshots.ChunkBytes);
                 Begin(received);
                 received.Accept(begin.First, begin.Sender);
                 Pump();
@@ -81,7 +82,8 @@ internal sealed class Snapshotter : UntypedActor
             case LoadSnapshotFailed unreachable:
                 _sweep.OnStoreUnavailable();
                 _logger.Debug(
-                    "{Server} failed to scan for obsolete snapshot chunks: {Reason}", _settings.PersistenceId, unreachable.Cause.Message);
+                    "{Server} failed to scan for obsolete snapshot chunks: {Reason}", _settings.PersistenceId,
+                    unreachable.Cause.Message);
                 break;
             case DeleteSnapshotSuccess:
                 _sweep.OnDeleteCompleted();

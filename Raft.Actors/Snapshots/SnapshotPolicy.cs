@@ -66,7 +66,8 @@ internal sealed class SnapshotPolicy(SnapshotSettings settings, TimeSpan minBack
             return false;
         }
 
-        if (BytesSinceSnapshot >= Settings.ThresholdBytes || (Settings.MaxAge > TimeSpan.Zero && now - _takenAt >= Settings.MaxAge))
+        if (BytesSinceSnapshot >= Settings.ThresholdBytes
+            || (Settings.MaxAge > TimeSpan.Zero && now - _takenAt >= Settings.MaxAge))
         {
             return true;
         }

@@ -34,7 +34,8 @@ internal sealed class SnapshotReader : UntypedActor
         switch (message)
         {
             case ReadSnapshot read when read.Offset < 0 || read.Offset > _snapshot.Content.Bytes:
-                Sender.Tell(new SnapshotNotFound($"offset {read.Offset} is outside the snapshot, which has {_snapshot.Content.Bytes} bytes"));
+                Sender.Tell(new SnapshotNotFound(
+                    $"offset {read.Offset} is outside the snapshot, which has {_snapshot.Content.Bytes} bytes"));
                 break;
             case ReadSnapshot when _waiting.Count == MaxWaiting:
                 Sender.Tell(new Overloaded(_waiting.Count, TimeSpan.FromMilliseconds(100)));

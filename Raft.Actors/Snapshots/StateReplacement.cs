@@ -118,7 +118,8 @@ internal sealed class StateReplacement
 
         if (!step.IsChecked)
         {
-            return new RestoreRefused("the upload was incomplete when completion was requested; retry the request", Outcome.NotDone);
+            return new RestoreRefused(
+                "the upload was incomplete when completion was requested; retry the request", Outcome.NotDone);
         }
 
         using (var restore = begin())
@@ -186,7 +187,8 @@ internal sealed class StateReplacement
         if (_target is not null)
         {
             return new RestoreRefused(
-                $"restore {_id} is already in progress; it is abandoned after {IdleTimeoutMilliseconds / 1000} s without progress",
+                $"restore {_id} is already in progress; it is abandoned after {IdleTimeoutMilliseconds / 1000} s "
+                    + $"without progress",
                 Outcome.NotDone);
         }
 
@@ -240,7 +242,8 @@ internal sealed class StateReplacement
 
         if (_checksum != target.Checksum)
         {
-            return new RestoreRefused($"the snapshot's checksum is {_checksum:X8}, expected {target.Checksum:X8}", Outcome.NotDone);
+            return new RestoreRefused(
+                $"the snapshot's checksum is {_checksum:X8}, expected {target.Checksum:X8}", Outcome.NotDone);
         }
 
         try

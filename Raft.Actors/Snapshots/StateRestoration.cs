@@ -11,7 +11,8 @@ namespace Raft.Actors.Snapshots;
 /// <param name="request">The request that names the snapshot.</param>
 /// <param name="library">Receives the library's own blocks.</param>
 /// <param name="stateMachine">Starts a restore in the application's state machine.</param>
-internal sealed class StateRestoration(RestoreState request, IStateMachineRestore library, Func<IStateMachineRestore> stateMachine)
+internal sealed class StateRestoration(
+    RestoreState request, IStateMachineRestore library, Func<IStateMachineRestore> stateMachine)
 {
     private readonly ChunkReader _chunks = new(request.Snapshot);
     private readonly FrameReader _frames = new();

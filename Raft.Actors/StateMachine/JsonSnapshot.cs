@@ -29,7 +29,8 @@ public static class JsonSnapshot
     /// </exception>
     public static IStateMachineSnapshot Of<TState>(TState state)
         where TState : notnull =>
-        new View<TState>(new StreamSnapshot(stream => JsonSerializer.Serialize(stream, state, JsonContract.GetTypeInfo<TState>())));
+        new View<TState>(
+            new StreamSnapshot(stream => JsonSerializer.Serialize(stream, state, JsonContract.GetTypeInfo<TState>())));
 
     /// <summary>Creates a restore that deserializes the state from JSON.</summary>
     /// <typeparam name="TState">The type of the state.</typeparam>

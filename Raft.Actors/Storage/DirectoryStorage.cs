@@ -236,7 +236,8 @@ internal sealed class DirectoryStorage : GroupStorage
 
     private IJournalFiles OpenJournal(string directory, JournalKind kind, bool isReadOnly) => kind == JournalKind.Segments
         ? new SegmentFiles(directory, PersistenceId, _settings.SegmentSize)
-        : _databases.Require(Path.Combine(directory, JournalDirectory.DatabaseFileName)).Journal(directory, PersistenceId, isReadOnly);
+        : _databases.Require(Path.Combine(directory, JournalDirectory.DatabaseFileName)).Journal(
+            directory, PersistenceId, isReadOnly);
 
     private ISnapshotFiles OpenSnapshots(string directory, bool isReadOnly)
     {

@@ -114,13 +114,15 @@ internal static class JournalConversion
         {
             if (!written.MoveNext() || !written.Current.IsSameAs(row))
             {
-                throw new InvalidDataException($"{location} does not contain an identical copy of event {row.SequenceNr}: check the disk");
+                throw new InvalidDataException(
+                    $"{location} does not contain an identical copy of event {row.SequenceNr}: check the disk");
             }
         }
 
         if (written.MoveNext())
         {
-            throw new InvalidDataException($"{location} contains event {written.Current.SequenceNr}, which is not in the original journal");
+            throw new InvalidDataException(
+                $"{location} contains event {written.Current.SequenceNr}, which is not in the original journal");
         }
     }
 }

@@ -13,7 +13,8 @@ internal static class GroupKindMarker
         !Directory.Exists(directory) ? null
         : File.Exists(Path.Combine(directory, NameOf(GroupKind.Map))) ? GroupKind.Map
         : File.Exists(Path.Combine(directory, NameOf(GroupKind.FixedMap))) ? GroupKind.FixedMap
-        : JournalDirectory.Has(directory, JournalKind.Segments) || JournalDirectory.Has(directory, JournalKind.Sql) ? GroupKind.Ordinary
+        : JournalDirectory.Has(directory, JournalKind.Segments) || JournalDirectory.Has(directory, JournalKind.Sql)
+            ? GroupKind.Ordinary
         : null;
 
     /// <summary>

@@ -36,13 +36,15 @@ internal static class Instruments
         "raft.elections", "{election}", "The number of elections in which this server was a candidate, by result: won or lost.");
 
     public static Counter<long> NodeRestarts { get; } = Meter.CreateCounter<long>(
-        "raft.node.restarts", "{restart}", "The number of times that the server's node failed and was restarted in this process.");
+        "raft.node.restarts", "{restart}",
+        "The number of times that the server's node failed and was restarted in this process.");
 
     public static Counter<long> ProposalsCommitted { get; } = Meter.CreateCounter<long>(
         "raft.proposals.committed", "{proposal}", "The number of client proposals that this server committed as the leader.");
 
     public static Counter<long> ProposalsRefused { get; } = Meter.CreateCounter<long>(
-        "raft.proposals.refused", "{proposal}", "The number of client proposals that this server refused, by reason. They were not applied.");
+        "raft.proposals.refused", "{proposal}",
+        "The number of client proposals that this server refused, by reason. They were not applied.");
 
     public static Counter<long> ProposalsLost { get; } = Meter.CreateCounter<long>(
         "raft.proposals.lost", "{proposal}",
@@ -50,7 +52,8 @@ internal static class Instruments
             + "committed.");
 
     public static Histogram<double> CommitDuration { get; } = Meter.CreateHistogram(
-        "raft.commit.duration", "s", "The time from appending a proposal to committing it, for the oldest proposal of each batch.",
+        "raft.commit.duration",
+        "s", "The time from appending a proposal to committing it, for the oldest proposal of each batch.",
         advice: LatencyBuckets);
 
     public static Histogram<double> JournalWriteDuration { get; } = Meter.CreateHistogram(
@@ -60,10 +63,12 @@ internal static class Instruments
         "raft.journal.write.batch", "{entry}", "The number of log entries per journal write.", advice: BatchSizeBuckets);
 
     public static Histogram<double> ApplyDuration { get; } = Meter.CreateHistogram(
-        "raft.apply.duration", "s", "The time that the state machine takes to apply a batch of commands.", advice: LatencyBuckets);
+        "raft.apply.duration", "s", "The time that the state machine takes to apply a batch of commands.",
+        advice: LatencyBuckets);
 
     public static Histogram<int> ApplyBatch { get; } = Meter.CreateHistogram(
-        "raft.apply.batch", "{command}", "The number of commands per batch applied to the state machine.", advice: BatchSizeBuckets);
+        "raft.apply.batch", "{command}", "The number of commands per batch applied to the state machine.",
+        advice: BatchSizeBuckets);
 
     public static Histogram<double> RoundTrip { get; } = Meter.CreateHistogram(
         "raft.replication.rtt", "s", "The time from sending a heartbeat to a follower until the leader handles the response.",
@@ -74,13 +79,16 @@ internal static class Instruments
         advice: LongDurationBuckets);
 
     public static Counter<long> SnapshotFailures { get; } = Meter.CreateCounter<long>(
-        "raft.snapshot.failures", "{snapshot}", "The number of snapshots that could not be taken, sent or received. They are retried.");
+        "raft.snapshot.failures", "{snapshot}",
+        "The number of snapshots that could not be taken, sent or received. They are retried.");
 
     public static Counter<long> Repairs { get; } = Meter.CreateCounter<long>(
-        "raft.integrity.repairs", "{repair}", "The number of times that this server replaced a damaged or diverged state, snapshot or segment.");
+        "raft.integrity.repairs", "{repair}",
+        "The number of times that this server replaced a damaged or diverged state, snapshot or segment.");
 
     public static ObservableGauge<int> IntegrityProblem { get; } = Gauge<int>(
-        "raft.integrity.problem", null, "1 if this server has detected damage or divergence that is not repaired yet, otherwise 0.",
+        "raft.integrity.problem",
+        null, "1 if this server has detected damage or divergence that is not repaired yet, otherwise 0.",
         static server => server.Integrity.Problem is null ? 0 : 1);
 
     public static ObservableGauge<int> Isolated { get; } = Gauge<int>(
@@ -110,7 +118,8 @@ internal static class Instruments
         static server => server.LastApplied);
 
     public static ObservableGauge<int> ProposalsPending { get; } = Gauge<int>(
-        "raft.proposals.pending", "{proposal}", "The number of proposals that this server accepted as the leader and has not applied yet.",
+        "raft.proposals.pending", "{proposal}",
+        "The number of proposals that this server accepted as the leader and has not applied yet.",
         static server => server.ProposalsPending);
 
     public static ObservableGauge<int> MailboxLength { get; } = Gauge<int>(
@@ -122,14 +131,16 @@ internal static class Instruments
         static server => server.IsLeader ? server.State.Configuration.Voters.Length : null);
 
     public static ObservableGauge<int> ReachableVoters { get; } = Gauge<int>(
-        "raft.voters.reachable", "{server}", "The number of voters that respond to the leader, including the leader. Reported by the leader only.",
+        "raft.voters.reachable", "{server}",
+        "The number of voters that respond to the leader, including the leader. Reported by the leader only.",
         static server => server.IsLeader ? server.ReachableVoters : null);
 
     public static ObservableGauge<long> SnapshotSize { get; } = Gauge<long>(
         "raft.snapshot.size", "By", "The size of the server's newest snapshot.", static server => server.Snapshot?.Bytes);
 
     public static ObservableGauge<double> SnapshotAge { get; } = Gauge<double>(
-        "raft.snapshot.age", "s", "The time since the newest snapshot was completed, or since the node recovered it from its journal.",
+        "raft.snapshot.age",
+        "s", "The time since the newest snapshot was completed, or since the node recovered it from its journal.",
         static server => server.AgeOf(server.Snapshot?.At));
 
     public static ObservableGauge<long> FollowerLag { get; } = Meter.CreateObservableGauge(

@@ -171,7 +171,8 @@ public sealed class ChangeFeed(long maxBytes)
                     }
                 }
 
-                if (scanned >= MaxScannedPerRead || before >= MaxChangesPerRead || (before > 0 && taken.Count > before && bytes > maxBytes))
+                if (scanned >= MaxScannedPerRead || before >= MaxChangesPerRead
+                    || (before > 0 && taken.Count > before && bytes > maxBytes))
                 {
                     taken.RemoveRange(before, taken.Count - before);
                     more = Task.CompletedTask;

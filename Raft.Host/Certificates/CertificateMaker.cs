@@ -44,9 +44,11 @@ internal static class CertificateIssuer
         // Akka.Remote connects in both directions, even to clients, so every certificate needs both usages.
         request.CertificateExtensions.Add(
             new X509EnhancedKeyUsageExtension([ServerAuthentication, ClientAuthentication], critical: false));
-        request.CertificateExtensions.Add(new X509Extension(AlternativeNames, EncodeAlternativeNames(owner, groups), critical: false));
+        request.CertificateExtensions.Add(
+            new X509Extension(AlternativeNames, EncodeAlternativeNames(owner, groups), critical: false));
         var (end, last) = (now.AddDays(days), new DateTimeOffset(authority.NotAfter.ToUniversalTime()));
-        using var signed = request.Create(authority, now - ClockSkewAllowance, end < last ? end : last, RandomNumberGenerator.GetBytes(16));
+        using var signed = request.Create(
+            authority, now - ClockSkewAllowance, end < last ? end : last, RandomNumberGenerator.GetBytes(16));
         return signed.CopyWithPrivateKey(key);
     }
 

@@ -53,12 +53,14 @@ internal sealed class AllGroupsMembershipChange(ImmutableArray<Uri> urls, TimeSp
         var failures = outcomes.Count(static group => group.Value!["error"] is not null);
         if (failures > 0)
         {
-            await parsed.Error().WriteLineAsync($"the change is incomplete in {failures} of {groups.Length} groups; repeat the command");
+            await parsed.Error().WriteLineAsync(
+                $"the change is incomplete in {failures} of {groups.Length} groups; repeat the command");
         }
 
         if (outcomes.All(static group => (string?)group.Value!["outcome"] == NoMember))
         {
-            await parsed.Error().WriteLineAsync("the server is not a member of any group; unless it was removed earlier, check its id");
+            await parsed.Error().WriteLineAsync(
+                "the server is not a member of any group; unless it was removed earlier, check its id");
         }
 
         return failures > 0 ? ExitCode.Failure : ExitCode.Success;
@@ -90,12 +92,14 @@ internal sealed class AllGroupsMembershipChange(ImmutableArray<Uri> urls, TimeSp
             : [(string)status["group"]!];
     }
 
-    private async Task<(bool IsSuccess, JsonNode Body)> RequestAsync(HttpMethod method, string path, CancellationToken cancellationToken)
+    private async Task<(bool IsSuccess, JsonNode Body)> RequestAsync(
+        HttpMethod method, string path, CancellationToken cancellationToken)
     {
         using var response = await _servers.SendAsync(method, path, cancellationToken: cancellationToken);
         var text = await response.Content.ReadAsStringAsync(cancellationToken);
         return response.Content.Headers.ContentType?.MediaType == "application/json" && JsonNode.Parse(text) is JsonObject body
             ? (response.IsSuccessStatusCode, body)
-            : throw new HttpRequestException($"{response.RequestMessage?.RequestUri} returned {(int)response.StatusCode}: {text}");
+            : throw new HttpRequestException(
+                $"{response.RequestMessage?.RequestUri} returned {(int)response.StatusCode}: {text}");
     }
 }

@@ -20,12 +20,14 @@ internal static class CertificatesCommand
     public static Command Create()
     {
         var outputDirectory = CommandHelpers.NonEmpty<string>("--out", "The output directory");
-        var authority = CommandHelpers.NonEmpty<string>("--authority", "Store the certificate authority's private key in this separate directory");
+        var authority = CommandHelpers.NonEmpty<string>(
+            "--authority", "Store the certificate authority's private key in this separate directory");
         var servers = CommandHelpers.NonEmpty<string[]>("--servers", "n1=HOST,n2=HOST+ADDRESS,...");
         var clients = CommandHelpers.NonEmpty<string[]>("--clients", "app=HOST,...");
         var groups = CommandHelpers.NonEmpty<string[]>("--group", "The groups that they belong to: kv,locks,... Default: kv");
         var days = CommandHelpers.Number("--days", $"Validity period in days. Default: {DefaultDays}", 1, 3650);
-        var renew = new Option<bool>("--renew") { Description = "Replace the existing certificates of the named servers and clients" };
+        var renew = new Option<bool>(
+            "--renew") { Description = "Replace the existing certificates of the named servers and clients" };
         var command = new Command("certificates", "Create the group's certificate authority and any missing certificates")
         {
             outputDirectory, authority, servers, clients, groups, days, renew,
@@ -85,7 +87,8 @@ internal static class CertificatesCommand
         {
             var now = DateTimeOffset.UtcNow;
             var directory = new CertificateDirectory(arguments.Directory, arguments.AuthorityDirectory);
-            using var authority = directory.LoadOrCreateAuthority(() => CertificateIssuer.CreateAuthority(arguments.Groups[0], now), out var isNew);
+            using var authority = directory.LoadOrCreateAuthority(
+                () => CertificateIssuer.CreateAuthority(arguments.Groups[0], now), out var isNew);
             if (isNew)
             {
                 await output.WriteLineAsync(
@@ -97,7 +100,8 @@ internal static class CertificatesCommand
             {
                 if (directory.HasCertificate(owner) && !arguments.Renew)
                 {
-                    var missing = string.Join(", ", arguments.Groups.Where(group => !IsValidForGroup(directory.PfxPath(owner), group, owner)));
+                    var missing = string.Join(
+                        ", ", arguments.Groups.Where(group => !IsValidForGroup(directory.PfxPath(owner), group, owner)));
                     await output.WriteLineAsync(
                         $"{owner.Name} already has a certificate ({directory.PfxPath(owner)}), which was kept"
                         + (missing.Length > 0 ? $" and is not valid for {missing}" : "")

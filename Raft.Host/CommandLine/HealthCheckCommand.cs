@@ -18,7 +18,8 @@ internal static class HealthCheckCommand
             Arity = ArgumentArity.ZeroOrOne,
         };
         return new Command("healthcheck", "Exit with 0 if a server is ready, otherwise with 1") { server }
-            .WithAction(parsed => RunAsync(parsed.GetValue(server) is { } text ? UrlOf(text) : null, environment, parsed.Error()));
+            .WithAction(
+                parsed => RunAsync(parsed.GetValue(server) is { } text ? UrlOf(text) : null, environment, parsed.Error()));
     }
 
     private static Uri UrlOf(string text) => Uri.TryCreate(text, UriKind.Absolute, out var url) && url.Scheme is "http" or "https"

@@ -110,12 +110,14 @@ internal sealed class HttpLock(HttpClient client, ImmutableArray<Uri> urls, stri
     {
         for (var i = 0; i < urls.Length; i++)
         {
-            var (status, _) = await SendAsync(HttpMethod.Delete, Token > 0 ? TokenQuery : string.Empty, _settings.EffectiveRenewalInterval);
+            var (status, _) = await SendAsync(
+                HttpMethod.Delete, Token > 0 ? TokenQuery : string.Empty, _settings.EffectiveRenewalInterval);
 
             // The lock was granted, but the response was lost. Releasing requires a token, which the holder gets by acquiring
             // again.
             if (status == HttpStatusCode.BadRequest && Token == 0
-                && await SendAsync(HttpMethod.Post, string.Empty, _settings.EffectiveRenewalInterval) is (HttpStatusCode.OK, var body))
+                && await SendAsync(
+                    HttpMethod.Post, string.Empty, _settings.EffectiveRenewalInterval) is (HttpStatusCode.OK, var body))
             {
                 Token = ParseToken(body);
                 (status, _) = await SendAsync(HttpMethod.Delete, TokenQuery, _settings.EffectiveRenewalInterval);

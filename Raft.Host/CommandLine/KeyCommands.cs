@@ -29,7 +29,8 @@ internal static class KeyCommands
         };
 
         var get = new Command("get", "Print a key's raw value") { key };
-        get.SetAction((parsed, cancellationToken) => CopyAsync(options, parsed, $"kv?key={parsed.Escaped(key)}", cancellationToken));
+        get.SetAction(
+            (parsed, cancellationToken) => CopyAsync(options, parsed, $"kv?key={parsed.Escaped(key)}", cancellationToken));
         yield return get;
 
         var put = new Command("put", "Write a key") { key, value, expected };
@@ -39,7 +40,9 @@ internal static class KeyCommands
             var condition = parsed.GetValue(expected) is { } text ? $"&expect={Uri.EscapeDataString(text)}" : string.Empty;
             return await servers.SendAndPrintAsync(
                 parsed, HttpMethod.Put, $"kv?key={parsed.Escaped(key)}{condition}",
-                body: parsed.GetValue(value) is { } given ? Encoding.UTF8.GetBytes(given) : await ReadStandardInputAsync(cancellationToken),
+                body: parsed.GetValue(value) is { } given
+                    ? Encoding.UTF8.GetBytes(given)
+                    : await ReadStandardInputAsync(cancellationToken),
                 cancellationToken: cancellationToken);
         });
         yield return put;
@@ -76,7 +79,8 @@ internal static class KeyCommands
         using var servers = options.ServersOf(parsed);
         if (parsed.GetValue(options.AsJson))
         {
-            return await servers.SendAndPrintAsync(parsed, HttpMethod.Get, $"kv?prefix={prefix}", cancellationToken: cancellationToken);
+            return await servers.SendAndPrintAsync(
+                parsed, HttpMethod.Get, $"kv?prefix={prefix}", cancellationToken: cancellationToken);
         }
 
         string? after = string.Empty;
@@ -84,7 +88,8 @@ internal static class KeyCommands
         {
             var keys = new List<string>();
             var exit = await servers.SendAndPrintAsync(
-                parsed, HttpMethod.Get, $"kv?prefix={prefix}&after={after}", cancellationToken: cancellationToken, print: response =>
+                parsed, HttpMethod.Get, $"kv?prefix={prefix}&after={after}", cancellationToken: cancellationToken,
+                print: response =>
                 {
                     keys.AddRange(response.GetProperty("keys").EnumerateArray().Select(static key => GetString(key, "key")));
                     after = response.GetProperty("truncated").GetBoolean() ? keys[^1] : null;
@@ -96,7 +101,8 @@ internal static class KeyCommands
 
             foreach (var key in keys)
             {
-                using var response = await servers.SendAsync(HttpMethod.Get, $"kv?key={key}", cancellationToken: cancellationToken);
+                using var response = await servers.SendAsync(
+                    HttpMethod.Get, $"kv?key={key}", cancellationToken: cancellationToken);
                 if (response.IsSuccessStatusCode)
                 {
                     var value = FormatValue(await response.Content.ReadAsByteArrayAsync(cancellationToken));
@@ -117,7 +123,8 @@ internal static class KeyCommands
         ServerOptions options, ParseResult parsed, string prefix, CancellationToken cancellationToken)
     {
         using var servers = options.ServersOf(parsed);
-        using var response = await servers.SendAsync(HttpMethod.Get, $"watch?prefix={prefix}", cancellationToken: cancellationToken);
+        using var response = await servers.SendAsync(
+            HttpMethod.Get, $"watch?prefix={prefix}", cancellationToken: cancellationToken);
         if (!response.IsSuccessStatusCode)
         {
             return await ReportErrorAsync(parsed, response, cancellationToken);
@@ -178,7 +185,8 @@ internal static class KeyCommands
         }
     }
 
-    private static async Task<int> ReportErrorAsync(ParseResult parsed, HttpResponseMessage response, CancellationToken cancellationToken)
+    private static async Task<int> ReportErrorAsync(
+        ParseResult parsed, HttpResponseMessage response, CancellationToken cancellationToken)
     {
         await parsed.Error().WriteAsync(await response.Content.ReadAsStringAsync(cancellationToken));
         return ExitCode.Failure;

@@ -21,16 +21,19 @@ internal static class PartitionCommands
                 (HttpMethod.Post, $"partitions/{parsed.GetValue(id)}/split")),
             options.WithRequest(new("merge", "Move all of a partition's slots to another partition") { id, target }, parsed =>
                 (HttpMethod.Post, $"partitions/{parsed.GetValue(id)}/merge?into={parsed.GetValue(target)}")),
-            options.WithRequest(new("cancel", "Cancel a split or merge; slots that have already moved are not moved back"), static _ =>
+            options.WithRequest(
+                new("cancel", "Cancel a split or merge; slots that have already moved are not moved back"), static _ =>
                 (HttpMethod.Post, "partitions/cancel")),
-            options.WithRequest(new("use", "Drain a server of leaders or replicas, or return it to full use") { server, use }, parsed =>
+            options.WithRequest(
+                new("use", "Drain a server of leaders or replicas, or return it to full use") { server, use }, parsed =>
                 (HttpMethod.Put, $"partitions/servers/{parsed.Escaped(server)}?use={parsed.Escaped(use)}")),
         };
         command.SetAction(async (parsed, cancellationToken) =>
         {
             using var servers = options.ServersOf(parsed);
             Action<JsonElement>? show = parsed.GetValue(options.AsJson) ? null : status => Show(parsed, status);
-            return await servers.SendAndPrintAsync(parsed, HttpMethod.Get, "partitions", show, cancellationToken: cancellationToken);
+            return await servers.SendAndPrintAsync(
+                parsed, HttpMethod.Get, "partitions", show, cancellationToken: cancellationToken);
         });
         return command;
     }

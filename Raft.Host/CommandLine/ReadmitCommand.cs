@@ -33,7 +33,8 @@ internal static class ReadmitCommand
         var report = server.Read();
         if (report.BrokenSafety is not { } broken)
         {
-            await error.WriteLineAsync($"{server.Server} of group {server.Group} has not recorded a safety violation; there is nothing to readmit");
+            await error.WriteLineAsync(
+                $"{server.Server} of group {server.Group} has not recorded a safety violation; there is nothing to readmit");
             return ExitCode.Failure;
         }
 

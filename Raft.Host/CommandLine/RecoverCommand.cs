@@ -32,7 +32,8 @@ internal static class RecoverCommand
         var servers = CommandHelpers.NonEmpty<string>("--servers", "The new configuration: n1@host:port,...");
         var peers = CommandHelpers.NonEmpty<string>("--peers", "A JSON file with the new configuration, instead of --servers");
         var yes = CommandHelpers.Yes();
-        var command = new Command("recover", "Force a new configuration on a stopped server after the permanent loss of a majority")
+        var command = new Command(
+            "recover", "Force a new configuration on a stopped server after the permanent loss of a majority")
         {
             servers, peers, yes,
         };

@@ -16,7 +16,8 @@ internal static class SnapshotCommands
 
     public static Command Create(ServerOptions options)
     {
-        var from = new Option<string?>("--from") { Description = "The group that the file was exported from, if it is a different one" };
+        var from = new Option<string?>(
+            "--from") { Description = "The group that the file was exported from, if it is a different one" };
         var yes = CommandHelpers.Yes();
         var stale = new Option<bool>("--stale")
         {
@@ -45,7 +46,9 @@ internal static class SnapshotCommands
         command.Add(file);
         return command.WithAction(async parsed =>
         {
-            var name = parsed.GetValue(file) is { Length: > 0 } given ? given : throw new UsageException("a file name is required");
+            var name = parsed.GetValue(file) is { Length: > 0 } given
+                ? given
+                : throw new UsageException("a file name is required");
             try
             {
                 return await run(parsed, name);

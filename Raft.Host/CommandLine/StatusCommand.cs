@@ -40,7 +40,8 @@ internal static class StatusCommand
                 Out = new AnsiConsoleOutput(output),
             });
 
-    private static async Task<int> WatchAsync(FailoverHttpClient servers, IAnsiConsole console, CancellationToken cancellationToken)
+    private static async Task<int> WatchAsync(
+        FailoverHttpClient servers, IAnsiConsole console, CancellationToken cancellationToken)
     {
         await console.Live(new Text("…")).StartAsync(async live =>
         {
@@ -48,7 +49,8 @@ internal static class StatusCommand
             {
                 try
                 {
-                    using var response = await servers.SendAsync(HttpMethod.Get, "dashboard", cancellationToken: cancellationToken);
+                    using var response = await servers.SendAsync(
+                        HttpMethod.Get, "dashboard", cancellationToken: cancellationToken);
                     var text = await response.Content.ReadAsStringAsync(cancellationToken);
                     using var status = JsonDocument.Parse(text);
                     live.UpdateTarget(response.IsSuccessStatusCode

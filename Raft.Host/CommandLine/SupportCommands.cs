@@ -34,7 +34,8 @@ internal static class SupportCommands
         {
             file,
         };
-        bundle.SetAction((parsed, cancellationToken) => BundleAsync(options, parsed, parsed.GetRequiredValue(file), cancellationToken));
+        bundle.SetAction(
+            (parsed, cancellationToken) => BundleAsync(options, parsed, parsed.GetRequiredValue(file), cancellationToken));
         yield return bundle;
 
         var index = new Argument<long>("index") { Description = "The entry's index, as reported by status" };

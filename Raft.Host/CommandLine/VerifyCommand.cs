@@ -123,6 +123,7 @@ internal static class VerifyCommand
         var text = await response.Content.ReadAsStringAsync(cancellationToken);
         return response.Content.Headers.ContentType?.MediaType == "application/json" && JsonNode.Parse(text) is JsonObject body
             ? body
-            : throw new HttpRequestException($"{response.RequestMessage?.RequestUri} returned {(int)response.StatusCode}: {text}");
+            : throw new HttpRequestException(
+                $"{response.RequestMessage?.RequestUri} returned {(int)response.StatusCode}: {text}");
     }
 }

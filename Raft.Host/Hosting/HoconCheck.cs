@@ -204,11 +204,13 @@ internal sealed class HoconSyntaxCheck
         var path = _text[(_position + 2)..end].Trim();
         if (path.StartsWith('?'))
         {
-            throw SyntaxError(_line, $"Akka.NET clears a setting that contains '${{{path}}}'; write the value itself, or remove the line");
+            throw SyntaxError(
+                _line, $"Akka.NET clears a setting that contains '${{{path}}}'; write the value itself, or remove the line");
         }
 
         // A self-reference is allowed when it extends an object.
-        var isExtended = _text.AsSpan(end + 1).TrimStart(' ') is ['{', ..] || _text.AsSpan(0, _position).TrimEnd(' ') is [.., '}'];
+        var isExtended = _text.AsSpan(end + 1).TrimStart(' ') is ['{', ..] || _text.AsSpan(0, _position).TrimEnd(
+            ' ') is [.., '}'];
         if (!isExtended && path == string.Join('.', _names))
         {
             throw SyntaxError(_line, $"'{Excerpt(path)}' refers to itself, which Akka.NET cannot read; write the whole value");
@@ -261,7 +263,8 @@ internal sealed class HoconSyntaxCheck
 
     private bool IsComment() => Next == '#' || (Next == '/' && _position + 1 < _text.Length && _text[_position + 1] == '/');
 
-    private bool IsSeparator() => Next is '=' or ':' or '{' || (Next == '+' && _position + 1 < _text.Length && _text[_position + 1] == '=');
+    private bool IsSeparator() => Next is '=' or ':' or '{'
+        || (Next == '+' && _position + 1 < _text.Length && _text[_position + 1] == '=');
 
     private static string Excerpt(string text)
     {

@@ -59,7 +59,8 @@ internal sealed record HostSettings
             SystemName = IsSystemName(systemName)
                 ? systemName
                 : throw Invalid(
-                    "host.system-name", systemName, "use 1 to 64 characters from A-Z a-z 0-9 _ -, starting with a letter or digit"),
+                    "host.system-name", systemName,
+                    "use 1 to 64 characters from A-Z a-z 0-9 _ -, starting with a letter or digit"),
             Http = HttpEndpoint.TryParse(httpUrl, out var http)
                 ? http
                 : throw Invalid(

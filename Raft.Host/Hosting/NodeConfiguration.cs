@@ -149,7 +149,8 @@ internal sealed record NodeConfiguration(
     {
         var reference = Resource("Raft.Host.defaults.conf").WithFallback(Development());
         var unknown = ConfigurationKeys.FindUnknown(config)
-            .AddRange(ConfigurationKeys.FindUnknownInSection(config, reference, "host", ["host.http-addresses", "host.http.users"]));
+            .AddRange(
+                ConfigurationKeys.FindUnknownInSection(config, reference, "host", ["host.http-addresses", "host.http.users"]));
         if (!unknown.IsEmpty)
         {
             throw new RaftConfigurationException(string.Join("; ", unknown));

@@ -81,13 +81,15 @@ internal static class HttpApi
             var groupRoutes = application.MapGroup(RequestTarget.GroupPrefix + group.Name);
             var gateway = new RaftGateway(system, group.Name, group.Raft, settings);
             var endpoints = new GroupEndpoints(system, gateway, group.History, settings, process);
-            Array.ForEach(RouteBuilders(group == groups[0]), builderForGroup => GroupEndpoints.Map(builderForGroup, _ => endpoints));
+            Array.ForEach(
+                RouteBuilders(group == groups[0]), builderForGroup => GroupEndpoints.Map(builderForGroup, _ => endpoints));
             var data = group.Feed is { } feed
                 ? KeyEndpoints(group, feed, gateway, settings, application)
                 : [routes => LockEndpoints.Map(routes, _ => new LockEndpoints(gateway, settings))];
 
             // Routes that exist for only one kind of group are mapped at the root for the first group of that kind.
-            foreach (var builderForGroup in RouteBuilders(group == groups.First(other => other.Feed is null == group.Feed is null)))
+            foreach (var builderForGroup in RouteBuilders(
+                group == groups.First(other => other.Feed is null == group.Feed is null)))
             {
                 Array.ForEach(data, map => map(builderForGroup.WithRequiredRole(Role.Read, Role.Write)));
             }

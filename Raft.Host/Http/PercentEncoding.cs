@@ -20,7 +20,8 @@ internal static class PercentEncoding
     /// <param name="maximum">The maximum decoded length, in bytes.</param>
     /// <param name="tooLongStatus">The HTTP status to return if the maximum is exceeded.</param>
     /// <exception cref="RequestRefusedException">The text is incorrectly encoded or too long.</exception>
-    public static byte[] Decode(ReadOnlySpan<char> text, string partName, int maximum, int tooLongStatus = StatusCodes.Status414UriTooLong)
+    public static byte[] Decode(
+        ReadOnlySpan<char> text, string partName, int maximum, int tooLongStatus = StatusCodes.Status414UriTooLong)
     {
         var bytes = new byte[text.Length];
         var length = 0;

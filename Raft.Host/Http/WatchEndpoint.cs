@@ -106,7 +106,9 @@ internal sealed class WatchEndpoint(
         {
             throw Refused(
                 StatusCodes.Status410Gone,
-                (isBeyond ? $"the log ends before {from}" : $"changes up to {feed.CompactedIndex} are no longer retained on this server")
+                (isBeyond
+                    ? $"the log ends before {from}"
+                    : $"changes up to {feed.CompactedIndex} are no longer retained on this server")
                 + $"; list the keys, and watch from the list's {KeyValueEndpoints.AppliedHeader} + 1");
         }
 
@@ -163,7 +165,8 @@ internal sealed class WatchEndpoint(
                     var hasLeader = await HasLeaderAsync(end);
                     if (!hasLeader && !hadLeader)
                     {
-                        WriteText(context, "event: unavailable\ndata: {\"reason\":\"this server has no leader, so it may be missing "
+                        WriteText(
+                            context, "event: unavailable\ndata: {\"reason\":\"this server has no leader, so it may be missing "
                             + "changes; continue at another server\"}\n\n");
                         await FlushAsync(context, end);
                         return;
@@ -229,7 +232,8 @@ internal sealed class WatchEndpoint(
         }
 
         var compactedIndex = feed.CompactedIndex;
-        WriteText(context, $"event: gone\ndata: {{\"reason\":\"changes up to {compactedIndex} are no longer retained on this server, "
+        WriteText(
+            context, $"event: gone\ndata: {{\"reason\":\"changes up to {compactedIndex} are no longer retained on this server, "
             + $"but the watch is at {watcher.From}: the client was too slow, or this server installed a "
             + $"snapshot\",\"forgotten\":{compactedIndex}}}\n\n");
         await FlushAsync(context, end);

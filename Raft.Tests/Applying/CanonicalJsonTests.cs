@@ -96,7 +96,8 @@ public sealed class CanonicalJsonTests
 
     [Fact]
     public void Hash_ignores_extension_data_from_another_release() =>
-        AssertSameHash(new Extensible(), new Extensible { Unknown = new() { ["New"] = JsonSerializer.SerializeToElement<int[]>([1]) } });
+        AssertSameHash(
+            new Extensible(), new Extensible { Unknown = new() { ["New"] = JsonSerializer.SerializeToElement<int[]>([1]) } });
 
     [Fact]
     public void Format_depends_on_the_JSON_shape_but_not_on_type_names()

@@ -64,7 +64,8 @@ public sealed class CanonicalSnapshotTests
         var source = NewPartition(9);
         Apply(source, 2, Toggle(9, 1));
         Apply(source, 3, Step(new FreezeSlots(1, [9])));
-        var copy = PartitionJson.Read<SlotChunk>(source.Query(PartitionJson.Write<PartitionQuery>(new ReadSlotChunk(1, 0, 1000))));
+        var copy = PartitionJson.Read<SlotChunk>(
+            source.Query(PartitionJson.Write<PartitionQuery>(new ReadSlotChunk(1, 0, 1000))));
 
         Compare(
             "partition/1 json/1/b4dce2ccf89e07e8 4a9b66bfdc2bdf98",
@@ -77,7 +78,8 @@ public sealed class CanonicalSnapshotTests
                     0 => Step(new FreezeSlots(move, [1 + random.Next(5)])),
                     1 => Step(new ConcludeMove(move, IsCommitted: random.Next(2) == 0)),
                     2 or 3 or 4 => Step(new InstallSlotChunk(
-                        new SlotChunk(copy.Copy with { Move = move }, offset, offset == 0 ? copy.Bytes[..50] : copy.Bytes[50..]))),
+                        new SlotChunk(
+                            copy.Copy with { Move = move }, offset, offset == 0 ? copy.Bytes[..50] : copy.Bytes[50..]))),
                     _ => Toggle(random.Next(10), random.Next(8)),
                 };
             });

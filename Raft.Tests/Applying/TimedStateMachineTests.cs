@@ -59,7 +59,8 @@ public sealed class TimedStateMachineTests
         IReadOnlyList<Holder> Holders()
         {
             var response = group.Read((ReadOnlyMemory<byte>)CoordinationJson.Write(new Inspect("door")));
-            return CoordinationJson.ReadResource(response is byte[] bytes ? bytes : ((ReadOnlyMemory<byte>)response!).Span).Holders;
+            return CoordinationJson.ReadResource(response is byte[] bytes ? bytes : ((ReadOnlyMemory<byte>)response!).Span)
+                .Holders;
         }
     }
 

@@ -81,7 +81,8 @@ public sealed class ClusterLeaseTests : IAsyncLifetime, IDisposable
         const string Name = "app-singleton-akka://app/user/important";
         var (system, held) = await JoinWithoutLeaseAsync(Name);
         var settings = ClusterSingletonManagerSettings.Create(system).WithSingletonName("important");
-        system.ActorOf(ClusterSingletonManager.Props(Props.Create(() => new LifecycleActor(_events)), PoisonPill.Instance, settings),
+        system.ActorOf(
+            ClusterSingletonManager.Props(Props.Create(() => new LifecycleActor(_events)), PoisonPill.Instance, settings),
             "important");
         await AssertNothingStartsAsync();
 

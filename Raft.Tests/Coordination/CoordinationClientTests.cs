@@ -129,7 +129,8 @@ public sealed class CoordinationClientTests : CoordinationTest
         var waiting = client.AcquireAsync("door", Timeout.InfiniteTimeSpan);
         await AdvanceAsync(2 * Settings.RequestTimeout);
         Assert.False(waiting.IsCompleted);
-        await Assert.ThrowsAsync<RaftRequestException>(() => AdvanceUntil(client.AcquireAsync("window", TimeSpan.FromSeconds(1))));
+        await Assert.ThrowsAsync<RaftRequestException>(
+            () => AdvanceUntil(client.AcquireAsync("window", TimeSpan.FromSeconds(1))));
 
         connection.IsDisconnected = false;
         Assert.True((await AdvanceUntil(waiting))!.IsHeld);

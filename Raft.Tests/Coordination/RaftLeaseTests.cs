@@ -206,14 +206,16 @@ public sealed class RaftLeaseTests : CoordinationTest
     [Fact]
     public void Leases_with_different_settings_use_different_owner_addresses()
     {
-        var group = new LeaseGroup("locks", "akka.tcp://raft@n1:4053", Settings.TimeToLive, Settings.EffectiveRenewalInterval, OperationTimeout, 0.02);
+        var group = new LeaseGroup(
+            "locks", "akka.tcp://raft@n1:4053", Settings.TimeToLive, Settings.EffectiveRenewalInterval, OperationTimeout, 0.02);
         var other = group with { TimeToLive = 2 * Settings.TimeToLive };
         Assert.Equal(group.ToSettings("here").Address, (group with { }).ToSettings("here").Address);
         Assert.NotEqual(group.ToSettings("here").Address, other.ToSettings("here").Address);
     }
 
     private RaftLease LeaseOf(CoordinationClient client) => new(
-        new LeaseSettings(Name, "owner", new TimeoutSettings(TimeSpan.FromSeconds(3), Settings.TimeToLive, OperationTimeout), Config.Empty),
+        new LeaseSettings(
+            Name, "owner", new TimeoutSettings(TimeSpan.FromSeconds(3), Settings.TimeToLive, OperationTimeout), Config.Empty),
         () => client,
         Time);
 }

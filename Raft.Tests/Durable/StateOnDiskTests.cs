@@ -50,7 +50,8 @@ public sealed class StateOnDiskTests : IDisposable
         Directory.CreateDirectory(Path.GetDirectoryName(State)!);
         Directory.Move(_directory["old", "g", "n1", "state"], State);
 
-        await RunAsync(server => UntilAsync<Unavailable>(server, new GetStatus(), down => down.Message.Contains("belongs to group")));
+        await RunAsync(
+            server => UntilAsync<Unavailable>(server, new GetStatus(), down => down.Message.Contains("belongs to group")));
 
         using var visits = new Visits();
         visits.Open(State);

@@ -26,7 +26,8 @@ internal sealed class FileFuzz(Action<string> report)
     /// <summary>The number of runs per outcome.</summary>
     public string Summary =>
         string.Join(
-            ", ", _outcomes.OrderBy(static outcome => outcome.Key, StringComparer.Ordinal).Select(static outcome => $"{outcome.Key} {outcome.Value}"));
+            ", ", _outcomes.OrderBy(static outcome => outcome.Key, StringComparer.Ordinal).Select(
+                static outcome => $"{outcome.Key} {outcome.Value}"));
 
     /// <summary>Runs a number of damage iterations.</summary>
     /// <param name="seed">The seed of the first iteration. Each later iteration increments it.</param>
@@ -86,7 +87,8 @@ internal sealed class FileFuzz(Action<string> report)
             return (allocated > MaxAllocatedBytes ? $"WRONG: {allocated} bytes were allocated"
                 : !isUnchanged ? $"WRONG: a refused start changed a file: {startError}"
                 : startError is null && rows.IsEmpty && HasNoJournal(files) ? "starts empty, because no journal file is left"
-                : (read is null) != (startError is null) ? $"WRONG: inspection reported '{read}', but the start reported '{startError}'"
+                : (read is null) != (startError is null)
+                    ? $"WRONG: inspection reported '{read}', but the start reported '{startError}'"
                 : startError is not null ? "refused"
                 : Classify(kind, hit, rows), description);
         }
@@ -191,7 +193,9 @@ internal sealed class FileFuzz(Action<string> report)
         {
             var bytes = damaged.GetValueOrDefault("snapshot", []);
             await SnapshotFile.VerifyAsync(new MemoryStream(bytes));
-            return (bytes.AsSpan().SequenceEqual(original) ? "intact" : "WRONG: a damaged snapshot file was accepted", description);
+            return (bytes.AsSpan().SequenceEqual(original)
+                ? "intact"
+                : "WRONG: a damaged snapshot file was accepted", description);
         }
         catch (InvalidDataException)
         {

@@ -51,7 +51,8 @@ public sealed class BootstrapTests(ITestOutputHelper output) : MembershipTest(ou
         Assert.Contains(
             "is not a voter in it", ReasonOf(await Ask<object>(server, new Bootstrap(configuration))), StringComparison.Ordinal);
         Assert.Contains(
-            "is not a voter in it", ReasonOf(await Ask<object>(server, new Bootstrap(Configuration.Empty))), StringComparison.Ordinal);
+            "is not a voter in it", ReasonOf(await Ask<object>(server, new Bootstrap(Configuration.Empty))),
+            StringComparison.Ordinal);
         Assert.Equal((0, true), ((await ConfigurationAt(server)).Index, (await ConfigurationAt(server)).Configuration.IsEmpty));
     }
 
@@ -77,7 +78,8 @@ public sealed class BootstrapTests(ITestOutputHelper output) : MembershipTest(ou
         for (var number = 1; number <= 3; number++)
         {
             Assert.Equal(
-                Id(1), (await Ask<DiscoveryVoteGranted>(this[number], new DiscoveryVoteRequest(Id(1), configuration))).Coordinator);
+                Id(1), (await Ask<DiscoveryVoteGranted>(this[number], new DiscoveryVoteRequest(Id(1), configuration)))
+                    .Coordinator);
             Assert.IsType<DiscoveryVoteGranted>(await Ask<object>(this[number], new DiscoveryVoteRequest(Id(1), configuration)));
         }
 
@@ -91,7 +93,8 @@ public sealed class BootstrapTests(ITestOutputHelper output) : MembershipTest(ou
             ReasonOf(await Ask<object>(this[2], new DiscoveryVoteRequest(Id(2), other))),
             StringComparison.Ordinal);
         Assert.Contains(
-            "already cast its bootstrap vote for n1", ReasonOf(await Ask<object>(this[2], new Bootstrap(other))), StringComparison.Ordinal);
+            "already cast its bootstrap vote for n1", ReasonOf(await Ask<object>(this[2], new Bootstrap(other))),
+            StringComparison.Ordinal);
         Assert.Contains(
             "is not a voter in it",
             ReasonOf(await Ask<object>(this[4], new DiscoveryVoteRequest(Id(1), configuration))),

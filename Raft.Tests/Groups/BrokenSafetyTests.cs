@@ -21,7 +21,8 @@ public sealed class BrokenSafetyTests(ITestOutputHelper output) : GroupTest(outp
 
     [Theory]
     [MemberData(nameof(Violations))]
-    public async Task Server_that_detects_a_safety_violation_stays_excluded_until_an_operator_readmits_it(string violation, string reason)
+    public async Task Server_that_detects_a_safety_violation_stays_excluded_until_an_operator_readmits_it(
+        string violation, string reason)
     {
         StartGroup(3);
         await Apply(await Leader(), "a");

@@ -96,7 +96,8 @@ public sealed class CommandVersionTests(ITestOutputHelper output) : MembershipTe
         downgraded = this[NumberOf(downgraded.Id)];
         var leader = await LeaderAmong([.. Servers.Where(server => server != downgraded)]);
         await Apply(leader, "b");
-        await Eventually(async () => Assert.Equal((await StatusOf(leader)).CommitIndex, (await StatusOf(downgraded)).CommitIndex));
+        await Eventually(
+            async () => Assert.Equal((await StatusOf(leader)).CommitIndex, (await StatusOf(downgraded)).CommitIndex));
         Assert.Empty(downgraded.Applied);
         Assert.Contains("command version is 1", (await StatusOf(downgraded)).NotServing, StringComparison.Ordinal);
         Assert.IsType<Unavailable>(await Ask<object>(downgraded, new Read(Bytes("?"), ReadConsistency.Stale)));
@@ -138,7 +139,8 @@ public sealed class CommandVersionTests(ITestOutputHelper output) : MembershipTe
         downgraded = StartServer(downgraded.Settings);
         await Eventually(async () => Assert.InRange((await StatusOf(downgraded)).Snapshot.Index, 1, long.MaxValue));
         await Apply(leader, "after");
-        await Eventually(async () => Assert.Equal((await StatusOf(leader)).CommitIndex, (await StatusOf(downgraded)).CommitIndex));
+        await Eventually(
+            async () => Assert.Equal((await StatusOf(leader)).CommitIndex, (await StatusOf(downgraded)).CommitIndex));
         Assert.Empty(downgraded.Applied);
         Assert.NotNull((await StatusOf(downgraded)).NotServing);
 
@@ -162,7 +164,8 @@ public sealed class CommandVersionTests(ITestOutputHelper output) : MembershipTe
         StartEmpty(2);
         var addVoter = Send(first, string.Empty, new AddVoter(Id(2), AddressOf(2)));
         await Eventually(async () => Assert.Contains(
-            "version", (await Members(first)).Single(member => member.ServerId == Id(2)).PendingPromotionReason, StringComparison.Ordinal));
+            "version", (await Members(first)).Single(member => member.ServerId == Id(2)).PendingPromotionReason,
+            StringComparison.Ordinal));
         Assert.Equal([Id(1)], (await ConfigurationAt(first)).Configuration.Voters.AsEnumerable());
         Assert.Empty(this[2].Applied);
 
@@ -188,7 +191,8 @@ public sealed class CommandVersionTests(ITestOutputHelper output) : MembershipTe
         StartEmpty(2);
         var refused = ReasonOf(
             await Ask<object>(first, new AddVoter(Id(2), AddressOf(2)) { CatchUpTimeout = TimeSpan.FromSeconds(4) }));
-        Assert.Contains("it did not become eligible to vote within 4 s: it is not serving clients: it has no state", refused, StringComparison.Ordinal);
+        Assert.Contains("it did not become eligible to vote within 4 s: it is not serving clients: it has no state", refused,
+            StringComparison.Ordinal);
         _broken.Clear();
         await RestartAs(2, software: 1);
         await Change(new AddVoter(Id(2), AddressOf(2)));
@@ -265,6 +269,8 @@ public sealed class CommandVersionTests(ITestOutputHelper output) : MembershipTe
         public IStateMachineSnapshot TakeSnapshot() => _machine.TakeSnapshot();
 
         public IStateMachineRestore BeginRestore() =>
-            isBroken ? throw new InvalidDataException("the test's state machine rejects every snapshot") : _machine.BeginRestore();
+            isBroken
+                ? throw new InvalidDataException("the test's state machine rejects every snapshot")
+                : _machine.BeginRestore();
     }
 }

@@ -184,7 +184,8 @@ public sealed class ForgedMessagesTests(ITestOutputHelper output) : ScenarioTest
     [Fact]
     public async Task Invalid_AppendEntries_is_rejected_and_changes_nothing()
     {
-        var server = await StartWithoutPeers(SettingsOf(1, 3) with { HeartbeatTimeout = WaitTimeout, ElectionTimeout = WaitTimeout }, 3);
+        var server = await StartWithoutPeers(
+            SettingsOf(1, 3) with { HeartbeatTimeout = WaitTimeout, ElectionTimeout = WaitTimeout }, 3);
         var header = Header(2, 1, 5);
         TellNode(server, new Heartbeat(header, 1), TestActor);
         await Eventually(async () => Assert.Equal(Id(2), (await StatusOf(server)).LeaderId));

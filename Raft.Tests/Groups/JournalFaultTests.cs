@@ -19,7 +19,8 @@ public sealed class JournalFaultTests(ITestOutputHelper output) : GroupTest(outp
     [InlineData(JournalFault.Fail, "a write failed: the test's disk fails")]
     [InlineData(JournalFault.FailAfterWrite, "a write failed: the test's disk fails after writing")]
     [InlineData(JournalFault.Reject, "a write was rejected: the test's journal rejects")]
-    public async Task Leader_that_cannot_write_reports_StorageFailed_and_the_others_elect_a_new_leader(JournalFault fault, string reason)
+    public async Task Leader_that_cannot_write_reports_StorageFailed_and_the_others_elect_a_new_leader(
+        JournalFault fault, string reason)
     {
         StartGroup(3);
         var leader = await Leader();
@@ -133,7 +134,8 @@ public sealed class JournalFaultTests(ITestOutputHelper output) : GroupTest(outp
         for (var incarnation = 1; incarnation <= backoffs.Length; incarnation++)
         {
             Assert.True(
-                (reads[incarnation + 1] - reads[incarnation]).TotalMilliseconds >= (backoffs[incarnation - 1] * 0.8) - 20 || incarnation == 1,
+                (reads[incarnation + 1] - reads[incarnation]).TotalMilliseconds >= (backoffs[incarnation - 1] * 0.8) - 20
+                    || incarnation == 1,
                 string.Join(' ', reads));
         }
 

@@ -36,7 +36,8 @@ public sealed class MembershipTests(ITestOutputHelper output) : MembershipTest(o
         var term = (await StatusOf(leader)).Term;
         await ExpectLogLines<Warning>(
             1, $"/{removed.Id} was removed from its group by entry ", () => Change(new RemoveServer(removed.Id)));
-        await AwaitCommittedMembers(string.Join(' ', Servers.Where(server => server != removed).Select(static server => server.Id)));
+        await AwaitCommittedMembers(
+            string.Join(' ', Servers.Where(server => server != removed).Select(static server => server.Id)));
         await Eventually(async () => Assert.True((await StatusOf(removed)).LeaderId.IsNone));
         await Eventually(
             async () => Assert.True((await StatusOf(removed)).LastLeaderContact > removed.Settings.ElectionTimeout * 4));

@@ -63,10 +63,13 @@ public sealed class PoisonTests(ITestOutputHelper output) : GroupTest(output)
 
         var noSnapshot = Assert.IsType<SnapshotNotTaken>(await Ask<object>(leader, new TakeSnapshot()));
         Assert.Contains(expectedReason, noSnapshot.Message, StringComparison.Ordinal);
-        Assert.Contains("has already applied the entries up to", await SkipRejectionReason(leader, new SkipEntry(1, 1)), StringComparison.Ordinal);
+        Assert.Contains("has already applied the entries up to", await SkipRejectionReason(
+            leader, new SkipEntry(1, 1)), StringComparison.Ordinal);
         Assert.Contains(
-            $"has term {poison.Term}, not", await SkipRejectionReason(leader, poison with { Term = 99 }), StringComparison.Ordinal);
-        Assert.Contains("is not committed", await SkipRejectionReason(leader, poison with { Index = 99 }), StringComparison.Ordinal);
+            $"has term {poison.Term}, not", await SkipRejectionReason(leader, poison with { Term = 99 }),
+            StringComparison.Ordinal);
+        Assert.Contains(
+            "is not committed", await SkipRejectionReason(leader, poison with { Index = 99 }), StringComparison.Ordinal);
         var skipped = await SkipEventually(poison);
         Assert.Equal((poison.Index, poison.Term), (skipped.Index, skipped.Term));
 
@@ -114,7 +117,8 @@ public sealed class PoisonTests(ITestOutputHelper output) : GroupTest(output)
         await ApplyEventually("b");
         await Eventually(async () => Assert.Equal(poison.Index, (await StatusOf(faulty)).Failure?.Index));
         var healthy = await LeaderAmong([.. Servers.Where(server => server.Id != faulty.Id)]);
-        Assert.Contains("has already applied the entries up to", await SkipRejectionReason(healthy, poison), StringComparison.Ordinal);
+        Assert.Contains(
+            "has already applied the entries up to", await SkipRejectionReason(healthy, poison), StringComparison.Ordinal);
 
         // If it becomes the leader anyway, it transfers leadership again.
         Assert.IsType<LeadershipTransferred>(await Ask<object>(await Leader(), new TransferLeadership(faulty.Id)));
@@ -234,7 +238,9 @@ public sealed class PoisonTests(ITestOutputHelper output) : GroupTest(output)
         // Rewrite the responses from the start, so that no leader ever learns the servers' real capabilities.
         var older = highestEntryKind == 0 ? null : new Capabilities("0.9.9", highestEntryKind, []);
         Network.Rewrites = message => message is HeartbeatResponse { CapabilitiesDigest: not null } response
-            ? response with { CapabilitiesDigest = older?.Digest, Capabilities = older, State = older is null ? null : response.State }
+            ? response with { CapabilitiesDigest = older?.Digest, Capabilities = older, State = older is null
+                ? null
+                : response.State }
             : message;
         StartGroup(3);
         var poison = await PoisonAsync();

@@ -35,7 +35,8 @@ public sealed class RefusalTests(ITestOutputHelper output) : GroupTest(output)
     public async Task Peer_message_with_an_invalid_header_is_logged_and_changes_nothing(string headerCase)
     {
         var (header, reason) = Headers[headerCase];
-        var node = await StartWithoutPeers(SettingsOf(1, 3) with { HeartbeatTimeout = WaitTimeout, ElectionTimeout = WaitTimeout }, 3);
+        var node = await StartWithoutPeers(
+            SettingsOf(1, 3) with { HeartbeatTimeout = WaitTimeout, ElectionTimeout = WaitTimeout }, 3);
         await Eventually(async () => Assert.Equal(2, (await Ask<object>(node, new GetStatus()) as RaftStatus)?.DurableIndex + 1));
 
         // Give the node a leader. Without one, it would accept messages from an unknown server, which might have been added

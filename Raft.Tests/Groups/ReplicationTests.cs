@@ -21,7 +21,8 @@ public sealed class ReplicationTests(ITestOutputHelper output) : GroupTest(outpu
         var leader = await Leader();
         var commands = Enumerable.Range(0, 2000).Select(static number => $"c{number}").ToArray();
         var responses = await Task.WhenAll(commands.Select(command => Apply(leader, command)));
-        Assert.Equal(responses.Select(static response => response.Index).Order(), responses.Select(static response => response.Index));
+        Assert.Equal(
+            responses.Select(static response => response.Index).Order(), responses.Select(static response => response.Index));
         await AwaitAllApplied(commands);
     }
 }

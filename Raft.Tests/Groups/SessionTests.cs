@@ -50,7 +50,8 @@ public sealed class SessionTests(ITestOutputHelper output) : GroupTest(output)
                 number => (number, Inquiry: base.Send(leader, $"c{number}", Command(session, number, $"c{number}")))).ToList();
         foreach (var pair in sent.GroupBy(static one => one.number, static one => one.Inquiry))
         {
-            AssertSameResult(Assert.IsType<Applied>(await ResponseTo(pair.First())), Assert.IsType<Applied>(await ResponseTo(pair.Last())));
+            AssertSameResult(
+                Assert.IsType<Applied>(await ResponseTo(pair.First())), Assert.IsType<Applied>(await ResponseTo(pair.Last())));
         }
 
         Assert.Equal(201, (await AwaitConvergence()).Length);

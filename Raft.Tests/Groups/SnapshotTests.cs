@@ -200,7 +200,8 @@ public sealed class SnapshotTests(ITestOutputHelper output) : GroupTest(output)
         Assert.InRange(follower.LastContact!.Value, TimeSpan.Zero, leader.Settings.HeartbeatTimeout);
         Assert.NotNull(follower.Transfer);
         saveGate.CompleteIn(Sys);
-        await ApplyAndAwaitState([.. Commands(40), .. Enumerable.Range(0, 10).Select(static i => $"during {i}"), "last"], leader, "last");
+        await ApplyAndAwaitState(
+            [.. Commands(40), .. Enumerable.Range(0, 10).Select(static i => $"during {i}"), "last"], leader, "last");
         Assert.Equal(term, (await StatusOf(leader)).Term);
     }
 
@@ -341,7 +342,8 @@ public sealed class SnapshotTests(ITestOutputHelper output) : GroupTest(output)
         Assert.Equal(expected, (await StatusOf(other)).Configuration);
     }
 
-    private static ImmutableArray<string> Commands(int count) => [.. Enumerable.Range(0, count).Select(static i => $"command {i}")];
+    private static ImmutableArray<string> Commands(int count) =>
+        [.. Enumerable.Range(0, count).Select(static i => $"command {i}")];
 
     private async Task ApplyMany(TestServer leader, int count)
     {

@@ -55,7 +55,8 @@ public sealed class StateMachineTests(ITestOutputHelper output) : GroupTest(outp
         // Each replica restarts, replays the log, and fails at the same index until the software is fixed.
         await Eventually(() =>
         {
-            Assert.All(Servers, server => Assert.True(_incarnations[server.Id] >= 2, $"{server.Id} is in incarnation {_incarnations[server.Id]}"));
+            Assert.All(Servers, server =>
+                Assert.True(_incarnations[server.Id] >= 2, $"{server.Id} is in incarnation {_incarnations[server.Id]}"));
             return Task.CompletedTask;
         });
         foreach (var server in Servers)
@@ -72,7 +73,9 @@ public sealed class StateMachineTests(ITestOutputHelper output) : GroupTest(outp
     [Fact]
     public async Task Replica_that_throws_on_a_local_fault_restarts_and_converges_with_the_others()
     {
-        _decorate = static (server, incarnation, machine) => server == Id(2) && incarnation == 1 ? new ThrowsAt("c5", machine) : machine;
+        _decorate = static (server, incarnation, machine) => server == Id(2) && incarnation == 1
+            ? new ThrowsAt("c5", machine)
+            : machine;
         StartGroup(3);
         var commands = Enumerable.Range(0, 10).Select(static number => $"c{number}").ToArray();
         foreach (var command in commands)

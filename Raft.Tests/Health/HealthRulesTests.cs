@@ -22,7 +22,8 @@ public sealed class HealthRulesTests
         };
 
         Assert.Equal(
-            "n3 is 80 entries behind; 50 committed entries are waiting to be applied", HealthRules.FindReplicationProblem(status, 10));
+            "n3 is 80 entries behind; 50 committed entries are waiting to be applied", HealthRules.FindReplicationProblem(
+                status, 10));
         Assert.Null(HealthRules.FindReplicationProblem(status, 80));
     }
 
@@ -32,7 +33,8 @@ public sealed class HealthRulesTests
     [InlineData(0, 11, 49, false)]
     [InlineData(0, 9, 49, true)]
     [InlineData(50, 11, 49, true)]
-    public void Missing_snapshot_is_reported_only_when_one_is_due_and_the_latest_is_too_old(long index, int? age, int threshold, bool isHealthy)
+    public void Missing_snapshot_is_reported_only_when_one_is_due_and_the_latest_is_too_old(
+        long index, int? age, int threshold, bool isHealthy)
     {
         var status = Status with { Snapshot = new SnapshotStatus(index, 1, 1) };
 

@@ -21,7 +21,8 @@ public sealed class CertificatesCommandTests : IDisposable
         foreach (var (name, uri, hosts) in new[]
         {
             ("n1",
-                new PrincipalName("Bank", "n1"), new[] { "127.0.0.1", "h1.example" }), ("n2", new PrincipalName("Bank", "n2"), ["n2"]),
+                new PrincipalName("Bank", "n1"), new[] { "127.0.0.1", "h1.example" }),
+                ("n2", new PrincipalName("Bank", "n2"), ["n2"]),
             ("app", new PrincipalName("Bank", "app"), ["::1"]),
         })
         {
@@ -109,7 +110,8 @@ public sealed class CertificatesCommandTests : IDisposable
         await RunAsync("--servers", "n2", "--authority", _directory["apart"]);
         File.Delete(_directory["apart/authority.pem"]);
         Assert.Contains(
-            "is missing", await RunExpectingFailureAsync("--servers", "n3", "--authority", _directory["apart"]), StringComparison.Ordinal);
+            "is missing", await RunExpectingFailureAsync("--servers", "n3", "--authority", _directory["apart"]),
+            StringComparison.Ordinal);
         using var other = new TemporaryDirectory();
         Assert.Equal(ExitCode.Success, (await RunUncheckedAsync(other.Path, "--servers", "n1")).Code);
         Assert.Contains(
@@ -133,7 +135,8 @@ public sealed class CertificatesCommandTests : IDisposable
     [InlineData("--out", "d", "--servers", "n1", "--days", "0")]
     [InlineData("--out", "d", "--servers", "n1", "--days", "9999")]
     [InlineData("--out", "d", "--servers", "n1", "--group", "k/v")]
-    public Task Invalid_arguments_produce_a_usage_error(params string[] arguments) => HostCommands.AssertUsageErrorAsync(["certificates", .. arguments]);
+    public Task Invalid_arguments_produce_a_usage_error(params string[] arguments) => HostCommands.AssertUsageErrorAsync(
+        ["certificates", .. arguments]);
 
     public void Dispose() => _directory.Dispose();
 

@@ -69,7 +69,8 @@ public sealed class ConfigurationTests
         Assert.Equal("raft.example.com *.svc.cluster.local", string.Join(' ', node.Host.AllowedHosts));
         Assert.Equal(
             ["*.svc.cluster.local", "a.example", "b.example", "raft.example.com"],
-            HttpApiSettings.Create(node).AllowedHosts.Remove(System.Net.Dns.GetHostName()).Distinct().Order(StringComparer.Ordinal));
+            HttpApiSettings.Create(node).AllowedHosts.Remove(System.Net.Dns.GetHostName()).Distinct().Order(
+                StringComparer.Ordinal));
         Assert.Equal(WritesOnFollower.Redirect, node.Host.WritesOnFollower);
         Assert.Equal(ApplyOnFollower.Redirect, node.Raft.ApplyOnFollower);
         Assert.Equal(new Uri("http://b.example"), node.Host.HttpAddresses["n2"]);
@@ -105,7 +106,8 @@ public sealed class ConfigurationTests
     [InlineData("RAFT_HTTP_ALLOWED_HOSTS", "raft.example.com:80", "host.http.allowed-hosts")]
     [InlineData("RAFT_HTTP_ALLOWED_HOSTS", "*", "host.http.allowed-hosts")]
     [InlineData("RAFT_HTTP_ADDRESSES", "n1=ftp://a", "host.http-addresses.n1")]
-    public void Invalid_environment_variable_is_rejected_with_an_error_that_identifies_it(string variable, string value, string named)
+    public void Invalid_environment_variable_is_rejected_with_an_error_that_identifies_it(
+        string variable, string value, string named)
     {
         var refused = Assert.Throws<RaftConfigurationException>(() => FromEnvironment(new() { [variable] = value }));
 

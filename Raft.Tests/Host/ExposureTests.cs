@@ -28,7 +28,8 @@ public sealed class ExposureCheckTests
         AllInterfaces + "\n" + Tls + "\nakka.remote.dot-netty.tcp.ssl.require-mutual-authentication = off", "host.insecure = on")]
     [InlineData(AllInterfaces + "\n" + Tls + "\nhost.http-url = \"http://*:80\"", "host.insecure = http")]
     [InlineData(AllInterfaces + "\nhost.http-url = \"http://*:80\"", "host.insecure = on")]
-    public void Unprotected_listener_on_a_non_loopback_address_requires_the_insecure_setting(string settings, string? expectedRemedy)
+    public void Unprotected_listener_on_a_non_loopback_address_requires_the_insecure_setting(
+        string settings, string? expectedRemedy)
     {
         var configuration = NodeConfiguration.Create(ConfigurationFactory.ParseString($$"""
             {{settings}}
@@ -56,6 +57,8 @@ public sealed class ExposureCheckTests
     [InlineData("hostname = \"::1\"", false)]
     [InlineData("hostname = \"::\"", true)]
     [InlineData("hostname = \"no.such.host.invalid\"", false)]
-    public void Akka_Remote_counts_as_exposed_when_it_listens_on_a_non_loopback_address(string tcp, bool isExposed) => Assert.Equal(
-        isExposed, RaftRemoting.ExposureOf(ConfigurationFactory.ParseString($"akka.remote.dot-netty.tcp {{ {tcp} }}")) is not null);
+    public void Akka_Remote_counts_as_exposed_when_it_listens_on_a_non_loopback_address(string tcp, bool isExposed) =>
+        Assert.Equal(
+        isExposed, RaftRemoting.ExposureOf(
+            ConfigurationFactory.ParseString($"akka.remote.dot-netty.tcp {{ {tcp} }}")) is not null);
 }

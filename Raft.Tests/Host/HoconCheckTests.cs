@@ -28,7 +28,8 @@ public sealed class HoconSyntaxCheckTests
     [InlineData("raft.group", "line 1: 'raft.group' is not a setting")]
     [InlineData("a = 1\na = ${?PORT}", "line 2: Akka.NET clears a setting that contains '${?PORT}'")]
     [InlineData("a = [ 1 ]\na += 2", "line 2: Akka.NET ignores '+='; write a = followed by the whole list")]
-    [InlineData("raft.groups {\n kv {},\n locks {}\n}", "line 2: Akka.NET does not accept a comma here; remove it, or write kv = {")]
+    [InlineData(
+        "raft.groups {\n kv {},\n locks {}\n}", "line 2: Akka.NET does not accept a comma here; remove it, or write kv = {")]
     [InlineData("a {\n b = ${a.b} [ 2 ]\n}", "line 2: 'a.b' refers to itself")]
     public void Syntax_error_is_reported_with_its_line(string text, string expected)
     {

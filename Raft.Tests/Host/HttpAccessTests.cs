@@ -166,7 +166,8 @@ public sealed class HttpAccessTests
             ["RAFT_HTTP_USERS"] = "shop:write:0123456789:abcdef, n.2:read:fedcba9876543210",
         }));
         Assert.Equal("shop", users.FindByToken("0123456789:abcdef")?.Name);
-        Assert.Equal(("n.2", Role.Read), (users.FindByToken("fedcba9876543210")?.Name, users.FindByToken("fedcba9876543210")?.Role));
+        Assert.Equal(
+            ("n.2", Role.Read), (users.FindByToken("fedcba9876543210")?.Name, users.FindByToken("fedcba9876543210")?.Role));
     }
 
     private static Config Config(string hocon) => ConfigurationFactory.ParseString(hocon.Replace(

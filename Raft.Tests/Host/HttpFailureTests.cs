@@ -68,7 +68,8 @@ public sealed class HttpFailureTests
 
     [Theory]
     [MemberData(nameof(Failures))]
-    public async Task Failed_write_returns_the_status_outcome_and_retry_hint_of_its_failure(object failure, int status, string outcome, bool retry)
+    public async Task Failed_write_returns_the_status_outcome_and_retry_hint_of_its_failure(
+        object failure, int status, string outcome, bool retry)
     {
         await using var fixture = await HttpApiFixture.StartAsync(_ => failure);
 

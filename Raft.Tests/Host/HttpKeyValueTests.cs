@@ -200,7 +200,8 @@ public sealed class HttpKeyValueTests
 
         using var response = await fixture.Client.GetAsync("/kv/a?consistency=bounded&max-staleness-ms=250");
 
-        Assert.Equal((ReadConsistency.Bounded, TimeSpan.FromMilliseconds(250)), (received!.Consistency, received.MaxStaleness!.Value));
+        Assert.Equal(
+            (ReadConsistency.Bounded, TimeSpan.FromMilliseconds(250)), (received!.Consistency, received.MaxStaleness!.Value));
         Assert.Equal(["120"], response.Headers.GetValues("X-Raft-Staleness-Ms"));
     }
 
@@ -274,7 +275,8 @@ public sealed class HttpKeyValueTests
 
         Assert.All([withoutLeader, recovering, withoutState, unavailable, silent], static response =>
             Assert.Equal(HttpStatusCode.ServiceUnavailable, response.StatusCode));
-        Assert.Contains("no known leader", (await Json(withoutLeader)).GetProperty("reason").GetString(), StringComparison.Ordinal);
+        Assert.Contains(
+            "no known leader", (await Json(withoutLeader)).GetProperty("reason").GetString(), StringComparison.Ordinal);
         Assert.Contains(
             "it has no state", (await Json(withoutState)).GetProperty("reason").GetString(), StringComparison.Ordinal);
         Assert.Equal("it has no state", status.GetProperty("notServing").GetString());

@@ -289,7 +289,8 @@ public sealed class HttpLockTests : IAsyncLifetime
     {
         private int _requests;
 
-        protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+        protected override async Task<HttpResponseMessage> SendAsync(
+            HttpRequestMessage request, CancellationToken cancellationToken)
         {
             var response = await base.SendAsync(request, cancellationToken);
             return ++_requests > 1 ? response : throw new HttpRequestException("the connection was reset");

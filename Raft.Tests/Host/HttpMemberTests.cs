@@ -140,7 +140,8 @@ public sealed class HttpMemberTests
     [InlineData("members/n4?force=yes", "DELETE", HttpStatusCode.BadRequest)]
     [InlineData("members/n4/promote?force=true", "POST", HttpStatusCode.BadRequest)]
     [InlineData("members/n4", "GET", HttpStatusCode.MethodNotAllowed)]
-    public async Task Rejected_membership_request_returns_an_error_with_outcome_notDone(string target, string method, HttpStatusCode status)
+    public async Task Rejected_membership_request_returns_an_error_with_outcome_notDone(
+        string target, string method, HttpStatusCode status)
     {
         await using var fixture = await HttpApiFixture.StartAsync(request => request switch
         {

@@ -79,9 +79,11 @@ public sealed class HttpOriginTests
     }
 
     private static Task<HttpApiFixture> StartAsync() =>
-        HttpApiFixture.StartAsync(static request => throw new InvalidOperationException($"the request must not reach the node: {request}"));
+        HttpApiFixture.StartAsync(
+            static request => throw new InvalidOperationException($"the request must not reach the node: {request}"));
 
-    private static async Task AssertForbiddenAsync(HttpApiFixture fixture, string method, string target, string header, string value)
+    private static async Task AssertForbiddenAsync(
+        HttpApiFixture fixture, string method, string target, string header, string value)
     {
         // Send the raw request, because HttpClient would normalize /../.
         await using var connection = await fixture.ConnectAsync();

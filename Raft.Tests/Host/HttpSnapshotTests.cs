@@ -274,7 +274,8 @@ public sealed class HttpSnapshotTests : IDisposable
         var (code, error) = await ImportAsync(fixture);
 
         Assert.Equal(1, code);
-        Assert.Contains("the snapshot has state machine version 2, but this group is at version 1", error, StringComparison.Ordinal);
+        Assert.Contains(
+            "the snapshot has state machine version 2, but this group is at version 1", error, StringComparison.Ordinal);
         Assert.Null(group.Restored);
         await WriteFileAsync(version: 1);
         Assert.Equal((0, string.Empty), await ImportAsync(fixture));

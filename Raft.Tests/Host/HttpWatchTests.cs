@@ -109,7 +109,8 @@ public sealed class HttpWatchTests
         using var refused = await fixture.Client.GetAsync("/watch?from=1");
         Assert.Equal(HttpStatusCode.Gone, refused.StatusCode);
         Assert.Contains(
-            $"up to {_feed.CompactedIndex} are no longer retained", await refused.Content.ReadAsStringAsync(), StringComparison.Ordinal);
+            $"up to {_feed.CompactedIndex} are no longer retained", await refused.Content.ReadAsStringAsync(),
+            StringComparison.Ordinal);
     }
 
     /// <summary>

@@ -43,7 +43,8 @@ public sealed class KeyValueStateMachineTests
                 model.Select(static pair => (pair.Key, pair.Value.Version)),
                 list.Entries.Select(static entry => (Hex(entry.Key), entry.Version)));
             Assert.Equal(
-                new KeyValueQueryResult.Count(model.Count, model.Sum(static pair => (pair.Key.Length / 2) + pair.Value.Value.Length)),
+                new KeyValueQueryResult.Count(
+                    model.Count, model.Sum(static pair => (pair.Key.Length / 2) + pair.Value.Value.Length)),
                 Query(copy, KeyValueQuery.Count()));
             foreach (var (key, expected) in model)
             {
@@ -138,7 +139,8 @@ public sealed class KeyValueStateMachineTests
 
         Array.Clear(bytes);
 
-        Assert.Equal("1"u8, Assert.IsType<KeyValueQueryResult.Value>(Query(machine, KeyValueQuery.Get("a"u8.ToArray()))).Bytes.Span);
+        Assert.Equal(
+            "1"u8, Assert.IsType<KeyValueQueryResult.Value>(Query(machine, KeyValueQuery.Get("a"u8.ToArray()))).Bytes.Span);
     }
 
     [Fact]
@@ -170,7 +172,8 @@ public sealed class KeyValueStateMachineTests
         Restore(restored, blocks);
 
         Assert.All(blocks, static block => Assert.InRange(block.Length, 1, IStateMachineSnapshot.MaxBlockBytes));
-        Assert.Equal(new KeyValueQueryResult.Count(3, (3L * KeyValueLimits.MaxValueBytes) + 3), Query(restored, KeyValueQuery.Count()));
+        Assert.Equal(
+            new KeyValueQueryResult.Count(3, (3L * KeyValueLimits.MaxValueBytes) + 3), Query(restored, KeyValueQuery.Count()));
     }
 
     [Fact]

@@ -102,7 +102,8 @@ public sealed class LineLoggerTests
         string? Text(string name) => line.RootElement.GetProperty(name).GetString();
     }
 
-    private sealed class SemanticMessage(string format, params object[] values) : LogMessage(SemanticLogMessageFormatter.Instance, format)
+    private sealed class SemanticMessage(string format, params object[] values)
+        : LogMessage(SemanticLogMessageFormatter.Instance, format)
     {
         public override IEnumerable<object> Parameters() => values;
 

@@ -45,7 +45,8 @@ public sealed class SeveralGroupsTests
     [Fact]
     public void Host_loads_every_configured_group_with_its_own_settings()
     {
-        var node = NodeConfiguration.Create(ConfigurationFactory.ParseString(TwoGroups).WithFallback(NodeConfiguration.Defaults()));
+        var node = NodeConfiguration.Create(
+            ConfigurationFactory.ParseString(TwoGroups).WithFallback(NodeConfiguration.Defaults()));
 
         Assert.Equal(["kv", "locks"], node.Groups.Select(static group => group.Group));
         Assert.Equal([1000, 300], node.Groups.Select(static group => group.HeartbeatTimeout.TotalMilliseconds));
@@ -57,10 +58,12 @@ public sealed class SeveralGroupsTests
     [Fact]
     public void Default_group_must_be_one_of_the_configured_groups()
     {
-        var config = ConfigurationFactory.ParseString("raft.group = ledger").WithFallback(ConfigurationFactory.ParseString(TwoGroups));
+        var config = ConfigurationFactory.ParseString("raft.group = ledger").WithFallback(
+            ConfigurationFactory.ParseString(TwoGroups));
         var exception = Assert.Throws<RaftConfigurationException>(
             () => NodeConfiguration.Create(config.WithFallback(NodeConfiguration.Defaults())));
-        Assert.StartsWith("raft.group = 'ledger': is not listed in raft.groups (kv, locks)", exception.Message, StringComparison.Ordinal);
+        Assert.StartsWith(
+            "raft.group = 'ledger': is not listed in raft.groups (kv, locks)", exception.Message, StringComparison.Ordinal);
     }
 
     [Theory]

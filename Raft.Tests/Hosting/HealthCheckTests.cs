@@ -35,7 +35,8 @@ public sealed class HealthCheckTests
         await host.StartAsync();
         var checks = host.Services.GetRequiredService<HealthCheckService>();
 
-        var withoutQuorum = await checks.CheckHealthAsync(static check => check.Name.StartsWith("raft-", StringComparison.Ordinal));
+        var withoutQuorum = await checks.CheckHealthAsync(
+            static check => check.Name.StartsWith("raft-", StringComparison.Ordinal));
 
         Assert.Equal(
             [

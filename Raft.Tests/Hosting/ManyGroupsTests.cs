@@ -88,7 +88,8 @@ public sealed class ManyGroupsTests(ITestOutputHelper output) : IAsyncLifetime, 
     /// <summary>
     /// Waits until a condition holds on every server of every group for a number of consecutive polls, 100 ms apart.
     /// </summary>
-    private static async Task AwaitAllAsync(List<WebApplication> applications, Func<RaftStatus, bool> condition, int consecutivePolls = 1)
+    private static async Task AwaitAllAsync(
+        List<WebApplication> applications, Func<RaftStatus, bool> condition, int consecutivePolls = 1)
     {
         using var timeout = new CancellationTokenSource(Timeout);
         var servers = applications.SelectMany(static one => one.Services.GetRequiredService<RaftRuntime>().Servers).ToList();

@@ -84,9 +84,11 @@ public sealed class RaftConfigurationTests
     [InlineData("ServerId=n9", "Raft:Servers has no address of server 'n9' to listen at; add it, or set Raft:Address")]
     [InlineData("Servers:n2=host", "Raft:Servers:n2 = 'host': use host and port")]
     [InlineData("Servers:n2=http://host:80", "Raft:Servers:n2 = 'http://host:80': use host and port")]
-    [InlineData("Servers:n2:Adress=a:1", "Raft:Servers:n2:Adress is not a known setting; the closest match is Raft:Servers:n2:Address")]
+    [InlineData(
+        "Servers:n2:Adress=a:1", "Raft:Servers:n2:Adress is not a known setting; the closest match is Raft:Servers:n2:Address")]
     [InlineData("Groups:EU.LOCKS:Snapshots:Retain=0", "Raft:Groups:eu.locks:Snapshots:Retain = '0'")]
-    [InlineData("Groups:eu.locks:Tls:Insecure=true", "Raft:Groups:eu.locks:Tls: this setting is shared by all groups; move it to Raft:Tls")]
+    [InlineData("Groups:eu.locks:Tls:Insecure=true",
+        "Raft:Groups:eu.locks:Tls: this setting is shared by all groups; move it to Raft:Tls")]
     [InlineData("Groups:lock:PreVote=true", "Raft:Groups:lock: the process has no such group, only eu.locks")]
     [InlineData("Group=lock", "Raft:Group = 'lock': is not listed in Raft:Groups (eu.locks)")]
     [InlineData("Types:0=No.Such, Thing", "Raft:Types: the type 'No.Such, Thing' was not found")]

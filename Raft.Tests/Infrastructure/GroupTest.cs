@@ -238,7 +238,8 @@ public abstract class GroupTest : IDisposable
     protected async Task<T[]> AskConcurrently<T>(TestServer server, IEnumerable<IRaftRequest> requests)
     {
         var trackedRequests = requests.Select(request => Send(server, string.Empty, request)).ToArray();
-        return [.. (await Task.WhenAll(trackedRequests.Select(ResponseTo))).Select(static response => Assert.IsType<T>(response))];
+        return [.. (await Task.WhenAll(trackedRequests.Select(ResponseTo))).Select(
+            static response => Assert.IsType<T>(response))];
     }
 
     protected Task<RaftStatus> StatusOf(TestServer server) => Ask<RaftStatus>(server, new GetStatus());
@@ -312,7 +313,8 @@ public abstract class GroupTest : IDisposable
         var applied = (await AwaitConvergence()).ToHashSet();
         Assert.DoesNotContain(trackedRequests, static tracked => tracked.Responses.Length > 1);
         Assert.DoesNotContain(trackedRequests, tracked => tracked.Outcome == Outcome.Done && !applied.Contains(tracked.Command));
-        Assert.DoesNotContain(trackedRequests, tracked => tracked.Outcome == Outcome.NotDone && applied.Contains(tracked.Command));
+        Assert.DoesNotContain(
+            trackedRequests, tracked => tracked.Outcome == Outcome.NotDone && applied.Contains(tracked.Command));
     }
 
     /// <summary>Waits until a quorum confirms one of the given servers as leader, and returns that server.</summary>

@@ -38,7 +38,9 @@ internal sealed class VirtualTime : ITestTime
     public Task<T> Await<T>(Task<T> task, TimeSpan timeout)
     {
         _world.RunUntil(_world.Elapsed + timeout, () => task.IsCompleted);
-        return task.IsCompleted ? task : throw new TimeoutException($"the task did not complete within {timeout} of virtual time");
+        return task.IsCompleted
+            ? task
+            : throw new TimeoutException($"the task did not complete within {timeout} of virtual time");
     }
 
     public async Task Eventually(Func<Task> assertion, TimeSpan timeout, TimeSpan interval)

@@ -34,7 +34,8 @@ public sealed class CheckRulesTests
     [InlineData("a b -i", 2, CheckOutcome.Outvoted, "OA.")]
     [InlineData("a b -", 2, CheckOutcome.NoMajority, "DD.")]
     [InlineData("a a b", 3, CheckOutcome.Outvoted, "AAO")]
-    public void State_hashes_determine_the_outcome_of_the_check_and_of_each_replica(string members, int source, CheckOutcome outcome, string replicas)
+    public void State_hashes_determine_the_outcome_of_the_check_and_of_each_replica(
+        string members, int source, CheckOutcome outcome, string replicas)
     {
         var check = Decide(members, source);
 

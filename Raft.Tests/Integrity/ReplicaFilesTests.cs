@@ -13,7 +13,8 @@ public sealed class ReplicaFilesTests : IDisposable
     [InlineData(false, true, "live")]
     [InlineData(true, false, "live")]
     [InlineData(true, true, "earlier")]
-    public void Quarantine_keeps_the_live_state_unless_it_is_left_over_from_an_earlier_repair(bool isMarked, bool hasQuarantine, string kept)
+    public void Quarantine_keeps_the_live_state_unless_it_is_left_over_from_an_earlier_repair(
+        bool isMarked, bool hasQuarantine, string kept)
     {
         var files = new ReplicaFiles(_directory.Path);
         Directory.CreateDirectory(_directory["state", "live"]);

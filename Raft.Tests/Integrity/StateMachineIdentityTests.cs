@@ -35,7 +35,8 @@ public sealed class StateMachineIdentityTests(ITestOutputHelper output) : Integr
 
         await ElapseTime(TimeSpan.FromSeconds(10));
         var status = await StatusOf(this[3]);
-        Assert.Equal((true, 0, nameof(RenamedBalanceMachine)), (status.LeaderId.IsNone, status.LastApplied, status.Build?.StateMachine));
+        Assert.Equal(
+            (true, 0, nameof(RenamedBalanceMachine)), (status.LeaderId.IsNone, status.LastApplied, status.Build?.StateMachine));
         await StopAsync(this[3]);
         var renamed = StartServer(settings with { StateMachineName = nameof(BalanceMachine) });
         await AwaitStatus(renamed, own => own.LastApplied >= applied.Index);

@@ -124,7 +124,8 @@ public sealed class JournalAuditTests
         Assert.NotEmpty(Problem(rows[0] with { Bytes = default }));
         Assert.Contains("decreases from 2 to 1", Problem([.. Rows(Term(2), Term(1))]), StringComparison.Ordinal);
         Assert.Contains("voted twice", Problem([.. Rows(Term(2, "n1"), Term(2, "n2"))]), StringComparison.Ordinal);
-        Assert.Contains("decreases from 2 to 1 at entry", Problem([.. Rows(Appended(Entry(1, 2), Entry(2, 1)))]), StringComparison.Ordinal);
+        Assert.Contains(
+            "decreases from 2 to 1 at entry", Problem([.. Rows(Appended(Entry(1, 2), Entry(2, 1)))]), StringComparison.Ordinal);
 
         static string Problem(params JournalRow[] rows) => Assert.Single(Audit(rows).Problems).Description;
     }

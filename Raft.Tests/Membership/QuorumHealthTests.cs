@@ -22,7 +22,8 @@ public sealed class QuorumHealthTests
         string current, string next, string healthy, bool isAllowed, string because)
     {
         var numbers = healthy.Split(' ');
-        var reason = QuorumHealth.GetRejectionReason(WithVoters(current), WithVoters(next), id => numbers.Contains(id.Value[1..]));
+        var reason = QuorumHealth.GetRejectionReason(
+            WithVoters(current), WithVoters(next), id => numbers.Contains(id.Value[1..]));
         Assert.True(isAllowed == reason is null, $"{because}: {reason}");
     }
 
@@ -40,7 +41,8 @@ public sealed class QuorumHealthTests
     {
         var nonvoter = new Server(new ServerId("n4"), "a4", Suffrage.Nonvoter);
         var current = new Configuration([.. WithVoters("1 2 3").Servers, nonvoter]);
-        Assert.NotNull(QuorumHealth.GetRejectionReason(current, current.Without(new ServerId("n2")), static id => id.Value != "n3"));
+        Assert.NotNull(
+            QuorumHealth.GetRejectionReason(current, current.Without(new ServerId("n2")), static id => id.Value != "n3"));
         Assert.Null(QuorumHealth.GetRejectionReason(current, current.Without(nonvoter.Id), static id => id.Value == "n1"));
     }
 

@@ -65,7 +65,8 @@ public sealed class GroupSectionsTests
     [InlineData("raft.groups.ledger.election-timeout = soon", "ledger", "raft.groups.ledger.election-timeout = 'soon'")]
     [InlineData("raft { max-observers = 0, groups.ledger {} }", "ledger", "raft.max-observers = '0': must be above zero (group")]
     [InlineData("raft.groups { ledger {} \n locks {} }", "ledgr", "raft.groups: there is no group 'ledgr', only ledger, locks")]
-    [InlineData("raft.groups { ledger {} \n locks {} }", null, "raft.group = 'default': is not listed in raft.groups (ledger, locks)")]
+    [InlineData(
+        "raft.groups { ledger {} \n locks {} }", null, "raft.group = 'default': is not listed in raft.groups (ledger, locks)")]
     [InlineData("raft.groups.ledger = 5", "ledger", "raft.groups.ledger = '5': must be a section")]
     [InlineData("raft.groups = ledger", "ledger", "raft.groups = 'ledger': must be a section")]
     [InlineData("raft.groups { \"a b\" {} }", "ledger", "raft.groups = 'a b': is not a valid group name")]
@@ -92,7 +93,8 @@ public sealed class GroupSectionsTests
         Assert.Equal(new UnknownKey(key, nearest), Assert.Single(ConfigurationKeys.FindUnknown(config)));
     }
 
-    private static (string Group, string Server, double Heartbeat, double Election, double Stall) Summarize(RaftSettings settings) => (
+    private static (string Group, string Server, double Heartbeat, double Election, double Stall) Summarize(
+        RaftSettings settings) => (
         settings.Group,
         settings.ServerId.Value,
         settings.HeartbeatTimeout.TotalSeconds,

@@ -52,7 +52,8 @@ public sealed class PeerFilterTests
 
     [Fact]
     public void Sender_with_the_receivers_own_id_is_rejected() =>
-        Assert.Contains("another server running with the same id", RejectionReason(ValidHeader with { From = Server1 }), StringComparison.Ordinal);
+        Assert.Contains("another server running with the same id", RejectionReason(
+            ValidHeader with { From = Server1 }), StringComparison.Ordinal);
 
     [Fact]
     public void Negative_term_is_rejected() =>
@@ -74,7 +75,8 @@ public sealed class PeerFilterTests
         Assert.Null(RejectionReasonFor(own, new Heartbeat(step, 1)));
 
         // An empty server cannot know how far its group's term has advanced.
-        Assert.Null(RejectionReasonFor(own with { HasEntries = false }, new Heartbeat(ValidHeader with { Term = TermLimits.MaxTerm }, 1)));
+        Assert.Null(RejectionReasonFor(
+            own with { HasEntries = false }, new Heartbeat(ValidHeader with { Term = TermLimits.MaxTerm }, 1)));
     }
 
     /// <summary>
@@ -95,7 +97,8 @@ public sealed class PeerFilterTests
             new ForwardedRequest(NonMemberHeader, new GetStatus()),
         })
         {
-            Assert.Contains("n3 is not a member", NonMemberRejectionReason(message, hasLiveLeader: false), StringComparison.Ordinal);
+            Assert.Contains(
+                "n3 is not a member", NonMemberRejectionReason(message, hasLiveLeader: false), StringComparison.Ordinal);
         }
     }
 
@@ -181,7 +184,8 @@ public sealed class PeerFilterTests
                 new TimeoutNow(header),
             })
             {
-                Assert.Contains("does not have this group's identity", RejectionReasonFor(own, message), StringComparison.Ordinal);
+                Assert.Contains(
+                    "does not have this group's identity", RejectionReasonFor(own, message), StringComparison.Ordinal);
             }
         }
     }
@@ -233,7 +237,8 @@ public sealed class PeerFilterTests
         for (var number = 0; number < 100_000; number++)
         {
             var refusal = _filter.GetRejection(
-                new Heartbeat(ValidHeader with { Term = -1 - number, From = new ServerId($"x{number}") }, number), Members, default,
+                new Heartbeat(ValidHeader with { Term = -1 - number, From = new ServerId($"x{number}") }, number),
+                Members, default,
                 false, default);
             logged += _filter.ShouldLog(refusal!.Kind, new ServerId($"x{number}"), Members, Milliseconds(0)) ? 1 : 0;
             logged += _filter.ShouldLog(refusal.Kind, Server2, Members, Milliseconds(0)) ? 1 : 0;

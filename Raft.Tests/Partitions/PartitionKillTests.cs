@@ -27,7 +27,8 @@ public sealed class PartitionKillTests(ITestOutputHelper output) : IDisposable
 
     private readonly HostGroup _group = new(
         output,
-        static options => options with { ProgramDirectory = AppContext.BaseDirectory, Assembly = "Raft.Tests.dll", Command = Name },
+        static options =>
+            options with { ProgramDirectory = AppContext.BaseDirectory, Assembly = "Raft.Tests.dll", Command = Name },
         size: 5);
 
     // Each key is written once. An acknowledged key maps to its position among the notes of its slot.
@@ -129,7 +130,8 @@ public sealed class PartitionKillTests(ITestOutputHelper output) : IDisposable
 
         string? leader = null;
         await _group.EventuallyAsync(
-            async () => Assert.NotNull(leader = (await _client.GetStatusAsync()).Partitions.Single(IsTarget).Leader), WaitTimeout);
+            async () => Assert.NotNull(leader = (await _client.GetStatusAsync()).Partitions.Single(IsTarget).Leader),
+            WaitTimeout);
         var merged = await KillDuringAsync(await _client.MergeAsync(source, target), leader!);
         Assert.Empty(merged.SlotsOf(source));
 
@@ -172,7 +174,8 @@ public sealed class PartitionKillTests(ITestOutputHelper output) : IDisposable
                 Assert.True(condition(map), $"still waiting for: {description}");
             },
             WaitTimeout);
-        _group.Log($"{description}; {map.Reshaping?.Slots.Length ?? 0} slots left to move, {_acknowledged.Count} writes acknowledged");
+        _group.Log(
+            $"{description}; {map.Reshaping?.Slots.Length ?? 0} slots left to move, {_acknowledged.Count} writes acknowledged");
         return map;
     }
 

@@ -83,7 +83,8 @@ internal sealed class Certificates : IDisposable
     }
 
     /// <summary>Creates a server certificate for 127.0.0.1.</summary>
-    public X509Certificate2 CreateServerCertificate(string name, CertificateFault fault = CertificateFault.None, params string[] uris)
+    public X509Certificate2 CreateServerCertificate(
+        string name, CertificateFault fault = CertificateFault.None, params string[] uris)
     {
         using var key = RSA.Create(2048);
         var request = new CertificateRequest($"CN={name}", key, HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1);

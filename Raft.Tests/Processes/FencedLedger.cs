@@ -56,7 +56,8 @@ internal sealed class FencedLedger
     {
         lock (_lock)
         {
-            return _heldIntervals.Where(interval => interval.Value.To >= time).Select(static interval => interval.Key.Lease).Distinct().Count();
+            return _heldIntervals.Where(interval => interval.Value.To >= time).Select(static interval => interval.Key.Lease)
+                .Distinct().Count();
         }
     }
 
@@ -68,7 +69,8 @@ internal sealed class FencedLedger
     {
         lock (_lock)
         {
-            return [.. _heldIntervals.GroupBy(static interval => interval.Key.Lease).SelectMany(static grants => ViolationsOf([.. grants]))];
+            return [.. _heldIntervals.GroupBy(static interval => interval.Key.Lease).SelectMany(
+                static grants => ViolationsOf([.. grants]))];
         }
     }
 

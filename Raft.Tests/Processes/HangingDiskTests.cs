@@ -165,7 +165,8 @@ public sealed class HangingDiskTests(ITestOutputHelper output)
         return times.Skip(1).Zip(times, static (later, earlier) => Stopwatch.GetElapsedTime(earlier, later)).Max();
     }
 
-    private static async Task WriteAsync(HttpClient host, string group, ConcurrentQueue<long> responseTimes, CancellationToken stop)
+    private static async Task WriteAsync(
+        HttpClient host, string group, ConcurrentQueue<long> responseTimes, CancellationToken stop)
     {
         while (!stop.IsCancellationRequested)
         {

@@ -49,8 +49,10 @@ public sealed class LeaseMajorityTests(ITestOutputHelper output)
                     network.Cut(other, one);
                 }
 
-                await UntilAsync(members, () => (Survives(minority) && IsDown(majority)) || (Survives(majority) && IsDown(minority)));
-                output.WriteLine($"partition {cut}: {(Survives(minority) ? "two" : "three")} survived, the leader was {leader.Id}");
+                await UntilAsync(
+                    members, () => (Survives(minority) && IsDown(majority)) || (Survives(majority) && IsDown(minority)));
+                output.WriteLine(
+                    $"partition {cut}: {(Survives(minority) ? "two" : "three")} survived, the leader was {leader.Id}");
                 network.Heal();
 
                 bool Survives(HostProcess[] side) => side.All(member =>

@@ -170,7 +170,8 @@ public sealed class LostDiskTests(ITestOutputHelper output)
 
         await firstServer.TerminateAsync();
         var own = group.AddressOf(firstServer);
-        firstServer.Reconfigure(HostGroup.JoiningConfiguration(1, own.Port!.Value, firstServer.Options.Http.ToString().TrimEnd('/')));
+        firstServer.Reconfigure(
+            HostGroup.JoiningConfiguration(1, own.Port!.Value, firstServer.Options.Http.ToString().TrimEnd('/')));
         firstServer.Start();
         await group.LeaderAsync(firstServer);
         await AddAsync(group, firstServer, second);

@@ -83,7 +83,8 @@ public sealed class MembershipTests(ITestOutputHelper output)
         await group.ConvergedAsync((await leader.Client.PutAsync("before", "value")).Index);
         moved.Kill();
         var number = int.Parse(moved.Id[1..], System.Globalization.CultureInfo.InvariantCulture);
-        moved.Reconfigure(HostGroup.JoiningConfiguration(number, HostGroup.FreePorts(1)[0], moved.Options.Http.ToString().TrimEnd('/')));
+        moved.Reconfigure(
+            HostGroup.JoiningConfiguration(number, HostGroup.FreePorts(1)[0], moved.Options.Http.ToString().TrimEnd('/')));
         moved.Start();
         await group.EventuallyAsync(async () => Assert.NotNull(await moved.Client.StatusAsync()));
         leader.Kill();

@@ -120,7 +120,8 @@ internal static class RecordedApplications
         await host.StartAsync().WaitAsync(EntityGroup.WaitTimeout);
         try
         {
-            await work(host.Services, new RaftClient(host.Services.GetRequiredService<RaftClient>().Actor, EntityGroup.WaitTimeout));
+            await work(
+                host.Services, new RaftClient(host.Services.GetRequiredService<RaftClient>().Actor, EntityGroup.WaitTimeout));
         }
         finally
         {

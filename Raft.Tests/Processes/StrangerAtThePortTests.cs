@@ -122,7 +122,8 @@ public sealed class RemotePortAttackTests(ITestOutputHelper output)
             }
         }
 
-        await group.EventuallyAsync(async () => Assert.Equal(KnownOutcome.Done, (await host.Client.PutAsync("after", "it")).Outcome));
+        await group.EventuallyAsync(
+            async () => Assert.Equal(KnownOutcome.Done, (await host.Client.PutAsync("after", "it")).Outcome));
         using var process = Process.GetProcessById(host.ProcessId);
         output.WriteLine($"peak memory {process.PeakWorkingSet64 / MiB} MiB, {host.Output.Length} characters of log");
         Assert.InRange(process.PeakWorkingSet64, MiB, 768L * MiB);

@@ -52,7 +52,8 @@ public sealed class TlsFaultTests(ITestOutputHelper output)
         HostProcess? connector = null;
         await group.EventuallyAsync(() =>
         {
-            connector = others.FirstOrDefault(static host => host.Output.Contains("failed to establish TLS with", StringComparison.Ordinal));
+            connector = others.FirstOrDefault(
+                static host => host.Output.Contains("failed to establish TLS with", StringComparison.Ordinal));
             Assert.NotNull(connector);
             return Task.CompletedTask;
         });

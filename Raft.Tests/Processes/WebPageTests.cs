@@ -36,7 +36,8 @@ public sealed class WebPageTests(ITestOutputHelper output)
         {
             // Send the headers that a browser sends for a cross-site form, and for a page whose host name was rebound to this
             // machine.
-            await AssertForbiddenAsync(leader, method, target, ("Origin", "https://evil.example"), ("Sec-Fetch-Site", "cross-site"));
+            await AssertForbiddenAsync(
+                leader, method, target, ("Origin", "https://evil.example"), ("Sec-Fetch-Site", "cross-site"));
             await AssertForbiddenAsync(leader, method, target, ("Origin", "null"));
             await AssertForbiddenAsync(leader, method, target, ("Sec-Fetch-Site", "same-site"));
             await AssertForbiddenAsync(

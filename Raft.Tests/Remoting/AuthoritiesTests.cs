@@ -48,7 +48,8 @@ public sealed class TrustedAuthoritiesTests : Akka.TestKit.Xunit2.TestKit
     public void Unusable_CA_file_is_rejected_at_startup_with_the_reason()
     {
         Assert.Contains(
-            "the file cannot be read", Assert.Throws<ConfigurationException>(() => New("a.pem")).Message, StringComparison.Ordinal);
+            "the file cannot be read", Assert.Throws<ConfigurationException>(() => New("a.pem")).Message,
+            StringComparison.Ordinal);
         File.WriteAllText(_directory["a.pem"], string.Empty);
         Assert.Contains(
             "contains no PEM certificate",
@@ -56,7 +57,8 @@ public sealed class TrustedAuthoritiesTests : Akka.TestKit.Xunit2.TestKit
             StringComparison.Ordinal);
         File.WriteAllText(_directory["a.pem"], "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n");
         Assert.Contains(
-            "contains an invalid certificate", Assert.Throws<ConfigurationException>(() => New("a.pem")).Message, StringComparison.Ordinal);
+            "contains an invalid certificate", Assert.Throws<ConfigurationException>(() => New("a.pem")).Message,
+            StringComparison.Ordinal);
     }
 
     protected override void AfterAll()

@@ -38,7 +38,8 @@ public sealed class CertificateProblemTests : IDisposable
         X509ChainStatusFlags.NoError,
         SslPolicyErrors.RemoteCertificateNotAvailable,
         "presented no certificate")]
-    public void Description_states_why_the_certificate_is_rejected(CertificateFault fault, X509ChainStatusFlags chain, SslPolicyErrors errors, string? expected)
+    public void Description_states_why_the_certificate_is_rejected(
+        CertificateFault fault, X509ChainStatusFlags chain, SslPolicyErrors errors, string? expected)
     {
         using var certificate = _authority.CreateServerCertificate("n3", fault);
         var description = CertificateProblem.Describe(certificate, chain, errors, "10.0.0.3", DateTimeOffset.UtcNow);

@@ -27,7 +27,8 @@ public abstract class TransportTests : IAsyncLifetime
     protected static ByteString Payload(int length) =>
         ByteString.CopyFrom([.. Enumerable.Range(length, length).Select(static number => (byte)number)]);
 
-    protected static (AssociationHandle Connection, ChannelReader<IHandleEvent> Events) AttachListener(AssociationHandle connection)
+    protected static (AssociationHandle Connection, ChannelReader<IHandleEvent> Events) AttachListener(
+        AssociationHandle connection)
     {
         var events = Channel.CreateUnbounded<IHandleEvent>();
         connection.ReadHandlerSource.SetResult(new Listener<IHandleEvent>(events.Writer));

@@ -55,7 +55,8 @@ public sealed class ProgressTests
     [Fact]
     public void Response_that_acknowledges_more_than_was_sent_is_invalid()
     {
-        Assert.Contains("responds to message 1, but only 0 were sent", _progress.GetValidationError(1, 0), StringComparison.Ordinal);
+        Assert.Contains(
+            "responds to message 1, but only 0 were sent", _progress.GetValidationError(1, 0), StringComparison.Ordinal);
         SendAndAcknowledge(upTo: 15);
         var second = _progress.RecordSent(20, default);
         Assert.Null(_progress.GetValidationError(1, 15));
@@ -64,10 +65,12 @@ public sealed class ProgressTests
         // The response to an earlier message may acknowledge entries of a later one, because one response can cover several
         // messages.
         Assert.Null(_progress.GetValidationError(1, 20));
-        Assert.Contains("responds to message 3, but only 2 were sent", _progress.GetValidationError(3, 20), StringComparison.Ordinal);
+        Assert.Contains(
+            "responds to message 3, but only 2 were sent", _progress.GetValidationError(3, 20), StringComparison.Ordinal);
         foreach (var tooMuch in new[] { 21, long.MaxValue, -1 })
         {
-            Assert.Contains("only entries up to 20 were sent", _progress.GetValidationError(second, tooMuch), StringComparison.Ordinal);
+            Assert.Contains(
+                "only entries up to 20 were sent", _progress.GetValidationError(second, tooMuch), StringComparison.Ordinal);
         }
 
         foreach (var unknown in new[] { 0, -1, long.MinValue, long.MaxValue })

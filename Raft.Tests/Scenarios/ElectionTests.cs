@@ -12,7 +12,8 @@ public sealed class ElectionTests(ITestOutputHelper output) : ScenarioTest(outpu
     [InlineData(3, 3, true)]
     [InlineData(3, 4, true)]
     [InlineData(4, 1, true)]
-    public async Task Vote_is_granted_only_if_the_candidates_log_is_at_least_as_up_to_date(long lastTerm, long lastIndex, bool granted)
+    public async Task Vote_is_granted_only_if_the_candidates_log_is_at_least_as_up_to_date(
+        long lastTerm, long lastIndex, bool granted)
     {
         await StartWithLog(WithoutElections(SettingsOf(1, 3)), term: 3, ConfigurationOf(3), 1, 3, 3);
         var candidate = ProbeAs(2);
@@ -35,7 +36,8 @@ public sealed class ElectionTests(ITestOutputHelper output) : ScenarioTest(outpu
             async () => Assert.Equal(Id(2), Assert.IsType<RaftStatus>(await Ask<object>(this[1], new GetStatus())).VotedFor));
         Assert.False((await AskVote(ProbeAs(3), 3, term: 5)).Granted);
         Assert.True(
-            (await AskVote(ProbeAs(2), 2, term: 5)).Granted, "the same candidate may retry, because the response may have been lost");
+            (await AskVote(ProbeAs(2), 2, term: 5)).Granted,
+            "the same candidate may retry, because the response may have been lost");
         Assert.True((await AskVote(ProbeAs(3), 3, term: 6)).Granted);
     }
 

@@ -102,7 +102,8 @@ public sealed class HostileBytesTests
                 _ => 0,
             };
             Assert.True(
-                read.Length == validTruncations, $"{name} ({bytes.Length} bytes) was deserialized when truncated to {string.Join(", ", read)}");
+                read.Length == validTruncations,
+                $"{name} ({bytes.Length} bytes) was deserialized when truncated to {string.Join(", ", read)}");
         }
     }
 

@@ -72,5 +72,6 @@ public sealed class SessionTableModelTests
         return world;
     }
 
-    private sealed record Step(EntryKind Kind, int Session, int Sequence, int Behind, int Bytes, int Time, bool EndsBatch, int Term);
+    private sealed record Step(
+        EntryKind Kind, int Session, int Sequence, int Behind, int Bytes, int Time, bool EndsBatch, int Term);
 }

@@ -63,7 +63,8 @@ public sealed class StateReplacementTests
         Assert.IsType<RestoreRefused>(ApplyStep(new BeginRestore(7, 7), time: 1000 + StateReplacement.IdleTimeoutMilliseconds));
         Assert.Equal(Content.Length, _replacement.Bytes);
 
-        var second = Assert.IsType<RestoreBegun>(ApplyStep(new BeginRestore(7, 7), time: 1001 + StateReplacement.IdleTimeoutMilliseconds));
+        var second = Assert.IsType<RestoreBegun>(
+            ApplyStep(new BeginRestore(7, 7), time: 1001 + StateReplacement.IdleTimeoutMilliseconds));
 
         Assert.Equal(0, _replacement.Bytes);
         Assert.Equal(Outcome.NotDone, Assert.IsType<RestoreRefused>(Complete(first.RestoreId)).Outcome);
@@ -91,7 +92,8 @@ public sealed class StateReplacementTests
         var begun = (RestoreBegun)ApplyStep(Begin);
 
         Assert.Equal(
-            new RestoreBlockAccepted(begun.RestoreId, 0), ApplyStep(new RestoreBlock(begun.RestoreId, 0, new byte[Content.Length + 1])));
+            new RestoreBlockAccepted(begun.RestoreId, 0),
+            ApplyStep(new RestoreBlock(begun.RestoreId, 0, new byte[Content.Length + 1])));
     }
 
     [Fact]

@@ -126,7 +126,8 @@ public sealed class DataOriginTests : IDisposable
     }
 
     /// <summary>Simulates a file system on which any file named <c>origin</c> has an inherited creation time.</summary>
-    private DataOrigin Tunnelled(string name, Func<string> inherited) => new(_directory[name, "kv", "n1"], JournalDirectory.DatabaseFileName)
+    private DataOrigin Tunnelled(string name, Func<string> inherited) =>
+        new(_directory[name, "kv", "n1"], JournalDirectory.DatabaseFileName)
     {
         HasTunnelling = true,
         CreationTimeOf = path => Path.GetFileName(path) == "origin" ? inherited() : FileCreationTime.Of(path),

@@ -50,7 +50,8 @@ public sealed class PostgresStorageTests(PostgresFixture postgres)
     public Task Node_restarts_from_its_snapshot() => SnapshotContract.NodeRestartsFromSnapshot(Settings);
 
     [PostgresFact]
-    public void Storage_setup_preserves_the_applications_data_options() => JournalContract.MergesWithApplicationDataOptions(Settings);
+    public void Storage_setup_preserves_the_applications_data_options() => JournalContract.MergesWithApplicationDataOptions(
+        Settings);
 
     [PostgresFact]
     public void Table_columns_match_the_Akka_Persistence_Sql_schema()
@@ -59,8 +60,10 @@ public sealed class PostgresStorageTests(PostgresFixture postgres)
         using var storage = RaftStorage.Open(Settings with { ConnectionString = connectionInfo }, N1, "kv");
         var pluginOptions = StorageSchema.AutoInitialized(LinqToDB.ProviderName.PostgreSQL15, connectionInfo);
         var raftOptions = StorageSchema.Options(storage, RaftStorage.JournalPlugin("kv"));
-        Assert.Equal(StorageSchema.PostgresColumns(pluginOptions, "journal"), StorageSchema.PostgresColumns(raftOptions, "raft_journal"));
-        Assert.Equal(StorageSchema.PostgresColumns(pluginOptions, "snapshot"), StorageSchema.PostgresColumns(raftOptions, "raft_snapshots"));
+        Assert.Equal(
+            StorageSchema.PostgresColumns(pluginOptions, "journal"), StorageSchema.PostgresColumns(raftOptions, "raft_journal"));
+        Assert.Equal(StorageSchema.PostgresColumns(pluginOptions, "snapshot"), StorageSchema.PostgresColumns(
+            raftOptions, "raft_snapshots"));
     }
 
     [PostgresFact]
@@ -148,7 +151,8 @@ public sealed class PostgresStorageTests(PostgresFixture postgres)
     public void Database_with_synchronous_commit_off_is_rejected()
     {
         var connectionInfo = CreateDatabase();
-        Execute(connectionInfo, $"ALTER DATABASE {new NpgsqlConnectionStringBuilder(connectionInfo).Database} SET synchronous_commit = off");
+        Execute(connectionInfo,
+            $"ALTER DATABASE {new NpgsqlConnectionStringBuilder(connectionInfo).Database} SET synchronous_commit = off");
         var refusal = Assert.Throws<RaftConfigurationException>(
             () => RaftStorage.Open(Settings with { ConnectionString = connectionInfo }, N1, "kv"));
         Assert.Contains("runs with synchronous_commit=off", refusal.Message, StringComparison.Ordinal);

@@ -163,7 +163,8 @@ public sealed class SegmentedLogTests : IDisposable
         var whole = File.ReadAllBytes(SingleSegmentPath());
         var used = (int)UsedBytes();
         byte[] zeroed = [.. whole];
-        zeroed.AsSpan((used - TornWrite.SectorBytes) / TornWrite.SectorBytes * TornWrite.SectorBytes, 2 * TornWrite.SectorBytes).Clear();
+        zeroed.AsSpan((used - TornWrite.SectorBytes) / TornWrite.SectorBytes * TornWrite.SectorBytes, 2 * TornWrite.SectorBytes)
+            .Clear();
         foreach (var damaged in (byte[][])[
             zeroed, whole[..(used - 1)], whole[..SegmentHeader.LengthFor(PersistenceId)], whole[..10], []])
         {
@@ -378,7 +379,8 @@ public sealed class SegmentedLogTests : IDisposable
 
     private byte[] ReadShared()
     {
-        using var stream = new FileStream(SingleSegmentPath(), FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
+        using var stream = new FileStream(
+            SingleSegmentPath(), FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
         var bytes = new byte[stream.Length];
         stream.ReadExactly(bytes);
         return bytes;

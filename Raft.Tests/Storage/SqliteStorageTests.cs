@@ -57,7 +57,8 @@ public sealed class SqliteStorageTests : IDisposable
     public Task Node_restarts_from_its_snapshot() => SnapshotContract.NodeRestartsFromSnapshot(Settings);
 
     [Fact]
-    public void Storage_setup_preserves_the_applications_data_options() => JournalContract.MergesWithApplicationDataOptions(Settings);
+    public void Storage_setup_preserves_the_applications_data_options() => JournalContract.MergesWithApplicationDataOptions(
+        Settings);
 
     [Fact]
     public async Task Every_connection_uses_WAL_and_synchronous_FULL_under_load()
@@ -158,7 +159,8 @@ public sealed class SqliteStorageTests : IDisposable
         var journal = StorageSchema.Options(storage, RaftStorage.JournalPlugin("kv"));
         var snapshots = StorageSchema.Options(storage, RaftStorage.SnapshotPlugin("kv"));
         Assert.Equal(StorageSchema.SqliteColumns(pluginOptions, "journal"), StorageSchema.SqliteColumns(journal, "raft_journal"));
-        Assert.Equal(StorageSchema.SqliteColumns(pluginOptions, "snapshot"), StorageSchema.SqliteColumns(snapshots, "raft_snapshots"));
+        Assert.Equal(
+            StorageSchema.SqliteColumns(pluginOptions, "snapshot"), StorageSchema.SqliteColumns(snapshots, "raft_snapshots"));
     }
 
     [Fact]

@@ -33,7 +33,8 @@ public sealed class ReplayTests : IDisposable
     [Theory]
     [InlineData(true, "the result is 2148, but 2149 was recorded")]
     [InlineData(false, "the state's hash is")]
-    public void Replay_with_changed_rounding_reports_the_first_differing_command_and_both_runtimes(bool returnsTotal, string difference)
+    public void Replay_with_changed_rounding_reports_the_first_differing_command_and_both_runtimes(
+        bool returnsTotal, string difference)
     {
         Check.Replay(() => new CashRegister { ReturnsTotal = returnsTotal }, Commands);
         var file = _directory["recording.jsonl"];
@@ -64,7 +65,8 @@ public sealed class ReplayTests : IDisposable
     {
         Check.Replay(static () => new CashRegister(), Commands);
 
-        Assert.Contains("state cannot be compared", FailureOf(static () => new CashRegister { Format = "2" }), StringComparison.Ordinal);
+        Assert.Contains(
+            "state cannot be compared", FailureOf(static () => new CashRegister { Format = "2" }), StringComparison.Ordinal);
     }
 
     [Fact]

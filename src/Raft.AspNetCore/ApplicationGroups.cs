@@ -41,7 +41,8 @@ internal sealed class ApplicationGroups
                 .OrderBy(static server => server.System.Settings.Config.GetString("raft.group") != server.Settings.Group)
                 .ToArray();
             var process = new HostProcessInfo(
-                [.. servers.Select(static server => server.Settings.Group)], context => access.IsAuthorizedAsync(context, Role.Operate))
+                [.. servers.Select(static server => server.Settings.Group)], context => access.IsAuthorizedAsync(
+                    context, Role.Operate))
             {
                 MaySeeReasons = context => access.IsAuthorizedAsync(context, Role.Read),
                 IsPartitioned = group => runtime?.Builder.FindGroup(group) is { IsPartitioned: true },
@@ -61,7 +62,8 @@ internal sealed class ApplicationGroups
     public PartitionEndpoints PartitionsOf(HttpContext context) => GroupOf(context) switch
     {
         { Partitions: { } partitions } => new PartitionEndpoints(partitions, Settings),
-        var other => throw NotFound($"group '{other.Server.Settings.Group}' is not partitioned; select another group with groups/NAME"),
+        var other => throw NotFound(
+            $"group '{other.Server.Settings.Group}' is not partitioned; select another group with groups/NAME"),
     };
 
     public ActorSystem SystemOf(HttpContext context) => GroupOf(context).Server.System;

@@ -52,7 +52,8 @@ public static class RaftEndpointExtensions
     {
         ArgumentNullException.ThrowIfNull(routes);
         ArgumentNullException.ThrowIfNull(prefix);
-        var access = new PolicyAuthorizer(routes.ServiceProvider, (Role.Read, read), (Role.Write, write), (Role.Operate, operate));
+        var access = new PolicyAuthorizer(
+            routes.ServiceProvider, (Role.Read, read), (Role.Write, write), (Role.Operate, operate));
         var groups = new ApplicationGroups(routes.ServiceProvider, access);
         var all = routes.MapGroup(prefix).WithMetadata(AllowAllPolicy).ExcludeFromDescription();
         foreach (var groupRoutes in new[] { all, all.MapGroup($"{RequestTarget.GroupPrefix}{{{ApplicationGroups.Parameter}}}") })

@@ -137,7 +137,8 @@ internal sealed class PersistenceFeature(
         {
             var other = Path.Combine(root, EntitySettings.GroupOf(name, count), server);
             RaftSettings.Check(
-                count == 0 ? !Directory.Exists(other) : GroupKindMarker.Detect(other) != GroupKind.FixedMap, "raft.storage.directory", root,
+                count == 0 ? !Directory.Exists(other) : GroupKindMarker.Detect(other) != GroupKind.FixedMap,
+                "raft.storage.directory", root,
                 $"{other} was created with AddPersistence(partitions: {count}), but the number is now {partitions}. Restore "
                 + $"the old number. Move that directory away only if it was created by mistake");
         }

@@ -39,7 +39,8 @@ public static class RaftPersistence
     /// <exception cref="Actors.Settings.RaftConfigurationException">
     /// The configuration contains settings of version 0.1 that were removed.
     /// </exception>
-    public static EntityStore Get(ActorSystem application) => application.WithExtension<StoreExtension, StoreExtensionProvider>().Store;
+    public static EntityStore Get(ActorSystem application) =>
+        application.WithExtension<StoreExtension, StoreExtensionProvider>().Store;
 
     /// <summary>Returns the store of a runtime.</summary>
     /// <param name="runtime">The runtime.</param>

@@ -148,7 +148,9 @@ public sealed class RaftSimulation(Func<IStateMachine> factory)
             var expected = actual.Query is null
                 ? log.Find(actual.Index)?.Result ?? "nothing: no server applied it"
                 : new MachineInstance(subject, machine).Query(actual.Query);
-            return expected == actual.Result ? null : Mismatch($"At entry {actual.Index} ({actual.Text})", actual.Result, expected);
+            return expected == actual.Result
+                ? null
+                : Mismatch($"At entry {actual.Index} ({actual.Text})", actual.Result, expected);
         }
 
         static CheckFailure Mismatch(string location, string actual, string expected)

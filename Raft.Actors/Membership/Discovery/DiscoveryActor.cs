@@ -77,7 +77,8 @@ internal sealed class DiscoveryActor : UntypedActor, IWithTimers
 
     public static Props Props(DiscoveryEnvironment environment) => Akka.Actor.Props.Create(() => new DiscoveryActor(environment));
 
-    protected override void PreStart() => Timers.StartPeriodicTimer(Tick.Discover, Tick.Discover, TimeSpan.Zero, Settings.Interval);
+    protected override void PreStart() => Timers.StartPeriodicTimer(
+        Tick.Discover, Tick.Discover, TimeSpan.Zero, Settings.Interval);
 
     protected override void OnReceive(object message)
     {
@@ -241,7 +242,9 @@ internal sealed class DiscoveryActor : UntypedActor, IWithTimers
         }
         else
         {
-            var ownPlan = _plan.Configuration is { } configuration ? $"would bootstrap with {configuration}" : $"is waiting for {_plan.WaitingFor}";
+            var ownPlan = _plan.Configuration is { } configuration
+                ? $"would bootstrap with {configuration}"
+                : $"is waiting for {_plan.WaitingFor}";
             Sender.Tell(new ConfigurationRefused($"server {_environment.Settings.ServerId} {ownPlan}"), Self);
         }
     }

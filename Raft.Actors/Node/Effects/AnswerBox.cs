@@ -1,7 +1,8 @@
 namespace Raft.Actors.Node.Effects;
 
 /// <summary>
-/// Wraps a peer's response that reached the node through an <see cref="ResponseEndpointActor"/>, which proves that it was solicited.
+/// Wraps a peer's response that reached the node through an <see cref="ResponseEndpointActor"/>, which proves that it was
+/// solicited.
 /// </summary>
 /// <param name="Response">The response.</param>
 internal sealed record ResponseReceived(IPeerResponse Response);

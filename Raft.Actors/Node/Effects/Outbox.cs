@@ -62,7 +62,8 @@ internal abstract class Outbox(NodeState state)
     /// </summary>
     public void BeginQuiescence(ulong token, Server other, TimeSpan timeout) => Tell(
         CoalescedHeartbeat!,
-        new RegisterQuiescence(token, Resolve(other).Path.Address, state.HeaderTo(other.Id), state.Settings.HeartbeatInterval, timeout));
+        new RegisterQuiescence(
+            token, Resolve(other).Path.Address, state.HeaderTo(other.Id), state.Settings.HeartbeatInterval, timeout));
 
     /// <summary>Unregisters all of the node's quiescent links.</summary>
     public void EndQuiescence() => Tell(CoalescedHeartbeat!, Resting.UnregisterQuiescence.Instance);

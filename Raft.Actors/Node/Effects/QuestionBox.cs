@@ -19,7 +19,8 @@ internal sealed class ResponseEndpoint(NodeState state, Outbox outbox)
     {
         if (_actor.IsNobody())
         {
-            _actor = outbox.Spawn(ResponseEndpointActor.Props.On(state.Settings.Dispatcher), $"{requestName}-{outbox.NewSecret()}");
+            _actor = outbox.Spawn(
+                ResponseEndpointActor.Props.On(state.Settings.Dispatcher), $"{requestName}-{outbox.NewSecret()}");
         }
 
         return _actor;

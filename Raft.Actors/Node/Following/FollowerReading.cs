@@ -10,7 +10,8 @@ namespace Raft.Actors.Node.Following;
 /// the local commit index to reach it. A bounded-staleness read is served immediately if the local state is known to be fresh
 /// enough.
 /// </summary>
-internal sealed class FollowerReadHandler(NodeState state, Outbox outbox, StateMachineProxy machine, ServingStatus serving, long firstSequence)
+internal sealed class FollowerReadHandler(
+    NodeState state, Outbox outbox, StateMachineProxy machine, ServingStatus serving, long firstSequence)
 {
     // Sequence numbers start at a random value, so that a read index response cannot be forged.
     private readonly FollowerReads<PendingRead> _reads = new(firstSequence);

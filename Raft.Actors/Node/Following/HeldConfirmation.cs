@@ -13,7 +13,8 @@ namespace Raft.Actors.Node.Following;
 /// <param name="append">The request being acknowledged.</param>
 /// <param name="matchIndex">The index up to which the logs match.</param>
 /// <param name="commitIndex">The commit index to adopt once the write is durable.</param>
-internal sealed class PendingAcknowledgement(long write, IActorRef leader, AppendEntries append, long matchIndex, long commitIndex)
+internal sealed class PendingAcknowledgement(
+    long write, IActorRef leader, AppendEntries append, long matchIndex, long commitIndex)
 {
     public IActorRef Leader { get; } = leader;
 

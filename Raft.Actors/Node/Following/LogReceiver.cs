@@ -12,7 +12,8 @@ namespace Raft.Actors.Node.Following;
 /// is durable. Requests that wait for the same write share one response, so a stalled disk does not accumulate responses.
 /// </summary>
 internal sealed class AppendEntriesHandler(
-    NodeState state, Outbox outbox, StateMachineProxy machine, ServingStatus serving, RetainedSnapshots retained, SnapshotCoordinator snapshots,
+    NodeState state, Outbox outbox, StateMachineProxy machine, ServingStatus serving, RetainedSnapshots retained,
+    SnapshotCoordinator snapshots,
     FollowerQuiescence quiescence)
 {
     private PendingAcknowledgement? _latestAcknowledgement;
@@ -61,7 +62,8 @@ internal sealed class AppendEntriesHandler(
         {
             var last = state.Log.LastIndex;
             state.Truncate(first);
-            outbox.Logger.Info("{Server} replaced uncommitted entries {FirstIndex} to {LastIndex} with the leader's", state.Name, first, last);
+            outbox.Logger.Info(
+                "{Server} replaced uncommitted entries {FirstIndex} to {LastIndex} with the leader's", state.Name, first, last);
         }
 
         for (var i = known; i < append.Entries.Length; i++)
@@ -157,7 +159,8 @@ internal sealed class AppendEntriesHandler(
 
     private AppendEntriesResponse CreateResponse(
         AppendEntries append, long sequence, bool success, long matchIndex, long conflictTerm, long conflictIndex) => new(
-        state.HeaderTo(append.Header.From), sequence, success, matchIndex, conflictTerm, conflictIndex, snapshots.NeedsLeaderSnapshot);
+        state.HeaderTo(append.Header.From), sequence, success, matchIndex, conflictTerm, conflictIndex,
+        snapshots.NeedsLeaderSnapshot);
 
     /// <summary>
     /// Responds to a heartbeat. The response never waits for entries, only for a new term to become durable. While it waits,

@@ -14,7 +14,8 @@ namespace Raft.Actors.Node.Leading;
 /// appended. The rules are in <see cref="ConfigurationRules"/>, <see cref="QuorumHealth"/> and <see cref="CatchUp"/>.
 /// </summary>
 internal sealed class ConfigurationChanges(
-    NodeState state, Outbox outbox, LeaderState leadership, Followers followers, LeadershipTransferTracker leadershipTransfer, AdmissionController admission,
+    NodeState state, Outbox outbox, LeaderState leadership, Followers followers, LeadershipTransferTracker leadershipTransfer,
+    AdmissionController admission,
     CommandTypeValidator types, StateMachineProxy machine)
 {
     private PendingChange? _change;
@@ -33,7 +34,8 @@ internal sealed class ConfigurationChanges(
                 + $"try again in a moment"
         : !leadership.Commitment.HasCommittedInTerm
             ? $"the leader has not committed an entry of its term {state.Term} yet; try again in a moment"
-        : !state.Configurations.IsLatestCommitted ? $"the configuration change at index {state.Configurations.LatestIndex} is not committed yet"
+        : !state.Configurations.IsLatestCommitted
+            ? $"the configuration change at index {state.Configurations.LatestIndex} is not committed yet"
         : _change is { } other ? Describe(other)
         : null;
 
@@ -41,7 +43,9 @@ internal sealed class ConfigurationChanges(
     /// Returns the reason why a server that has caught up is not promoted yet, or null if there is none or the server is not
     /// being promoted.
     /// </summary>
-    public string? GetPendingPromotionReason(ServerId server) => _change is { } change && change.Request.Server == server ? change.DelayReason : null;
+    public string? GetPendingPromotionReason(ServerId server) => _change is { } change && change.Request.Server == server
+        ? change.DelayReason
+        : null;
 
     /// <summary>Handles an operator's membership change request.</summary>
     public void OnRequest(MembershipRequest request)
@@ -65,7 +69,8 @@ internal sealed class ConfigurationChanges(
     /// <summary>Appends a configuration entry, which takes effect immediately.</summary>
     public void Append(Configuration next)
     {
-        outbox.Logger.Info("{Server} appended a configuration change at index {Index}: {Configuration}", state.Name, state.Log.LastIndex + 1, next);
+        outbox.Logger.Info("{Server} appended a configuration change at index {Index}: {Configuration}", state.Name,
+            state.Log.LastIndex + 1, next);
         if (_change is { } change)
         {
             change.Index = state.Log.LastIndex + 1;
@@ -113,7 +118,8 @@ internal sealed class ConfigurationChanges(
         }
         else if (IsCaughtUp() && (change.DelayReason = CheckPromotion(server, change)) is null)
         {
-            outbox.Logger.Info("{Server} promoted {Follower} to voter after {Rounds} catch-up rounds", state.Name, server, catchUp.Rounds);
+            outbox.Logger.Info(
+                "{Server} promoted {Follower} to voter after {Rounds} catch-up rounds", state.Name, server, catchUp.Rounds);
             change.CatchUp = null;
             Append(ConfigurationRules.Promote(state.Configuration, server, progress!.Journal)!);
         }
@@ -212,7 +218,8 @@ internal sealed class ConfigurationChanges(
 
         if (request is RemoveServer && _change is { Probe: not null } probing && probing.Request.Server == request.Server)
         {
-            CancelProbe(probing, new ConfigurationRefused($"the removal of server {request.Server} was requested before it responded"));
+            CancelProbe(
+                probing, new ConfigurationRefused($"the removal of server {request.Server} was requested before it responded"));
         }
 
         if (_change is { CatchUp: not null } automatic && automatic.Client.IsNobody() && state.Configurations.IsLatestCommitted)

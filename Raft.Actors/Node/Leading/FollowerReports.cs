@@ -38,7 +38,8 @@ internal sealed class FollowerMonitor(
             {
                 var progress = transfer.Progress;
                 follower.PublishedTransfer = progress;
-                observations.PublishSnapshotProgress(SnapshotActivity.Sending, id, progress.Index, progress.BytesSent, progress.Bytes);
+                observations.PublishSnapshotProgress(
+                    SnapshotActivity.Sending, id, progress.Index, progress.BytesSent, progress.Bytes);
             }
         }
 

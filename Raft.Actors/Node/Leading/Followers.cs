@@ -21,7 +21,8 @@ internal sealed class Followers(NodeState state, Outbox outbox, LeaderState lead
     public bool HasLeavingServers => _leaving.Count > 0;
 
     /// <summary>Whether the log or the commit index has changed since they were last published to the replicators.</summary>
-    public bool HasUnpublishedChanges => _published?.CommitIndex != state.CommitIndex || !ReferenceEquals(_published.Log, state.Log.View);
+    public bool HasUnpublishedChanges => _published?.CommitIndex != state.CommitIndex || !ReferenceEquals(
+        _published.Log, state.Log.View);
 
     /// <summary>Returns a member's follower state, or null if the server is not a member or is this server.</summary>
     public FollowerActors? Find(ServerId follower) => Members.FirstOrDefault(known => known.Server.Id == follower);
@@ -196,7 +197,8 @@ internal sealed class Followers(NodeState state, Outbox outbox, LeaderState lead
     /// <summary>Notifies the actors of a follower that it responds again, so that they stop backing off.</summary>
     public void OnReturned(FollowerReturned returned)
     {
-        outbox.Logger.Info("{Server} regained contact with {Follower} after {Duration}", state.Name, returned.Follower, returned.SilentFor);
+        outbox.Logger.Info(
+            "{Server} regained contact with {Follower} after {Duration}", state.Name, returned.Follower, returned.SilentFor);
         if (Find(returned.Follower) is { } follower)
         {
             outbox.Tell(follower.Replicator, returned);

@@ -11,7 +11,8 @@ namespace Raft.Actors.Node.Leading;
 /// The leader's admission control: each proposal is appended to the log, queued until there is capacity, or rejected.
 /// </summary>
 internal sealed class AdmissionController(
-    NodeState state, Outbox outbox, StateMachineProxy machine, LeaderState leadership, ProposalQueue proposals, CommandTypeValidator types,
+    NodeState state, Outbox outbox, StateMachineProxy machine, LeaderState leadership, ProposalQueue proposals,
+    CommandTypeValidator types,
     CommandVersionGate version)
 {
     // Cap the timeout, so that a client-supplied value cannot overflow the clock.
@@ -108,7 +109,8 @@ internal sealed class AdmissionController(
         {
             Refuse(
                 proposal.Client,
-                new Unavailable($"leader {state.Self} has not yet learned which types its followers support; try again in a moment"));
+                new Unavailable(
+                    $"leader {state.Self} has not yet learned which types its followers support; try again in a moment"));
         }
         else
         {

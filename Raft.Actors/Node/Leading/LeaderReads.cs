@@ -10,7 +10,8 @@ namespace Raft.Actors.Node.Leading;
 /// write to the log. The state machine receives all entries up to the commit index before a query, so the query sees them.
 /// </summary>
 internal sealed class LeaderReads(
-    NodeState state, Outbox outbox, LeaderState leadership, Followers followers, LeadershipTransferTracker leadershipTransfer, StateMachineProxy machine)
+    NodeState state, Outbox outbox, LeaderState leadership, Followers followers, LeadershipTransferTracker leadershipTransfer,
+    StateMachineProxy machine)
 {
     private readonly ReadIndexQueue<PendingRead> _waiting = new(state.Self);
 
@@ -75,7 +76,8 @@ internal sealed class LeaderReads(
     {
         if (_waiting.Count < state.Settings.Admission.MaxReadsWaiting)
         {
-            EnqueueForConfirmation(new PendingRead(null, outbox.Sender, state.Now, state.Now + state.Settings.Reads.Timeout) { ReadIndexRequest = request });
+            EnqueueForConfirmation(new PendingRead(
+                null, outbox.Sender, state.Now, state.Now + state.Settings.Reads.Timeout) { ReadIndexRequest = request });
         }
     }
 

@@ -9,8 +9,10 @@ namespace Raft.Actors.Node.Leading;
 /// Routes the requests that a leader handles differently from a follower to the responsible component, or rejects them.
 /// </summary>
 internal sealed class LeaderRequestRouter(
-    NodeState state, Outbox outbox, StateMachineProxy machine, LeaderState leadership, LeadershipTransferTracker leadershipTransfer, AdmissionController admission,
-    LeaderReads reads, RestoreRequests restores, SkipRequests skips, ConfigurationChanges changes, LeadershipTransferInitiator transferInitiator,
+    NodeState state, Outbox outbox, StateMachineProxy machine, LeaderState leadership,
+    LeadershipTransferTracker leadershipTransfer, AdmissionController admission,
+    LeaderReads reads, RestoreRequests restores, SkipRequests skips, ConfigurationChanges changes,
+    LeadershipTransferInitiator transferInitiator,
     ConsistencyChecks checks)
 {
     /// <summary>Handles a request.</summary>
@@ -63,7 +65,8 @@ internal sealed class LeaderRequestRouter(
                 checks.OnRequest(verify);
                 break;
             case VerifyLeader:
-                reads.EnqueueForConfirmation(new PendingRead(null, outbox.Sender, state.Now, state.Now + state.Settings.Reads.Timeout));
+                reads.EnqueueForConfirmation(
+                    new PendingRead(null, outbox.Sender, state.Now, state.Now + state.Settings.Reads.Timeout));
                 break;
             case Read read:
                 On(read);

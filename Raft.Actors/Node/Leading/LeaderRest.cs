@@ -12,7 +12,8 @@ namespace Raft.Actors.Node.Leading;
 /// leader lease or confirms a read.
 /// </summary>
 internal sealed class LeaderQuiescence(
-    NodeState state, Outbox outbox, StateMachineProxy machine, LeaderState leadership, Followers followers, LeadershipTransferTracker leadershipTransfer,
+    NodeState state, Outbox outbox, StateMachineProxy machine, LeaderState leadership, Followers followers,
+    LeadershipTransferTracker leadershipTransfer,
     ConfigurationChanges changes, LeaderReads reads, FollowerMonitor reports, ConsistencyChecks checks)
 {
     // Further requests are handled with what the leader knows now, which usually means "try again in a moment".
@@ -203,7 +204,8 @@ internal sealed class LeaderQuiescence(
         && state.Configuration.MatchesJournal(follower.Server.Id, follower.Journal)
         && followers.MatchIndexOf(follower) == state.Log.LastIndex && follower.State?.LastApplied == state.Log.LastIndex;
 
-    private bool HasReturned(FollowerActors follower) => follower.QuiescenceToken is null && follower.LastResponseAt >= _idleSince;
+    private bool HasReturned(FollowerActors follower) => follower.QuiescenceToken is null
+        && follower.LastResponseAt >= _idleSince;
 
     private bool HaveRespondedSince(TimeSpan wokeAt) =>
         leadership.ConfirmedAt >= wokeAt

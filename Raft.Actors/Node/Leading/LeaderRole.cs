@@ -32,8 +32,10 @@ internal sealed class LeaderRole
 
     /// <summary>Creates the role for a newly elected leader. The next entry is the first of its term.</summary>
     public LeaderRole(
-        NodeState state, Outbox outbox, ProposalQueue proposals, LeadershipTransferTracker leadershipTransfer, RestoreRequests restores,
-        StateMachineProxy machine, RetainedSnapshots retained, SnapshotCoordinator snapshots, LogCompactor compaction, ObservationPublisher observations,
+        NodeState state, Outbox outbox, ProposalQueue proposals, LeadershipTransferTracker leadershipTransfer,
+        RestoreRequests restores,
+        StateMachineProxy machine, RetainedSnapshots retained, SnapshotCoordinator snapshots, LogCompactor compaction,
+        ObservationPublisher observations,
         DateTimeOffset wallClock)
     {
         (_state, _outbox, _proposals, _leadershipTransfer, _machine) = (state, outbox, proposals, leadershipTransfer, machine);
@@ -46,15 +48,18 @@ internal sealed class LeaderRole
         Admission = new AdmissionController(state, outbox, machine, _leadership, proposals, types, _version);
         Changes = new ConfigurationChanges(state, outbox, _leadership, Followers, leadershipTransfer, Admission, types, machine);
         _lostJournals = new LostJournalHandler(state, outbox, Followers, Changes);
-        TransferInitiator = new LeadershipTransferInitiator(state, outbox, machine, _leadership, Followers, leadershipTransfer, proposals);
+        TransferInitiator = new LeadershipTransferInitiator(
+            state, outbox, machine, _leadership, Followers, leadershipTransfer, proposals);
         var skips = new SkipRequests(state, outbox, machine, _leadership, Followers, Admission);
         Checks = new ConsistencyChecks(state, outbox, machine, _leadership, Followers, leadershipTransfer, Admission, snapshots);
         _requests = new LeaderRequestRouter(
-            state, outbox, machine, _leadership, leadershipTransfer, Admission, Reads, restores, skips, Changes, TransferInitiator, Checks);
+            state, outbox, machine, _leadership, leadershipTransfer, Admission, Reads, restores, skips, Changes,
+            TransferInitiator, Checks);
         SnapshotTransfers = new SnapshotTransfers(
             state, outbox, machine, _leadership, Followers, retained, snapshots, compaction, observations);
         Reports = new FollowerMonitor(state, machine, _leadership, Followers, observations);
-        Quiescence = new LeaderQuiescence(state, outbox, machine, _leadership, Followers, leadershipTransfer, Changes, Reads, Reports, Checks);
+        Quiescence = new LeaderQuiescence(
+            state, outbox, machine, _leadership, Followers, leadershipTransfer, Changes, Reads, Reports, Checks);
     }
 
     /// <summary>The followers and their replication state.</summary>
@@ -96,7 +101,8 @@ internal sealed class LeaderRole
     /// <param name="pendingReads">The reads that this server accepted as a follower.</param>
     public void Start(IReadOnlyList<PendingRead> pendingReads)
     {
-        _outbox.Logger.Info("{Server} became the leader of term {Term}, starting at index {Index}", _state.Name, _state.Term, _leadership.Commitment.StartIndex);
+        _outbox.Logger.Info("{Server} became the leader of term {Term}, starting at index {Index}", _state.Name, _state.Term,
+            _leadership.Commitment.StartIndex);
 
         // The leader learns the commit index only by committing an entry of its own term (dissertation 6.4), and cannot wait
         // for a client to send one.
@@ -164,7 +170,8 @@ internal sealed class LeaderRole
     {
         if (_state.Configurations.IsLatestCommitted && !_state.IsVoter)
         {
-            _outbox.Logger.Info("{Server} stepped down: it is no longer a voter ({Configuration})", _state.Name, _state.Configuration);
+            _outbox.Logger.Info(
+                "{Server} stepped down: it is no longer a voter ({Configuration})", _state.Name, _state.Configuration);
             TransferInitiator.SendTimeoutNowToBestVoter();
             StepDownTerm ??= _state.Term;
         }
@@ -293,7 +300,8 @@ internal sealed class LeaderRole
         // A removed server cannot depose the leader, whatever its term.
         if (seen.Term > _state.Term && Followers.Find(seen.Follower) is not null)
         {
-            _outbox.Logger.Info("{Server} stepped down: {Follower} is in the later term {Term}", _state.Name, seen.Follower, seen.Term);
+            _outbox.Logger.Info(
+                "{Server} stepped down: {Follower} is in the later term {Term}", _state.Name, seen.Follower, seen.Term);
             StepDownTerm = seen.Term;
         }
     }
@@ -313,7 +321,8 @@ internal sealed class LeaderRole
                 _state.Name, _state.Settings.Journal.StallTimeout);
             StepDownTerm = _state.Term;
         }
-        else if (!_skippedQuorumCheck && !Quiescence.IsWaking && _leadership.TimeSinceQuorumContact > _state.Settings.LeaderLeaseTimeout)
+        else if (!_skippedQuorumCheck && !Quiescence.IsWaking
+            && _leadership.TimeSinceQuorumContact > _state.Settings.LeaderLeaseTimeout)
         {
             _outbox.Logger.Warning(
                 "{Server} stepped down in term {Term}: no response from a quorum for {Timeout}",

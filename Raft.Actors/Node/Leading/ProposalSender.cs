@@ -43,7 +43,8 @@ internal sealed class ProposalSender(ActorPath path)
             return path.Parent / path.Name[separator..];
         }
 
-        while (path.Parent is { } parent && parent.Parent is { } grandparent && (grandparent is not RootActorPath || parent.Name == "temp"))
+        while (path.Parent is { } parent && parent.Parent is { } grandparent
+            && (grandparent is not RootActorPath || parent.Name == "temp"))
         {
             path = parent;
         }

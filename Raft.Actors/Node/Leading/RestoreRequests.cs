@@ -14,7 +14,8 @@ namespace Raft.Actors.Node.Leading;
 /// It outlives the leader role, because the state machine may finish validating the content after this server has stepped
 /// down.
 /// </remarks>
-internal sealed class RestoreRequests(NodeState state, Outbox outbox, StateMachineProxy machine, LeadershipTransferTracker leadershipTransfer)
+internal sealed class RestoreRequests(
+    NodeState state, Outbox outbox, StateMachineProxy machine, LeadershipTransferTracker leadershipTransfer)
 {
     private readonly List<(long RestoreId, IActorRef Client)> _awaitingCheck = [];
 

@@ -11,7 +11,8 @@ namespace Raft.Actors.Node.Leading;
 /// accepts it only if it cannot invalidate a response that a client has received.
 /// </summary>
 internal sealed class SkipRequests(
-    NodeState state, Outbox outbox, StateMachineProxy machine, LeaderState leadership, Followers followers, AdmissionController admission)
+    NodeState state, Outbox outbox, StateMachineProxy machine, LeaderState leadership, Followers followers,
+    AdmissionController admission)
 {
     /// <summary>Validates a skip request and appends the skip entry.</summary>
     public void OnRequest(SkipEntry request)
@@ -31,7 +32,8 @@ internal sealed class SkipRequests(
         {
             outbox.Logger.Warning(
                 "{Server} proposed to skip entry {Index} of term {Term} by entry {SkipIndex}, as requested by {Sender}: {Fault}",
-                state.Name, request.Index, request.Term, state.Log.LastIndex + 1, outbox.Sender.Path, machine.StoppedAt!.Description);
+                state.Name, request.Index, request.Term, state.Log.LastIndex + 1, outbox.Sender.Path,
+                machine.StoppedAt!.Description);
             var skip = SkippedEntry.Encode(request.Index, request.Term);
             admission.Accept(new Proposal(EntryKind.SkipEntry, skip, default, outbox.Sender));
         }
@@ -48,8 +50,10 @@ internal sealed class SkipRequests(
         var log = state.Log;
         return !leadership.Commitment.HasCommittedInTerm
                 ? $"leader {state.Self} has not committed an entry of its term yet; try again in a moment"
-            : request.Index > state.CommitIndex ? $"entry {request.Index} is not committed; the commit index is {state.CommitIndex}"
-            : request.Index <= machine.LastApplied ? $"leader {state.Self} has already applied the entries up to {machine.LastApplied}"
+            : request.Index > state.CommitIndex
+                ? $"entry {request.Index} is not committed; the commit index is {state.CommitIndex}"
+            : request.Index <= machine.LastApplied
+                ? $"leader {state.Self} has already applied the entries up to {machine.LastApplied}"
             : log.TermAt(request.Index) != request.Term
                 ? $"entry {request.Index} has term {log.TermAt(request.Index)}, not term {request.Term}"
             : machine.StoppedAt is not { } fault
@@ -59,7 +63,8 @@ internal sealed class SkipRequests(
                 ? $"the state machine of leader {state.Self} throws at {fault.Location}"
             : log[request.Index].Kind is var kind && kind != EntryKind.Command
                 ? $"entry {request.Index} is a {kind}, not a command"
-            : log.Skips.Find(request.Index, request.Term) is { } pending ? $"entry {pending.At} already skips it, but is not committed yet"
+            : log.Skips.Find(request.Index, request.Term) is { } pending
+                ? $"entry {pending.At} already skips it, but is not committed yet"
             : followers.Members
                 .Select(follower => GetFollowerRejection(follower, request))
                 .FirstOrDefault(static reason => reason is not null);

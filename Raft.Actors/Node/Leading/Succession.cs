@@ -13,7 +13,8 @@ namespace Raft.Actors.Node.Leading;
 /// usable state but another voter does.
 /// </summary>
 internal sealed class LeadershipTransferInitiator(
-    NodeState state, Outbox outbox, StateMachineProxy machine, LeaderState leadership, Followers followers, LeadershipTransferTracker leadershipTransfer,
+    NodeState state, Outbox outbox, StateMachineProxy machine, LeaderState leadership, Followers followers,
+    LeadershipTransferTracker leadershipTransfer,
     ProposalQueue proposals)
 {
     // A leader that is still serving waits this many election timeouts between attempts, because a transfer blocks commands.
@@ -122,7 +123,8 @@ internal sealed class LeadershipTransferInitiator(
     public void OnTick()
     {
         _hasSentSinceTick = false;
-        if (!machine.Integrity.IsTrusted && !leadershipTransfer.IsInProgress && SelectReplacementIfUntrusted() is { IsNone: false } serving)
+        if (!machine.Integrity.IsTrusted && !leadershipTransfer.IsInProgress
+            && SelectReplacementIfUntrusted() is { IsNone: false } serving)
         {
             _nextAttemptAt = state.Now + (TimeoutsBetweenAttempts * state.Settings.ElectionTimeout);
             TransferTo(serving, null);

@@ -27,7 +27,9 @@ internal sealed class StateMachineFaultHandler(
     /// </summary>
     public void OnFault(StateMachineFault fault)
     {
-        var failed = fault.Entries with { Occurrences = previousFailure?.Contains(fault) == true ? previousFailure.Occurrences + 1 : 1 };
+        var failed = fault.Entries with { Occurrences = previousFailure?.Contains(fault) == true
+            ? previousFailure.Occurrences + 1
+            : 1 };
         if (failed.Occurrences > 1 && !termination.IsStopping)
         {
             StayWithoutState(fault, failed.Occurrences);
@@ -115,7 +117,8 @@ internal sealed class StateMachineFaultHandler(
         var isStateInvalid = false;
         foreach (var skip in state.Log.Skips.CommittedBetween(previous, state.CommitIndex))
         {
-            outbox.Logger.Warning("{Server} skipped entry {Index} of term {Term} because of entry {SkipIndex}", state.Name, skip.Index, skip.Term, skip.At);
+            outbox.Logger.Warning("{Server} skipped entry {Index} of term {Term} because of entry {SkipIndex}",
+                state.Name, skip.Index, skip.Term, skip.At);
             foreach (var pending in replies.Where(pending => pending.Index == skip.At))
             {
                 outbox.Tell(pending.Client, new EntrySkipped(skip.Index, skip.Term, skip.At));
@@ -151,7 +154,8 @@ internal sealed class StateMachineFaultHandler(
     /// </summary>
     public void RebuildIfSkipped()
     {
-        if (machine.StoppedAt is { } fault && !_isRebuilding && (state.Role != RaftRole.Leader || IsSoleVoter) && IsSkipped(fault))
+        if (machine.StoppedAt is { } fault && !_isRebuilding && (state.Role != RaftRole.Leader || IsSoleVoter) && IsSkipped(
+            fault))
         {
             _isRebuilding = true;
             state.Journal.WhenDurable(() => RestartNode("it rebuilds its state without a skipped entry"));

@@ -142,7 +142,8 @@ internal sealed class StateMachineProxy(
             {
                 case { ReadIndexRequest: { } request }:
                     outbox.Tell(
-                        read.Client, new ReadIndexResponse(state.HeaderTo(request.Header.From), request.Sequence, state.CommitIndex));
+                        read.Client, new ReadIndexResponse(
+                            state.HeaderTo(request.Header.From), request.Sequence, state.CommitIndex));
                     break;
                 case { IsWatchStart: true }:
                     outbox.Tell(read.Client, new ChangesRead(state.CommitIndex + 1, []));
@@ -315,7 +316,8 @@ internal sealed class StateMachineProxy(
         version.SetSupportedVersion(supported);
         if (version.IsUnsupported)
         {
-            outbox.Logger.Error("{Server} cannot apply entries or serve clients: {Reason}", state.Name, version.UnsupportedReason);
+            outbox.Logger.Error(
+                "{Server} cannot apply entries or serve clients: {Reason}", state.Name, version.UnsupportedReason);
             return;
         }
 

@@ -77,7 +77,8 @@ internal sealed class LogCompactor(NodeState state, Outbox outbox, RetainedSnaps
     }
 
     private bool IsNeededBy(ImmutableArray<FollowerActors> followers) =>
-        followers.Any(follower => follower.RetainEntriesAfter >= state.Log.BaseIndex && follower.RetainEntriesAfter < CompactableIndex);
+        followers.Any(
+            follower => follower.RetainEntriesAfter >= state.Log.BaseIndex && follower.RetainEntriesAfter < CompactableIndex);
 
     /// <summary>
     /// Deletes all events that the newest snapshot covers, if that reaches a sequence number. The trailing entries stay in

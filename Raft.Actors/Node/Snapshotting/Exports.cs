@@ -36,7 +36,9 @@ internal sealed class SnapshotExporter(NodeState state, Outbox outbox, RetainedS
             return;
         }
 
-        var snapshot = request.Number == 0 ? retained.Newest : retained.All.FirstOrDefault(known => known.Number == request.Number);
+        var snapshot = request.Number == 0
+            ? retained.Newest
+            : retained.All.FirstOrDefault(known => known.Number == request.Number);
         var number = snapshot?.Number ?? request.Number;
         if (!_readers.TryGetValue(number, out var reader))
         {

@@ -16,7 +16,8 @@ namespace Raft.Actors.Node.Snapshotting;
 /// changes before that event.
 /// </summary>
 internal sealed class SnapshotInstaller(
-    NodeState state, Outbox outbox, StateMachineProxy machine, StateMachineFaultHandler faults, RetainedSnapshots retained, SnapshotCoordinator snapshots,
+    NodeState state, Outbox outbox, StateMachineProxy machine, StateMachineFaultHandler faults, RetainedSnapshots retained,
+    SnapshotCoordinator snapshots,
     LocalMembership membership, ObservationPublisher observations)
 {
     // The latest chunk of the snapshot being received. The final response is sent to its sender.
@@ -110,7 +111,8 @@ internal sealed class SnapshotInstaller(
             state.Name, install.Content.Index, install.Content.Bytes, install.Header.From);
         _latest = (install, outbox.Sender, state.Now);
         var number = snapshots.Begin(install);
-        observations.PublishSnapshotProgress(SnapshotActivity.Receiving, install.Header.From, install.Content.Index, 0, install.Content.Bytes);
+        observations.PublishSnapshotProgress(
+            SnapshotActivity.Receiving, install.Header.From, install.Content.Index, 0, install.Content.Bytes);
         var sender = outbox.Sender;
         state.Journal.WhenDurable(() =>
         {

@@ -109,7 +109,8 @@ internal sealed class SnapshotCoordinator(
     /// </summary>
     public void TakeEvenIfUpToDate()
     {
-        if (GetRejection() is null or SnapshotNotTaken.UpToDate && machine.LastApplied >= Math.Max(1, retained.NewestIndex) && !IsBackingOff)
+        if (GetRejection() is null or SnapshotNotTaken.UpToDate && machine.LastApplied >= Math.Max(1, retained.NewestIndex)
+            && !IsBackingOff)
         {
             BeginTaking();
         }
@@ -232,7 +233,8 @@ internal sealed class SnapshotCoordinator(
             return;
         }
 
-        outbox.Logger.Warning("{Server} failed to {Operation} a snapshot: {Reason}", state.Name, pending.IsReceived ? "receive" : "take", reason);
+        outbox.Logger.Warning(
+            "{Server} failed to {Operation} a snapshot: {Reason}", state.Name, pending.IsReceived ? "receive" : "take", reason);
         ClearFailed(pending);
         _policy.OnSnapshotFailed(state.Now);
         RespondToWaiting(new SnapshotNotTaken(reason));
@@ -258,7 +260,8 @@ internal sealed class SnapshotCoordinator(
     private void ClearFailed(PendingSnapshot pending)
     {
         var first = pending.FirstChunk;
-        observations.PublishSnapshotProgress(SnapshotActivity.Failed, first?.Header.From ?? default, first?.Content.Index ?? 0, 0, 0);
+        observations.PublishSnapshotProgress(
+            SnapshotActivity.Failed, first?.Header.From ?? default, first?.Content.Index ?? 0, 0, 0);
         Pending = null;
     }
 

@@ -12,7 +12,8 @@ namespace Raft.Actors.Node.Snapshotting;
 /// it needs no peer: a new snapshot replaces a damaged one, and lets the journal delete a damaged segment.
 /// </summary>
 internal sealed class StorageRepair(
-    NodeState state, Outbox outbox, StateMachineProxy machine, RetainedSnapshots retained, SnapshotCoordinator snapshots, LogCompactor compaction)
+    NodeState state, Outbox outbox, StateMachineProxy machine, RetainedSnapshots retained, SnapshotCoordinator snapshots,
+    LogCompactor compaction)
 {
     private readonly List<StoredSnapshot> _damagedSnapshots = [];
     private readonly HashSet<string> _damagedSegments = [];

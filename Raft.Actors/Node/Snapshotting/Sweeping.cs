@@ -8,7 +8,8 @@ namespace Raft.Actors.Node.Snapshotting;
 /// <summary>
 /// Deletes, through the snapshotter, every snapshot that is not retained, in progress, being sent or being exported.
 /// </summary>
-internal sealed class SnapshotCleaner(NodeState state, Outbox outbox, RetainedSnapshots retained, SnapshotCoordinator snapshots, SnapshotExporter exports)
+internal sealed class SnapshotCleaner(
+    NodeState state, Outbox outbox, RetainedSnapshots retained, SnapshotCoordinator snapshots, SnapshotExporter exports)
 {
     // The state at the last sweep: the highest snapshot number that it covered, and the snapshots that it kept.
     private long _highest;
@@ -24,7 +25,8 @@ internal sealed class SnapshotCleaner(NodeState state, Outbox outbox, RetainedSn
         if (state.Journal.HasWritten && IsDue(followers))
         {
             (_highest, _recorded, _inUse) = (retained.HighestNumber, retained.Recorded, [.. InUse(followers)]);
-            outbox.Tell(retained.Snapshotter, new SweepSnapshots([.. _recorded.Select(static recorded => recorded.Number), .. _inUse], _highest));
+            outbox.Tell(retained.Snapshotter, new SweepSnapshots(
+                [.. _recorded.Select(static recorded => recorded.Number), .. _inUse], _highest));
         }
     }
 

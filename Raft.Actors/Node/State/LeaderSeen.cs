@@ -24,7 +24,8 @@ internal sealed class LeaderTracker(TimeSpan startedAt)
     /// <summary>Sets the current leader.</summary>
     /// <param name="leader">The leader; none if it is unknown.</param>
     /// <param name="observedAddress">The address that its messages came from; null if it is unknown.</param>
-    public void Set(ServerId leader, string? observedAddress = null) => (Id, ObservedAddress, IsQuiescent) = (leader, observedAddress, false);
+    public void Set(ServerId leader, string? observedAddress = null) =>
+        (Id, ObservedAddress, IsQuiescent) = (leader, observedAddress, false);
 
     /// <summary>Records contact with the leader.</summary>
     public void RecordContact(TimeSpan now) => LastContact = now;
@@ -55,7 +56,8 @@ internal sealed class LeaderTracker(TimeSpan startedAt)
         if (_lastTermLeader.Term == term && _lastTermLeader.Leader != leader)
         {
             throw new SafetyBrokenException(
-                $"server {leader} claims to be the leader of term {term}, but {_lastTermLeader.Leader} is", contradictsCommitted: false);
+                $"server {leader} claims to be the leader of term {term}, but {_lastTermLeader.Leader} is",
+                contradictsCommitted: false);
         }
     }
 }

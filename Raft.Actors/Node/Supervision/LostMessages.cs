@@ -13,7 +13,9 @@ namespace Raft.Actors.Node.Supervision;
 internal sealed class DeadLetterResponder(ActorPath node)
 {
     /// <summary>Fails the clients that wait for a dead letter, and disposes any snapshot view that it carries.</summary>
-    /// <param name="deadLetter">The dead letter. It is ignored unless it was addressed to the node or one of its children.</param>
+    /// <param name="deadLetter">
+    /// The dead letter. It is ignored unless it was addressed to the node or one of its children.
+    /// </param>
     /// <param name="notDone">The response for a request that was never started.</param>
     /// <param name="unknownOutcome">Creates the response for a committed entry.</param>
     /// <param name="self">The sender of the responses.</param>

@@ -55,7 +55,8 @@ internal sealed class FrameRules(InboundFilterSettings settings, IdentityRules? 
 
         return reader.IsMalformed || hasPayload == hasInstruction ? new FrameRejection(FrameRejectionKind.Malformed)
             : hasPayload ? CheckContainer(payload, peer, out parts)
-            : !ControlFrameRules.TryRead(instruction, out var host, out var port) ? new FrameRejection(FrameRejectionKind.Malformed)
+            : !ControlFrameRules.TryRead(instruction, out var host, out var port)
+                ? new FrameRejection(FrameRejectionKind.Malformed)
             : peer is null || host.IsEmpty ? null : identityRules?.CheckHandshake(peer, host, port);
     }
 
@@ -108,7 +109,8 @@ internal sealed class FrameRules(InboundFilterSettings settings, IdentityRules? 
         return !reader.IsMalformed && !hasNacks && received == NoSequence;
     }
 
-    private FrameRejection? CheckEnvelope(ReadOnlySpan<byte> envelope, bool hasAck, CertificateIdentity? peer, out PeerFrame parts)
+    private FrameRejection? CheckEnvelope(
+        ReadOnlySpan<byte> envelope, bool hasAck, CertificateIdentity? peer, out PeerFrame parts)
     {
         parts = default;
         var reader = new ProtobufReader(envelope);
@@ -168,7 +170,9 @@ internal sealed class FrameRules(InboundFilterSettings settings, IdentityRules? 
     /// </summary>
     private FrameRejection? CheckRecipient(ReadOnlySpan<byte> actor, out ReadOnlySpan<byte> path) =>
         CheckPath(actor, out path)
-        ?? (path.StartsWith(_self) ? null : new FrameRejection(FrameRejectionKind.WrongSystem, Text: FrameRejection.Sanitize(path)));
+        ?? (path.StartsWith(_self)
+            ? null
+            : new FrameRejection(FrameRejectionKind.WrongSystem, Text: FrameRejection.Sanitize(path)));
 
     private static FrameRejection? CheckPath(ReadOnlySpan<byte> actor, out ReadOnlySpan<byte> path)
     {
@@ -183,6 +187,8 @@ internal sealed class FrameRules(InboundFilterSettings settings, IdentityRules? 
         }
 
         return reader.IsMalformed ? new FrameRejection(FrameRejectionKind.Malformed)
-            : path.Length > PayloadRules.MaxPathBytes ? new FrameRejection(FrameRejectionKind.TooLong, Text: FrameRejection.Sanitize(path)) : null;
+            : path.Length > PayloadRules.MaxPathBytes
+                ? new FrameRejection(FrameRejectionKind.TooLong, Text: FrameRejection.Sanitize(path))
+                : null;
     }
 }

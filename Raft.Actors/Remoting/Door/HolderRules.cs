@@ -28,7 +28,8 @@ internal sealed class IdentityRules(IdentitySettings settings, bool checksHosts)
         {
             RaftMessageSerializer.FixedIdentifier => CheckRaftMessage(holder, manifest, message),
             AkkaSerializers.Cluster when holder.Servers.IsEmpty && !settings.ClientsInCluster => new FrameRejection(
-                FrameRejectionKind.NotAServer, serializer, $"Akka.Cluster message '{FrameRejection.Sanitize(manifest)}'", holder.ToString()),
+                FrameRejectionKind.NotAServer, serializer, $"Akka.Cluster message '{FrameRejection.Sanitize(manifest)}'",
+                holder.ToString()),
             _ => null,
         };
 
@@ -52,7 +53,8 @@ internal sealed class IdentityRules(IdentitySettings settings, bool checksHosts)
         return violation is null ? null : new FrameRejection(FrameRejectionKind.Address, Text: violation);
     }
 
-    private static FrameRejection? CheckRaftMessage(CertificateIdentity holder, ReadOnlySpan<byte> manifest, ReadOnlySpan<byte> message)
+    private static FrameRejection? CheckRaftMessage(
+        CertificateIdentity holder, ReadOnlySpan<byte> manifest, ReadOnlySpan<byte> message)
     {
         try
         {
@@ -64,10 +66,13 @@ internal sealed class IdentityRules(IdentitySettings settings, bool checksHosts)
                         holder, manifest, $"'{FrameRejection.Sanitize(from)}' of group '{FrameRejection.Sanitize(group)}'");
                 case AllowedSender.ServerInFirstField:
                     var server = SenderRules.ReadFirstField(message);
-                    return holder.IdentifiesServer(server) ? null : Impersonation(holder, manifest, $"'{FrameRejection.Sanitize(server)}'");
+                    return holder.IdentifiesServer(server)
+                        ? null
+                        : Impersonation(holder, manifest, $"'{FrameRejection.Sanitize(server)}'");
                 case AllowedSender.AnyServer when holder.Servers.IsEmpty:
                     return new FrameRejection(
-                        FrameRejectionKind.NotAServer, Text: $"response '{FrameRejection.Sanitize(manifest)}'", Holder: holder.ToString());
+                        FrameRejectionKind.NotAServer, Text: $"response '{FrameRejection.Sanitize(manifest)}'",
+                        Holder: holder.ToString());
                 default:
                     return null;
             }
@@ -79,5 +84,6 @@ internal sealed class IdentityRules(IdentitySettings settings, bool checksHosts)
     }
 
     private static FrameRejection Impersonation(CertificateIdentity holder, ReadOnlySpan<byte> manifest, string claimed) =>
-        new(FrameRejectionKind.Impersonation, Text: $"'{FrameRejection.Sanitize(manifest)}' claiming to be from server {claimed}", Holder: holder.ToString());
+        new(FrameRejectionKind.Impersonation, Text: $"'{FrameRejection.Sanitize(manifest)}' claiming to be from server {claimed}",
+            Holder: holder.ToString());
 }

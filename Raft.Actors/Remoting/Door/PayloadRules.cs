@@ -46,7 +46,8 @@ internal sealed class PayloadRules(InboundFilterSettings settings, IdentityRules
     public FrameRejection? Check(ReadOnlySpan<byte> payload, CertificateIdentity? peer, out PeerFrame parts) =>
         Check(payload, PayloadPosition.Message, peer, out parts);
 
-    private FrameRejection? Check(ReadOnlySpan<byte> payload, PayloadPosition position, CertificateIdentity? peer, out PeerFrame parts)
+    private FrameRejection? Check(
+        ReadOnlySpan<byte> payload, PayloadPosition position, CertificateIdentity? peer, out PeerFrame parts)
     {
         parts = default;
         var reader = new ProtobufReader(payload);
@@ -101,7 +102,8 @@ internal sealed class PayloadRules(InboundFilterSettings settings, IdentityRules
             (AkkaSerializers.Primitive, PayloadPosition.Correlation) => (true, true),
             (_, PayloadPosition.Correlation) => (false, false),
             (RaftMessageSerializer.FixedIdentifier, _) => (true, MessageTable.IsWireManifest(manifest)),
-            (AkkaSerializers.Cluster, _) => (settings.InCluster, settings.InCluster && ClusterTraffic.IsClusterManifest(manifest)),
+            (AkkaSerializers.Cluster, _) =>
+                (settings.InCluster, settings.InCluster && ClusterTraffic.IsClusterManifest(manifest)),
             (AkkaSerializers.Miscellaneous, _) => (true, CheckMiscellaneous(message, manifest)),
             _ => (false, false),
         };
@@ -167,7 +169,8 @@ internal sealed class PayloadRules(InboundFilterSettings settings, IdentityRules
                     var name = ChildNameOf(reader.ReadRepeatedBytes());
                     if (++count > MaxPathElements || name.Length + 1 > path.Length - length)
                     {
-                        return new FrameRejection(FrameRejectionKind.TooLong, AkkaSerializers.Selection, FrameRejection.Sanitize(name));
+                        return new FrameRejection(
+                            FrameRejectionKind.TooLong, AkkaSerializers.Selection, FrameRejection.Sanitize(name));
                     }
 
                     isPlain &= name is not ([] or [(byte)'.', ..]);

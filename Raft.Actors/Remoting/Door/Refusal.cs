@@ -44,20 +44,25 @@ internal readonly record struct FrameRejection(FrameRejectionKind Kind, int Seri
     private const int MaxText = 80;
 
     /// <summary>Whether the rejection is due to the peer's identity rather than the message.</summary>
-    public bool IsIdentityViolation => Kind is FrameRejectionKind.Impersonation or FrameRejectionKind.NotAServer or FrameRejectionKind.Address;
+    public bool IsIdentityViolation => Kind is FrameRejectionKind.Impersonation or FrameRejectionKind.NotAServer
+        or FrameRejectionKind.Address;
 
     /// <summary>The explanation to log for an operator.</summary>
     public string Reason => Kind switch
     {
         FrameRejectionKind.Malformed => "it is not a valid Akka.Remote frame",
-        FrameRejectionKind.SystemMessage => $"it is a system message, such as a watch; {AllowHint(AkkaSerializers.SystemMessages)}",
+        FrameRejectionKind.SystemMessage =>
+            $"it is a system message, such as a watch; {AllowHint(AkkaSerializers.SystemMessages)}",
         FrameRejectionKind.Selection => $"it targets an actor selection ('{Text}') outside the group; {AllowHint(Serializer)}",
-        FrameRejectionKind.WrongSystem => $"it is addressed to another actor system ('{Text}'): the sender uses a different address for this system",
+        FrameRejectionKind.WrongSystem =>
+            $"it is addressed to another actor system ('{Text}'): the sender uses a different address for this system",
         FrameRejectionKind.TooLong => $"it contains a path or manifest that is too long ('{Text}')",
         FrameRejectionKind.Impersonation => $"it is a message {Text}, but the sender's certificate is {Holder}",
-        FrameRejectionKind.NotAServer => $"it is the {Text}, which only servers may send, but the sender's certificate is {Holder}",
+        FrameRejectionKind.NotAServer =>
+            $"it is the {Text}, which only servers may send, but the sender's certificate is {Holder}",
         FrameRejectionKind.Address => $"it is a handshake, and the sender's certificate {Text}",
-        FrameRejectionKind.Message => $"serializer {Serializer} is allowed, but its message '{Text}' is not; {AllowHint(Serializer)}",
+        FrameRejectionKind.Message =>
+            $"serializer {Serializer} is allowed, but its message '{Text}' is not; {AllowHint(Serializer)}",
         _ => $"serializer {Serializer} (message '{Text}') is not allowed; {AllowHint(Serializer)}",
     };
 

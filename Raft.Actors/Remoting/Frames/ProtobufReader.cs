@@ -51,7 +51,9 @@ internal ref struct ProtobufReader(ReadOnlySpan<byte> message)
             VarintType => TryVarint(out var number) ? SetValue(number) : Fail(),
             Fixed64Type when _remaining.Length >= 8 => SetValue(BinaryPrimitives.ReadUInt64LittleEndian(Consume(8))),
             Fixed32Type when _remaining.Length >= 4 => SetValue(BinaryPrimitives.ReadUInt32LittleEndian(Consume(4))),
-            BytesType => TryVarint(out var length) && length <= (ulong)_remaining.Length ? SetValue(Consume((int)length)) : Fail(),
+            BytesType => TryVarint(out var length) && length <= (ulong)_remaining.Length
+                ? SetValue(Consume((int)length))
+                : Fail(),
             _ => Fail(),
         };
     }

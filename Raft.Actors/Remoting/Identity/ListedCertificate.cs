@@ -15,5 +15,7 @@ internal sealed record ListedCertificate(PrincipalName Server, string Name)
 
     /// <summary>Normalizes a configured name, so that thumbprints can be compared.</summary>
     public static string Normalize(string text) =>
-        text.StartsWith(ThumbprintPrefix, StringComparison.OrdinalIgnoreCase) ? FormatThumbprint(text[ThumbprintPrefix.Length..]) : text;
+        text.StartsWith(ThumbprintPrefix, StringComparison.OrdinalIgnoreCase)
+            ? FormatThumbprint(text[ThumbprintPrefix.Length..])
+            : text;
 }

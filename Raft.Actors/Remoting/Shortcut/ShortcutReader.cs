@@ -36,7 +36,8 @@ internal sealed class FastPathReader
         }
 
         // The message and its log entries reference the frame's buffer from now on; nothing is copied.
-        var message = _serializer!.FromBinary(frame.Slice(offset, parts.Message.Length), MessageTable.DecodeManifest(parts.Manifest));
+        var message = _serializer!.FromBinary(
+            frame.Slice(offset, parts.Message.Length), MessageTable.DecodeManifest(parts.Manifest));
         var sender = parts.Sender.IsEmpty ? ActorRefs.NoSender : _senders.Find(parts.Sender);
         var delivery = new Delivery(_recipients.Find(parts.Recipient), message, sender);
         WorkChain.Run(static delivery => delivery.Recipient.Tell(delivery.Message, delivery.Sender), delivery);

@@ -24,7 +24,8 @@ namespace Raft.Actors.Remoting.Sockets;
 /// and Akka.Remote gates the address and retries. (The transport of Akka 1.5.74 runs CoordinatedShutdown instead.)
 /// Certificates are reloaded when their files change.</para>
 /// </remarks>
-[SuppressMessage("Design", "CA1001", Justification = "Akka.Remote stops a transport by calling Shutdown, which disposes everything.")]
+[SuppressMessage(
+    "Design", "CA1001", Justification = "Akka.Remote stops a transport by calling Shutdown, which disposes everything.")]
 public sealed class SocketTransport : Transport
 {
     private static readonly TimeSpan PauseAfterFailedAccept = TimeSpan.FromMilliseconds(50);
@@ -173,7 +174,8 @@ public sealed class SocketTransport : Transport
         var check = _tls.CreateCheck(remoteAddress, remoteAddress.ToString());
         try
         {
-            var secure = await _tls.AuthenticateAsClientAsync(stream, remoteAddress.Host, check, timeout.Token).ConfigureAwait(false);
+            var secure = await _tls.AuthenticateAsClientAsync(stream, remoteAddress.Host, check, timeout.Token).ConfigureAwait(
+                false);
             LogPolicyWarning(remoteAddress.ToString(), $"a TLS connection to {FormatAddress(remoteAddress)}", check);
             return Open(socket, secure, remoteAddress, check, isOutgoing: true);
         }
@@ -248,7 +250,8 @@ public sealed class SocketTransport : Transport
             var detail = failure is null ? "right after the TLS handshake" : ConnectionErrors.InnermostMessage(failure);
             LogWarning(
                 remote.ToString(),
-                $"{FormatAddress(remote)} closed the connection ({detail}): it may have rejected this server's certificate; see its log "
+                $"{FormatAddress(remote)} closed the connection ({detail}): it may have rejected this server's "
+                    + $"certificate; see its log "
                     + $"for the reason");
         }
         else if (failure is InvalidDataException)

@@ -222,7 +222,8 @@ internal sealed class StorageScrubber(RaftSettings settings, IActorRef store, Sn
     }
 
     private void LogSkipped(string description, Exception error) => _logger.Warning(
-        "{Server} failed to scrub {File}: {Reason}. The next pass tries again", settings.PersistenceId, description, error.Message);
+        "{Server} failed to scrub {File}: {Reason}. The next pass tries again", settings.PersistenceId, description,
+        error.Message);
 
     private sealed record NextStep
     {

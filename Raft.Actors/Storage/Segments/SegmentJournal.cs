@@ -150,7 +150,8 @@ internal sealed class SegmentJournal : WriteJournalBase, IWithTimers
             }
         }
 
-        Respond(write, persistent => new WriteMessageSuccess(persistent, write.ActorInstanceId), WriteMessagesSuccessful.Instance);
+        Respond(
+            write, persistent => new WriteMessageSuccess(persistent, write.ActorInstanceId), WriteMessagesSuccessful.Instance);
         if (!_isMarkDue)
         {
             _isMarkDue = true;
@@ -173,7 +174,8 @@ internal sealed class SegmentJournal : WriteJournalBase, IWithTimers
         }
         catch (IOException failed)
         {
-            _logger.Warning("{Server} failed to record the last acknowledged journal event: {Reason}", _persistenceId, failed.Message);
+            _logger.Warning(
+                "{Server} failed to record the last acknowledged journal event: {Reason}", _persistenceId, failed.Message);
         }
     }
 
@@ -233,7 +235,8 @@ internal sealed class SegmentJournal : WriteJournalBase, IWithTimers
         }
         catch (Exception failed)
         {
-            _logger.Warning(failed, "{Server} failed to delete journal events up to {SequenceNr}", _persistenceId, delete.ToSequenceNr);
+            _logger.Warning(
+                failed, "{Server} failed to delete journal events up to {SequenceNr}", _persistenceId, delete.ToSequenceNr);
             response = new DeleteMessagesFailure(failed, delete.ToSequenceNr);
         }
 

@@ -118,13 +118,16 @@ public sealed class DiscoveryPlannerTests
         Assert.Null(Next(Voters(1, 2, 3, 4, 5), four, LastContacts((1, 0), (2, 0), (3, 0), (4, 0), (5, 59))));
         Assert.Null(Next(Voters(1, 2, 3, 4, 5), [.. four, Discovered(5)], LastContacts((1, 0), (2, 0), (3, 0), (4, 0), (5, 60))));
         Assert.Null(Next(
-            Voters(1, 2, 3, 4, 5), four, LastContacts((1, 0), (2, 0), (3, 0), (4, 0), (5, 60)), Policy with { RemoveAfter = null }));
-        Assert.Null(Next(Voters(1, 2, 3, 4, 5), [Discovered(1), Discovered(2)], LastContacts((1, 0), (2, 0), (3, 70), (4, 70), (5, 70))));
+            Voters(1, 2, 3, 4, 5), four, LastContacts((1, 0), (2, 0), (3, 0), (4, 0), (5, 60)),
+            Policy with { RemoveAfter = null }));
+        Assert.Null(
+            Next(Voters(1, 2, 3, 4, 5), [Discovered(1), Discovered(2)], LastContacts((1, 0), (2, 0), (3, 70), (4, 70), (5, 70))));
         Assert.Null(Next(Voters(1, 2, 3, 4, 5), four, LastContacts((1, 0), (2, 0), (3, 0), (4, 0))));
         Assert.Null(Next(Voters(1, 2, 3), [Discovered(1), Discovered(2)], LastContacts((1, 0), (2, 0), (3, 70))));
     }
 
     [Fact]
     public void Leader_does_not_remove_itself() =>
-        Assert.Null(Next(Voters(1, 2, 3, 4), [Discovered(2), Discovered(3), Discovered(4)], LastContacts((2, 0), (3, 0), (4, 0))));
+        Assert.Null(
+            Next(Voters(1, 2, 3, 4), [Discovered(2), Discovered(3), Discovered(4)], LastContacts((2, 0), (3, 0), (4, 0))));
 }

@@ -31,7 +31,8 @@ internal sealed class NodeComponentFixture
         Outbox = new RecordingOutbox(State);
         Observations = new ObservationPublisher(State, Outbox);
         var integrity = new ReplicaIntegrity(State, Outbox, IntegrityHistory.Empty);
-        Machine = new StateMachineProxy(State, Outbox, new VersionSupport(State, codec.GetCapabilities("test")), integrity, codec);
+        Machine = new StateMachineProxy(
+            State, Outbox, new VersionSupport(State, codec.GetCapabilities("test")), integrity, codec);
         Bootstrapper = new GroupBootstrapper(State, Outbox);
         Serving = new ServingStatus(State, Bootstrapper, Machine);
         Retained = new RetainedSnapshots(State, Outbox);
@@ -85,7 +86,8 @@ internal sealed class NodeComponentFixture
             Identity = new PeerIdentity(ThreeVoters.Identity, journal ?? JournalOf(server), default),
         };
 
-    public StateMachineFaultHandler CreateFaultHandler(FailedEntries? before = null) => new(State, Outbox, Machine, new NodeTermination(Outbox), before);
+    public StateMachineFaultHandler CreateFaultHandler(FailedEntries? before = null) =>
+        new(State, Outbox, Machine, new NodeTermination(Outbox), before);
 
     /// <summary>Makes all pending journal events durable, and returns them.</summary>
     public ImmutableArray<IJournalEvent> FlushJournal()

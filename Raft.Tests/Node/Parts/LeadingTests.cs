@@ -25,7 +25,8 @@ public sealed class LeaderComponentTests
         _transfer = new LeadershipTransferTracker(State, Outbox);
         _restores = new RestoreRequests(State, Outbox, _fixture.Machine, _transfer);
         _leader = new LeaderRole(
-            State, Outbox, _proposals, _transfer, _restores, _fixture.Machine, _fixture.Retained, _fixture.Snapshots, _fixture.Compactor,
+            State, Outbox, _proposals, _transfer, _restores, _fixture.Machine, _fixture.Retained, _fixture.Snapshots,
+            _fixture.Compactor,
             _fixture.Observations, DateTimeOffset.UnixEpoch);
         _leader.Start([]);
         AcknowledgeHeartbeat(Server2);
@@ -187,7 +188,8 @@ public sealed class LeaderComponentTests
     [Fact]
     public void Voter_with_a_changed_journal_identity_is_demoted()
     {
-        _leader.Handle(new HeartbeatAcknowledged(_fixture.HeaderFrom(Server3, new(9)), 2, 0, _fixture.Now, OwnCapabilities, null, null));
+        _leader.Handle(
+            new HeartbeatAcknowledged(_fixture.HeaderFrom(Server3, new(9)), 2, 0, _fixture.Now, OwnCapabilities, null, null));
         _leader.Handle(NodeTick.Leadership);
         Assert.True(State.Configuration.Find(Server3) is { Suffrage: Suffrage.Nonvoter, RegainsVote: true });
     }
@@ -255,10 +257,12 @@ public sealed class LeaderComponentTests
     }
 
     private void AcknowledgeHeartbeat(ServerId server, long round = 0, long stoppedAt = 0) =>
-        _leader.Handle(new HeartbeatAcknowledged(_fixture.HeaderFrom(server), 2, round, _fixture.Now, OwnCapabilities, null, new(2, stoppedAt)));
+        _leader.Handle(new HeartbeatAcknowledged(
+            _fixture.HeaderFrom(server), 2, round, _fixture.Now, OwnCapabilities, null, new(2, stoppedAt)));
 
     private void AcknowledgeEntries(ServerId server) => _leader.Handle(new FollowerProgress(
-        server, 2, ProgressState.Probe, State.Log.LastIndex, State.Log.LastIndex + 1, NodeComponentFixture.JournalOf(server), false));
+        server, 2, ProgressState.Probe, State.Log.LastIndex, State.Log.LastIndex + 1, NodeComponentFixture.JournalOf(server),
+        false));
 
     private void CommitAll()
     {

@@ -135,7 +135,8 @@ public sealed class NodeStateTests
     [Fact]
     public void Status_reports_the_most_severe_reason_for_not_serving()
     {
-        var reports = new NodeStatusReporter(State, _fixture.Machine, _fixture.Serving, _fixture.Retained, new ProposalQueue(new()));
+        var reports = new NodeStatusReporter(
+            State, _fixture.Machine, _fixture.Serving, _fixture.Retained, new ProposalQueue(new()));
         Assert.Null(reports.Status(null).NotServing);
         _fixture.Machine.MarkStateMissing();
         Assert.Matches("has no trusted state", reports.Status(null).NotServing);

@@ -43,7 +43,8 @@ public sealed class NodeHealthTests
         BackoffAfterUptime(Second);
         BackoffAfterUptime(Second);
 
-        Assert.InRange(BackoffAfterUptime(Second, Failure("deliberate restart") with { IsIntentional = true }), 0.8 * Second, Second);
+        Assert.InRange(
+            BackoffAfterUptime(Second, Failure("deliberate restart") with { IsIntentional = true }), 0.8 * Second, Second);
         Assert.InRange(BackoffAfterUptime(Second), 1.6 * Second, 2 * Second);
     }
 

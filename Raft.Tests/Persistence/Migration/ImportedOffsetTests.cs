@@ -37,7 +37,8 @@ public sealed class ImportedOffsetTests : IAsyncLifetime, IDisposable
             await JournalImport.CopyAsync(source[0], target[0]);
 
             var (application, queries) = (target.Application, target.Application.Queries);
-            var foreign = (await source.Application.ToListAsync(source.Application.Queries.CurrentAllEvents(Offset.NoOffset())))[2];
+            var foreign = (await source.Application.ToListAsync(
+                source.Application.Queries.CurrentAllEvents(Offset.NoOffset())))[2];
             await Assert.AllAsync(
                 [
                     queries.CurrentAllEvents(foreign.Offset), queries.AllEvents(foreign.Offset).Take(1),
@@ -53,7 +54,8 @@ public sealed class ImportedOffsetTests : IAsyncLifetime, IDisposable
     [InlineData(0, false)]
     [InlineData(2, true)]
     [Trait("Category", LongTest.Category)]
-    public async Task Carried_over_projection_receives_exactly_the_events_written_after_the_import(int partitions, bool usesSnapshot)
+    public async Task Carried_over_projection_receives_exactly_the_events_written_after_the_import(
+        int partitions, bool usesSnapshot)
     {
         var groups = await StartAsync(0, partitions);
         var (source, target) = (groups[0].Application, groups[1].Application);

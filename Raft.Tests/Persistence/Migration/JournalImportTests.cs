@@ -33,7 +33,8 @@ public sealed class JournalImportTests
         using var system = StartApplication(server, database.ConnectionString);
         await SeedSourceAsync(system);
         await database.OpenAsync();
-        using var setTimestamps = new SqliteCommand("UPDATE journal SET created = sequence_number, manifest = 'System.String'", database);
+        using var setTimestamps = new SqliteCommand(
+            "UPDATE journal SET created = sequence_number, manifest = 'System.String'", database);
         await setTimestamps.ExecuteNonQueryAsync();
         await server.ApplyAsync(Replica.Append("taken", 0, 1));
         var queries = PersistenceQuery.Get(system).ReadJournalFor<SqlReadJournal>(SqlReadJournal.Identifier);
@@ -49,7 +50,8 @@ public sealed class JournalImportTests
         await Assert.ThrowsAsync<ArgumentException>(() => JournalImport.RunAsync(system, options with { Journal = "adapted" }));
 
         // The last event's tags are too long, so the first run fails partway through that entity.
-        using var corruptTags = new SqliteCommand("UPDATE tags SET tag = hex(zeroblob(512)) || tag WHERE sequence_nr = 525", database);
+        using var corruptTags = new SqliteCommand(
+            "UPDATE tags SET tag = hex(zeroblob(512)) || tag WHERE sequence_nr = 525", database);
         using var repairTags = new SqliteCommand("UPDATE tags SET tag = ltrim(tag, '0')", database);
         await corruptTags.ExecuteNonQueryAsync();
         var failure = await Assert.ThrowsAsync<RaftPersistenceException>(
@@ -93,7 +95,8 @@ public sealed class JournalImportTests
     private static async Task AssertCopiedAsync(SingleEntityServer server, EntityPayloadSerializer payloads)
     {
         Assert.Equal(
-            NumbersWithGaps[2..].Select(static number => $"long {number} event {number} System.String {number} all+t{number % 2}"),
+            NumbersWithGaps[2..].Select(
+                static number => $"long {number} event {number} System.String {number} all+t{number % 2}"),
             from stored in (await server.EventsAsync())[1..]
             let read = payloads.Read(stored)
             let tags = string.Join('+', stored.Data.Tags)
@@ -137,7 +140,8 @@ public sealed class JournalImportTests
             var write = new AtomicWrite([.. numbers.Select(number => new Persistent(
                 new Tagged($"event {number}", ["all", $"t{number % 2}"]), number, entity))]);
             await journal.Ask<WriteMessagesSuccessful>(replyTo => new WriteMessages([write], replyTo, 1), AskTimeout, default);
-            await journal.Ask<DeleteMessagesSuccess>(replyTo => new DeleteMessagesTo(entity, deleted, replyTo), AskTimeout, default);
+            await journal.Ask<DeleteMessagesSuccess>(
+                replyTo => new DeleteMessagesTo(entity, deleted, replyTo), AskTimeout, default);
         }
 
         foreach (var (entity, number) in new[] { ("long", 2), ("long", 400), ("snapshot", 0), ("taken", 2) })

@@ -45,7 +45,8 @@ public sealed class PartitionedEntitiesTests(ThreePartitions partitions) : IClas
                 let slots = SlotRange.Of(position, count)
                 from slot in Enumerable.Range(slots.First, slots.Count)
                 select (slot, position);
-            Assert.True(assignments.SequenceEqual(Enumerable.Range(0, 1024).Select(slot => (slot, SlotRange.PositionOf(slot, count)))));
+            Assert.True(
+                assignments.SequenceEqual(Enumerable.Range(0, 1024).Select(slot => (slot, SlotRange.PositionOf(slot, count)))));
         }
     }
 
@@ -94,8 +95,10 @@ public sealed class PartitionedEntitiesTests(ThreePartitions partitions) : IClas
         var perPartition = await Task.WhenAll(_application.Queries.ByPartition()
             .Select(one => _application.ToListAsync(one.CurrentEventsByTag(tag, Offset.NoOffset()))));
         Assert.Equal(all.Select(NameOf).Order(), perPartition.SelectMany(static events => events).Select(NameOf).Order());
-        Assert.Equal(((RaftOffset)all[^1].Offset).Positions, perPartition.Select(static events => ((Sequence)events[^1].Offset).Value));
-        Assert.Superset(ids.ToHashSet(), (await _application.ToListAsync(_application.Queries.CurrentPersistenceIds())).ToHashSet());
+        Assert.Equal(
+            ((RaftOffset)all[^1].Offset).Positions, perPartition.Select(static events => ((Sequence)events[^1].Offset).Value));
+        Assert.Superset(
+            ids.ToHashSet(), (await _application.ToListAsync(_application.Queries.CurrentPersistenceIds())).ToHashSet());
         Assert.Equal(3, (await _application.ToListAsync(_application.Queries.CurrentEventsByPersistenceId(ids[0], 0, 9))).Count);
     }
 
@@ -198,7 +201,8 @@ public sealed class PartitionedEntitiesTests(ThreePartitions partitions) : IClas
         await using var group = await StartAsync(partitions: 3);
         await using var unpartitioned = new SingleEntityServer();
 
-        await AssertRestoreRefusedAsync(group[0], files[..2], "None of the files is a backup of group 'entities-3' (partition 2)");
+        await AssertRestoreRefusedAsync(
+            group[0], files[..2], "None of the files is a backup of group 'entities-3' (partition 2)");
         await AssertRestoreRefusedAsync(group[0], [.. files, files[0]], "is a second backup of group 'entities-3' (partition 3)");
         await AssertRestoreRefusedAsync(unpartitioned.System, files[..1], "contains a partition with 341 of the 1,024 slots");
         await using var used = await StartAsync(partitions: 3);
@@ -213,8 +217,10 @@ public sealed class PartitionedEntitiesTests(ThreePartitions partitions) : IClas
         Assert.Equal(await _application.RecoverAsync(ids[0]), await group.Application.RecoverAsync(ids[0]));
         Assert.Equal(await EventsAsync(_application), await EventsAsync(group.Application));
 
-        static async Task AssertRestoreRefusedAsync(EntityProcess target, string[] backupFiles, string expectedMessage) => Assert.Contains(
-            expectedMessage, (await Assert.ThrowsAsync<RaftPersistenceException>(() => EntityBackup.RestoreAsync(target, backupFiles))).Message);
+        static async Task AssertRestoreRefusedAsync(EntityProcess target, string[] backupFiles, string expectedMessage) =>
+            Assert.Contains(
+            expectedMessage,
+            (await Assert.ThrowsAsync<RaftPersistenceException>(() => EntityBackup.RestoreAsync(target, backupFiles))).Message);
 
         static async Task<IEnumerable<string>> EventsAsync(Application application) =>
             (await Task.WhenAll(application.Queries.ByPartition().Select(
@@ -271,7 +277,8 @@ public sealed class PartitionedEntitiesTests(ThreePartitions partitions) : IClas
     private static async Task<string[]> WriteAsync(Application application, string tag)
     {
         var ids = Enumerable.Range(0, 3).SelectMany(static position => Enumerable.InfiniteSequence(0, 1)
-            .Select(static _ => Application.NewId()).Where(id => SlotRange.PositionOf(Slots.Of(id), 3) == position).Take(2)).ToArray();
+            .Select(static _ => Application.NewId()).Where(id => SlotRange.PositionOf(Slots.Of(id), 3) == position).Take(2))
+            .ToArray();
         await Task.WhenAll(ids.Select(async id =>
         {
             var entity = await application.StartAsync(id);

@@ -62,7 +62,8 @@ public sealed class AkkaTimeoutTests
     [InlineData($"{Sharding} = 7s, {Queue} = 90s", 7, 90, 0)]
     [InlineData(
         "raft.persistence.read-timeout = 45s, akka.persistence.journal-plugin-fallback.recovery-event-timeout = 99s", 55, 55, 0)]
-    public void Hosting_raises_Akka_default_timeouts_and_keeps_explicit_values(string hocon, int sharding, int queue, int recovery)
+    public void Hosting_raises_Akka_default_timeouts_and_keeps_explicit_values(
+        string hocon, int sharding, int queue, int recovery)
     {
         using var provider = new ServiceCollection().AddLogging().BuildServiceProvider();
         var builder = new AkkaConfigurationBuilder(new ServiceCollection(), "application")

@@ -30,7 +30,8 @@ internal sealed class FaultInjectingProxy : IAsyncDisposable
         };
         _client = new RaftClient(system.ActorOf(RaftClientActor.Props(client, _ => proxy, seed: 1)));
         var servers = group.Addresses.Select(address => system.Provider.ResolveActorRef($"{address}/user/raft-entities"));
-        Application = new Application(group[1].StoreWith(new EntityClient(proxySettings, _client, [.. servers], system.Scheduler)));
+        Application = new Application(
+            group[1].StoreWith(new EntityClient(proxySettings, _client, [.. servers], system.Scheduler)));
     }
 
     public Application Application { get; }
@@ -98,7 +99,8 @@ internal sealed class FaultInjectingProxy : IAsyncDisposable
             return;
         }
 
-        var response = await _group[1].Client.Actor.Ask(new ClientRequest(request, EntityGroup.WaitTimeout) { IsIdempotent = true });
+        var response = await _group[1].Client.Actor.Ask(
+            new ClientRequest(request, EntityGroup.WaitTimeout) { IsIdempotent = true });
         if (command is not null && LosesResponses)
         {
             LostResponses.Enqueue(response);

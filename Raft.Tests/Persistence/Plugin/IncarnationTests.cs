@@ -111,7 +111,9 @@ public sealed class IncarnationTests(EntityGroup group)
         // commands as the unrelated entities' writes.
         await Task.WhenAll(duplicates[1..16].Select(static duplicate => duplicate.ExpectFailedWriteAsync("loses")));
         await Task.WhenAll(unrelated.Select((entity, number) =>
-            Task.WhenAll(entity.WriteAsync("mine"), number < 15 ? duplicates[16 + number].ExpectFailedWriteAsync("loses") : Task.CompletedTask)));
+            Task.WhenAll(entity.WriteAsync("mine"), number < 15
+                ? duplicates[16 + number].ExpectFailedWriteAsync("loses")
+                : Task.CompletedTask)));
 
         await Assert.AllAsync(
             Enumerable.Range(0, 50), async number => Assert.Equal(["mine"], await _application.RecoverAsync($"{_id}-{number}")));
@@ -239,10 +241,12 @@ public sealed class IncarnationTests(EntityGroup group)
     public async Task Queued_writes_are_batched_into_one_command_and_limited_by_bytes()
     {
         await using var proxy = new FaultInjectingProxy(group, "lanes = 1, max-waiting-bytes = 1MiB");
-        var entities = await Task.WhenAll(Enumerable.Range(0, 11).Select(number => proxy.Application.StartAsync($"{_id}{number}")));
+        var entities = await Task.WhenAll(
+            Enumerable.Range(0, 11).Select(number => proxy.Application.StartAsync($"{_id}{number}")));
         proxy.DropCommands();
 
-        var writes = entities.Select(static entity => entity.RunAsync<object>(actor => actor.Write([new byte[100_000]]))).ToList();
+        var writes = entities.Select(static entity => entity.RunAsync<object>(actor => actor.Write([new byte[100_000]])))
+            .ToList();
 
         Assert.Contains("max-waiting-bytes", Assert.IsType<Failed>(await await Task.WhenAny(writes)).Cause.Message);
         proxy.Heal();

@@ -29,7 +29,8 @@ public sealed class JournalTests(EntityGroup group)
     [InlineData(2, 4, 0, "")]
     [InlineData(3, 2, All, "")]
     [InlineData(9, All, All, "")]
-    public async Task Replay_respects_its_sequence_number_range_and_maximum_count(long from, long to, long maxCount, string expected)
+    public async Task Replay_respects_its_sequence_number_range_and_maximum_count(
+        long from, long to, long maxCount, string expected)
     {
         await WriteFiveAsync();
 
@@ -129,7 +130,8 @@ public sealed class JournalTests(EntityGroup group)
     private Task WriteFiveAsync() => WriteAsync([.. Enumerable.Repeat(new string('x', 1500), 5)]);
 
     private void Send(long first, params object[] events) => _journal.Tell(new WriteMessages(
-        events.Select((payload, position) => new AtomicWrite(new Persistent(payload, first + position, _id, writerGuid: "writer"))),
+        events.Select(
+            (payload, position) => new AtomicWrite(new Persistent(payload, first + position, _id, writerGuid: "writer"))),
         _inbox.Actor,
         actorInstanceId: 7));
 
@@ -144,7 +146,8 @@ public sealed class JournalTests(EntityGroup group)
         }
     }
 
-    private async Task<List<IPersistentRepresentation>> ReplayAsync(long highest, long from = 1, long to = All, long maxCount = All)
+    private async Task<List<IPersistentRepresentation>> ReplayAsync(
+        long highest, long from = 1, long to = All, long maxCount = All)
     {
         _journal.Tell(new ReplayMessages(from, to, maxCount, _id, _inbox.Actor));
         var events = new List<IPersistentRepresentation>();

@@ -132,7 +132,8 @@ public sealed class QueryTests(EntityGroup group) : IAsyncLifetime
     [InlineData(3, 3, 0, 0, "")]
     [InlineData(0, 0, 0, All, "")]
     [InlineData(0, 0, 0, 0, "")]
-    public async Task Query_by_persistence_id_respects_its_sequence_number_range(int written, long deleted, long from, long to, string expected)
+    public async Task Query_by_persistence_id_respects_its_sequence_number_range(
+        int written, long deleted, long from, long to, string expected)
     {
         await (written > 0 ? WriteAsync(written) : Task.CompletedTask);
         await _entity.DeleteAsync(deleted);

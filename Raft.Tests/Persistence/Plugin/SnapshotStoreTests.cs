@@ -24,7 +24,8 @@ public sealed class SnapshotStoreTests(EntityGroup group)
     [InlineData(0, 9, 0, 9, 0, null)]
     [InlineData(6, 9, 0, 9, 9, null)]
     [InlineData(0, 3, 4, 9, 9, null)]
-    public async Task Newest_snapshot_matching_the_criteria_is_loaded(int lowest, int highest, int earliest, int latest, int to, int? expected)
+    public async Task Newest_snapshot_matching_the_criteria_is_loaded(
+        int lowest, int highest, int earliest, int latest, int to, int? expected)
     {
         await SaveFiveAsync();
 
@@ -48,7 +49,8 @@ public sealed class SnapshotStoreTests(EntityGroup group)
     [InlineData(0, 3, 3, "54")]
     [InlineData(0, 4, 2, "543")]
     [InlineData(2, 3, 9, "541")]
-    public async Task DeleteSnapshots_deletes_all_snapshots_matching_the_criteria(int lowest, int highest, int latest, string remaining)
+    public async Task DeleteSnapshots_deletes_all_snapshots_matching_the_criteria(
+        int lowest, int highest, int latest, string remaining)
     {
         var delete = new DeleteSnapshots(_id, new SnapshotSelectionCriteria(highest, Minute(latest), lowest));
 

@@ -47,7 +47,8 @@ public sealed class EntityEncodingTests
             var before = replica.Store.Totals;
             foreach (var bytes in Damaged(intact))
             {
-                var isRefused = replica.Apply(bytes) is NotAccepted or EventsAppended { Results: [{ Status: EntityWriteStatus.Invalid }] };
+                var isRefused = replica.Apply(bytes) is NotAccepted
+                    or EventsAppended { Results: [{ Status: EntityWriteStatus.Invalid }] };
                 Assert.True(isRefused ? replica.Store.Totals == before : bytes.Length >= intact.Length && bytes[0] == 1);
 
                 // A corrupt command must not break later commands either.
@@ -89,7 +90,8 @@ public sealed class EntityEncodingTests
             good with { Entity = new string('x', 1025) }, good with { Events = [Event(1, EntityLimits.MaxItemBytes)] }, good,
         ]));
 
-        Assert.Equal([.. Enumerable.Repeat(EntityWriteStatus.Invalid, 5), EntityWriteStatus.Stored], response.Results.Select(one => one.Status));
+        Assert.Equal([.. Enumerable.Repeat(EntityWriteStatus.Invalid, 5), EntityWriteStatus.Stored], response.Results.Select(
+            one => one.Status));
     }
 
     /// <summary>

@@ -166,7 +166,8 @@ public sealed class EntityChecksumTests
     [InlineData(true, 0.0, false)]
     [InlineData(true, 1.0, false)]
     [InlineData(false, 1.0, false)]
-    public void WAL_truncated_before_the_checkpointed_frames_is_detected_as_corruption(bool isComplete, double kept, bool isDamage)
+    public void WAL_truncated_before_the_checkpointed_frames_is_detected_as_corruption(
+        bool isComplete, double kept, bool isDamage)
     {
         using Replica replica = new(), crashed = new();
         for (var entity = 0; entity < 10; entity++)

@@ -130,7 +130,8 @@ public sealed class FrameRulesTests
             Assert.Equal(FrameRejectionKind.Serializer, Check(Payload(6, "", Selection(Json, path)), 6)?.Kind);
         }
 
-        static FrameRejection? Select(byte[] payload, params (int, string)[] path) => Check(Payload(6, "", Selection(payload, path)));
+        static FrameRejection? Select(byte[] payload, params (int, string)[] path) =>
+            Check(Payload(6, "", Selection(payload, path)));
     }
 
     [Fact]
@@ -369,9 +370,11 @@ public sealed class FrameRulesTests
         Assert.False(limiter.ShouldLog(FrameRejectionKind.Serializer, out _));
     }
 
-    private static FrameRules Rules(params int[] allowedSerializers) => new(new InboundFilterSettings { Serializers = allowedSerializers.ToFrozenSet() });
+    private static FrameRules Rules(params int[] allowedSerializers) =>
+        new(new InboundFilterSettings { Serializers = allowedSerializers.ToFrozenSet() });
 
-    private static FrameRejection? Check(byte[] payload, params int[] allowedSerializers) => Rules(allowedSerializers).Check(Frame(Envelope(payload)));
+    private static FrameRejection? Check(byte[] payload, params int[] allowedSerializers) => Rules(allowedSerializers).Check(
+        Frame(Envelope(payload)));
 
     private sealed class ManualTime : TimeProvider
     {

@@ -30,7 +30,8 @@ public abstract class InboundFilterTestBase(string sizes = "") : IAsyncLifetime
     protected ActorSystem ServerSystem => _server!;
 
     /// <summary>
-    /// The warnings and errors that the server logged between becoming ready and the last call of <see cref="AssertServingAsync"/>.
+    /// The warnings and errors that the server logged between becoming ready and the last call of
+    /// <see cref="AssertServingAsync"/>.
     /// </summary>
     protected IReadOnlyCollection<string> LogLines => _lines;
 

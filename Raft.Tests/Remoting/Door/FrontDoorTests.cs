@@ -62,7 +62,8 @@ public sealed class InboundFilterTests : InboundFilterTestBase
         Assert.Empty(LogLines);
         To("/user/raft-g").Tell(PoisonPill.Instance);
         await AssertServingAsync();
-        Assert.Contains("serializer 16 is allowed, but its message 'PP' is not", Assert.Single(LogLines), StringComparison.Ordinal);
+        Assert.Contains(
+            "serializer 16 is allowed, but its message 'PP' is not", Assert.Single(LogLines), StringComparison.Ordinal);
     }
 
     [Fact]

@@ -50,7 +50,8 @@ public sealed class IdentityRulesTests : IDisposable
             var payload = Payload(
                 RaftMessageSerializer.FixedIdentifier, Serializer.Manifest(message), Serializer.ToBinary(message));
             Assert.NotNull(Rules().Check(Frame(6, "", Selection(payload, Supervisor)), holder));
-            Assert.NotNull(Rules(allowedSerializer: RaftMessageSerializer.FixedIdentifier).Check(Frame(Envelope(payload)), holder));
+            Assert.NotNull(
+                Rules(allowedSerializer: RaftMessageSerializer.FixedIdentifier).Check(Frame(Envelope(payload)), holder));
         }
     }
 
@@ -94,7 +95,8 @@ public sealed class IdentityRulesTests : IDisposable
     [InlineData(ServerUri, "", true)]
     [InlineData("raft://bank/client/app", "", false)]
     [InlineData("raft://bank/client/app", "clients-in-cluster = on", true)]
-    public void Akka_Cluster_messages_require_a_server_certificate_unless_clients_are_allowed(string uri, string section, bool isAllowed)
+    public void Akka_Cluster_messages_require_a_server_certificate_unless_clients_are_allowed(
+        string uri, string section, bool isAllowed)
     {
         var frame = Frame(5, "Akka.Cluster.GossipEnvelope, Akka.Cluster", [1]);
         Assert.Equal(isAllowed, Rules(section).Check(frame, Holder(uri)) is null);
@@ -109,7 +111,8 @@ public sealed class IdentityRulesTests : IDisposable
     [InlineData("127.0.0.1", 5000, "raft://bank/client/app", null)]
     [InlineData("10.0.0.1", 4053, ServerUri, "not valid for the claimed host '10.0.0.1'")]
     [InlineData("evil.example", 4053, ServerUri, "not valid for the claimed host 'evil.example'")]
-    public void Handshake_address_is_checked_against_the_certificate_and_the_server_list(string host, int port, string uri, string? reason)
+    public void Handshake_address_is_checked_against_the_certificate_and_the_server_list(
+        string host, int port, string uri, string? reason)
     {
         byte[] origin = [.. Field(1, "raft"), .. Field(2, host), .. Varint(3, port), .. Field(4, "ssl.tcp")];
         var refusal = Rules().Check(Handshake(origin), Holder(uri));

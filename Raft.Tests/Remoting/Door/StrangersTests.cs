@@ -119,7 +119,8 @@ public sealed class UntrustedPeerTests() : InboundFilterTestBase(Sizes)
         await AssertServingAsync();
         Assert.Equal(status.Term, (await To("/user/raft-g").Ask<RaftStatus>(new GetStatus(), Timeout)).Term);
         Assert.Contains(
-            LogLines, static line => line.Contains("rejected a shutdown request from akka.tcp://stranger@", StringComparison.Ordinal));
+            LogLines, static line => line.Contains(
+                "rejected a shutdown request from akka.tcp://stranger@", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -136,7 +137,8 @@ public sealed class UntrustedPeerTests() : InboundFilterTestBase(Sizes)
         var startupLines = await StartAsync(more: """
             akka.remote.dot-netty.tcp.transport-class = "Akka.Remote.Transport.DotNetty.TcpTransport, Akka.Remote"
             """);
-        Assert.Contains("Akka.Remote has no inbound filter", Assert.Single(FilterWarnings(startupLines)), StringComparison.Ordinal);
+        Assert.Contains(
+            "Akka.Remote has no inbound filter", Assert.Single(FilterWarnings(startupLines)), StringComparison.Ordinal);
         await ServerSystem.Terminate();
         Assert.Empty(FilterWarnings(await StartAsync()));
 

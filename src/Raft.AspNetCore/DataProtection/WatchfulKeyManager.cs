@@ -8,7 +8,8 @@ namespace Raft.AspNetCore.DataProtection;
 /// Refreshes the key ring when another process changes the keys. By default ASP.NET Core refreshes it only once a day. That
 /// is not enough, because the servers of a new group all wait for the first election, find no key, and each create their own.
 /// </summary>
-[SuppressMessage("Design", "CA1001", Justification = "Key rings keep the tokens, and a CancellationTokenSource without a timer holds no resources.")]
+[SuppressMessage("Design", "CA1001",
+    Justification = "Key rings keep the tokens, and a CancellationTokenSource without a timer holds no resources.")]
 internal sealed class RefreshingKeyManager(XmlKeyManager keys) : IKeyManager
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);

@@ -103,7 +103,8 @@ internal sealed class DashboardEndpoints(IActorRef history, ServerHealth health,
                 MedianMs = moment.Times?.Median.TotalMilliseconds,
                 SlowestMs = moment.Times?.Slowest.TotalMilliseconds,
             }),
-            Events = groupHistory.Events.Select(static one => new { Time = one.Time.ToUnixTimeMilliseconds(), one.Text, one.IsWarning }),
+            Events = groupHistory.Events.Select(
+                static one => new { Time = one.Time.ToUnixTimeMilliseconds(), one.Text, one.IsWarning }),
         });
     }
 }

@@ -69,7 +69,8 @@ internal sealed class LockEndpoints
         Refused refused =>
             JsonResponse.ErrorAsync(context, StatusCodes.Status400BadRequest, refused.Reason, Outcome.NotDone),
         Expired or Outdated => JsonResponse.ErrorAsync(
-            context, StatusCodes.Status410Gone, "this owner's hold has expired, and another owner may have the lock", Outcome.NotDone),
+            context, StatusCodes.Status410Gone, "this owner's hold has expired, and another owner may have the lock",
+            Outcome.NotDone),
         _ => throw new NotSupportedException(response.GetType().Name),
     };
 
@@ -92,7 +93,8 @@ internal sealed class LockEndpoints
         var found = await group.InspectAsync(request.Name, context.RequestAborted);
         await WriteOkAsync(context, new
         {
-            Holders = found.Holders.Select(holder => new { Owner = request.OwnerNameOf(holder.Claim), holder.Token, holder.Value }),
+            Holders = found.Holders.Select(
+                holder => new { Owner = request.OwnerNameOf(holder.Claim), holder.Token, holder.Value }),
             Waiting = found.Waiting.Select(request.OwnerNameOf),
         });
     }
@@ -114,7 +116,8 @@ internal sealed class LockEndpoints
             if (entered is Entered alive)
             {
                 incarnation = alive.Incarnation;
-                isHeld = await AcquireAsync(context, group, request, incarnation) && !context.RequestAborted.IsCancellationRequested;
+                isHeld = await AcquireAsync(context, group, request, incarnation)
+                    && !context.RequestAborted.IsCancellationRequested;
             }
             else
             {
@@ -180,7 +183,8 @@ internal sealed class LockEndpoints
                 case Waiting waiting when waitDeadline.Remaining == TimeSpan.Zero:
                     await WriteConflictAsync(
                         context,
-                        $"'{name}' is not free yet, with {waiting.Ahead} waiters ahead of {request.Owner}; " + (request.HasExplicitOwner
+                        $"'{name}' is not free yet, with {waiting.Ahead} waiters ahead of {request.Owner}; "
+                            + (request.HasExplicitOwner
                             ? $"retry with the same owner within {QueuePositionTtlMs / 1000} s to keep the queue position"
                             : "pass the parameter 'owner' to keep the queue position across retries"));
                     return false;

@@ -42,7 +42,8 @@ internal sealed class PartitionedLockGroup(RaftClient slot, Deadline deadline) :
 
     /// <summary>Applies a coordination command.</summary>
     /// <exception cref="GatewayFailureException">The command was not applied, or its outcome is unknown.</exception>
-    public Task<CoordinationResult> ApplyAsync(CoordinationCommand command, TimeSpan timeout, CancellationToken cancellationToken) =>
+    public Task<CoordinationResult> ApplyAsync(
+        CoordinationCommand command, TimeSpan timeout, CancellationToken cancellationToken) =>
         TranslateAsync(_group.ApplyAsync(command, deadline.AtMost(timeout).Remaining, cancellationToken));
 
     /// <summary>Reads a resource's holders and waiters.</summary>

@@ -42,7 +42,8 @@ internal sealed partial class SnapshotEndpoints(RaftGateway gateway, EndpointSet
     private async Task TakeAsync(HttpContext context)
     {
         Target(context).AllowOnly();
-        await RespondAsync(context, await gateway.AskLocalAsync(new TakeSnapshot(), Deadline.After(SnapshotTimeout), context.RequestAborted));
+        await RespondAsync(
+            context, await gateway.AskLocalAsync(new TakeSnapshot(), Deadline.After(SnapshotTimeout), context.RequestAborted));
     }
 
     /// <summary>
@@ -88,7 +89,8 @@ internal sealed partial class SnapshotEndpoints(RaftGateway gateway, EndpointSet
                 {
                     case GatewayResponse.Replied { Reply: SnapshotTaken taken } when taken.Index >= index:
                         return;
-                    case GatewayResponse.Failed { Failure: SnapshotNotTaken { IsRedundant: true } } when deadline.Remaining > PollInterval:
+                    case GatewayResponse.Failed { Failure: SnapshotNotTaken { IsRedundant: true } }
+                        when deadline.Remaining > PollInterval:
                         break;
                     case var failure:
                         throw NotCurrent(StatusCodes.Status409Conflict, Cause(failure));

@@ -11,7 +11,8 @@ namespace Raft.AspNetCore.Endpoints;
 /// <param name="health">Evaluates the server's health checks.</param>
 /// <param name="settings">The endpoint settings.</param>
 /// <param name="process">The process that hosts the group.</param>
-internal sealed class StatusEndpoints(RaftGateway gateway, ServerHealth health, EndpointSettings settings, HostProcessInfo process)
+internal sealed class StatusEndpoints(
+    RaftGateway gateway, ServerHealth health, EndpointSettings settings, HostProcessInfo process)
 {
     private const string Healthy = "ok";
     private static readonly TimeSpan StatusTimeout = TimeSpan.FromSeconds(2);
@@ -42,7 +43,8 @@ internal sealed class StatusEndpoints(RaftGateway gateway, ServerHealth health, 
         gateway.StatusAsync(Deadline.After(settings.RequestTimeout).AtMost(StatusTimeout), context.RequestAborted);
 
     private Task<string?> GetProblemAsync(HealthCheckKind check, HttpContext context) =>
-        health.FindProblemAsync(check, Deadline.After(settings.RequestTimeout).AtMost(StatusTimeout).Remaining, context.RequestAborted);
+        health.FindProblemAsync(
+            check, Deadline.After(settings.RequestTimeout).AtMost(StatusTimeout).Remaining, context.RequestAborted);
 
     /// <summary>Runs every health check, and reports "ok" or the problem for each.</summary>
     private async Task HealthAsync(HttpContext context)

@@ -12,7 +12,8 @@ internal static class ClientAsk
     /// <summary>Sends a request and waits for the response.</summary>
     /// <exception cref="AskTimeoutException">No response arrived in time.</exception>
     public static async Task<object> AskAsync(
-        ActorSystem system, ICanTell target, object request, IPAddress? client, TimeSpan timeout, CancellationToken cancellationToken)
+        ActorSystem system, ICanTell target, object request, IPAddress? client, TimeSpan timeout,
+        CancellationToken cancellationToken)
     {
         var provider = ((ExtendedActorSystem)system).Provider;
         var temporary = provider.TempPath();

@@ -152,7 +152,8 @@ internal sealed class RaftGateway(ActorSystem system, string group, IActorRef ra
         }
         catch (Exception failure) when (failure is not OperationCanceledException)
         {
-            return new GatewayResponse.NoResponse($"failed to send the request to the node: {failure.Message}", outcomeOnTimeout, TimedOut: false);
+            return new GatewayResponse.NoResponse(
+                $"failed to send the request to the node: {failure.Message}", outcomeOnTimeout, TimedOut: false);
         }
 
         return reply switch

@@ -94,7 +94,8 @@ internal sealed record RequestTarget(string Path, ImmutableArray<KeyValuePair<st
             {
                 var known = names.IsEmpty ? "none" : string.Join(", ", names.ToArray());
                 throw new RequestRefusedException(
-                    StatusCodes.Status400BadRequest, $"the parameter '{Truncate(name)}' is unknown for this endpoint; allowed: {known}");
+                    StatusCodes.Status400BadRequest,
+                    $"the parameter '{Truncate(name)}' is unknown for this endpoint; allowed: {known}");
             }
 
             for (var j = 0; j < i; j++)

@@ -15,7 +15,8 @@ namespace Raft.Cluster.Leases;
 /// Specify this type as <c>lease-class</c>; docs/coordination.md describes the settings. Instances are thread-safe.
 /// </remarks>
 [SuppressMessage(
-    "Design", "CA1001", Justification = "Akka never disposes a lease; a semaphore and a CancellationTokenSource without a timer hold only memory")]
+    "Design", "CA1001",
+    Justification = "Akka never disposes a lease; a semaphore and a CancellationTokenSource without a timer hold only memory")]
 public sealed class RaftLease : Lease
 {
     private readonly Func<CoordinationClient> _client;
@@ -80,7 +81,8 @@ public sealed class RaftLease : Lease
     {
         var timeout = Settings.TimeoutSettings.OperationTimeout;
         using var timeoutSource = new CancellationTokenSource(timeout, _time);
-        using var linkedSource = CancellationTokenSource.CreateLinkedTokenSource(timeoutSource.Token, Volatile.Read(ref _released).Token);
+        using var linkedSource = CancellationTokenSource.CreateLinkedTokenSource(
+            timeoutSource.Token, Volatile.Read(ref _released).Token);
         try
         {
             await _mutex.WaitAsync(linkedSource.Token).ConfigureAwait(false);
@@ -175,7 +177,8 @@ public sealed class RaftLease : Lease
         }
 
         _held = null;
-        var resource = await _client().AcquireAsync(Settings.LeaseName, cancellationToken: cancellationToken).ConfigureAwait(false);
+        var resource = await _client().AcquireAsync(Settings.LeaseName, cancellationToken: cancellationToken).ConfigureAwait(
+            false);
         if (resource is not { IsHeld: true })
         {
             return false;

@@ -56,11 +56,13 @@ public sealed class DictionaryTransaction<TKey, TValue>
     {
         if (_commands.Count == KeyValueLimits.MaxTransactionKeys)
         {
-            throw new ArgumentException($"The transaction has reached the limit of {_commands.Count} keys; split it.", nameof(key));
+            throw new ArgumentException(
+                $"The transaction has reached the limit of {_commands.Count} keys; split it.", nameof(key));
         }
 
         return _commands.TryAdd(key, command)
             ? this
-            : throw new ArgumentException($"The transaction already contains the key '{key}'; each key may appear only once.", nameof(key));
+            : throw new ArgumentException(
+                $"The transaction already contains the key '{key}'; each key may appear only once.", nameof(key));
     }
 }

@@ -26,7 +26,8 @@ namespace Raft.Collections;
 /// var entry = await stock.GetAsync("apples");
 /// </code>
 /// </example>
-[SuppressMessage("Naming", "CA1711", Justification = "It is a dictionary, but it cannot implement the blocking IDictionary interface.")]
+[SuppressMessage(
+    "Naming", "CA1711", Justification = "It is a dictionary, but it cannot implement the blocking IDictionary interface.")]
 public interface IReplicatedDictionary<TKey, TValue>
     where TKey : notnull
     where TValue : notnull
@@ -92,7 +93,8 @@ public interface IReplicatedDictionary<TKey, TValue>
     /// </param>
     /// <param name="cancellationToken">Stops waiting; the write may still be applied.</param>
     /// <returns>The value that was stored.</returns>
-    Task<TValue> AddOrUpdateAsync(TKey key, TValue added, Func<TValue, TValue> update, CancellationToken cancellationToken = default);
+    Task<TValue> AddOrUpdateAsync(
+        TKey key, TValue added, Func<TValue, TValue> update, CancellationToken cancellationToken = default);
 
     /// <summary>Removes a key.</summary>
     /// <param name="key">The key to remove.</param>

@@ -7,7 +7,8 @@ using Raft.Collections.KeyValue;
 namespace Raft.Collections;
 
 /// <inheritdoc cref="IReplicatedDictionary{TKey, TValue}" />
-[SuppressMessage("Naming", "CA1711", Justification = "It is a dictionary, but it cannot implement the blocking IDictionary interface.")]
+[SuppressMessage(
+    "Naming", "CA1711", Justification = "It is a dictionary, but it cannot implement the blocking IDictionary interface.")]
 public sealed class ReplicatedDictionary<TKey, TValue> : IReplicatedDictionary<TKey, TValue>
     where TKey : notnull
     where TValue : notnull

@@ -50,7 +50,9 @@ internal sealed class ApplicationLog : Setup
         }
     }
 
-    /// <summary>The logger of a system with this setup. Like <see cref="RateLimitingLogger"/>, it rate-limits Akka.Remote.</summary>
+    /// <summary>
+    /// The logger of a system with this setup. Like <see cref="RateLimitingLogger"/>, it rate-limits Akka.Remote.
+    /// </summary>
     internal sealed class Forwarder : ReceiveActor, IRequiresMessageQueue<ILoggerMessageQueueSemantics>
     {
         public Forwarder()

@@ -186,7 +186,8 @@ public sealed class RaftBuilder
     {
         if (_locks is { } existing)
         {
-            throw new InvalidOperationException($"Locks were already added, in group '{existing.Group}'; call AddLocks only once.");
+            throw new InvalidOperationException(
+                $"Locks were already added, in group '{existing.Group}'; call AddLocks only once.");
         }
 
         Add(GroupDefinition.BuiltIn(nameof(AddLocks), group, partitions, static _ => new Coordinator(), isWatched: false), []);
@@ -294,7 +295,9 @@ public sealed class RaftBuilder
         }
         else if (wanted.IsPartitioned)
         {
-            _groups[group] = existing.Partitions is null || existing.Partitions == partitions ? wanted : throw new ArgumentException(
+            _groups[group] = existing.Partitions is null || existing.Partitions == partitions
+                ? wanted
+                : throw new ArgumentException(
                 $"Another dictionary already set {existing.Partitions} partitions for group '{group}'; use the same "
                     + $"number.", nameof(partitions));
         }
@@ -322,6 +325,7 @@ public sealed class RaftBuilder
             type.Assembly.GetTypes(), one => one is { IsAbstract: false, IsGenericType: false } && one.IsAssignableTo(type));
         return derived.Length > 0
             ? derived
-            : throw new ArgumentException($"No type in {type.Assembly.GetName().Name} derives from {type}; list the concrete types individually.");
+            : throw new ArgumentException(
+                $"No type in {type.Assembly.GetName().Name} derives from {type}; list the concrete types individually.");
     }
 }

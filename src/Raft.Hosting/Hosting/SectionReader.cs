@@ -59,7 +59,8 @@ internal sealed partial class SectionReader(
     private static string Pascal(string key) => string.Concat(
         key.Split('-', StringSplitOptions.RemoveEmptyEntries).Select(static word => char.ToUpperInvariant(word[0]) + word[1..]));
 
-    private static bool HasKey(IConfigurationSection given, string key) => given.Key.Equals(key, StringComparison.OrdinalIgnoreCase);
+    private static bool HasKey(IConfigurationSection given, string key) => given.Key.Equals(
+        key, StringComparison.OrdinalIgnoreCase);
 
     private static string Block(IEnumerable<string> lines) => $"{{\n{string.Join('\n', lines)}\n}}";
 
@@ -115,7 +116,8 @@ internal sealed partial class SectionReader(
         return $"[{string.Join(", ", elements.Select(element => QuoteValue(element, path)))}]";
     }
 
-    private static string QuoteValue(string text, string path) => Quote(EnumSettings.Contains(path) ? text.ToLowerInvariant() : text);
+    private static string QuoteValue(string text, string path) => Quote(
+        EnumSettings.Contains(path) ? text.ToLowerInvariant() : text);
 
     private static string Flag(IConfigurationSection given) => Text(given).ToUpperInvariant() switch
     {
@@ -151,7 +153,8 @@ internal sealed partial class SectionReader(
             var path = prefix + key;
             if (isGroupSection && (ConfigurationKeys.IsShared(path) || Shorthands.Contains(path)))
             {
-                throw new RaftConfigurationException($"{child.Path}: this setting is shared by all groups; move it to {root.Path}:{Pascal(key)}");
+                throw new RaftConfigurationException(
+                    $"{child.Path}: this setting is shared by all groups; move it to {root.Path}:{Pascal(key)}");
             }
 
             if (child.Exists() && !Shorthands.Contains(path))

@@ -184,7 +184,8 @@ public sealed class PartitionClient
     /// such replica exists.
     /// </summary>
     internal IActorRef ReplicaOf(int slot, int position) =>
-        new WrappingRef(MapGroup.Actor, $"slot-{slot}-replica-{position}", request => new ReplicaRequest(slot, position, request));
+        new WrappingRef(
+            MapGroup.Actor, $"slot-{slot}-replica-{position}", request => new ReplicaRequest(slot, position, request));
 
     private static PartitionMap MapOf(object? result) => PartitionJson.Read<MapResult>(result) switch
     {
@@ -196,5 +197,6 @@ public sealed class PartitionClient
         MapGroup.Actor, $"slot-{slot}", sent => sent is ClientRequest request ? new SlotRequest(slot, request) : sent));
 
     private async Task<PartitionMap> ChangeAsync(MapCommand command, CancellationToken cancellationToken) =>
-        MapOf((await MapGroup.ApplyAsync(PartitionJson.Write(command), cancellationToken: cancellationToken).ConfigureAwait(false)).Result);
+        MapOf((await MapGroup.ApplyAsync(PartitionJson.Write(command), cancellationToken: cancellationToken).ConfigureAwait(
+            false)).Result);
 }

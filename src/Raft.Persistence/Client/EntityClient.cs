@@ -32,7 +32,8 @@ internal sealed class EntityClient
     /// <param name="partitionIndex">The group's zero-based index among the partitions.</param>
     /// <param name="ownServer">This process's server, which is tried first for reads; null sends them to the leader.</param>
     public EntityClient(
-        EntitySettings settings, RaftClient client, ImmutableArray<IActorRef> servers, ITimeProvider clock, int partitionIndex = 0,
+        EntitySettings settings, RaftClient client, ImmutableArray<IActorRef> servers, ITimeProvider clock,
+        int partitionIndex = 0,
         IActorRef? ownServer = null)
     {
         Settings = settings;
@@ -78,7 +79,8 @@ internal sealed class EntityClient
     /// Replicates a command and returns its result. The deadline refers to <see cref="Now"/>, and defaults to
     /// <c>write-timeout</c> from now.
     /// </summary>
-    public async Task<T> ApplyAsync<T>(EntityCommand command, TimeSpan? deadline = null, CancellationToken cancellationToken = default)
+    public async Task<T> ApplyAsync<T>(
+        EntityCommand command, TimeSpan? deadline = null, CancellationToken cancellationToken = default)
         where T : EntityResult
     {
         var end = deadline ?? (Now + Settings.WriteTimeout);

@@ -16,7 +16,8 @@ internal sealed class EntityMetrics(string group)
     };
 
     private static readonly Histogram<double> WriteDuration = Meter.CreateHistogram(
-        "raft.persistence.write.duration", "s", "The time from a write's arrival at the journal until its response.", null, DurationBuckets);
+        "raft.persistence.write.duration", "s", "The time from a write's arrival at the journal until its response.",
+        null, DurationBuckets);
 
     private static readonly Histogram<double> RecoveryDuration = Meter.CreateHistogram(
         "raft.persistence.recovery.duration", "s", "The time taken to replay an entity's events.", null, DurationBuckets);
@@ -31,7 +32,8 @@ internal sealed class EntityMetrics(string group)
         "raft.persistence.reads", "{read}", "Pages and other query results that were read, by source: own or leader.");
 
     private static readonly Counter<long> Failures = Meter.CreateCounter<long>(
-        "raft.persistence.failures", "{failure}", "Failed operations other than writes, by activity: recovery, deletion or snapshot.");
+        "raft.persistence.failures", "{failure}",
+        "Failed operations other than writes, by activity: recovery, deletion or snapshot.");
 
     private readonly KeyValuePair<string, object?> _group = new("group", group);
 

@@ -26,7 +26,8 @@ internal sealed class PendingEntityWrite : INoSerializationVerificationNeeded
     /// <param name="encode">Adapts and serializes an event. An exception rejects the event's atomic write.</param>
     /// <param name="maxSize">The bytes available in one command.</param>
     /// <param name="arrival">The time at which the request arrived.</param>
-    public PendingEntityWrite(WriteMessages request, Func<IPersistentRepresentation, EventData> encode, int maxSize, TimeSpan arrival)
+    public PendingEntityWrite(
+        WriteMessages request, Func<IPersistentRepresentation, EventData> encode, int maxSize, TimeSpan arrival)
     {
         (Actor, Instance, Arrival, _maxSize) = (request.PersistentActor, request.ActorInstanceId, arrival, maxSize);
         _envelopes = request.Messages as IReadOnlyList<IPersistentEnvelope> ?? [.. request.Messages];
@@ -95,7 +96,9 @@ internal sealed class PendingEntityWrite : INoSerializationVerificationNeeded
             return false;
         }
 
-        var events = _atoms.Count == 1 ? _atoms[0].Events : [.. _atoms[_storedCount.._chunkEnd].SelectMany(static atom => atom.Events)];
+        var events = _atoms.Count == 1
+            ? _atoms[0].Events
+            : [.. _atoms[_storedCount.._chunkEnd].SelectMany(static atom => atom.Events)];
         Chunk = new EntityWrite(Entity!, _writer, After, events);
         return true;
     }
@@ -151,7 +154,8 @@ internal sealed class PendingEntityWrite : INoSerializationVerificationNeeded
             var write = new EntityWrite(Entity!, _writer, LastNumber, ImmutableCollectionsMarshal.AsImmutableArray(events));
             var size = write.Size;
             var problem = atom.PersistenceId != Entity ? $"the same request contains events of '{Entity}'"
-                : size > _maxSize ? $"it has {size} bytes, but a command can hold only {_maxSize} (raft.admission.max-command-bytes)"
+                : size > _maxSize
+                    ? $"it has {size} bytes, but a command can hold only {_maxSize} (raft.admission.max-command-bytes)"
                 : EntityLimits.ProblemOf(write);
             if (problem is not null)
             {

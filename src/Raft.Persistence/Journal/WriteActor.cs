@@ -13,7 +13,8 @@ internal sealed record AwaitWrites(string Entity, TaskCompletionSource Completio
 /// Reports that an actor has recovered. <c>SnapshotNumber</c> is the sequence number of the snapshot that it started from, or
 /// 0.
 /// </summary>
-internal sealed record Recovered(IActorRef Actor, string Entity, long SnapshotNumber, long Highest) : INoSerializationVerificationNeeded;
+internal sealed record Recovered(IActorRef Actor, string Entity, long SnapshotNumber, long Highest)
+    : INoSerializationVerificationNeeded;
 
 /// <summary>
 /// Batches writes, sends them to their groups and responds to the persistent actors. Each entity has one write in flight at a
@@ -52,7 +53,8 @@ internal sealed class WriteActor(EntityGroups groups) : UntypedActor
                 StartOrEnqueue(wait.Entity, wait);
                 break;
             case Recovered recovered:
-                _incarnations.RecordSequenceNumber(recovered.Actor, recovered.Entity, recovered.SnapshotNumber, recovered.Highest);
+                _incarnations.RecordSequenceNumber(
+                    recovered.Actor, recovered.Entity, recovered.SnapshotNumber, recovered.Highest);
                 break;
             default:
                 Unhandled(message);
@@ -93,7 +95,8 @@ internal sealed class WriteActor(EntityGroups groups) : UntypedActor
 
         write.After = _incarnations.LastStoredNumberOf(write);
         var failure = _incarnations.EarlierFailureOf(write) ?? (write.Bytes > 0 && _waiting.ExceedsLimit(write.GroupIndex)
-            ? FailureOf(write, $"{_waiting.Of(write.GroupIndex)} bytes are already queued for it ({EntitySettings.Path}.max-waiting-bytes)")
+            ? FailureOf(write,
+                $"{_waiting.Of(write.GroupIndex)} bytes are already queued for it ({EntitySettings.Path}.max-waiting-bytes)")
             : null);
         if (failure is null && write.NextChunk())
         {
@@ -147,7 +150,8 @@ internal sealed class WriteActor(EntityGroups groups) : UntypedActor
             ready.Dequeue();
             if (now - write.Arrival >= _settings.WriteTimeout)
             {
-                Complete(write, FailureOf(write, $"{EntitySettings.Path}.write-timeout elapsed while waiting for earlier writes"));
+                Complete(
+                    write, FailureOf(write, $"{EntitySettings.Path}.write-timeout elapsed while waiting for earlier writes"));
                 continue;
             }
 
@@ -276,7 +280,8 @@ internal sealed class WriteActor(EntityGroups groups) : UntypedActor
     }
 
     private RaftPersistenceException FailureOf(PendingEntityWrite write, string reason) => new(
-        $"Group {groups.All[write.GroupIndex].Name} {(write.Outcome == Outcome.NotDone ? "has not" : "may or may not have")} stored "
+        $"Group {groups.All[write.GroupIndex].Name} "
+            + $"{(write.Outcome == Outcome.NotDone ? "has not" : "may or may not have")} stored "
         + $"the events of '{write.Entity}' after {write.After}: {reason}.",
         write.Outcome);
 

@@ -37,7 +37,8 @@ internal sealed class BackupFile : IDisposable
             _rows.Load();
             if (_rows.Totals.IsRestoring)
             {
-                throw new InvalidDataException($"{path} holds only part of a backup, because its restore never finished. Use the original backup.");
+                throw new InvalidDataException(
+                    $"{path} holds only part of a backup, because its restore never finished. Use the original backup.");
             }
 
             // The bookmark identifies the group and the log index, so its hash identifies the backup.

@@ -130,7 +130,8 @@ public static class EntityBackup
 
             if (groups.All.FirstOrDefault(one => !backups.ContainsKey(one)) is { } missing)
             {
-                throw new RaftPersistenceException($"None of the files is a backup of group {missing.Name}. Pass one backup of each partition.");
+                throw new RaftPersistenceException(
+                    $"None of the files is a backup of group {missing.Name}. Pass one backup of each partition.");
             }
 
             // Dry run: out-of-order items change nothing, but a partition that is in use refuses them. This fails before any
@@ -205,7 +206,8 @@ public static class EntityBackup
             var group = GroupOf(groups, backup.Partition?.Slots, path);
             if (backups.Values.Any(other => other.Partition?.Map != backup.Partition?.Map))
             {
-                throw new RaftPersistenceException($"{path} is from a different deployment than the preceding files. Pass backups of one deployment only.");
+                throw new RaftPersistenceException(
+                    $"{path} is from a different deployment than the preceding files. Pass backups of one deployment only.");
             }
 
             if (!backups.TryAdd(group, backup))
@@ -241,14 +243,16 @@ public static class EntityBackup
     /// Finds the group that a database belongs to. A new replica records its partition with its first commit, so this may
     /// have to wait for it.
     /// </summary>
-    private static async Task<EntityClient> OwnerOfAsync(EntityGroups groups, Database source, CancellationToken cancellationToken)
+    private static async Task<EntityClient> OwnerOfAsync(
+        EntityGroups groups, Database source, CancellationToken cancellationToken)
     {
         var deadline = groups.Now + groups.Settings.ReadTimeout;
         while (SlotsOf() is null && groups.Partitions is not null && StateRow.Read(source).Totals == default)
         {
             if (groups.Now > deadline)
             {
-                throw new RaftPersistenceException($"{source.Path} is still empty. Take the backup from a replica that has caught up.");
+                throw new RaftPersistenceException(
+                    $"{source.Path} is still empty. Take the backup from a replica that has caught up.");
             }
 
             await Task.Delay(PollInterval, cancellationToken).ConfigureAwait(false);
@@ -266,25 +270,30 @@ public static class EntityBackup
     private static async Task ThrowIfAheadAsync(EntityClient group, Database source, CancellationToken cancellationToken)
     {
         var local = StateMark.Of(StateRow.Read(source).Totals);
-        var statistics = await group.ReadAsync<EntityStatistics>(new ReadStatistics(), null, cancellationToken).ConfigureAwait(false);
+        var statistics = await group.ReadAsync<EntityStatistics>(new ReadStatistics(), null, cancellationToken).ConfigureAwait(
+            false);
         if (!new StateMark(statistics.LastPosition, statistics.Changes).IsAtLeast(local))
         {
             throw new RaftPersistenceException(
-                $"{source.Path} has changes that the group does not have, at offset {local.Position} of {statistics.LastPosition}. It "
+                $"{source.Path} has changes that the group does not have, at offset {local.Position} of "
+                    + $"{statistics.LastPosition}. It "
                 + $"belongs to another group, or predates a restore. Pass the directory of a running server.");
         }
     }
 
     private static async Task AwaitAcknowledgedAsync(EntityClient group, Database source, CancellationToken cancellationToken)
     {
-        var statistics = await group.ReadAsync<EntityStatistics>(new ReadStatistics(), null, cancellationToken).ConfigureAwait(false);
+        var statistics = await group.ReadAsync<EntityStatistics>(new ReadStatistics(), null, cancellationToken).ConfigureAwait(
+            false);
         var deadline = group.Now + group.Settings.ReadTimeout;
-        while (StateMark.Of(StateRow.Read(source).Totals) is var local && !local.IsAtLeast(new(statistics.LastPosition, statistics.Changes)))
+        while (StateMark.Of(StateRow.Read(source).Totals) is var local && !local.IsAtLeast(
+            new(statistics.LastPosition, statistics.Changes)))
         {
             if (group.Now > deadline)
             {
                 throw new RaftPersistenceException(
-                    $"{source.Path} is lagging behind its group, at offset {local.Position} of {statistics.LastPosition}. Take the "
+                    $"{source.Path} is lagging behind its group, at offset {local.Position} of "
+                        + $"{statistics.LastPosition}. Take the "
                     + $"backup from a running server that has caught up.");
             }
 

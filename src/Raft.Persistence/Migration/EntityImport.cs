@@ -40,7 +40,8 @@ internal sealed class EntityImport(IEntitySource source, EntityClient group, str
             result = await CopyPageAsync(state.Highest, highest).ConfigureAwait(false);
         }
 
-        return result is WrittenSinceImport written ? (written.ImportedTo < highest ? ImportOutcome.Conflict : ImportOutcome.WrittenOn)
+        return result is WrittenSinceImport written
+            ? (written.ImportedTo < highest ? ImportOutcome.Conflict : ImportOutcome.WrittenOn)
             : result == first && _snapshots == 0 ? ImportOutcome.Unchanged
             : ImportOutcome.Copied;
     }
@@ -108,5 +109,6 @@ internal sealed class EntityImport(IEntitySource source, EntityClient group, str
         return new SnapshotsChanged(revision);
     }
 
-    private Task<EntityResult> ApplyAsync(EntityCommand command) => group.ApplyAsync<EntityResult>(command, null, cancellationToken);
+    private Task<EntityResult> ApplyAsync(EntityCommand command) => group.ApplyAsync<EntityResult>(
+        command, null, cancellationToken);
 }

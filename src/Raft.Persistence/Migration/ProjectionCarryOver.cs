@@ -13,11 +13,13 @@ namespace Raft.Persistence.Migration;
 /// <summary>
 /// Replaces the source journal's offset in an imported projection. Implements <see cref="JournalImport.CarryOverAsync"/>.
 /// </summary>
-internal sealed class ProjectionCarryOver(ActorSystem application, StoredProjection projection, CancellationToken cancellationToken)
+internal sealed class ProjectionCarryOver(
+    ActorSystem application, StoredProjection projection, CancellationToken cancellationToken)
 {
     private readonly string _id = projection.PersistenceId;
     private readonly EntityClient _group = RaftPersistence.Get(application).Groups.For(projection.PersistenceId);
-    private readonly EntityPayloadSerializer _events = new(application, application.Settings.Config.GetConfig(RaftPersistence.JournalPlugin));
+    private readonly EntityPayloadSerializer _events = new(
+        application, application.Settings.Config.GetConfig(RaftPersistence.JournalPlugin));
     private readonly EntityPayloadSerializer _snapshots =
         new(application, application.Settings.Config.GetConfig(RaftPersistence.SnapshotPlugin));
 
@@ -26,7 +28,8 @@ internal sealed class ProjectionCarryOver(ActorSystem application, StoredProject
         if (EpochOf(end) == 0)
         {
             throw Failure(
-                $"the group had data before the import, so its offset {FormatOffset(end)} cannot be distinguished from an offset of "
+                $"the group had data before the import, so its offset {FormatOffset(end)} cannot be distinguished from "
+                    + $"an offset of "
                 + $"the source. Set the projection's offset yourself, or import into a new group");
         }
 
@@ -68,7 +71,8 @@ internal sealed class ProjectionCarryOver(ActorSystem application, StoredProject
             from = header.Number + 1;
         }
 
-        var pages = new PageReader(_group, NoLogger.Instance, isLive: false).HistoryAsync(_id, from, long.MaxValue, cancellationToken);
+        var pages = new PageReader(_group, NoLogger.Instance, isLive: false).HistoryAsync(
+            _id, from, long.MaxValue, cancellationToken);
         await foreach (var stored in pages.SelectMany(static page => page.AsEnumerable()).ConfigureAwait(false))
         {
             Consider(_events.Read(stored).Payload, null);

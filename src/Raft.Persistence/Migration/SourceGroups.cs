@@ -24,7 +24,8 @@ internal sealed class SourceGroups(EntityGroups groups) : IEntitySource
         return [.. (await groups.For(entity).ReadAsync<HistoryPage>(read, null, cancellationToken).ConfigureAwait(false)).Events];
     }
 
-    public async Task<(SnapshotHeader Header, byte[] Bytes)?> LoadAsync(string entity, long to, CancellationToken cancellationToken) =>
+    public async Task<(SnapshotHeader Header, byte[] Bytes)?> LoadAsync(
+        string entity, long to, CancellationToken cancellationToken) =>
         to < 0
             ? null
             : await new SnapshotClient(groups.For(entity)).LoadAsync(entity, new SnapshotRange(0, to, 0, long.MaxValue))

@@ -79,7 +79,8 @@ internal sealed class SourceJournal : IEntitySource
         static ImmutableArray<string> TagsOf(EventEnvelope envelope) => [.. (envelope.Tags ?? []).Order(StringComparer.Ordinal)];
     }
 
-    public async Task<(SnapshotHeader Header, byte[] Bytes)?> LoadAsync(string entity, long to, CancellationToken cancellationToken)
+    public async Task<(SnapshotHeader Header, byte[] Bytes)?> LoadAsync(
+        string entity, long to, CancellationToken cancellationToken)
     {
         if (_snapshotStore is null || to < 0)
         {

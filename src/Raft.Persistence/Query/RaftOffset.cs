@@ -26,7 +26,8 @@ public sealed class RaftOffset : Offset, IEquatable<RaftOffset>
         _positions = [.. positions];
         if (_positions is [] || _positions.Min() < 0)
         {
-            throw new ArgumentException($"'{this}' is not a valid offset; specify a non-negative position for each partition.", nameof(positions));
+            throw new ArgumentException(
+                $"'{this}' is not a valid offset; specify a non-negative position for each partition.", nameof(positions));
         }
     }
 
@@ -44,7 +45,8 @@ public sealed class RaftOffset : Offset, IEquatable<RaftOffset>
 
         long ParsePosition(string part) => long.TryParse(part, NumberStyles.None, CultureInfo.InvariantCulture, out var position)
             ? position
-            : throw new FormatException($"'{text}' is not a valid offset; expected comma-separated integers, such as 4711,4690,0.");
+            : throw new FormatException(
+                $"'{text}' is not a valid offset; expected comma-separated integers, such as 4711,4690,0.");
     }
 
     /// <summary>

@@ -26,7 +26,8 @@ internal sealed class WriteAheadLogInterceptor(string? schema) : ConnectionInter
 
     private volatile bool _isFileMissing;
 
-    public override void ConnectionOpening(ConnectionEventData eventData, DbConnection connection) => ThrowIfFileMissing(connection);
+    public override void ConnectionOpening(ConnectionEventData eventData, DbConnection connection) => ThrowIfFileMissing(
+        connection);
 
     public override Task ConnectionOpeningAsync(
         ConnectionEventData eventData, DbConnection connection, CancellationToken cancellationToken)
@@ -51,7 +52,8 @@ internal sealed class WriteAheadLogInterceptor(string? schema) : ConnectionInter
     {
         if (_isFileMissing && schema is null)
         {
-            throw FileMissingError(connection, "the server stays unavailable until you stop it, restore the file, and start it again");
+            throw FileMissingError(
+                connection, "the server stays unavailable until you stop it, restore the file, and start it again");
         }
     }
 

@@ -106,7 +106,8 @@ internal sealed class Recording(string file, Func<IStateMachine> factory, IReadO
             instance.Version);
     }
 
-    private MachineInstance Start(int? version) => new MachineUnderTest(factory, [], [], null, version) { ComparesSnapshots = false }.Start();
+    private MachineInstance Start(int? version) =>
+        new MachineUnderTest(factory, [], [], null, version) { ComparesSnapshots = false }.Start();
 
     /// <summary>
     /// Decodes and applies a command. It is decoded even while recording, so that the state machine receives exactly what a

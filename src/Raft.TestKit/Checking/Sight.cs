@@ -9,7 +9,8 @@ internal sealed record StateObservation(IReadOnlyList<(string What, string Text)
     /// <param name="other">The state to compare with.</param>
     /// <param name="comparesSnapshots">Whether to compare the snapshots' bytes too.</param>
     /// <param name="format">Formats one difference from its label, this state's value and the other state's value.</param>
-    public IReadOnlyList<string> CompareWith(StateObservation other, bool comparesSnapshots, Func<string, string, string, string> format)
+    public IReadOnlyList<string> CompareWith(
+        StateObservation other, bool comparesSnapshots, Func<string, string, string, string> format)
     {
         var differences = Values.Zip(other.Values, ValueTuple.Create)
             .Where(static pair => pair.Item1.Text != pair.Item2.Text)

@@ -26,7 +26,8 @@ internal sealed class DeterminismCheck(MachineUnderTest subject, Func<object, st
         try
         {
             var first = subject.Start();
-            Reference = ([.. commands.Select((command, place) => first.Apply(place + 1, command))], first.Observe(commands.Count));
+            Reference = ([.. commands.Select((command, place) => first.Apply(place + 1, command))], first.Observe(
+                commands.Count));
             return CheckInForeignEnvironment(commands, names) ?? CheckSnapshots(commands, names)
                 ?? (first.Hash(commands.Count) is null ? null : CompareHashes(commands, names));
         }
@@ -56,7 +57,8 @@ internal sealed class DeterminismCheck(MachineUnderTest subject, Func<object, st
             {
                 var (one, other) = TextDifference.Between(Reference.Results[position], results[position]);
                 return NondeterminismFailure(
-                    $"At {CheckFailure.DescribeCommand(names.Value, position + 1)}", [$"returned {one} on one instance, {other} on the other"]);
+                    $"At {CheckFailure.DescribeCommand(names.Value, position + 1)}",
+                    [$"returned {one} on one instance, {other} on the other"]);
             }
         }
 

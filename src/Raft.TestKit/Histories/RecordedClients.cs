@@ -42,7 +42,8 @@ internal sealed class RecordedClients
     /// <summary>Stops sending requests.</summary>
     public void Stop() => _isStopped = true;
 
-    private void ScheduleNextRequest(ServerId leader) => _world.Schedule(_random.Around(TimeSpan.FromMilliseconds(50)), null, () =>
+    private void ScheduleNextRequest(ServerId leader) => _world.Schedule(
+        _random.Around(TimeSpan.FromMilliseconds(50)), null, () =>
     {
         if (!_isStopped)
         {
@@ -82,7 +83,8 @@ internal sealed class RecordedClients
     {
         var observed = response switch
         {
-            Applied applied => new ObservedResult(applied.Index, _log.Describe(payload), ValueFormatter.Format(applied.Result), null),
+            Applied applied => new ObservedResult(
+                applied.Index, _log.Describe(payload), ValueFormatter.Format(applied.Result), null),
             ReadResult read => new ObservedResult(read.Index, _log.Describe(payload), ValueFormatter.Format(read.Result), query),
             _ => null,
         };

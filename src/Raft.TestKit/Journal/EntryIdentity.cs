@@ -19,5 +19,6 @@ internal readonly record struct EntryIdentity(long Term, ulong Content)
     private static ulong Mix(CommandSession? session, ulong digest) => session is null
         ? digest
         : Digest.Mix(
-            Digest.Mix(Digest.Mix(digest, (ulong)session.SessionId), (ulong)session.Sequence), (ulong)session.LowestPendingSequence);
+            Digest.Mix(Digest.Mix(digest, (ulong)session.SessionId), (ulong)session.Sequence),
+            (ulong)session.LowestPendingSequence);
 }

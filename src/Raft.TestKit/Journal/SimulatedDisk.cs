@@ -149,7 +149,8 @@ internal sealed class SimulatedDisk
         Store(new PendingWrite([.. events.Select((change, offset) => ToRow(new Persistent(change, offset + 1)))]));
 
     /// <summary>Starts a write.</summary>
-    public PendingWrite Write(Incarnation incarnation, ImmutableArray<IPersistentRepresentation> events, SimulatedWriteOutcome outcome)
+    public PendingWrite Write(
+        Incarnation incarnation, ImmutableArray<IPersistentRepresentation> events, SimulatedWriteOutcome outcome)
     {
         var start = Math.Max(Math.Max(_world.Now, _busyUntil), StalledUntil);
         var duration = _random.Between(Faults.WriteTime / 5, Faults.WriteTime * 2);
@@ -193,7 +194,8 @@ internal sealed class SimulatedDisk
         });
         if (_random.Chance(Faults.CrashRate))
         {
-            _world.Schedule(_random.Between(TimeSpan.Zero, durableIn + TimeSpan.FromMilliseconds(1)), incarnation, () => Crash(incarnation));
+            _world.Schedule(
+                _random.Between(TimeSpan.Zero, durableIn + TimeSpan.FromMilliseconds(1)), incarnation, () => Crash(incarnation));
         }
 
         return write;

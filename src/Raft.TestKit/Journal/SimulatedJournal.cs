@@ -60,7 +60,8 @@ internal sealed class SimulatedJournal : WriteJournalBase
         }
         else if (writeOutcome == SimulatedWriteOutcome.Fails)
         {
-            Respond(incarnation, disk.DrawDelay(), write, static () => new SimulatedFaultException("a write fails"), isRejected: false);
+            Respond(incarnation, disk.DrawDelay(), write, static () => new SimulatedFaultException(
+                "a write fails"), isRejected: false);
         }
         else
         {
@@ -140,7 +141,8 @@ internal sealed class SimulatedJournal : WriteJournalBase
         else
         {
             var fault = new SimulatedFaultException("events cannot be deleted");
-            _world.Schedule(disk.DrawDelay(), incarnation, () => node.Tell(new DeleteMessagesFailure(fault, delete.ToSequenceNr), self));
+            _world.Schedule(
+                disk.DrawDelay(), incarnation, () => node.Tell(new DeleteMessagesFailure(fault, delete.ToSequenceNr), self));
         }
     }
 

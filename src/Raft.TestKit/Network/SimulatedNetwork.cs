@@ -74,7 +74,8 @@ internal sealed class SimulatedNetwork(SimulatedWorld world)
     public IPeerResolver ResolverOf(SimulatedServer server, Incarnation incarnation) => new Resolver(this, server, incarnation);
 
     /// <summary>Starts the coalesced heartbeat actor of a server's process, connected to this network.</summary>
-    public IActorRef StartCoalescedHeartbeat(SimulatedServer server, Incarnation incarnation) => incarnation.CoalescedHeartbeat = world.Spawn(
+    public IActorRef StartCoalescedHeartbeat(SimulatedServer server, Incarnation incarnation) =>
+        incarnation.CoalescedHeartbeat = world.Spawn(
         incarnation,
         CoalescedHeartbeatActor.Props(
             process => new Link(this, server, incarnation, _servers[new ServerId(process.Host!)], null, process.ToString()),
@@ -150,7 +151,8 @@ internal sealed class SimulatedNetwork(SimulatedWorld world)
     }
 
     private void Send(
-        SimulatedServer from, Incarnation incarnation, SimulatedServer to, Target? target, object message, IActorRef sender, bool isAddressCurrent)
+        SimulatedServer from, Incarnation incarnation, SimulatedServer to, Target? target, object message, IActorRef sender,
+        bool isAddressCurrent)
     {
         if (!incarnation.IsAlive || !MayStillSend(incarnation))
         {

@@ -42,7 +42,8 @@ internal sealed class PartitionedState
             .. Enumerable.Range(1, plan.Servers)
                 .Select(number => new SimulatedProcess(this, new ServerId($"n{number}"), $"zone-{number % plan.Zones}")),
         ];
-        InitialConfiguration = new([.. Processes.SkipLast(plan.Spare).Select(static process => new Server(process.Id, process.Address))]);
+        InitialConfiguration = new(
+            [.. Processes.SkipLast(plan.Spare).Select(static process => new Server(process.Id, process.Address))]);
         world.Stepped = OnStepped;
         Processes.ForEach(static process => process.StartProcess());
     }
@@ -84,7 +85,8 @@ internal sealed class PartitionedState
 
     public bool IsNode(Incarnation incarnation) => _nodes.ContainsKey(incarnation);
 
-    public void Watch(Incarnation incarnation, int partition, SimulatedServer server) => _nodes[incarnation] = (partition, server);
+    public void Watch(Incarnation incarnation, int partition, SimulatedServer server) =>
+        _nodes[incarnation] = (partition, server);
 
     public void MountEmptyDisk(SimulatedServer server)
     {

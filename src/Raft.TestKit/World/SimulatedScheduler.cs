@@ -26,7 +26,8 @@ internal sealed class SimulatedScheduler(Config config, ILoggingAdapter log) : S
 
     protected override void InternalScheduleTellRepeatedly(
         TimeSpan initialDelay, TimeSpan interval, ICanTell receiver, object message, IActorRef sender, ICancelable cancelable) =>
-        _world.ScheduleTimer(initialDelay, interval, _world.IncarnationOf(receiver), cancelable, () => receiver.Tell(message, sender));
+        _world.ScheduleTimer(
+            initialDelay, interval, _world.IncarnationOf(receiver), cancelable, () => receiver.Tell(message, sender));
 
     protected override void InternalScheduleOnce(TimeSpan delay, Action action, ICancelable cancelable) =>
         _world.ScheduleTimer(delay, null, _world.IncarnationOf((ICanTell?)null), cancelable, action);

@@ -58,7 +58,8 @@ internal sealed class SimulatedWorld
     }
 
     /// <summary>The world that is being constructed or is running on this thread.</summary>
-    public static SimulatedWorld Current => _current ?? throw new InvalidOperationException("no simulated world is running on this thread");
+    public static SimulatedWorld Current => _current ?? throw new InvalidOperationException(
+        "no simulated world is running on this thread");
 
     public ulong Seed { get; }
 
@@ -145,10 +146,14 @@ internal sealed class SimulatedWorld
     public Incarnation IncarnationOf(ActorPath path)
     {
         var elements = path.Elements;
-        return elements.Count >= 2 && elements[0] == "user" && _incarnations.TryGetValue(elements[1], out var incarnation) ? incarnation : Outside;
+        return elements.Count >= 2 && elements[0] == "user" && _incarnations.TryGetValue(elements[1], out var incarnation)
+            ? incarnation
+            : Outside;
     }
 
-    public Incarnation IncarnationOf(ICanTell? receiver) => receiver is IActorRef actor ? IncarnationOf(actor.Path) : Running ?? Outside;
+    public Incarnation IncarnationOf(ICanTell? receiver) => receiver is IActorRef actor
+        ? IncarnationOf(actor.Path)
+        : Running ?? Outside;
 
     /// <summary>Adds a mailbox that has pending messages to the ready list.</summary>
     public void MarkReady(Incarnation incarnation, string path, ulong key, IRunnable mailbox)
@@ -343,7 +348,8 @@ internal sealed class IncarnationPaths
 {
     private readonly Dictionary<Incarnation, (ActorPath Supervisor, ActorPath Node)> _paths = [];
 
-    public void Add(Incarnation incarnation, ActorPath supervisor) => _paths[incarnation] = (supervisor, supervisor / RaftSupervisor.NodeName);
+    public void Add(Incarnation incarnation, ActorPath supervisor) =>
+        _paths[incarnation] = (supervisor, supervisor / RaftSupervisor.NodeName);
 
     public ActorPath Supervisor(Incarnation incarnation) => _paths[incarnation].Supervisor;
 

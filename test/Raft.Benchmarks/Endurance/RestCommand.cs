@@ -40,7 +40,8 @@ internal static class QuiescenceCommand
         var clock = Stopwatch.StartNew();
         processes.StartAll();
         var leaderCounts = await AwaitLeadersAsync(processes, groups, every: TimeSpan.FromMilliseconds(500));
-        Console.WriteLine($"all have a leader {clock.Elapsed.TotalSeconds:0.0} s after the start: {string.Join('+', leaderCounts)}");
+        Console.WriteLine(
+            $"all have a leader {clock.Elapsed.TotalSeconds:0.0} s after the start: {string.Join('+', leaderCounts)}");
         await PrintResourceUsageAsync(processes, time);
 
         var woken = new List<double>();
@@ -60,7 +61,8 @@ internal static class QuiescenceCommand
         clock.Restart();
         processes.Kill(victim.Index);
         await AwaitLeadersAsync(processes, groups, every: TimeSpan.FromMilliseconds(100));
-        Console.WriteLine($"kill -9 of the leader of {victim.Item} group(s): all have a leader after {clock.Elapsed.TotalSeconds:0.00} s");
+        Console.WriteLine(
+            $"kill -9 of the leader of {victim.Item} group(s): all have a leader after {clock.Elapsed.TotalSeconds:0.00} s");
         await PrintResourceUsageAsync(processes, time);
     }
 
@@ -68,7 +70,8 @@ internal static class QuiescenceCommand
     {
         for (var clock = Stopwatch.StartNew(); clock.Elapsed < WaitTimeout; await Task.Delay(every))
         {
-            var leaderCounts = await Task.WhenAll(processes.Running.Select(static async node => (await NumbersAsync(node, "groups"))[0]));
+            var leaderCounts = await Task.WhenAll(
+                processes.Running.Select(static async node => (await NumbersAsync(node, "groups"))[0]));
             if (leaderCounts.Sum() == groups)
             {
                 return leaderCounts;

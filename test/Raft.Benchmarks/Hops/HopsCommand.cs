@@ -58,7 +58,8 @@ internal static class HopsCommand
         return 0;
     }
 
-    private static async Task<ProcessResourceUsage> ResourcesAsync(NodeProcess node) => ProcessResourceUsage.Decode(await node.AskAsync("resources"));
+    private static async Task<ProcessResourceUsage> ResourcesAsync(NodeProcess node) => ProcessResourceUsage.Decode(
+        await node.AskAsync("resources"));
 
     private static void Print(string step, double microseconds, double? allocated) => Console.WriteLine(string.Create(
         CultureInfo.InvariantCulture, $"{step,-66}{microseconds,9:0.00}{allocated,13:0}"));

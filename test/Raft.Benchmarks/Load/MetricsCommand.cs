@@ -27,11 +27,13 @@ internal static class MetricsCommand
         var turns = commandLine.Number("turns", 40);
         if (turns < 4)
         {
-            throw new UsageException($"--turns {turns}: use 4 or more, so that a turn with a listener lies between two turns without one");
+            throw new UsageException(
+                $"--turns {turns}: use 4 or more, so that a turn with a listener lies between two turns without one");
         }
 
         Console.WriteLine(
-            $"{Servers} processes on loopback, clients in the leader's process, {turns} turns of {AlternatingMetricsListener.Interval.TotalSeconds} s, "
+            $"{Servers} processes on loopback, clients in the leader's process, {turns} turns of "
+                + $"{AlternatingMetricsListener.Interval.TotalSeconds} s, "
                 + "every other one with a listener as in Raft.Host");
         foreach (var clients in (int[])[1, 64, 1024])
         {

@@ -51,7 +51,8 @@ internal sealed class PartitionsCommand(CommandOptions commandLine)
         for (var clock = Stopwatch.StartNew(); clock.Elapsed < WaitTimeout; await Task.Delay(mustBeBalanced ? 200 : 20))
         {
             var led = await Task.WhenAll(group.Running.Select(
-                static async node => (await node.AskAsync("leads", WaitTimeout)).Split(' ', StringSplitOptions.RemoveEmptyEntries)));
+                static async node => (await node.AskAsync("leads", WaitTimeout)).Split(
+                    ' ', StringSplitOptions.RemoveEmptyEntries)));
             var counts = Array.ConvertAll(led, static ids => ids.Length);
             if (counts.Sum() == partitions && led.SelectMany(static ids => ids).Distinct().Count() == partitions
                 && (!mustBeBalanced || counts.Max() - counts.Min() <= 1))
@@ -118,10 +119,13 @@ internal sealed class PartitionsCommand(CommandOptions commandLine)
         foreach (var otherRuns in runs.Where(run => run.Side != sides[0]).GroupBy(static run => (run.Side.Name, run.Place)))
         {
             var baselineRuns = runs.FindAll(run => run.Side == sides[0] && run.Place == otherRuns.Key.Place);
-            var throughput = Comparison.Median(baselineRuns.Zip(otherRuns, static (one, other) => one.PerSecond / other.PerSecond));
-            var time = Comparison.Median(baselineRuns.Zip(otherRuns, static (one, other) => one.Microseconds / other.Microseconds));
+            var throughput = Comparison.Median(
+                baselineRuns.Zip(otherRuns, static (one, other) => one.PerSecond / other.PerSecond));
+            var time = Comparison.Median(
+                baselineRuns.Zip(otherRuns, static (one, other) => one.Microseconds / other.Microseconds));
             Console.WriteLine(
-                $"{sides[0].Name} / {otherRuns.Key.Name}, {otherRuns.Key.Place}: {throughput:0.00} in ops/s, {time:0.00} in cpu us");
+                $"{sides[0].Name} / {otherRuns.Key.Name}, {otherRuns.Key.Place}: {throughput:0.00} in ops/s, "
+                    + $"{time:0.00} in cpu us");
         }
 
         return runs;
@@ -131,7 +135,8 @@ internal sealed class PartitionsCommand(CommandOptions commandLine)
     {
         var led = await LeadersAsync(group, side.Partitions);
         var before = group.ProcessorTime;
-        var responses = await Task.WhenAll(group.Running.Select((node, index) => node.AskAsync(placement == ClientPlacement.Anywhere
+        var responses = await Task.WhenAll(
+            group.Running.Select((node, index) => node.AskAsync(placement == ClientPlacement.Anywhere
             ? $"write {seconds} {(_clients + index) / Servers} {PartitionClients.AnyPartition}"
             : $"write {seconds} {_clients / side.Partitions} {string.Join(' ', led[index])}".TrimEnd())));
         var cpuTime = group.ProcessorTime - before;
@@ -151,7 +156,8 @@ internal sealed class PartitionsCommand(CommandOptions commandLine)
     {
         const int Count = 16;
         using var group = new PartitionProcesses(_directory, servers: 5, Count, _hocon);
-        Console.WriteLine($"\nkill -9 of the server with the most leaders; {Count} quiescent partitions, {group.Count} processes");
+        Console.WriteLine(
+            $"\nkill -9 of the server with the most leaders; {Count} quiescent partitions, {group.Count} processes");
         group.StartAll();
         var led = await LeadersAsync(group, Count, mustBeBalanced: true);
         for (var round = 0; round < _rounds; round++)
@@ -160,11 +166,14 @@ internal sealed class PartitionsCommand(CommandOptions commandLine)
             var clock = Stopwatch.StartNew();
             group.Kill(victim);
             var ledAfterKill = await LeadersAsync(group, Count);
-            Console.WriteLine($"{Counts(led)}: failover completed {clock.Elapsed.TotalSeconds:0.00} s after n{victim + 1} was killed");
+            Console.WriteLine(
+                $"{Counts(led)}: failover completed {clock.Elapsed.TotalSeconds:0.00} s after n{victim + 1} was killed");
             clock.Restart();
             group.Start(victim);
             led = await LeadersAsync(group, Count, mustBeBalanced: true);
-            Console.WriteLine($"{Counts(ledAfterKill)}: rebalanced to {Counts(led)} {clock.Elapsed.TotalSeconds:0.0} s after the server restarted");
+            Console.WriteLine(
+                $"{Counts(ledAfterKill)}: rebalanced to {Counts(led)} {clock.Elapsed.TotalSeconds:0.0} s after the "
+                    + $"server restarted");
         }
     }
 
@@ -180,5 +189,6 @@ internal sealed class PartitionsCommand(CommandOptions commandLine)
     private sealed record Contender(string Name, int Partitions, Func<ProcessGroup> Create);
 
     private sealed record Measurement(
-        Contender Side, ClientPlacement Place, string Leaders, double PerSecond, double Microseconds, double Median, long Failures);
+        Contender Side, ClientPlacement Place, string Leaders, double PerSecond, double Microseconds, double Median,
+        long Failures);
 }

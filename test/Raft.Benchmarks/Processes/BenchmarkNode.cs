@@ -67,7 +67,8 @@ internal sealed class BenchmarkNode
         ];
 
         // Attach a metrics listener, as Raft.Host always does.
-        await using var listener = new AlternatingMetricsListener(settings.ServerId.Value, config.GetBoolean("benchmark.listened-in-turn", false));
+        await using var listener = new AlternatingMetricsListener(
+            settings.ServerId.Value, config.GetBoolean("benchmark.listened-in-turn", false));
         using var storage = RaftStorage.Open(RaftStorageSettings.Create(config), settings.ServerId, groups);
         var system = ActorSystem.Create("raft", storage.Apply(BootstrapSetup.Create().WithConfig(config)));
         var isKeyValue = config.GetString("benchmark.state-machine", "count") == "key-value";

@@ -10,7 +10,8 @@ internal sealed record ProcessResourceUsage(double Microseconds, double Allocate
     public static ProcessResourceUsage OfThisProcess() =>
         new(Environment.CpuUsage.TotalTime.TotalMicroseconds, GC.GetTotalAllocatedBytes(precise: true));
 
-    public ProcessResourceUsage Since(ProcessResourceUsage before) => new(Microseconds - before.Microseconds, Allocated - before.Allocated);
+    public ProcessResourceUsage Since(ProcessResourceUsage before) =>
+        new(Microseconds - before.Microseconds, Allocated - before.Allocated);
 
     public string Encode() => string.Create(CultureInfo.InvariantCulture, $"{Microseconds:R} {Allocated:R}");
 

@@ -59,6 +59,7 @@ internal sealed record FuzzReport(string Target, ulong FirstSeed, long Inputs, T
     /// <inheritdoc />
     public override string ToString() => Finding is null
         ? $"{Target}: {Inputs} inputs from seed {FirstSeed} in {Elapsed.TotalSeconds:F0} s, no findings"
-        : $"{Target}: failed at seed {FirstSeed + (ulong)Inputs} (or at an earlier seed, starting at {FirstSeed}): {Finding.Message}"
+        : $"{Target}: failed at seed {FirstSeed + (ulong)Inputs} (or at an earlier seed, starting at {FirstSeed}): "
+            + $"{Finding.Message}"
             + (Finding.InnerException is { } cause ? $"{Environment.NewLine}{cause}" : string.Empty);
 }

@@ -67,7 +67,8 @@ internal sealed class InboundFilterTarget : IFuzzTarget
 
         if (violation is not null)
         {
-            throw new FuzzFindingException($"frame {Convert.ToHexString(frame)} was admitted, but Akka.NET parses it as {violation}");
+            throw new FuzzFindingException(
+                $"frame {Convert.ToHexString(frame)} was admitted, but Akka.NET parses it as {violation}");
         }
     }
 

@@ -10,8 +10,8 @@ using Raft.Fuzz.Running;
 namespace Raft.Fuzz.Targets;
 
 /// <summary>
-/// Receives a transport's inbound connections in place of Akka.Remote, and pairs each with the <see cref="FuzzedConnection"/> that
-/// opened it.
+/// Receives a transport's inbound connections in place of Akka.Remote, and pairs each with the <see cref="FuzzedConnection"/>
+/// that opened it.
 /// </summary>
 internal sealed class FuzzedConnectionListener(int port, bool isLittleEndian, int maxFrame) : IAssociationEventListener
 {

@@ -146,7 +146,8 @@ internal sealed class PayloadTarget : IFuzzTarget
 
         var type = value.GetType();
         var own = type.Assembly == typeof(Trap).Assembly;
-        if (depth > MaxDepth || (own && !PayloadSamples.AllowedTypes.Contains(type) && !type.IsArray) || !(own || IsBuiltIn(type, depth)))
+        if (depth > MaxDepth || (own && !PayloadSamples.AllowedTypes.Contains(type) && !type.IsArray)
+            || !(own || IsBuiltIn(type, depth)))
         {
             throw new FuzzFindingException($"a payload produced an object of type {type} at depth {depth}");
         }

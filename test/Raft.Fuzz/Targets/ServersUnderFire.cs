@@ -154,7 +154,8 @@ internal sealed class FuzzedServers : IDisposable
 
         if (Interlocked.Read(ref _written) > MaxOutput)
         {
-            throw new FuzzFindingException($"the process has written {Interlocked.Read(ref _written)} characters: {GetRecentOutput()}");
+            throw new FuzzFindingException(
+                $"the process has written {Interlocked.Read(ref _written)} characters: {GetRecentOutput()}");
         }
     }
 

@@ -37,7 +37,9 @@ internal sealed class Client : ISimulatedClient
     public bool IsFinished { get; private set; }
 
     public string PendingDescription =>
-        _waitingFor == 0 ? $"client {_number} has no pending operation" : $"client {_number} is waiting for operation {_waitingFor}";
+        _waitingFor == 0
+            ? $"client {_number} has no pending operation"
+            : $"client {_number} is waiting for operation {_waitingFor}";
 
     public void Finish() => _isFinishing = true;
 

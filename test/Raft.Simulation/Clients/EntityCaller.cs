@@ -9,7 +9,8 @@ namespace Raft.Simulation.Clients;
 /// Sends entity requests without a session, and retries until a response arrives. A command may therefore be applied several
 /// times, and some duplicates arrive seconds after the response.
 /// </summary>
-internal sealed class EntityCaller(SimulatedWorld world, RequestSender caller, History history, ClientLoad load, SeededRandom random)
+internal sealed class EntityCaller(
+    SimulatedWorld world, RequestSender caller, History history, ClientLoad load, SeededRandom random)
 {
     private static readonly TimeSpan PauseAfterFailure = TimeSpan.FromMilliseconds(150);
 

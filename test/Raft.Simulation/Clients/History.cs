@@ -108,7 +108,9 @@ internal sealed class History(RaftRules rules, ReadDeadlines reads)
         {
             if (_pending.TryGetValue(id, out var incarnation) && incarnation.IsAlive)
             {
-                Report($"{Describe(id)} arrived at {incarnation}, which is still running, but got no response although no message was lost");
+                Report(
+                    $"{Describe(id)} arrived at {incarnation}, which is still running, but got no response although no "
+                        + $"message was lost");
                 return;
             }
         }

@@ -73,7 +73,8 @@ internal sealed class LockClient : ISimulatedClient
 
         async Task<AcquiredLock?> AcquireAsync(string name, TimeSpan? timeout, CancellationToken cancellationToken)
         {
-            var held = await client.AcquireAsync(name, timeout, LockTable.PermitsOf(name), cancellationToken).ConfigureAwait(false);
+            var held = await client.AcquireAsync(name, timeout, LockTable.PermitsOf(name), cancellationToken).ConfigureAwait(
+                false);
             return held is null ? null : new AcquiredLock(name, held.Token, () => held.IsHeld, held.DisposeAsync);
         }
     }
@@ -198,7 +199,8 @@ internal sealed class LockClient : ISimulatedClient
     {
         var timeToLive = _swarm.Load.LockTimeToLive;
         lockGroup.ResponseDelay = responseDelay;
-        _world.Schedule(timeToLive, null, () => (lockGroup.ResponseDelay, lockGroup.IsPartitioned) = (TimeSpan.Zero, !_isFinishing));
+        _world.Schedule(
+            timeToLive, null, () => (lockGroup.ResponseDelay, lockGroup.IsPartitioned) = (TimeSpan.Zero, !_isFinishing));
         _world.Schedule(timeToLive + time, null, () => lockGroup.IsPartitioned = false);
     }
 

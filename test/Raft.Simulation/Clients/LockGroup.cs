@@ -53,7 +53,8 @@ internal sealed class LockGroup(
     public async Task<ResourceInfo> InspectAsync(string name, CancellationToken cancellationToken)
     {
         ReadOnlyMemory<byte> query = CoordinationJson.Write(new Inspect(name));
-        var read = (ReadResult)await AskAsync(() => new Read(query), TimeSpan.FromSeconds(5), cancellationToken).ConfigureAwait(false);
+        var read = (ReadResult)await AskAsync(() => new Read(query), TimeSpan.FromSeconds(5), cancellationToken).ConfigureAwait(
+            false);
         return CoordinationJson.ReadResource(((ReadOnlyMemory<byte>)read.Result!).Span);
     }
 
@@ -76,11 +77,13 @@ internal sealed class LockGroup(
         }
         else if (response is Expired && owner is not null)
         {
-            var (sinceRenewal, timeToLive) = ((world.Elapsed - _renewals[owner]) * (1 + swarm.ClockDrift), swarm.Load.LockTimeToLive);
+            var (sinceRenewal, timeToLive) =
+                ((world.Elapsed - _renewals[owner]) * (1 + swarm.ClockDrift), swarm.Load.LockTimeToLive);
             if (sinceRenewal + TimeSpan.FromMilliseconds(2) < timeToLive)
             {
                 history.Report(
-                    $"{owner} was reported as expired {sinceRenewal} after its last renewal, but its time to live is {timeToLive}");
+                    $"{owner} was reported as expired {sinceRenewal} after its last renewal, but its time to live is "
+                        + $"{timeToLive}");
             }
         }
     }
@@ -104,7 +107,8 @@ internal sealed class LockGroup(
                     completion.TrySetResult(response);
                 }
             });
-            await Task.WhenAny(completion.Task, failed.Task, process.PauseAsync(_attemptTimeout, cancellationToken)).ConfigureAwait(false);
+            await Task.WhenAny(completion.Task, failed.Task, process.PauseAsync(_attemptTimeout, cancellationToken))
+                .ConfigureAwait(false);
             if (completion.Task.IsCompleted)
             {
                 return await completion.Task.ConfigureAwait(false);
@@ -113,7 +117,8 @@ internal sealed class LockGroup(
             cancellationToken.ThrowIfCancellationRequested();
             if (process.GetElapsedTime(startedAt) >= timeout)
             {
-                throw new RaftRequestException(new DeadlineExceeded(Outcome.Unknown, attempts, "the simulated group did not respond"));
+                throw new RaftRequestException(
+                    new DeadlineExceeded(Outcome.Unknown, attempts, "the simulated group did not respond"));
             }
         }
     }

@@ -18,7 +18,8 @@ namespace Raft.Simulation.Clients;
 /// <param name="name">The process's name across all incarnations.</param>
 /// <param name="incarnation">The name of the current incarnation.</param>
 internal sealed class HttpStyleLocks(
-    ICoordinationGroup group, ClientProcess process, SeededRandom random, CoordinationSettings settings, string name, string incarnation)
+    ICoordinationGroup group, ClientProcess process, SeededRandom random, CoordinationSettings settings, string name,
+    string incarnation)
 {
     private readonly long _timeToLive = (long)settings.TimeToLive.TotalMilliseconds;
     private int _requests;
@@ -70,7 +71,8 @@ internal sealed class HttpStyleLocks(
                 return null;
             }
 
-            await waitQueue.WaitForTurnAsync(acquire.Name, new Claim(acquire.Owner, 0), waiting, left, cancellationToken).ConfigureAwait(false);
+            await waitQueue.WaitForTurnAsync(acquire.Name, new Claim(acquire.Owner, 0), waiting, left, cancellationToken)
+                .ConfigureAwait(false);
         }
     }
 

@@ -56,7 +56,8 @@ internal static class HashesCommand
                 || !ulong.TryParse(parts[1], NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var hash)
                 || !recorded.TryAdd(seed, hash))
             {
-                throw new FormatException($"'{line}' in {file} is malformed or repeats a seed; regenerate the file (docs/testing.md)");
+                throw new FormatException(
+                    $"'{line}' in {file} is malformed or repeats a seed; regenerate the file (docs/testing.md)");
             }
         }
 

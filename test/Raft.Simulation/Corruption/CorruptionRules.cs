@@ -56,7 +56,8 @@ internal sealed class CorruptionRules(SimulatedWorld world)
     {
         if (!_writes.TryGetValue(index, out var known) || known.Write != write)
         {
-            ReportViolation($"write {write} was applied or acknowledged at index {index}, but the log has a different entry there");
+            ReportViolation(
+                $"write {write} was applied or acknowledged at index {index}, but the log has a different entry there");
         }
     }
 
@@ -75,7 +76,8 @@ internal sealed class CorruptionRules(SimulatedWorld world)
     {
         if (world.Elapsed - replica.IsolatedSince > StopTime)
         {
-            ReportViolation($"{replica.Name} has been isolated since {replica.IsolatedSince?.TotalSeconds:F3} s, and served {what}");
+            ReportViolation(
+                $"{replica.Name} has been isolated since {replica.IsolatedSince?.TotalSeconds:F3} s, and served {what}");
         }
     }
 

@@ -49,7 +49,8 @@ internal sealed record CrashLoop(ServerId Server, ImmutableArray<(TimeSpan Down,
 /// <param name="Downtimes">The downtime of each server.</param>
 internal sealed record PowerFailure(ImmutableArray<TimeSpan> Downtimes) : Fault
 {
-    protected override string Description => $"crash all servers, start them after {string.Join(", ", Downtimes.Select(FormatDuration))}";
+    protected override string Description =>
+        $"crash all servers, start them after {string.Join(", ", Downtimes.Select(FormatDuration))}";
 
     public override void Inject(Nemesis nemesis)
     {

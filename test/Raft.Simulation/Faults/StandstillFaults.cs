@@ -38,7 +38,8 @@ internal sealed record Freeze(ServerId Server, TimeSpan For) : Fault
 internal sealed record LeaderFreeze(TimeSpan For, TimeSpan InboundDelay, bool AtHeartbeatResponse) : Fault
 {
     protected override string Description =>
-        $"freeze the leader for {FormatDuration(For)}{(AtHeartbeatResponse ? " when the next heartbeat is answered" : string.Empty)}, peer "
+        $"freeze the leader for "
+            + $"{FormatDuration(For)}{(AtHeartbeatResponse ? " when the next heartbeat is answered" : string.Empty)}, peer "
             + $"messages arrive {FormatDuration(InboundDelay)} later";
 
     public override void Inject(Nemesis nemesis)
@@ -79,7 +80,8 @@ internal sealed record LeaderFreeze(TimeSpan For, TimeSpan InboundDelay, bool At
 internal sealed record SlowLinks(ImmutableArray<(ServerId From, ServerId To)> Links, TimeSpan By, TimeSpan For) : Fault
 {
     protected override string Description =>
-        $"slow by {FormatDuration(By)}: {string.Join(' ', Links.Select(static link => $"{link.From}->{link.To}"))}, for {FormatDuration(For)}";
+        $"slow by {FormatDuration(By)}: {string.Join(' ', Links.Select(static link => $"{link.From}->{link.To}"))}, "
+            + $"for {FormatDuration(For)}";
 
     public override void Inject(Nemesis nemesis) => nemesis.Slow(Links, By, For);
 }

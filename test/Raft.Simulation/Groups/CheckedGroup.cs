@@ -150,7 +150,9 @@ internal sealed class CheckedGroup
             _codec,
             SeededRandom.Stream(_world.Seed, incarnation.Name).Next(int.MaxValue))
         {
-            CoalescedHeartbeat = _swarm.Settings.QuiesceAfter > TimeSpan.Zero ? Network.StartCoalescedHeartbeat(server, incarnation) : null,
+            CoalescedHeartbeat = _swarm.Settings.QuiesceAfter > TimeSpan.Zero
+                ? Network.StartCoalescedHeartbeat(server, incarnation)
+                : null,
             ArePeersAuthenticated = _arePeersAuthenticated,
             StateDirectory = static () => "simulated",
         });

@@ -18,7 +18,8 @@ internal sealed class EntityRules(Action<string> report)
     public EntityState GetAcknowledged(string entity) => _acknowledged.GetValueOrDefault(entity) ?? new(0, 0, 0);
 
     public void RecordAcknowledged(string entity, long highest, long deletedTo) =>
-        _acknowledged[entity] = new(Math.Max(GetAcknowledged(entity).Highest, highest), Math.Max(GetAcknowledged(entity).DeletedTo, deletedTo), 0);
+        _acknowledged[entity] = new(
+            Math.Max(GetAcknowledged(entity).Highest, highest), Math.Max(GetAcknowledged(entity).DeletedTo, deletedTo), 0);
 
     /// <summary>
     /// Checks that a server returns the same result as the model: a write is stored once, directly after the events that its

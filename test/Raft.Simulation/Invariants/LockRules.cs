@@ -68,9 +68,11 @@ internal sealed class LockRules(Action<string> report)
         for (var position = 0; position < before.Count; position++)
         {
             CheckOrder(description, LockTable.Names[position], request, before[position], after[position]);
-            if (after[position].Waiting.Count > 0 && after[position].Holders.Count < LockTable.PermitsOf(LockTable.Names[position]))
+            if (after[position].Waiting.Count > 0 && after[position].Holders.Count < LockTable.PermitsOf(
+                LockTable.Names[position]))
             {
-                report($"{description} left {after[position].Waiting[0]} waiting for '{LockTable.Names[position]}', which is free");
+                report(
+                    $"{description} left {after[position].Waiting[0]} waiting for '{LockTable.Names[position]}', which is free");
             }
 
             if (request is Release { Ticket: 0, Token: 0, Owner: var owner } && IsAlive(owner, command.LogTime)
@@ -84,7 +86,9 @@ internal sealed class LockRules(Action<string> report)
             {
                 if (!MayEnd(ended, LockTable.Names[position], before[position], request, command.LogTime))
                 {
-                    report($"{description} revoked '{LockTable.Names[position]}' from {ended}, which has neither expired nor released it");
+                    report(
+                        $"{description} revoked '{LockTable.Names[position]}' from {ended}, which has neither expired "
+                            + $"nor released it");
                 }
             }
         }
@@ -133,7 +137,8 @@ internal sealed class LockRules(Action<string> report)
         {
             if (before.Waiting.TakeWhile(claim => claim != granted.Claim).FirstOrDefault(after.Waiting.Contains) is { } overtaken)
             {
-                report($"{description} granted '{name}' to {granted.Claim}, but {overtaken} was queued first and is still waiting");
+                report(
+                    $"{description} granted '{name}' to {granted.Claim}, but {overtaken} was queued first and is still waiting");
             }
         }
     }

@@ -139,7 +139,9 @@ internal sealed partial class RaftRules
             && matchIndex >= state.Log.BaseIndex
             && state.Log.TermAt(matchIndex) != onDisk)
         {
-            Report($"{server.Id} acknowledged {matchIndex}/{onDisk} to {leader}, which holds {DescribeEntry(state.Log, matchIndex)}");
+            Report(
+                $"{server.Id} acknowledged {matchIndex}/{onDisk} to {leader}, which holds "
+                    + $"{DescribeEntry(state.Log, matchIndex)}");
         }
     }
 
@@ -245,7 +247,8 @@ internal sealed partial class RaftRules
         {
             Report(
                 $"staleness: a read that arrived at {new TimeSpan(arrival.Time).TotalSeconds:F6} s was served at index "
-                    + $"{result.Index} with a reported staleness of {staleness.TotalMilliseconds:F3} ms, but entry {requiredIndex} "
+                    + $"{result.Index} with a reported staleness of {staleness.TotalMilliseconds:F3} ms, but entry "
+                    + $"{requiredIndex} "
                     + $"was committed before that");
         }
     }

@@ -316,7 +316,8 @@ internal sealed partial class RaftRules(SimulatedWorld world, List<SimulatedServ
             if (now.Log.TermAt(now.CommitIndex) != now.Term)
             {
                 Report(
-                    $"{server} leads term {now.Term} and committed {DescribeEntry(now.Log, now.CommitIndex)}, an entry of another "
+                    $"{server} leads term {now.Term} and committed {DescribeEntry(now.Log, now.CommitIndex)}, an entry "
+                        + $"of another "
                         + $"term, by counting replicas");
             }
 
@@ -373,7 +374,8 @@ internal sealed partial class RaftRules(SimulatedWorld world, List<SimulatedServ
         if (holders < _commitConfiguration.QuorumSize)
         {
             Report(
-                $"entry {index}/{term} is durable on only {holders} of {_commitConfiguration.Voters.Length} voters ({_commitConfiguration}), "
+                $"entry {index}/{term} is durable on only {holders} of {_commitConfiguration.Voters.Length} voters "
+                    + $"({_commitConfiguration}), "
                     + $"but {reason}");
         }
     }

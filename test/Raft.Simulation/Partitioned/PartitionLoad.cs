@@ -53,7 +53,8 @@ internal sealed class PartitionLoad
             }
         });
 
-    private Operation StartOperation(int client, Action<object, Action<object>> ask, OperationKind kind, int slot, TimeSpan timeout)
+    private Operation StartOperation(
+        int client, Action<object, Action<object>> ask, OperationKind kind, int slot, TimeSpan timeout)
     {
         var operation = new Operation(++_clock, client, kind, slot, _clock, 0, _clock);
         History.Add(operation);

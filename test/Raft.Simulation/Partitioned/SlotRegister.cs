@@ -17,7 +17,8 @@ internal sealed class SlotRegister(SeededRandom random, Action<string> reportVio
     {
         if (command.Index <= _index || command.LogTime < _time)
         {
-            reportViolation($"a slot went back from index {_index} at {_time} ms to index {command.Index} at {command.LogTime} ms");
+            reportViolation(
+                $"a slot went back from index {_index} at {_time} ms to index {command.Index} at {command.LogTime} ms");
         }
 
         (var before, _value, _index, _time) = (_value, (long)command.Value!, command.Index, command.LogTime);

@@ -126,7 +126,8 @@ internal sealed class RegisterMachine(
         }
 
         var before = _registers.GetValueOrDefault(registerCommand.Key);
-        if (registerCommand.Kind == OperationKind.Write || (registerCommand.Kind == OperationKind.CompareAndSet && before == registerCommand.Expected))
+        if (registerCommand.Kind == OperationKind.Write
+            || (registerCommand.Kind == OperationKind.CompareAndSet && before == registerCommand.Expected))
         {
             _registers[registerCommand.Key] = registerCommand.Value;
         }

@@ -97,20 +97,24 @@ internal sealed record ScenarioFact(string Usage, Func<ScenarioWorld, ScenarioTo
             : $"it is {found}";
     };
 
-    private static Func<ScenarioWorld, ScenarioTokens, Func<string?>> TermsFact(Func<SimulatedServer, IEnumerable<long>?> terms) =>
+    private static Func<ScenarioWorld, ScenarioTokens, Func<string?>> TermsFact(
+        Func<SimulatedServer, IEnumerable<long>?> terms) =>
         (world, tokens) =>
     {
         var server = world.Server(tokens.TakeServer(), tokens.Line);
         tokens.Expect("=");
         var expected = string.Join(' ', tokens.TakeNumbers("a term"));
-        return () => terms(server) is not { } found ? $"{server.Id} is {RoleOf(server)}" : Compare(expected, string.Join(' ', found));
+        return () => terms(server) is not { } found
+            ? $"{server.Id} is {RoleOf(server)}"
+            : Compare(expected, string.Join(' ', found));
     };
 
     private static Func<string?> StateFact(ScenarioWorld world, ScenarioTokens tokens)
     {
         var server = world.Server(tokens.TakeServer(), tokens.Line);
         var expected = tokens.TakeRemaining().Select(word => word.Split('=')).Select(parts => parts.Length == 2
-            ? (Register: parts[0], Key: ClientCommands.KeyOf(parts[0], tokens.Line), Value: tokens.ToNumber(parts[1], "the value"))
+            ? (Register: parts[0], Key: ClientCommands.KeyOf(parts[0], tokens.Line), Value: tokens.ToNumber(
+                parts[1], "the value"))
             : throw tokens.Line.Error("a register's state must have the form x=5")).ToArray();
         return () =>
         {

@@ -14,7 +14,8 @@ internal static class GroupCommands
             var servers = (int)tokens.TakeNumber("the number of servers");
             world.Size = (servers, tokens.TakeIf("nonvoters") ? (int)tokens.TakeNumber("the number of nonvoters") : 0);
         }) { IsSetup = true },
-        new("set SETTING VALUE", static (world, tokens) => world.Set(tokens.Take("a setting"), string.Join(' ', tokens.TakeRemaining())))
+        new("set SETTING VALUE", static (world, tokens) =>
+            world.Set(tokens.Take("a setting"), string.Join(' ', tokens.TakeRemaining())))
         {
             IsSetup = true,
         },

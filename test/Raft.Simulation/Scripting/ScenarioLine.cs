@@ -74,7 +74,8 @@ internal sealed class ScenarioTokens(ScenarioLine line, int next)
         var word = Take("a time");
         var isMilliseconds = word.EndsWith("ms", StringComparison.Ordinal);
         return word.EndsWith('s')
-            && double.TryParse(word.AsSpan(0, word.Length - (isMilliseconds ? 2 : 1)), CultureInfo.InvariantCulture, out var number)
+            && double.TryParse(
+                word.AsSpan(0, word.Length - (isMilliseconds ? 2 : 1)), CultureInfo.InvariantCulture, out var number)
             ? TimeSpan.FromSeconds(isMilliseconds ? number / 1000 : number)
             : throw line.Error($"'{word}' is no time: write 200ms or 5s");
     }

@@ -15,7 +15,8 @@ internal static class ScenarioRunner
     /// Runs a scenario and reports its progress line by line. Throws <see cref="ScenarioException"/> if it fails.
     /// </summary>
     /// <returns>The trace hash.</returns>
-    public static ulong Run(string file, Action<string> writeLine) => Run(Path.GetFileName(file), File.ReadAllText(file), writeLine);
+    public static ulong Run(string file, Action<string> writeLine) =>
+        Run(Path.GetFileName(file), File.ReadAllText(file), writeLine);
 
     /// <inheritdoc cref="Run(string, Action{string})" />
     public static ulong Run(string name, string text, Action<string> writeLine, Action<string>? trace = null)

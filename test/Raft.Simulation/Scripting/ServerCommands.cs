@@ -45,7 +45,8 @@ internal static class ServerCommands
 
             snapshots.Damage((number - 0.5) / snapshots.Chunks, isLost: true);
         }),
-        new("mend-machine SERVER", static (world, tokens) => world.Server(tokens.TakeServer(), tokens.Line).AppliesPoisonCommands = true),
+        new("mend-machine SERVER", static (world, tokens) =>
+            world.Server(tokens.TakeServer(), tokens.Line).AppliesPoisonCommands = true),
         new(
             "lose-disk SERVER",
             static (world, tokens) => world.Group.LoseDisk(world.Server(tokens.TakeServer(), tokens.Line), Forever)),

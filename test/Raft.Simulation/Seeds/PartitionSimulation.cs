@@ -56,7 +56,8 @@ internal static class PartitionSimulation
                 world.RunUntil(world.Elapsed + PollInterval);
                 if (world.Elapsed > end)
                 {
-                    rules.ReportViolation($"{failureMessage}: {Encoding.UTF8.GetString(PartitionJson.Write(state.Map with { Owners = [] }))}");
+                    rules.ReportViolation(
+                        $"{failureMessage}: {Encoding.UTF8.GetString(PartitionJson.Write(state.Map with { Owners = [] }))}");
                 }
             }
         }

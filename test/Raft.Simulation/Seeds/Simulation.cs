@@ -185,7 +185,8 @@ internal static class Simulation
             rules.Report(violation);
         }
 
-        var counts = new Dictionary<string, int>(nemesis.InjectedCounts) { ["rest"] = group.QuiesceCount, ["consistency check"] = rules.Checks };
+        var counts = new Dictionary<string, int>(
+            nemesis.InjectedCounts) { ["rest"] = group.QuiesceCount, ["consistency check"] = rules.Checks };
         return new SimulationResult(
             seed, trace.Hash, rules.Violations, world.Elapsed, world.Steps, group.Network.Delivered, rules.Elections,
             group.Crashes, nemesis.Partitions, counts, rules.Committed, history.Operations.Count, history.Done, trace.Text);
@@ -208,7 +209,9 @@ internal static class Simulation
 
         if (Array.Find(clients, static client => !client.IsFinished) is { } waiting)
         {
-            rules.Report($"liveness: there were no faults for {bound.TotalSeconds} s, but {waiting.PendingDescription}; {DescribeServers(group)}");
+            rules.Report(
+                $"liveness: there were no faults for {bound.TotalSeconds} s, but {waiting.PendingDescription}; "
+                    + $"{DescribeServers(group)}");
             return;
         }
 
@@ -224,7 +227,8 @@ internal static class Simulation
 
         if (rules.Violations.Count == 0 && !group.IsConverged)
         {
-            rules.Report($"liveness: a server has applied nothing for 15 s, and the group has not converged; {DescribeServers(group)}");
+            rules.Report(
+                $"liveness: a server has applied nothing for 15 s, and the group has not converged; {DescribeServers(group)}");
         }
     }
 

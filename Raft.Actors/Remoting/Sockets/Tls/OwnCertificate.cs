@@ -47,7 +47,8 @@ internal sealed class LocalCertificate : IDisposable
     }
 
     private LocalCertificate(
-        CertificateFile? file, (SslStreamCertificateContext Context, byte[] ReadBytes) read, ILoggingAdapter log, TimeProvider time)
+        CertificateFile? file, (SslStreamCertificateContext Context, byte[] ReadBytes) read, ILoggingAdapter log,
+        TimeProvider time)
     {
         (_file, _log, _time) = (file, log, time);
         (_current, _bytes) = read;

@@ -10,7 +10,8 @@ namespace Raft.Actors.Remoting.Sockets.Tls;
 /// <param name="target">The address that this side connected to; null for an inbound connection.</param>
 /// <param name="peer">The peer's name, passed to the application's custom validator.</param>
 /// <param name="log">The logger passed to the application's custom validator.</param>
-internal sealed class PeerCertificateCheck(TlsSettings settings, IPeerPolicy? policy, Address? target, string peer, ILoggingAdapter log)
+internal sealed class PeerCertificateCheck(
+    TlsSettings settings, IPeerPolicy? policy, Address? target, string peer, ILoggingAdapter log)
 {
     /// <summary>The reason why the certificate was rejected; null if it was accepted or has not been checked yet.</summary>
     public string? Refusal { get; private set; }

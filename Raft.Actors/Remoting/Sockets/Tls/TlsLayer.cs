@@ -44,7 +44,8 @@ internal sealed class TlsLayer : IDisposable
 
     /// <summary>Performs the client side of the handshake.</summary>
     /// <exception cref="System.Security.Authentication.AuthenticationException">The handshake failed.</exception>
-    public async Task<SslStream> AuthenticateAsClientAsync(Stream inner, string host, PeerCertificateCheck check, CancellationToken cancellationToken)
+    public async Task<SslStream> AuthenticateAsClientAsync(
+        Stream inner, string host, PeerCertificateCheck check, CancellationToken cancellationToken)
     {
         var stream = new SslStream(inner);
         await stream.AuthenticateAsClientAsync(
@@ -64,7 +65,8 @@ internal sealed class TlsLayer : IDisposable
 
     /// <summary>Performs the server side of the handshake.</summary>
     /// <exception cref="System.Security.Authentication.AuthenticationException">The handshake failed.</exception>
-    public async Task<SslStream> AuthenticateAsServerAsync(Stream inner, PeerCertificateCheck check, CancellationToken cancellationToken)
+    public async Task<SslStream> AuthenticateAsServerAsync(
+        Stream inner, PeerCertificateCheck check, CancellationToken cancellationToken)
     {
         var stream = new SslStream(inner);
         await stream.AuthenticateAsServerAsync(

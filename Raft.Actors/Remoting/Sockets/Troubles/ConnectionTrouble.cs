@@ -15,7 +15,8 @@ internal static class ConnectionErrors
     /// <param name="failure">The exception.</param>
     /// <param name="refusal">The reason why the peer's certificate was rejected; null if it was not.</param>
     /// <param name="timeout">The handshake timeout.</param>
-    public static string DescribeHandshakeFailure(Exception failure, string? refusal, TimeSpan timeout) => refusal ?? failure switch
+    public static string DescribeHandshakeFailure(Exception failure, string? refusal, TimeSpan timeout) => refusal
+        ?? failure switch
     {
         OperationCanceledException => $"it did not respond to the TLS handshake within {timeout.TotalSeconds:0.#} s",
         AuthenticationException { InnerException: null } => $"the peer does not use TLS ({InnermostMessage(failure)})",

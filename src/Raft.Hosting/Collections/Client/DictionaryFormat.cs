@@ -26,7 +26,8 @@ internal sealed class DictionaryFormat<TKey, TValue>
     {
         if (string.IsNullOrEmpty(name) || name.Contains('/', StringComparison.Ordinal))
         {
-            throw new ArgumentException($"'{name}' is not a valid dictionary name; it must not be empty or contain '/'.", nameof(name));
+            throw new ArgumentException(
+                $"'{name}' is not a valid dictionary name; it must not be empty or contain '/'.", nameof(name));
         }
 
         _name = name;

@@ -48,7 +48,8 @@ internal sealed class KeyValueClient(RaftClient client)
         }
 
         throw new RaftRequestException(new DeadlineExceeded(
-            Outcome.NotDone, CopyAttempts, "no server returned the changes that were made while the keys were being read; raise raft.watch.max-bytes"));
+            Outcome.NotDone, CopyAttempts,
+            "no server returned the changes that were made while the keys were being read; raise raft.watch.max-bytes"));
     }
 
     /// <summary>Yields one batch for each command after an index that changed keys with a prefix.</summary>

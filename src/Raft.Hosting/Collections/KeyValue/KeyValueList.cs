@@ -44,7 +44,8 @@ internal static class KeyValueList
         return (listed, false);
     }
 
-    private static int FindStart(ImmutableSortedSet<KeyValueEntry> entries, ReadOnlyMemory<byte> prefix, ReadOnlyMemory<byte> after)
+    private static int FindStart(
+        ImmutableSortedSet<KeyValueEntry> entries, ReadOnlyMemory<byte> prefix, ReadOnlyMemory<byte> after)
     {
         var startsAfter = after.Length > 0 && after.Span.SequenceCompareTo(prefix.Span) >= 0;
         var position = entries.IndexOf(KeyValueEntry.Probe(startsAfter ? after : prefix));

@@ -121,7 +121,8 @@ public sealed class CoordinationClient : IAsyncDisposable
                         claim = NextClaim(incarnation);
                     }
 
-                    var acquire = new Acquire(name, claim.Owner, claim.Ticket, remaining > TimeSpan.Zero, permits, incarnation.Number);
+                    var acquire = new Acquire(
+                        name, claim.Owner, claim.Ticket, remaining > TimeSpan.Zero, permits, incarnation.Number);
                     var result = await ApplyAsync(name, acquire, cancellationToken).ConfigureAwait(false);
                     switch (result)
                     {
@@ -144,7 +145,8 @@ public sealed class CoordinationClient : IAsyncDisposable
                         case Waiting when remaining <= TimeSpan.Zero:
                             return null;
                         case Waiting waiting:
-                            await queue.WaitForTurnAsync(name, claim, waiting, remaining, cancellationToken).ConfigureAwait(false);
+                            await queue.WaitForTurnAsync(name, claim, waiting, remaining, cancellationToken).ConfigureAwait(
+                                false);
                             break;
                         default:
                             throw CoordinationException.From(result);
@@ -316,7 +318,8 @@ public sealed class CoordinationClient : IAsyncDisposable
 
     private static string KeyOfBucket(int bucket) => $"lane-{bucket}";
 
-    private static int BucketOf(string name, int bucketCount) => (int)(Capabilities.Hash(Encoding.UTF8.GetBytes(name)) % (ulong)bucketCount);
+    private static int BucketOf(string name, int bucketCount) =>
+        (int)(Capabilities.Hash(Encoding.UTF8.GetBytes(name)) % (ulong)bucketCount);
 
     private OwnerRegistration BucketOf(string name) => _registrations[BucketOf(name, _registrations.Length)];
 
@@ -358,6 +361,7 @@ public sealed class CoordinationClient : IAsyncDisposable
         }
 
         return bucket.Incarnation =
-            await OwnerIncarnation.StartAsync(bucket.Group, _settings, _time, _newName(), cancellationToken).ConfigureAwait(false);
+            await OwnerIncarnation.StartAsync(bucket.Group, _settings, _time, _newName(), cancellationToken).ConfigureAwait(
+                false);
     }
 }

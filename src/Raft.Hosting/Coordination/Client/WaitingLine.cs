@@ -15,7 +15,8 @@ internal sealed class WaitQueuePoller(ICoordinationGroup group, TimeProvider tim
     /// <param name="waiting">The result of the claim's last acquire command.</param>
     /// <param name="timeout">The maximum time to wait.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
-    public async Task WaitForTurnAsync(string name, Claim claim, Waiting waiting, TimeSpan timeout, CancellationToken cancellationToken)
+    public async Task WaitForTurnAsync(
+        string name, Claim claim, Waiting waiting, TimeSpan timeout, CancellationToken cancellationToken)
     {
         var startedAt = time.GetTimestamp();
         var maxWait = TimeSpan.FromMilliseconds(Math.Min(waiting.NextExpiry, timeout.TotalMilliseconds));

@@ -48,11 +48,13 @@ internal sealed class RaftLock(CoordinationClient client, string name, int permi
     // Never change it: two releases would then look for one lock under two names. The input is the name's UTF-16 code units.
     private string HashedName() => $"sha256:{Convert.ToHexStringLower(SHA256.HashData(MemoryMarshal.AsBytes(name.AsSpan())))}";
 
-    private async Task<IDistributedSynchronizationHandle> AcquireCoreAsync(TimeSpan timeout, CancellationToken cancellationToken) =>
+    private async Task<IDistributedSynchronizationHandle> AcquireCoreAsync(
+        TimeSpan timeout, CancellationToken cancellationToken) =>
         await TryAcquireCoreAsync(timeout, cancellationToken).ConfigureAwait(false)
         ?? throw new TimeoutException($"Failed to acquire '{name}' within {timeout}");
 
-    private async Task<IDistributedSynchronizationHandle?> TryAcquireCoreAsync(TimeSpan timeout, CancellationToken cancellationToken)
+    private async Task<IDistributedSynchronizationHandle?> TryAcquireCoreAsync(
+        TimeSpan timeout, CancellationToken cancellationToken)
     {
         var (started, resource) = (client.Time.GetTimestamp(), name.Length > 0 ? name : HashedName());
         HeldResource? held;
@@ -79,7 +81,8 @@ internal sealed class RaftLock(CoordinationClient client, string name, int permi
     /// <summary>
     /// Acquires a permit of a semaphore that is sharded over several resources, from the first shard that has one free.
     /// </summary>
-    private async Task<HeldResource?> AcquireShardedAsync(int shardSize, Func<TimeSpan> remaining, CancellationToken cancellationToken)
+    private async Task<HeldResource?> AcquireShardedAsync(
+        int shardSize, Func<TimeSpan> remaining, CancellationToken cancellationToken)
     {
         var (prefix, wait) = (HashedName(), TimeSpan.Zero);
         do

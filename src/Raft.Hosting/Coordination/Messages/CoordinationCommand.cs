@@ -33,7 +33,8 @@ internal sealed record Enter(string Owner, long TimeToLive, string? Address = nu
 /// <param name="Owner">The owner's name.</param>
 /// <param name="Incarnation">The incarnation number from <see cref="Entered"/>; 0 for the current incarnation.</param>
 /// <param name="Token">The token of a grant that the owner must still hold; 0 for none.</param>
-internal sealed record KeepAlive(string Owner, [property: JsonPropertyName("life")] long Incarnation = 0, long Token = 0) : CoordinationCommand;
+internal sealed record KeepAlive(string Owner, [property: JsonPropertyName("life")] long Incarnation = 0, long Token = 0)
+    : CoordinationCommand;
 
 /// <summary>Deregisters an owner and passes its permits to the next waiters. The result is <see cref="Done"/>.</summary>
 /// <param name="Owner">The owner's name. An unknown owner is treated as having left already.</param>

@@ -111,7 +111,8 @@ internal abstract class MapActor(GroupAccess groups) : UntypedActor, IWithTimers
     protected void Refresh(object step) =>
         SendIdempotent(Partition.MapId, new Read(PartitionJson.Write(ConditionalRead)), step, ResultKind.Map, ConditionalRead);
 
-    private void SendIdempotent(int partition, IRaftRequest request, object step, ResultKind kind, ReadMap? conditionalRead = null) =>
+    private void SendIdempotent(
+        int partition, IRaftRequest request, object step, ResultKind kind, ReadMap? conditionalRead = null) =>
         Send(partition, new ClientRequest(request) { IsIdempotent = true }, step, kind, conditionalRead);
 
     private void Send(int partition, ClientRequest request, object step, ResultKind kind, ReadMap? conditionalRead = null)
@@ -226,7 +227,8 @@ internal abstract class MapActor(GroupAccess groups) : UntypedActor, IWithTimers
     }
 
     // Both requests record the actor instance that sent them, so that a restarted actor ignores the steps of its predecessor.
-    private sealed record GroupRequest(MapActor Requester, GroupClient Client, object Step, ResultKind Kind, ReadMap? ConditionalRead);
+    private sealed record GroupRequest(
+        MapActor Requester, GroupClient Client, object Step, ResultKind Kind, ReadMap? ConditionalRead);
 
     private sealed record DirectRequest(MapActor Requester, long Number, string Address, object Step)
         : INoSerializationVerificationNeeded;

@@ -140,7 +140,8 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
         var remaining = call.Deadline - Now;
         if (remaining <= TimeSpan.Zero)
         {
-            var reason = _mapFailure ?? (call.Refusals > 0 ? $"slot {call.Slot} is moving" : "its partition has not been bootstrapped yet");
+            var reason = _mapFailure
+                ?? (call.Refusals > 0 ? $"slot {call.Slot} is moving" : "its partition has not been bootstrapped yet");
             Finish(call, new DeadlineExceeded(Outcome.NotDone, call.Refusals, reason));
         }
         else if (BootstrappedPartitionOf(call.Slot) is { } partition)
@@ -183,7 +184,8 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
     {
         var response = SlotChanges.Read(SlotEnvelope.BytesOf(SlotEnvelope.ResultOf(result.Result))!.Value, codec);
         var remaining = call.Deadline - Now;
-        if (response is not ChangesRead read || read.Next != watch.From || watch.Wait <= TimeSpan.Zero || remaining <= TimeSpan.Zero)
+        if (response is not ChangesRead read || read.Next != watch.From || watch.Wait <= TimeSpan.Zero
+            || remaining <= TimeSpan.Zero)
         {
             Finish(call, response);
             return;

@@ -32,7 +32,8 @@ internal sealed class PartitionedServer
     /// </exception>
     public PartitionedServer(
         Config config, string name, int partitions, Func<ChangeFeed, IStateMachine> stateMachine, bool isWatched)
-        : this(config, name, partitions, GroupKind.Map, (settings, codec) => CreateSlottedReplica(stateMachine, isWatched, settings, codec))
+        : this(config, name, partitions, GroupKind.Map, (settings, codec) => CreateSlottedReplica(
+            stateMachine, isWatched, settings, codec))
     {
     }
 
@@ -45,7 +46,8 @@ internal sealed class PartitionedServer
             partitions is > 0 and <= PartitionMap.MaxPartitions, nameof(partitions), partitions,
             $"use 1 to {PartitionMap.MaxPartitions}");
         RaftSettings.Check(
-            _settings.Admission.MaxCommandBytes >= 16 * 1024, "raft.intake.max-command-bytes", _settings.Admission.MaxCommandBytes,
+            _settings.Admission.MaxCommandBytes >= 16 * 1024, "raft.intake.max-command-bytes",
+            _settings.Admission.MaxCommandBytes,
             "partitions need at least 16KiB");
         (newReplica(_settings, new PayloadCodec([])).StateMachine() as IDisposable)?.Dispose();
         _directories = new ReplicaDirectories(_settings, GroupSections.Read(config, name, RaftStorageSettings.Read));
@@ -91,7 +93,8 @@ internal sealed class PartitionedServer
             IsFixed = _settings.Kind == GroupKind.FixedMap,
         };
         system.ActorOf(
-            Props.Create(() => new ReplicaManagerActor(environment)).WithDispatcher("raft.disk-dispatcher"), $"partition-keeper-{name}");
+            Props.Create(() => new ReplicaManagerActor(environment)).WithDispatcher("raft.disk-dispatcher"),
+            $"partition-keeper-{name}");
         system.ActorOf(Props.Create(() => new PlannerActor(environment)), $"partition-planner-{name}");
     }
 

@@ -18,7 +18,8 @@ internal static class SlotEnvelope
     /// <summary>The result of a request for a slot that the partition does not serve. The request was not applied.</summary>
     public static object Refusal { get; } = new[] { RefusalTag };
 
-    public static byte[] Wrap(int slot, ReadOnlySpan<byte> payload) => [ApplicationTag, (byte)slot, (byte)(slot >> 8), .. payload];
+    public static byte[] Wrap(int slot, ReadOnlySpan<byte> payload) =>
+        [ApplicationTag, (byte)slot, (byte)(slot >> 8), .. payload];
 
     /// <summary>Returns the slot in an envelope; null if the bytes are not an envelope.</summary>
     public static int? SlotOf(ReadOnlySpan<byte> bytes) =>

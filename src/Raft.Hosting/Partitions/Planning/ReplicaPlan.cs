@@ -39,11 +39,14 @@ internal sealed class ReplicaPlan(PartitionMap map, Survey survey, PartitionSett
     /// </summary>
     public Placement? Next()
     {
-        var withLeader = map.Partitions.Where(one => one.IsBootstrapped && !map.IsUnused(one.Id) && survey.LeaderOf(one.Id) is not null);
+        var withLeader = map.Partitions.Where(
+            one => one.IsBootstrapped && !map.IsUnused(one.Id) && survey.LeaderOf(one.Id) is not null);
         var isStable = map.Servers.All(server => survey.IsUp(server.Id) || GetEvictionReason(server.Id) is not null)
             && withLeader.All(static one => one.Replicas.Length == one.Wanted.Length);
         return withLeader.Select(Repair).FirstOrDefault(static repair => repair is not null)
-            ?? (isStable ? withLeader.SelectMany(Improvements).OrderByDescending(static one => one.Gain).FirstOrDefault().Step : null);
+            ?? (isStable
+                ? withLeader.SelectMany(Improvements).OrderByDescending(static one => one.Gain).FirstOrDefault().Step
+                : null);
     }
 
     /// <summary>
@@ -74,7 +77,8 @@ internal sealed class ReplicaPlan(PartitionMap map, Survey survey, PartitionSett
         var leaving = partition.Wanted.Where(server => GetEvictionReason(server) is not null).MinBy(survey.IsUp);
         var staying = partition.Wanted.RemoveAll(server => server == leaving);
         return (leaving is not null || staying.Length < ReplicationFactor) && BestAdditionalServer(staying, partition) is { } next
-            ? new Placement(partition, staying.Add(next), leaving is null ? "it has too few replicas" : GetEvictionReason(leaving)!)
+            ? new Placement(
+                partition, staying.Add(next), leaving is null ? "it has too few replicas" : GetEvictionReason(leaving)!)
             : null;
     }
 

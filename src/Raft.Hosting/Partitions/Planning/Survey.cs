@@ -33,7 +33,8 @@ internal sealed class Survey(TimeSpan startedAt)
 
     public void EndRound(PartitionMap map, TimeSpan now)
     {
-        _slowRounds = _currentRound.Where(report => _lastRound.TryGetValue(report.Key, out var before) && Lags(report.Value, before))
+        _slowRounds = _currentRound.Where(report => _lastRound.TryGetValue(report.Key, out var before)
+            && Lags(report.Value, before))
             .Select(static report => report.Key.Server).Distinct()
             .ToDictionary(static server => server, server => _slowRounds.GetValueOrDefault(server) + 1);
         (_lastRound, _currentRound, _now) = (_currentRound, [], now);
@@ -42,7 +43,8 @@ internal sealed class Survey(TimeSpan startedAt)
             _lastSeen[server.Id] = now;
         }
 
-        _leaders = map.Partitions.Select(TrackLeader).OfType<Leadership>().ToDictionary(static leadership => leadership.Partition);
+        _leaders = map.Partitions.Select(TrackLeader).OfType<Leadership>().ToDictionary(
+            static leadership => leadership.Partition);
     }
 
     public bool IsUp(string server) => _lastRound.ContainsKey((Partition.MapId, server));
@@ -86,7 +88,8 @@ internal sealed class Survey(TimeSpan startedAt)
 
         if (before is null)
         {
-            return new Leadership(partition.Id, status, Now, status.Term > FirstTermWithLeader ? Now : null, status.CommitIndex, null);
+            return new Leadership(
+                partition.Id, status, Now, status.Term > FirstTermWithLeader ? Now : null, status.CommitIndex, null);
         }
 
         var committed = before.Status.CommitIndex;

@@ -48,7 +48,8 @@ internal sealed class ReplicaManagerActor(ServerEnvironment environment) : MapAc
 
     protected override void OnFailure(object step, string reason)
     {
-        Log.Debug("{Server} failed to read or update the partition map, and kept its cached one: {Reason}", environment.Self, reason);
+        Log.Debug(
+            "{Server} failed to read or update the partition map, and kept its cached one: {Reason}", environment.Self, reason);
         ScheduleReconcile();
     }
 

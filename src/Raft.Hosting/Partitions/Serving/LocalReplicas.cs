@@ -10,8 +10,8 @@ using Raft.Partitions.Model;
 namespace Raft.Partitions.Serving;
 
 /// <summary>
-/// Starts, stops and deletes this process's partition replicas. Called by the <see cref="ReplicaManagerActor"/> and during the actor
-/// system's shutdown.
+/// Starts, stops and deletes this process's partition replicas. Called by the <see cref="ReplicaManagerActor"/> and during the
+/// actor system's shutdown.
 /// </summary>
 internal sealed class LocalReplicas : IReplicas
 {

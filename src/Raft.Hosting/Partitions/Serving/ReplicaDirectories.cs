@@ -26,8 +26,10 @@ internal sealed class ReplicaDirectories(RaftSettings server, RaftStorageSetting
     public void ClaimMap()
     {
         RaftSettings.Check(
-            storage.Provider == StorageProvider.Files, "raft.storage.provider", storage.Provider, "partitions require the 'files' provider");
-        RaftSettings.Check(storage.Journal != JournalKind.Sql, "raft.storage.journal", "sql", "partitions require the 'segments' journal");
+            storage.Provider == StorageProvider.Files, "raft.storage.provider", storage.Provider,
+            "partitions require the 'files' provider");
+        RaftSettings.Check(
+            storage.Journal != JournalKind.Sql, "raft.storage.journal", "sql", "partitions require the 'segments' journal");
         using var opened = RaftStorage.Open(storage, server.ServerId, server.Group);
         GroupKindMarker.Require(storage.Directory, server);
         WriteMarker(DirectoryOf(Partition.MapId), GroupKindMarker.NameOf(server.Kind));

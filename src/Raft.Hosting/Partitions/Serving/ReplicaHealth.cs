@@ -113,7 +113,8 @@ internal sealed class ReplicaHealth(ActorSystem system, RaftSettings settings)
         .Select(static one => one.Id);
 
     /// <summary>Returns the response of this server's replica, or null after the timeout.</summary>
-    private async Task<object?> AskAsync(int partition, IRaftRequest request, TimeSpan timeout, CancellationToken cancellationToken)
+    private async Task<object?> AskAsync(
+        int partition, IRaftRequest request, TimeSpan timeout, CancellationToken cancellationToken)
     {
         try
         {

@@ -9,7 +9,8 @@ namespace Raft.Partitions.State;
 /// </summary>
 internal static class MapRules
 {
-    public const string NotAMapCommand = "this group holds the map of a partitioned state; send commands through a PartitionClient";
+    public const string NotAMapCommand =
+        "this group holds the map of a partitioned state; send commands through a PartitionClient";
 
     private static readonly MapResult Outdated = Refuse("the map has changed meanwhile");
 
@@ -33,8 +34,10 @@ internal static class MapRules
                 : Refuse($"there is no such server, only {string.Join(", ", map.Servers.Select(static one => one.Id))}"),
             PartitionChange change when map.Find(change.Id) is { } partition && partition.Changed == change.Changed =>
                 Change(map, partition, change),
-            BeginMove { Slots: > 0 } begin when map is { Move: null, Reshaping: { } reshaping } && map.Find(reshaping.To)!.IsBootstrapped =>
-                new(map with { Move = new(map.Generation, reshaping.From, reshaping.To, [.. reshaping.Slots.Take(begin.Slots)], null) }),
+            BeginMove { Slots: > 0 } begin
+                when map is { Move: null, Reshaping: { } reshaping } && map.Find(reshaping.To)!.IsBootstrapped =>
+                new(map with { Move = new(
+                    map.Generation, reshaping.From, reshaping.To, [.. reshaping.Slots.Take(begin.Slots)], null) }),
             DecideMove decide when map.Move is { IsCommitted: null } move && move.Id == decide.Move =>
                 new((decide.Commits ? Commit(map, move) : map) with { Move = move with { IsCommitted = decide.Commits } }),
             EndMove end when map.Move is { IsCommitted: not null } move && move.Id == end.Move => new(map with { Move = null }),
@@ -122,7 +125,9 @@ internal static class MapRules
     private static PartitionMap Commit(PartitionMap map, SlotMove move) => map with
     {
         Owners = [.. map.Owners.Select((owner, slot) => move.Slots.Contains(slot) ? move.To : owner)],
-        Reshaping = map.Reshaping?.Slots[move.Slots.Length..] is [_, ..] remaining ? map.Reshaping with { Slots = remaining } : null,
+        Reshaping = map.Reshaping?.Slots[move.Slots.Length..] is [_, ..] remaining
+            ? map.Reshaping with { Slots = remaining }
+            : null,
     };
 
     private static MapResult Change(PartitionMap map, PartitionServer server, ServerChange change)
@@ -142,7 +147,8 @@ internal static class MapRules
         WantReplicas { Servers: var wanted } when IsValidPlacement(map, partition, wanted) =>
             new(Replace(map, partition, partition with { Wanted = wanted, Replicas = [.. partition.Replicas.Union(wanted)] })),
         ConfirmReplicas => new(Replace(map, partition, partition with { Replicas = partition.Wanted })),
-        ConfirmBootstrap when !partition.Replicas.IsEmpty => new(Replace(map, partition, partition with { IsBootstrapped = true })),
+        ConfirmBootstrap
+            when !partition.Replicas.IsEmpty => new(Replace(map, partition, partition with { IsBootstrapped = true })),
         RestartBootstrap when !partition.IsBootstrapped => new(AddPartition(Replace(map, partition, null), out var added) with
         {
             Owners = [.. map.Owners.Select(owner => owner == partition.Id ? added : owner)],

@@ -40,7 +40,9 @@ internal sealed class SlotFeeds(Func<ChangeFeed, IStateMachine> factory, long ma
     /// </summary>
     public IRaftReply Read(IStateMachine machine, ReadSlotChanges read)
     {
-        var feed = _feeds.TryGetValue(machine, out var own) ? own : throw new InvalidOperationException("the slot's state machine has no change feed");
+        var feed = _feeds.TryGetValue(machine, out var own)
+            ? own
+            : throw new InvalidOperationException("the slot's state machine has no change feed");
         var changes = new List<KeyChange>();
 
         // The read is linearizable, so a watcher that is ahead of the feed has seen a state that no longer exists, and would

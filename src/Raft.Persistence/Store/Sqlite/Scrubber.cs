@@ -28,7 +28,8 @@ internal static class Scrubber
         foreach (var (table, key, columns) in Trees)
         {
             var width = key.Split(',').Length;
-            var (select, placeholders) = ($"SELECT {key}, {columns} FROM {table}", string.Join(", ", Enumerable.Repeat("?", width)));
+            var (select, placeholders) = ($"SELECT {key}, {columns} FROM {table}", string.Join(
+                ", ", Enumerable.Repeat("?", width)));
 
             // The scan stops at the current last key; otherwise it might never catch up with the writer.
             var descending = key.Replace(",", " DESC,", StringComparison.Ordinal) + " DESC";
@@ -38,7 +39,8 @@ internal static class Scrubber
             {
                 var lowerBound = after is [] ? string.Empty : $"AND ({key}) > ({placeholders})";
                 object[] bounds = [.. last, .. after];
-                (after, bytes) = Step(path, $"{select} WHERE ({key}) <= ({placeholders}) {lowerBound} ORDER BY {key}", bounds, width);
+                (after, bytes) = Step(
+                    path, $"{select} WHERE ({key}) <= ({placeholders}) {lowerBound} ORDER BY {key}", bounds, width);
                 yield return bytes;
             }
         }

@@ -139,7 +139,8 @@ internal sealed class SqliteRows(Database database) : IEventRows, IDisposable
             .With(entity).With(lowest).With(highest);
         while (row.Next())
         {
-            yield return new(entity, row[2], new SnapshotHeader(row[1], row[3], (int)row[4], Strings.GetString(row[5]), (int)row[6]));
+            yield return new(
+                entity, row[2], new SnapshotHeader(row[1], row[3], (int)row[4], Strings.GetString(row[5]), (int)row[6]));
         }
     }
 
@@ -238,7 +239,9 @@ internal sealed class SqliteRows(Database database) : IEventRows, IDisposable
 
     private EventRow ReadEvent(Statement row)
     {
-        ImmutableArray<string> tags = row.Bytes(5) is { IsEmpty: false } ids ? [.. StringTable.Unpack(ids).Select(Strings.GetString)] : [];
+        ImmutableArray<string> tags = row.Bytes(5) is { IsEmpty: false } ids
+            ? [.. StringTable.Unpack(ids).Select(Strings.GetString)]
+            : [];
         var data = new EventData(
             row[3], row[6], (int)row[8], Strings.GetString(row[9]), Strings.GetString(row[10]), row.Bytes(11).ToArray(), tags);
         return new(row[0], row[1], row[2], (int)row[4], row.IsText(7) ? row.Text(7) : WriterOf(row.Id(7)), data);
