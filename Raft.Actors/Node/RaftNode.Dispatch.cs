@@ -3,8 +3,8 @@ using Raft.Actors.Applying;
 using Raft.Actors.Durable;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.State;
+using Raft.Actors.Quiescence;
 using Raft.Actors.Replication;
-using Raft.Actors.Resting;
 using Raft.Actors.Snapshots;
 
 namespace Raft.Actors.Node;

@@ -1,5 +1,5 @@
 using Raft.Actors.Node.Effects;
-using Raft.Actors.Node.Leading;
+using Raft.Actors.Node.Leader;
 
 namespace Raft.Actors.Node;
 

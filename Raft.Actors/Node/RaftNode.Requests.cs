@@ -1,7 +1,7 @@
 using Akka.Event;
 using Raft.Actors.Applying;
 using Raft.Actors.Durable;
-using Raft.Actors.Node.Machine;
+using Raft.Actors.Node.StateMachine;
 using Raft.Actors.Replication;
 
 namespace Raft.Actors.Node;

@@ -5,12 +5,12 @@ using Raft.Actors.Dispatch;
 using Raft.Actors.Integrity;
 using Raft.Actors.Log;
 using Raft.Actors.Node.Effects;
-using Raft.Actors.Node.Following;
+using Raft.Actors.Node.Follower;
 using Raft.Actors.Node.Identity;
-using Raft.Actors.Node.Leading;
-using Raft.Actors.Node.Machine;
+using Raft.Actors.Node.Leader;
 using Raft.Actors.Node.Snapshotting;
 using Raft.Actors.Node.State;
+using Raft.Actors.Node.StateMachine;
 using Raft.Actors.Settings;
 
 namespace Raft.Actors.Node;

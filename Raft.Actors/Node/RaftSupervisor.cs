@@ -2,7 +2,7 @@ using Akka.Event;
 using Akka.Persistence;
 using Raft.Actors.Dispatch;
 using Raft.Actors.Integrity;
-using Raft.Actors.LogLines;
+using Raft.Actors.Logging;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Supervision;
 using Raft.Actors.Observation;

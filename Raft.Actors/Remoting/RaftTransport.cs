@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Reflection;
 using Akka.Configuration;
 using Akka.Remote.Transport;
-using Raft.Actors.Remoting.Door;
+using Raft.Actors.Remoting.Filtering;
 using Raft.Actors.Remoting.Identity;
 using Raft.Actors.Remoting.Sockets;
 using Raft.Actors.Settings;

@@ -1,5 +1,5 @@
 using Akka.Event;
-using Raft.Actors.LogLines;
+using Raft.Actors.Logging;
 
 namespace Raft.Actors.Serialization;
 
@@ -26,7 +26,7 @@ internal sealed class MalformedMessageLog(ActorSystem? system)
         var kind = MessageTable.ByManifest.ContainsKey(manifest) ? manifest : string.Empty;
         if (system is not null && _limit.ShouldLog(kind, out var suppressed))
         {
-            Logging.GetLogger(system, "raft").Warning(
+            Akka.Event.Logging.GetLogger(system, "raft").Warning(
                 "dropped a malformed message '{Manifest}': {Reason}{Suppressed}",
                 LogText.Sanitize(manifest), LogText.Sanitize(reason), LogRateLimiter.FormatSuppressed(suppressed));
         }

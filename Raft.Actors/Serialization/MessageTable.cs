@@ -1,6 +1,6 @@
 using System.Collections.Frozen;
 using System.Text;
-using Raft.Actors.LogLines;
+using Raft.Actors.Logging;
 using static Raft.Actors.Serialization.MessageFormat;
 using ApplyBarrier = Raft.Actors.Protocol.ApplyBarrier;
 

@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
 using System.Text;
-using Raft.Actors.LogLines;
+using Raft.Actors.Logging;
 using Raft.Actors.Telemetry;
 
 namespace Raft.Actors.Serialization;

@@ -1,7 +1,7 @@
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using Akka.Event;
-using Raft.Actors.LogLines;
+using Raft.Actors.Logging;
 
 namespace Raft.Host.Hosting;
 

@@ -1,5 +1,5 @@
 using System.Net;
-using Raft.Actors.Node.Leading;
+using Raft.Actors.Node.Leader;
 using Raft.AspNetCore.Gateway;
 
 namespace Raft.Tests.Host;

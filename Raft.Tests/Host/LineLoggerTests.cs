@@ -1,5 +1,5 @@
 using Akka.Event;
-using Raft.Actors.LogLines;
+using Raft.Actors.Logging;
 using Raft.Host.Hosting;
 
 namespace Raft.Tests.Host;

@@ -1,4 +1,4 @@
-using Raft.Actors.Node.Leading;
+using Raft.Actors.Node.Leader;
 using Raft.Actors.Settings;
 using static Raft.Tests.Infrastructure.LogBuilder;
 

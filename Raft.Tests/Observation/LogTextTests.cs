@@ -1,4 +1,4 @@
-using Raft.Actors.LogLines;
+using Raft.Actors.Logging;
 
 namespace Raft.Tests.Observation;
 

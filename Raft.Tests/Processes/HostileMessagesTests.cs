@@ -1,7 +1,7 @@
 using System.Globalization;
 using Raft.Actors.Remoting;
 using Raft.Tests.Infrastructure;
-using Raft.Tests.Remoting.Door;
+using Raft.Tests.Remoting.Filtering;
 
 namespace Raft.Tests.Processes;
 

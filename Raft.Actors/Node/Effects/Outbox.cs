@@ -1,8 +1,8 @@
 using System.Globalization;
 using Akka.Event;
-using Raft.Actors.LogLines;
+using Raft.Actors.Logging;
 using Raft.Actors.Node.State;
-using Raft.Actors.Resting;
+using Raft.Actors.Quiescence;
 
 namespace Raft.Actors.Node.Effects;
 
@@ -66,7 +66,7 @@ internal abstract class Outbox(NodeState state)
             token, Resolve(other).Path.Address, state.HeaderTo(other.Id), state.Settings.HeartbeatInterval, timeout));
 
     /// <summary>Unregisters all of the node's quiescent links.</summary>
-    public void EndQuiescence() => Tell(CoalescedHeartbeat!, Resting.UnregisterQuiescence.Instance);
+    public void EndQuiescence() => Tell(CoalescedHeartbeat!, Quiescence.UnregisterQuiescence.Instance);
 
     /// <summary>Responds to the sender of the current message.</summary>
     public void Reply(object response) => Tell(Sender, response);

@@ -1,8 +1,8 @@
 using Akka.Event;
 using Raft.Actors.Dispatch;
 using Raft.Actors.Node.Effects;
-using Raft.Actors.Node.Machine;
 using Raft.Actors.Node.State;
+using Raft.Actors.Node.StateMachine;
 using Raft.Actors.Storage.Scrubbing;
 
 namespace Raft.Actors.Node.Snapshotting;

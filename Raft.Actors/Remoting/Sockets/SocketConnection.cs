@@ -3,7 +3,7 @@ using System.Net.Security;
 using System.Net.Sockets;
 using Akka.Remote.Transport;
 using Google.Protobuf;
-using Raft.Actors.Remoting.Sockets.Troubles;
+using Raft.Actors.Remoting.Sockets.Errors;
 
 namespace Raft.Actors.Remoting.Sockets;
 

@@ -7,9 +7,9 @@ using Akka.Configuration;
 using Akka.Event;
 using Akka.Remote;
 using Akka.Remote.Transport;
-using Raft.Actors.LogLines;
+using Raft.Actors.Logging;
+using Raft.Actors.Remoting.Sockets.Errors;
 using Raft.Actors.Remoting.Sockets.Tls;
-using Raft.Actors.Remoting.Sockets.Troubles;
 
 namespace Raft.Actors.Remoting.Sockets;
 
@@ -62,7 +62,7 @@ public sealed class SocketTransport : Transport
         ArgumentNullException.ThrowIfNull(config);
         (System, Config) = (system, config);
         var isSecure = config.GetBoolean("enable-ssl", false);
-        _log = Logging.GetLogger(system, isSecure ? "tls" : "tcp");
+        _log = Akka.Event.Logging.GetLogger(system, isSecure ? "tls" : "tcp");
         Settings = SocketSettings.Create(system, config);
         Readers = new ReaderThreads(Settings.ReaderThreads);
         _sockets = new SocketFactory(Settings);

@@ -1,7 +1,7 @@
 using Akka.Actor.Setup;
 using Akka.Dispatch;
 using Akka.Event;
-using Raft.Actors.LogLines;
+using Raft.Actors.Logging;
 
 namespace Raft.Hosting;
 

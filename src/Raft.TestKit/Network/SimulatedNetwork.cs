@@ -1,6 +1,6 @@
 using Akka.Serialization;
 using Raft.Actors.Node;
-using Raft.Actors.Resting;
+using Raft.Actors.Quiescence;
 using Raft.TestKit.Servers;
 using Raft.TestKit.World;
 

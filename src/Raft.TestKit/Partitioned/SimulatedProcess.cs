@@ -1,5 +1,5 @@
 using Raft.Actors.Node;
-using Raft.Actors.Resting;
+using Raft.Actors.Quiescence;
 using Raft.Actors.Serialization;
 using Raft.Actors.Settings;
 using Raft.Actors.StateMachine;

@@ -1,0 +1,219 @@
+using Akka.Event;
+using Raft.Actors.Log;
+using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Snapshotting;
+using Raft.Actors.Node.State;
+using Raft.Actors.Node.StateMachine;
+
+namespace Raft.Actors.Node.Follower;
+
+/// <summary>
+/// The receiver side of AppendEntries (figure 3.1) and of heartbeats. A response is sent only once everything that it asserts
+/// is durable. Requests that wait for the same write share one response, so a stalled disk does not accumulate responses.
+/// </summary>
+internal sealed class AppendEntriesHandler(
+    NodeState state, Outbox outbox, StateMachineProxy machine, ServingStatus serving, RetainedSnapshots retained,
+    SnapshotCoordinator snapshots,
+    FollowerQuiescence quiescence)
+{
+    private PendingAcknowledgement? _latestAcknowledgement;
+    private (IActorRef Leader, Heartbeat Heartbeat)? _heldHeartbeat;
+
+    /// <summary>Handles an AppendEntries request from the current leader.</summary>
+    /// <exception cref="SafetyBrokenException">The request contradicts a committed entry. The state is unchanged.</exception>
+    public void OnAppendEntries(AppendEntries append)
+    {
+        // Rule 2: the log must contain an entry that matches PrevLogIndex and PrevLogTerm.
+        state.CheckAgainstCommitted(append.PrevLogIndex, append.PrevLogTerm, append.Header.From);
+        var match = LogMatching.Check(state.Log.View, append.PrevLogIndex, append.PrevLogTerm, append.Entries);
+        if (!match.IsMatch)
+        {
+            Reject(append, match);
+            return;
+        }
+
+        if (match.KnownEntries < append.Entries.Length && append.Entries[match.KnownEntries].Index == state.Log.LastIndex + 1
+            && IsOverLogLimit(append.Entries.AsSpan()[match.KnownEntries..]))
+        {
+            DropEntries(append, match.KnownEntries);
+            return;
+        }
+
+        // Rules 3 and 4: truncate conflicting entries and append the new ones.
+        Append(append, match.KnownEntries);
+        if (match.MatchIndex >= state.CommitIndex)
+        {
+            state.Safety.ClearContradiction();
+        }
+
+        // Rule 5: advance the commit index to the leader's.
+        Acknowledge(append, match);
+    }
+
+    private void Append(AppendEntries append, int known)
+    {
+        if (known == append.Entries.Length)
+        {
+            return;
+        }
+
+        var first = append.Entries[known].Index;
+        if (first <= state.Log.LastIndex)
+        {
+            var last = state.Log.LastIndex;
+            state.Truncate(first);
+            outbox.Logger.Info(
+                "{Server} replaced uncommitted entries {FirstIndex} to {LastIndex} with the leader's", state.Name, first, last);
+        }
+
+        for (var i = known; i < append.Entries.Length; i++)
+        {
+            state.Append(append.Entries[i]);
+        }
+    }
+
+    /// <summary>
+    /// Returns whether to reject new entries because the log is full and a snapshot will compact it. If no entry is known to
+    /// be committed, as after a restart of the whole group, no snapshot is possible and only new entries can advance the
+    /// commit index. They are then accepted; the leader's own log limit bounds them.
+    /// </summary>
+    /// <remarks>
+    /// A server whose state machine has stopped accepts twice the limit, because the skip entry that it needs follows
+    /// whatever the leader accepted before it stopped too. Such a server always accepts entries that do not come from
+    /// clients, since elections may have added many before the skip (seed 760004540).
+    /// </remarks>
+    private bool IsOverLogLimit(ReadOnlySpan<LogEntry> entries) => machine.StoppedAt is null
+        ? state.IsLogFull && (snapshots.NeedsLeaderSnapshot || state.CommitIndex > retained.NewestIndex)
+        : state.HasLogReachedLimitTimes(2) && HasClientEntry(entries);
+
+    private static bool HasClientEntry(ReadOnlySpan<LogEntry> entries)
+    {
+        foreach (var entry in entries)
+        {
+            if (!entry.IsControlEntry)
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    /// <summary>
+    /// Drops new entries because the log is full. The leader treats them as lost and retries with backoff, while this server
+    /// commits what it already has. A server that needs the leader's snapshot responds to say so.
+    /// </summary>
+    private void DropEntries(AppendEntries append, int known)
+    {
+        if (outbox.ShouldLog(append.Header.From, "full"))
+        {
+            outbox.Logger.Warning(
+                "{Server} stopped accepting entries: its log has {Bytes} bytes, and there is no new snapshot to compact it",
+                state.Name, state.Log.Bytes);
+        }
+
+        var last = append.PrevLogIndex + known;
+        if (snapshots.NeedsLeaderSnapshot)
+        {
+            Acknowledge(append with { Entries = append.Entries[..known] }, LogMatch.Matches(last, known));
+        }
+        else
+        {
+            state.CommitUpTo(Math.Min(Math.Min(append.LeaderCommit, last), state.Journal.DurableIndex));
+        }
+    }
+
+    /// <summary>Acknowledges matching entries and advances the commit index, once the entries are durable.</summary>
+    private void Acknowledge(AppendEntries append, LogMatch match)
+    {
+        if (append.TraceParent is { } traceParent)
+        {
+            var since = state.Now;
+            state.Journal.WhenDurable(() => state.Metrics.Trace("raft.journal", traceParent, since));
+        }
+
+        var commitIndex = Math.Min(append.LeaderCommit, match.MatchIndex);
+        var write = state.Journal.AwaitedWrite;
+        if (write > 0 && _latestAcknowledgement?.TryMerge(write, outbox.Sender, append, match.MatchIndex, commitIndex) == true)
+        {
+            return;
+        }
+
+        var acknowledgement = new PendingAcknowledgement(write, outbox.Sender, append, match.MatchIndex, commitIndex);
+        _latestAcknowledgement = acknowledgement;
+        state.Journal.WhenDurable(() =>
+        {
+            if (state.Term == acknowledgement.Term)
+            {
+                var (sequence, matchIndex) = (acknowledgement.Sequence, acknowledgement.MatchIndex);
+                var response = CreateResponse(append, sequence, success: true, matchIndex, conflictTerm: 0, conflictIndex: 0);
+                outbox.Tell(acknowledgement.Leader, response);
+                state.CommitUpTo(acknowledgement.CommitIndex);
+            }
+        });
+    }
+
+    /// <summary>Rejects an AppendEntries request. A rejection does not have to wait for the journal.</summary>
+    public void Reject(AppendEntries append, LogMatch match) => outbox.Reply(
+        CreateResponse(append, append.Sequence, success: false, matchIndex: 0, match.ConflictTerm, match.ConflictIndex));
+
+    private AppendEntriesResponse CreateResponse(
+        AppendEntries append, long sequence, bool success, long matchIndex, long conflictTerm, long conflictIndex) => new(
+        state.HeaderTo(append.Header.From), sequence, success, matchIndex, conflictTerm, conflictIndex,
+        snapshots.NeedsLeaderSnapshot);
+
+    /// <summary>
+    /// Responds to a heartbeat. The response never waits for entries, only for a new term to become durable. While it waits,
+    /// only the latest heartbeat is kept.
+    /// </summary>
+    public void OnHeartbeat(Heartbeat heartbeat)
+    {
+        machine.Integrity.TrustedLeaderTerm = heartbeat.IsLeaderUntrusted ? 0 : state.Term;
+        if (state.HardState.DurableTerm == state.Term)
+        {
+            RespondToHeartbeat(outbox.Sender, heartbeat);
+            return;
+        }
+
+        if (_heldHeartbeat is null)
+        {
+            state.Journal.WhenDurable(RespondToHeldHeartbeat);
+        }
+
+        _heldHeartbeat = (outbox.Sender, heartbeat);
+    }
+
+    private void RespondToHeldHeartbeat()
+    {
+        var term = state.Term;
+        if (_heldHeartbeat is var (leader, heartbeat) && heartbeat.Header.Term == term && state.HardState.DurableTerm == term)
+        {
+            RespondToHeartbeat(leader, heartbeat);
+        }
+
+        _heldHeartbeat = null;
+    }
+
+    /// <summary>
+    /// Sends a heartbeat response. It carries this server's capabilities, in full if the leader asks for them and has an
+    /// outdated digest, and the reason if the server is not serving clients.
+    /// </summary>
+    private void RespondToHeartbeat(IActorRef leader, Heartbeat heartbeat)
+    {
+        var response = new HeartbeatResponse(state.HeaderTo(heartbeat.Header.From), heartbeat.Sequence);
+        var capabilities = machine.Version.Capabilities;
+        var report = heartbeat.KnownReport is null ? null : machine.Integrity.Report;
+        outbox.Tell(leader, heartbeat.KnownCapabilities is not { } known
+            ? response
+            : response with
+            {
+                CapabilitiesDigest = capabilities.Digest,
+                Capabilities = known == capabilities.Digest ? null : capabilities,
+                NotServing = serving.NotServingReason,
+                State = new StateReport(machine.LastApplied, machine.StoppedAt?.Index ?? 0),
+                CanQuiesce = quiescence.CanQuiesce,
+                ReportRevision = report?.Revision,
+                Report = report?.Revision == heartbeat.KnownReport ? null : report,
+            });
+    }
+}

@@ -1,0 +1,78 @@
+using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Snapshotting;
+using Raft.Actors.Node.State;
+using Raft.Actors.Node.StateMachine;
+using Raft.Actors.Quiescence;
+
+namespace Raft.Actors.Node.Follower;
+
+/// <summary>
+/// The follower's side of quiescence. The follower expects no heartbeats while the coalesced heartbeats of the leader's
+/// process cover the group. It sends nothing when it wakes: its process drops the group from its own coalesced heartbeats,
+/// which wakes the leader.
+/// </summary>
+internal sealed class FollowerQuiescence(NodeState state, Outbox outbox, ServingStatus serving, SnapshotCoordinator snapshots)
+{
+    private ulong? _token;
+
+    /// <summary>
+    /// Whether this server can quiesce: it needs nothing from the leader that it could request only in a response.
+    /// </summary>
+    public bool CanQuiesce => outbox.CoalescedHeartbeat is not null && serving.NotServingReason is null
+        && !snapshots.NeedsLeaderSnapshot;
+
+    /// <summary>Enters quiescence at the request of the current leader.</summary>
+    public void Quiesce(ulong token)
+    {
+        if (!CanQuiesce || state.KnownLeader is not { } leader)
+        {
+            return;
+        }
+
+        if (_token is not null)
+        {
+            outbox.EndQuiescence();
+        }
+
+        (_token, state.Leader.IsQuiescent) = (token, true);
+        outbox.BeginQuiescence(token, leader, timeout: state.Settings.HeartbeatTimeout);
+    }
+
+    /// <summary>Leaves quiescence and expects heartbeats again. The last leader contact is set to now.</summary>
+    public void Wake() => WakeAsOf(state.Now);
+
+    /// <summary>Wakes the follower when the coalesced heartbeats of the leader's process no longer cover the group.</summary>
+    public void OnEnded(QuiescenceExpired ended)
+    {
+        if (ended.Token == _token)
+        {
+            WakeAsOf(ended.RenewedAt);
+        }
+    }
+
+    /// <summary>
+    /// Ends quiescence if this server has woken, needs its leader, or has a new leader. Returns whether it did.
+    /// </summary>
+    public bool TryEnd()
+    {
+        if (_token is null || (state.Leader.IsQuiescent && CanQuiesce))
+        {
+            return false;
+        }
+
+        Wake();
+        _token = null;
+        outbox.EndQuiescence();
+        return true;
+    }
+
+    private void WakeAsOf(TimeSpan lastContact)
+    {
+        if (state.Leader.IsQuiescent && lastContact > state.Leader.LastContact)
+        {
+            state.Leader.RecordContact(lastContact);
+        }
+
+        state.Leader.IsQuiescent = false;
+    }
+}

@@ -1,0 +1,261 @@
+using Raft.Actors.Dispatch;
+using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Leader;
+using Raft.Actors.Node.State;
+using Raft.Actors.Settings;
+
+namespace Raft.Actors.Node.Follower;
+
+/// <summary>
+/// Forwards requests to the leader and tracks them until they have a response. Responses are routed back through this server
+/// because it, unlike the client, notices when the leader is gone. An idempotent request is then forwarded to the next
+/// leader. Any other request fails promptly with an unknown outcome.
+/// </summary>
+internal sealed class RequestForwarder(NodeState state, Outbox outbox)
+{
+    // The number of election timeouts that a request waits for a new leader.
+    private const int MaxElectionTimeouts = 5;
+
+    // After this long no client is still waiting: the request or its response was lost.
+    private static readonly TimeSpan MaxAge = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan CheckInterval = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(50);
+
+    private readonly SortedDictionary<long, PendingForward> _pending = [];
+    private long _lastNumber;
+    private long _bytes;
+    private (long Term, bool IsLed) _lastObserved;
+
+    // When a leader was last known.
+    private TimeSpan _leaderKnownUntil;
+    private bool _isEarlyCheckScheduled;
+    private bool _isStopping;
+
+    /// <summary>The number of forwarded requests without a response.</summary>
+    public int Count => _pending.Count;
+
+    /// <summary>Handles the leader's responses and the expiry timer.</summary>
+    /// <returns>False for any other message.</returns>
+    public bool Handle(object message)
+    {
+        switch (message)
+        {
+            case ReplyReceived { Request: PendingForward pending } received:
+                OnResponse(pending, received.Response);
+                return true;
+            case NodeTick.Forwarding:
+                OnTick();
+                return true;
+            default:
+                return false;
+        }
+    }
+
+    /// <summary>
+    /// Forwards a request to the leader if <c>raft.apply-on-follower</c> allows it. Returns whether the request was handled.
+    /// </summary>
+    public bool TryForward(IRaftRequest request)
+    {
+        if (state.Settings.ApplyOnFollower != ApplyOnFollower.Forward || state.KnownLeader is not { } leader)
+        {
+            return false;
+        }
+
+        switch (RequestRules.Of(request).Forwarding)
+        {
+            case ForwardingMode.Tracked:
+                Forward(request, leader);
+                return true;
+            case ForwardingMode.Untracked:
+                outbox.Resolve(leader).Tell(new ForwardedRequest(state.HeaderTo(leader.Id), request), outbox.Sender);
+                return true;
+            default:
+                return false;
+        }
+    }
+
+    private void Forward(IRaftRequest request, Server leader)
+    {
+        var size = RequestRules.Of(request).Size;
+        var limits = state.Settings.Admission;
+        if (_pending.Count >= limits.MaxCommandsInFlight || (_pending.Count > 0 && _bytes + size > limits.MaxBytesInFlight))
+        {
+            // The leader would be at its in-flight limit too.
+            outbox.Reply(new Overloaded(_pending.Count, RetryAfter));
+            return;
+        }
+
+        if (_pending.Count == 0)
+        {
+            (_lastObserved, _isEarlyCheckScheduled) = ((state.Term, true), false);
+            outbox.Timers.StartSingleTimer(NodeTick.Forwarding, NodeTick.Forwarding, CheckInterval);
+        }
+
+        var pending = new PendingForward(++_lastNumber, request, outbox.Sender, state.Now);
+        _pending.Add(pending.Number, pending);
+        _bytes += size;
+        Send(pending, leader);
+    }
+
+    private void OnResponse(PendingForward pending, object response)
+    {
+        // An earlier attempt may still be in the log. A client that sent the request only once would take SessionExpired to
+        // mean "not applied".
+        var isOutcomeUnknown = response is RaftFailure { Outcome: Outcome.NotDone } or SessionExpired && pending.Attempts > 1
+            && pending.Rules.Effect != RequestEffect.None;
+        if (isOutcomeUnknown)
+        {
+            Fail(pending, new LeaderGone(pending.Leader, pending.Term));
+        }
+        else if (Remove(pending))
+        {
+            // Keep the leader as the sender, so that the client learns where to send its next request.
+            pending.Client.Tell(response, outbox.Sender);
+        }
+    }
+
+    /// <summary>Resends idempotent requests if the leader has changed. Called after each message.</summary>
+    public void ResendIfLeaderChanged()
+    {
+        if (_pending.Count == 0 || _lastObserved == (state.Term, !state.Leader.Id.IsNone))
+        {
+            return;
+        }
+
+        (_lastObserved, _leaderKnownUntil) = ((state.Term, !state.Leader.Id.IsNone), _lastObserved.IsLed
+            ? state.Now
+            : _leaderKnownUntil);
+        if (state.KnownLeader is { } leader)
+        {
+            foreach (var pending in _pending.Values)
+            {
+                if (pending.Term != state.Term && pending.Rules.IsIdempotent)
+                {
+                    Send(pending, leader);
+                }
+            }
+        }
+
+        ScheduleEarlyCheck();
+    }
+
+    // Allow a short grace period: a leader that has transferred leadership still responds to the commands it committed.
+    private void ScheduleEarlyCheck()
+    {
+        if (!_isEarlyCheckScheduled && _pending.Count > 0)
+        {
+            _isEarlyCheckScheduled = true;
+            outbox.Timers.StartSingleTimer(NodeTick.Forwarding, NodeTick.Forwarding, state.Settings.HeartbeatTimeout / 2);
+        }
+    }
+
+    /// <summary>Begins shutdown. Responses that arrive within a short grace period are still relayed.</summary>
+    public void Stop()
+    {
+        _isStopping = true;
+        ScheduleEarlyCheck();
+    }
+
+    private void OnTick()
+    {
+        if (_isStopping)
+        {
+            FailAll();
+            return;
+        }
+
+        _isEarlyCheckScheduled = false;
+
+        // A new leader never contacts a removed server, which may never learn of its removal (seed 26122621075).
+        var timeout = state.Leader.Id.IsNone
+            ? _leaderKnownUntil + (MaxElectionTimeouts * state.Settings.ElectionTimeout) - state.Now
+            : CheckInterval;
+        var expectsNoLeader = state.Leader.Id.IsNone && (timeout <= TimeSpan.Zero || !state.Configuration.Contains(state.Self));
+        foreach (var pending in _pending.Values.ToArray())
+        {
+            var isLeaderGone = state.Leader.Id.IsNone || state.Term != pending.Term;
+            if (expectsNoLeader || state.Now - pending.Since > MaxAge || (isLeaderGone && !pending.Rules.IsIdempotent))
+            {
+                Fail(pending, new LeaderGone(pending.Leader, pending.Term));
+            }
+        }
+
+        if (_pending.Count > 0)
+        {
+            outbox.Timers.StartSingleTimer(NodeTick.Forwarding, NodeTick.Forwarding, timeout);
+        }
+    }
+
+    /// <summary>
+    /// Fails all pending requests with an unknown outcome, because this server can no longer receive their responses.
+    /// </summary>
+    public void FailAll()
+    {
+        foreach (var pending in _pending.Values.ToArray())
+        {
+            Fail(pending, new LeaderGone(pending.Leader, pending.Term));
+        }
+    }
+
+    private void Send(PendingForward pending, Server leader)
+    {
+        pending.ReplyTo?.Close();
+        var client = ResponseRef.GetClientPath(outbox.Self, ProposalSender.NameOf(pending.Client));
+        pending.ReplyTo = new ResponseRef(outbox.Self, pending, client);
+        (pending.Leader, pending.Term) = (leader.Id, state.Term);
+        pending.Attempts++;
+        if (leader.Id == state.Self)
+        {
+            outbox.Self.Tell(pending.Request, pending.ReplyTo);
+        }
+        else
+        {
+            outbox.Resolve(leader).Tell(new ForwardedRequest(state.HeaderTo(leader.Id), pending.Request), pending.ReplyTo);
+        }
+    }
+
+    private void Fail(PendingForward pending, LeaderGone response)
+    {
+        if (Remove(pending))
+        {
+            outbox.Tell(pending.Client, response);
+        }
+    }
+
+    private bool Remove(PendingForward pending)
+    {
+        if (!_pending.Remove(pending.Number))
+        {
+            return false;
+        }
+
+        _bytes -= pending.Rules.Size;
+        pending.ReplyTo!.Close();
+        return true;
+    }
+}
+
+/// <summary>A forwarded request that is waiting for its response.</summary>
+internal sealed class PendingForward(long number, IRaftRequest request, IActorRef client, TimeSpan since)
+{
+    public long Number => number;
+
+    public IRaftRequest Request => request;
+
+    public RequestRules Rules => RequestRules.Of(request);
+
+    public IActorRef Client => client;
+
+    public TimeSpan Since => since;
+
+    /// <summary>The leader to which the request was last sent.</summary>
+    public ServerId Leader { get; set; }
+
+    /// <summary>The term of that leader.</summary>
+    public long Term { get; set; }
+
+    public int Attempts { get; set; }
+
+    /// <summary>The reference that receives the response to the latest attempt.</summary>
+    public ResponseRef? ReplyTo { get; set; }
+}

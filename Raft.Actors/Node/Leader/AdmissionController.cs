@@ -1,0 +1,200 @@
+using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.State;
+using Raft.Actors.Node.StateMachine;
+using Raft.Actors.Serialization;
+using Raft.Actors.Sessions;
+using Raft.Actors.Telemetry;
+
+namespace Raft.Actors.Node.Leader;
+
+/// <summary>
+/// The leader's admission control: each proposal is appended to the log, queued until there is capacity, or rejected.
+/// </summary>
+internal sealed class AdmissionController(
+    NodeState state, Outbox outbox, StateMachineProxy machine, LeaderState leadership, ProposalQueue proposals,
+    CommandTypeValidator types,
+    CommandVersionGate version)
+{
+    // Cap the timeout, so that a client-supplied value cannot overflow the clock.
+    private static readonly TimeSpan MaxEnqueueTimeout = TimeSpan.FromDays(1);
+
+    private TimeSpan _deadline;
+    private bool _awaitsCapabilities;
+
+    /// <summary>Validates, serializes and proposes a command.</summary>
+    public void Propose(Apply apply)
+    {
+        EncodedPayload data;
+        try
+        {
+            data = machine.Codec.EncodeReadable(apply.Command);
+        }
+        catch (PayloadException unfit)
+        {
+            Refuse(outbox.Sender, PayloadValidator.ToFailure(state, unfit));
+            return;
+        }
+
+        var size = (long)data.Length + apply.Extensions.Length;
+        if (data.Format == PayloadFormat.Null)
+        {
+            Refuse(outbox.Sender, new InvalidRequest("a command must not be null"));
+        }
+        else if (size > state.Settings.Admission.MaxCommandBytes)
+        {
+            Refuse(outbox.Sender, new TooLarge(size, state.Settings.Admission.MaxCommandBytes));
+        }
+        else if (apply.Session?.ValidationError is { } error)
+        {
+            Refuse(outbox.Sender, new InvalidRequest(error));
+        }
+        else
+        {
+            var proposal = new Proposal(EntryKind.Command, data, apply.Extensions, outbox.Sender)
+            {
+                Session = apply.Session,
+                MinimumVersion = apply.MinimumVersion,
+                TraceParent = Traces.FilterTraceParent(apply.TraceParent),
+            };
+            Propose(proposal, apply.EnqueueTimeout);
+        }
+    }
+
+    /// <summary>Proposes a barrier, which completes once all earlier entries are applied.</summary>
+    public void Propose(ApplyBarrier barrier) =>
+        Propose(new Proposal(EntryKind.Barrier, EncodedPayload.None, default, outbox.Sender), barrier.EnqueueTimeout);
+
+    /// <summary>
+    /// Proposes an entry that registers, keeps alive or closes a client session. Session expiry is decided when the log is
+    /// applied.
+    /// </summary>
+    public void ProposeSession(IRaftRequest request)
+    {
+        switch (request)
+        {
+            case RegisterSession register:
+                var limits = SessionLimits.Of(state.Settings.Sessions).Encode();
+                Propose(new Proposal(EntryKind.RegisterSession, limits, default, outbox.Sender), register.EnqueueTimeout);
+                break;
+            case KeepSessionAlive { SessionId: > 0, LowestPendingSequence: > 0 } keep:
+                var lowest = keep.LowestPendingSequence;
+                ProposeSession(EntryKind.KeepSessionAlive, new CommandSession(keep.SessionId, lowest, lowest));
+                break;
+            case CloseSession { SessionId: > 0 } close:
+                ProposeSession(EntryKind.CloseSession, new CommandSession(close.SessionId, 1, 1));
+                break;
+            default:
+                Refuse(outbox.Sender, new InvalidRequest($"{request} does not specify a valid session"));
+                break;
+        }
+    }
+
+    /// <summary>Accepts a proposal, queues it until there is capacity, or rejects it.</summary>
+    /// <param name="proposal">The proposal.</param>
+    /// <param name="enqueueTimeout">How long it may wait for admission; null uses the configured timeout.</param>
+    public void Propose(Proposal proposal, TimeSpan? enqueueTimeout)
+    {
+        var timeout = enqueueTimeout ?? state.Settings.Admission.EnqueueTimeout;
+        timeout = timeout < MaxEnqueueTimeout ? timeout : MaxEnqueueTimeout;
+        if (proposals.HasCapacityFor(proposal) && !state.IsLogFull && CanValidateTypes(proposal))
+        {
+            Accept(proposal);
+        }
+        else if (timeout > TimeSpan.Zero && proposals.TryEnqueue(proposal, state.Now, timeout))
+        {
+            _awaitsCapabilities |= !CanValidateTypes(proposal);
+            ScheduleDeadline(state.Now + timeout);
+        }
+        else if (!CanValidateTypes(proposal))
+        {
+            Refuse(
+                proposal.Client,
+                new Unavailable(
+                    $"leader {state.Self} has not yet learned which types its followers support; try again in a moment"));
+        }
+        else
+        {
+            Refuse(proposal.Client, new Overloaded(proposals.InFlight, proposals.RetryAfter(state.Now)));
+        }
+    }
+
+    /// <summary>
+    /// Appends a proposal to the log regardless of the in-flight limits, unless the group does not support its version or
+    /// types.
+    /// </summary>
+    public void Accept(Proposal proposal)
+    {
+        if ((version.GetRejection(proposal.MinimumVersion) ?? types.GetRejection(proposal)) is { } reason)
+        {
+            Refuse(proposal.Client, new Unavailable(reason));
+            return;
+        }
+
+        var entry = NewEntry(proposal.Kind, proposal.Data, proposal.Extensions, proposal.Session);
+        proposals.Accept(entry.Index, proposal, state.Now);
+        if (proposal.TraceParent is not { } traceParent)
+        {
+            state.Append(entry);
+            return;
+        }
+
+        var since = state.Now;
+        state.Append(entry with { TraceParent = traceParent });
+        state.Journal.WhenDurable(() => state.Metrics.Trace("raft.journal", traceParent, since));
+    }
+
+    /// <summary>Creates the next log entry without appending it.</summary>
+    public LogEntry NewEntry(
+        EntryKind kind, EncodedPayload data, ReadOnlyMemory<byte> extensions = default, CommandSession? session = null) =>
+        new(state.Log.LastIndex + 1, state.Term, kind, data, extensions, leadership.Timestamp) { Session = session };
+
+    /// <summary>Admits waiting proposals in order, as far as capacity allows.</summary>
+    public void AcceptWaiting()
+    {
+        while (proposals.MayAdmitWaiting && !state.IsLogFull && (!_awaitsCapabilities || leadership.HasQuorumResponded)
+            && proposals.TryTakeWaiting(out var proposal))
+        {
+            Accept(proposal);
+        }
+    }
+
+    /// <summary>Rejects the proposals whose enqueue timeout has expired.</summary>
+    public void OnDeadline()
+    {
+        foreach (var (client, waited) in proposals.TakeExpired(state.Now))
+        {
+            Refuse(client, new EnqueueTimedOut(waited));
+        }
+
+        if (proposals.NextDeadline is { } next)
+        {
+            ScheduleDeadline(next);
+        }
+    }
+
+    /// <summary>Rejects a request without appending it, and counts the rejection.</summary>
+    public void Refuse(IActorRef client, RaftFailure reason)
+    {
+        state.Metrics.RecordRefused(reason);
+        outbox.Tell(client, reason);
+    }
+
+    private void ProposeSession(EntryKind kind, CommandSession session) =>
+        Propose(new Proposal(kind, EncodedPayload.None, default, outbox.Sender) { Session = session }, enqueueTimeout: null);
+
+    private bool CanValidateTypes(Proposal proposal) => !proposal.Data.IsObject || leadership.HasQuorumResponded;
+
+    /// <summary>Sets the timer for the earliest deadline of the waiting proposals.</summary>
+    private void ScheduleDeadline(TimeSpan deadline)
+    {
+        if (!outbox.Timers.IsTimerActive(NodeTick.EnqueueDeadline) || deadline < _deadline)
+        {
+            _deadline = deadline;
+            var remaining = deadline - state.Now;
+            outbox.Timers.StartSingleTimer(
+                NodeTick.EnqueueDeadline,
+                NodeTick.EnqueueDeadline,
+                remaining > TimeSpan.Zero ? remaining : TimeSpan.FromMilliseconds(1));
+        }
+    }
+}

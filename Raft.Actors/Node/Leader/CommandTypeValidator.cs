@@ -1,0 +1,97 @@
+using Raft.Actors.Membership;
+using Raft.Actors.Node.State;
+using Raft.Actors.Node.StateMachine;
+using Raft.Actors.Serialization;
+
+namespace Raft.Actors.Node.Leader;
+
+/// <summary>
+/// Protects rolling upgrades (docs/run.md). Servers announce the types that they can deserialize, and the leader rejects a
+/// command with a type that a voter is known not to support. A partly upgraded group therefore commits nothing that would
+/// stop some of its servers.
+/// </summary>
+internal sealed class CommandTypeValidator(NodeState state, StateMachineProxy machine, Followers followers)
+{
+    // A log can hold a gigabyte. Scanning this much of it blocks the leader for some tens of milliseconds.
+    private const long MaxBytesPerScan = 16 * 1024 * 1024;
+
+    // After each full slice the scan pauses, so that the leader can process its mailbox.
+    private TimeSpan _pausedUntil;
+
+    /// <summary>
+    /// Returns a rejection reason if the leader or a voter is known not to support a type in the command, or null. A voter
+    /// that has not responded in this term has announced nothing, and does not block the command.
+    /// </summary>
+    public string? GetRejection(Proposal proposal)
+    {
+        if (!proposal.Data.IsObject)
+        {
+            return null;
+        }
+
+        var payloadTypes = machine.Codec.TypesIn(proposal.Data);
+        if (FirstUnsupported(payloadTypes, machine.Version.Capabilities) is { } unsupported)
+        {
+            return $"server {state.Self}, the leader, does not support the type '{unsupported}'";
+        }
+
+        foreach (var follower in followers.Members)
+        {
+            if (state.Configuration.IsVoter(follower.Server.Id) && follower.Capabilities is { } capabilities
+                && FirstUnsupported(payloadTypes, capabilities) is { } name)
+            {
+                return $"server {follower.Server.Id} does not support the type '{name}' yet: upgrade it, or list the type in "
+                    + $"its raft.types; until then, commands with that type are rejected";
+            }
+        }
+
+        return null;
+    }
+
+    /// <summary>
+    /// Returns the reason why a server is not yet known to support every type in the log, or null if it is. The scan is
+    /// incremental, so a long log takes several calls.
+    /// </summary>
+    public string? CheckLogTypes(Capabilities capabilities, PendingChange change)
+    {
+        var log = state.Log.View;
+        var types = change.Types is { } known && known.Digest == capabilities.Digest
+            ? known
+            : new CheckedTypes(capabilities.Digest, 0, null);
+        var (unsupported, index, scannedBytes) = (types.MissingType, Math.Max(types.UpTo, log.BaseIndex), 0L);
+        var budget = state.Now < _pausedUntil ? 0 : MaxBytesPerScan;
+        while (unsupported is null && index < log.LastIndex && scannedBytes < budget)
+        {
+            var entry = log[++index];
+            scannedBytes += entry.Size;
+            unsupported = FirstUnsupportedIn(entry, capabilities);
+        }
+
+        if (scannedBytes >= MaxBytesPerScan)
+        {
+            _pausedUntil = state.Now + (state.Settings.HeartbeatInterval / 2);
+        }
+
+        change.Types = new CheckedTypes(capabilities.Digest, index, unsupported);
+        return unsupported is not null
+            ? $"it does not support the type '{unsupported}', which is in the log; list the type in its raft.types"
+            : index < log.LastIndex ? $"its supported types are being checked against the log: {index} of {log.LastIndex} entries"
+            : null;
+    }
+
+    private static string? FirstUnsupported(IReadOnlyList<CarriedType> payloadTypes, Capabilities capabilities)
+    {
+        foreach (var type in payloadTypes)
+        {
+            if (!capabilities.SupportsType(type.Hash))
+            {
+                return type.Name;
+            }
+        }
+
+        return null;
+    }
+
+    private string? FirstUnsupportedIn(LogEntry entry, Capabilities capabilities) =>
+        entry.Kind == EntryKind.Command ? FirstUnsupported(machine.Codec.TypesIn(entry.Data), capabilities) : null;
+}

@@ -1,0 +1,64 @@
+using Akka.Event;
+using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.State;
+using Raft.Actors.Node.StateMachine;
+
+namespace Raft.Actors.Node.Leader;
+
+/// <summary>
+/// Raises the group's command version once every member supports a higher one (docs/architecture.md, The version of the
+/// commands). Nonvoters are included, because they apply the same commands.
+/// </summary>
+internal sealed class CommandVersionGate(NodeState state, Outbox outbox, StateMachineProxy machine, Followers followers)
+{
+    /// <summary>
+    /// Returns a configuration with the highest version that every member has recently announced, or null if that is not
+    /// above the current version.
+    /// </summary>
+    public Configuration? NextConfiguration()
+    {
+        var configuration = state.Configuration;
+        var next = configuration.Servers.Min(server => SupportedBy(server.Id) ?? 0);
+        if (next <= configuration.StateMachineVersion)
+        {
+            return null;
+        }
+
+        outbox.Logger.Info(
+            "{Server} raised the group's command version to {Version} (from {PreviousVersion}), which every member supports. "
+            + "From now on, a server whose state machine does not support it cannot serve clients",
+            state.Name, next, configuration.StateMachineVersion);
+        return configuration.WithStateMachineVersion(next);
+    }
+
+    /// <summary>Returns a rejection reason if a command needs a higher version than the group's, or null.</summary>
+    public string? GetRejection(int required)
+    {
+        var configuration = state.Configuration;
+        if (required <= configuration.StateMachineVersion)
+        {
+            return null;
+        }
+
+        var behind = configuration.Servers
+            .Select(server => (server.Id, Supported: SupportedBy(server.Id)))
+            .Where(server => !(server.Supported >= required))
+            .Select(server => server.Supported is { } supported
+                ? $"{server.Id} supports {supported}"
+                : $"{server.Id} has not announced a version")
+            .ToArray();
+        return $"the command requires state machine version {required}, but the group is at version "
+            + $"{configuration.StateMachineVersion}: "
+            + (behind.Length == 0
+                ? "it is about to be raised; try again in a moment"
+                : $"{string.Join(", ", behind)}; upgrade it, or remove it from the group");
+    }
+
+    /// <summary>
+    /// Returns the version that a member's state machine supports, or null if it has not announced one recently.
+    /// </summary>
+    private int? SupportedBy(ServerId server) =>
+        server == state.Self ? machine.Version.Capabilities.StateMachineVersion
+        : followers.HasRecentContact(server) ? followers.Find(server)?.Capabilities?.StateMachineVersion
+        : null;
+}

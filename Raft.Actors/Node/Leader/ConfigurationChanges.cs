@@ -1,0 +1,366 @@
+using Akka.Event;
+using Raft.Actors.Dispatch;
+using Raft.Actors.Membership;
+using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.State;
+using Raft.Actors.Node.StateMachine;
+using Raft.Actors.Replication;
+using Raft.Actors.Serialization;
+
+namespace Raft.Actors.Node.Leader;
+
+/// <summary>
+/// Performs single-server membership changes (dissertation, chapter 4). A configuration takes effect as soon as it is
+/// appended. The rules are in <see cref="ConfigurationRules"/>, <see cref="QuorumHealth"/> and <see cref="CatchUp"/>.
+/// </summary>
+internal sealed class ConfigurationChanges(
+    NodeState state, Outbox outbox, LeaderState leadership, Followers followers, LeadershipTransferTracker leadershipTransfer,
+    AdmissionController admission,
+    CommandTypeValidator types, StateMachineProxy machine)
+{
+    private PendingChange? _change;
+
+    /// <summary>The reason why no membership change may start now; null if one may.</summary>
+    /// <remarks>
+    /// Only one change runs at a time, and none starts before the leader has committed an entry of its own term. Without the
+    /// second rule, two successive leaders could commit with disjoint majorities (raft-dev, "bug in single-server membership
+    /// changes", 2015).
+    /// <para>The leader also needs recent contact with a quorum. After a pause it would not know which disks were lost in the
+    /// meantime, and could leave a majority that depends on one of them (seeds 731001130, 731005064).</para>
+    /// </remarks>
+    public string? BlockedReason =>
+        leadership.TimeSinceQuorumContact > state.Settings.LeaderLeaseTimeout
+            ? $"the leader has had no response from a quorum for {state.Settings.LeaderLeaseTimeout.TotalSeconds:0.###} s; "
+                + $"try again in a moment"
+        : !leadership.Commitment.HasCommittedInTerm
+            ? $"the leader has not committed an entry of its term {state.Term} yet; try again in a moment"
+        : !state.Configurations.IsLatestCommitted
+            ? $"the configuration change at index {state.Configurations.LatestIndex} is not committed yet"
+        : _change is { } other ? Describe(other)
+        : null;
+
+    /// <summary>
+    /// Returns the reason why a server that has caught up is not promoted yet, or null if there is none or the server is not
+    /// being promoted.
+    /// </summary>
+    public string? GetPendingPromotionReason(ServerId server) => _change is { } change && change.Request.Server == server
+        ? change.DelayReason
+        : null;
+
+    /// <summary>Handles an operator's membership change request.</summary>
+    public void OnRequest(MembershipRequest request)
+    {
+        if (leadershipTransfer.IsInProgress)
+        {
+            outbox.Reply(leadershipTransfer.RejectionForNewRequests());
+            return;
+        }
+
+        CancelIfSupersededBy(request);
+        if ((BlockedReason ?? CheckSoloBootstrap(request) ?? CheckRemoval(request)) is { } reason)
+        {
+            outbox.Reply(new ConfigurationRefused(reason));
+            return;
+        }
+
+        Begin(request, outbox.Sender, hasResponded: false);
+    }
+
+    /// <summary>Appends a configuration entry, which takes effect immediately.</summary>
+    public void Append(Configuration next)
+    {
+        outbox.Logger.Info("{Server} appended a configuration change at index {Index}: {Configuration}", state.Name,
+            state.Log.LastIndex + 1, next);
+        if (_change is { } change)
+        {
+            change.Index = state.Log.LastIndex + 1;
+        }
+
+        state.Append(admission.NewEntry(EntryKind.Configuration, ConfigurationCodec.Encode(next)));
+        followers.OnConfigurationChanged();
+    }
+
+    /// <summary>
+    /// Completes the pending change when its configuration is committed, unless its server still has to catch up.
+    /// </summary>
+    public void OnCommitted(long index, Configuration configuration)
+    {
+        if (_change is { } change && change.Index == index)
+        {
+            change.Index = 0;
+            if (change.CatchUp is null)
+            {
+                Complete(new ConfigurationChanged(index, configuration));
+            }
+        }
+    }
+
+    /// <summary>Starts the catch-up phase of a nonvoter, which is promoted to voter when it has caught up.</summary>
+    public void BeginCatchUp(MembershipRequest request, IActorRef client) => BeginCatchUp(new PendingChange(request, client));
+
+    /// <summary>
+    /// Promotes the pending voter once it has nearly caught up and responds to heartbeats. If the catch-up times out, it
+    /// stays a nonvoter.
+    /// </summary>
+    public void PromoteIfCaughtUp()
+    {
+        if (_change is not { CatchUp: { } catchUp } change || !state.Configurations.IsLatestCommitted)
+        {
+            return;
+        }
+
+        var now = state.Now;
+        var server = change.Request.Server;
+        var progress = followers.Find(server)?.Progress;
+        if (state.Configuration.Find(server) is not { Suffrage: Suffrage.Nonvoter })
+        {
+            Complete(new ConfigurationRefused($"server {server} is no longer a nonvoter"));
+        }
+        else if (IsCaughtUp() && (change.DelayReason = CheckPromotion(server, change)) is null)
+        {
+            outbox.Logger.Info(
+                "{Server} promoted {Follower} to voter after {Rounds} catch-up rounds", state.Name, server, catchUp.Rounds);
+            change.CatchUp = null;
+            Append(ConfigurationRules.Promote(state.Configuration, server, progress!.Journal)!);
+        }
+        else if (catchUp.HasTimedOut(now))
+        {
+            var timeout = $"{catchUp.Timeout.TotalSeconds:0.###} s";
+            Complete(new ConfigurationRefused(
+                change.DelayReason is { } reason
+                    ? $"server {server} stays a nonvoter: it did not become eligible to vote within {timeout}: {reason}. Once "
+                        + $"that is resolved, add it as a voter again"
+                    : $"server {server} did not catch up within {timeout} and stays a nonvoter; is it running, and can it "
+                        + $"reach the leader? Add it as a voter again to continue"));
+        }
+
+        bool IsCaughtUp() =>
+            catchUp.IsCaughtUp(progress?.MatchIndex ?? 0, state.Log.LastIndex, now)
+            && progress is { Journal.IsNone: false }
+            && leadership.Lease.LastContact(server) is { } contact
+            && now - contact <= state.Settings.LeaderLeaseTimeout;
+    }
+
+    /// <summary>
+    /// Continues or rejects the pending change, depending on whether the server being added or moved responded to the probe
+    /// in time.
+    /// </summary>
+    public void OnServerProbed(ServerProbed probed)
+    {
+        if (_change is not { Probe: { } probe } change || !probe.Equals(outbox.Sender))
+        {
+            return;
+        }
+
+        _change = null;
+        if (leadershipTransfer.IsInProgress)
+        {
+            outbox.Tell(change.Client, leadershipTransfer.RejectionForNewRequests());
+        }
+        else if (probed.HasResponded)
+        {
+            Begin(change.Request, change.Client, hasResponded: true);
+        }
+        else
+        {
+            var address = change.Request is AddVoter voter ? voter.Address : ((AddNonvoter)change.Request).Address;
+            var server = change.Request.Server;
+            outbox.Logger.Warning(
+                "{Server} rejected a configuration change: no response at {Address} from server "
+                    + "{Target}", state.Name, address, server);
+            var waited = state.Settings.Membership.ResponseTimeout.TotalSeconds;
+            outbox.Tell(
+                change.Client,
+                new ConfigurationRefused(
+                    $"no response at {address} from server {server} of group '{state.Settings.Group}' within {waited:0.###} "
+                    + $"s. Is it running with that id, and can the leader reach it? A server with another group's data does "
+                    + $"not respond either; check its log. Force the change if the server is expected to be down"));
+        }
+    }
+
+    /// <summary>
+    /// Fails the pending change when leadership is lost. A change that has started has an unknown outcome; one that was still
+    /// probing its server was not applied.
+    /// </summary>
+    public void OnLeadershipLost()
+    {
+        if (_change is { Probe: not null } probing)
+        {
+            CancelProbe(probing, new NotLeader(default, null));
+        }
+
+        Complete(new LeadershipLost(Math.Max(_change?.Index ?? 0, state.Configurations.LatestIndex), leadership.Term));
+    }
+
+    /// <summary>Fails the pending change with an unknown outcome, because the node is stopping.</summary>
+    public void Fail(Func<long, RaftFailure> unknownOutcome)
+    {
+        if (_change is { } change)
+        {
+            Complete(unknownOutcome(change.Index));
+        }
+    }
+
+    private static string Describe(PendingChange change) => change.Probe is null
+        ? $"{change.Request.Server} is being promoted to voter and has to "
+            + (change.DelayReason is { } reason ? $"become eligible to vote first: {reason}" : "catch up first")
+        : $"the leader is waiting for a response from {change.Request.Server}, which is being added or moved";
+
+    /// <summary>Cancels the pending change if a new request supersedes it.</summary>
+    private void CancelIfSupersededBy(MembershipRequest request)
+    {
+        // The server is being removed, so its unfinished catch-up must not block the removal.
+        if (request is RemoveServer && _change is { CatchUp: not null } abandoned && abandoned.Request.Server == request.Server
+            && state.Configurations.IsLatestCommitted)
+        {
+            Complete(new ConfigurationRefused($"server {request.Server} was removed before it had caught up"));
+        }
+
+        if (request is RemoveServer && _change is { Probe: not null } probing && probing.Request.Server == request.Server)
+        {
+            CancelProbe(
+                probing, new ConfigurationRefused($"the removal of server {request.Server} was requested before it responded"));
+        }
+
+        if (_change is { CatchUp: not null } automatic && automatic.Client.IsNobody() && state.Configurations.IsLatestCommitted)
+        {
+            // The leader started this promotion itself, for a server that lost its journal, and resumes it later.
+            _change = null;
+        }
+    }
+
+    /// <summary>Starts a change, first probing its server if necessary.</summary>
+    private void Begin(MembershipRequest request, IActorRef client, bool hasResponded)
+    {
+        var (configuration, latestIndex) = (state.Configuration, state.Configurations.LatestIndex);
+        var step = ConfigurationRules.Step(configuration, latestIndex, request);
+        if ((step.Refusal ?? (step.Next is { } result ? CheckQuorumHealth(request, result) : null)) is { } refusal)
+        {
+            outbox.Tell(client, new ConfigurationRefused(refusal));
+            return;
+        }
+
+        if (step is { Next: null, Promotes: false })
+        {
+            outbox.Tell(client, new ConfigurationChanged(latestIndex, configuration));
+            return;
+        }
+
+        if (!hasResponded && step.Next?.Find(request.Server) is { } target && RequiresProbe(request))
+        {
+            Probe(request, client, target);
+            return;
+        }
+
+        var change = new PendingChange(request, client);
+        _change = change;
+        if (step.Next is { } next)
+        {
+            Append(next);
+        }
+
+        if (step.Promotes)
+        {
+            BeginCatchUp(change);
+        }
+    }
+
+    private void BeginCatchUp(PendingChange change)
+    {
+        var timeout = (change.Request as AddVoter)?.CatchUpTimeout ?? state.Settings.Membership.CatchUpTimeout;
+        change.CatchUp = new CatchUp(state.Log.LastIndex, state.Now, state.Settings.ElectionTimeout, timeout);
+        _change = change;
+    }
+
+    /// <summary>
+    /// Returns the reason against adding a second server while this one could bootstrap a group by itself
+    /// (<see cref="SingleServerBootstrap"/>), or null.
+    /// </summary>
+    private string? CheckSoloBootstrap(MembershipRequest request) =>
+        request is AddVoter or AddNonvoter
+        && !state.Configuration.Contains(request.Server)
+        && state.Configuration.Servers is [var only] && only.Id == state.Self
+        && SingleServerBootstrap.FindCause(state.Settings) is { } setting
+            ? $"{setting}: if it lost its disk, it would bootstrap a second group by itself. List the future servers too, or "
+                + $"leave the list empty, and restart it; it keeps its data"
+            : null;
+
+    /// <summary>
+    /// Returns the reason against removing a server from a partition map's group, or null. The map of a new leader may be
+    /// outdated until it has applied the first entry of its term.
+    /// </summary>
+    private string? CheckRemoval(MembershipRequest request) =>
+        request is not RemoveServer { Force: false } || state.Settings.Kind == GroupKind.Ordinary
+            || !state.Configuration.Contains(request.Server) ? null
+        : machine.RemovalCheck is { } check && machine.LastApplied >= leadership.Commitment.StartIndex ? check(request.Server)
+        : "the leader has not applied the current partition map yet; try again in a moment";
+
+    /// <summary>
+    /// Returns a rejection reason if the change would leave no healthy majority, or null if it would not or is forced.
+    /// </summary>
+    private string? CheckQuorumHealth(MembershipRequest request, Configuration next) =>
+        request.Force ? null : QuorumHealth.GetRejectionReason(state.Configuration, next, IsHealthy);
+
+    /// <summary>
+    /// Returns whether a voter responds to heartbeats with the journal recorded in the configuration. The leader always
+    /// counts as responsive.
+    /// </summary>
+    private bool IsHealthy(ServerId voter) =>
+        voter == state.Self
+            ? state.Configuration.MatchesJournal(state.Self, state.Identity.Journal)
+            : followers.Find(voter) is { } follower
+                && state.Configuration.MatchesJournal(voter, follower.KnownJournal)
+                && leadership.Lease.HasRecentContact(
+                    voter, hasAcknowledged: followers.MatchIndexOf(follower) > 0, state.Now, state.Settings.LeaderLeaseTimeout);
+
+    /// <summary>
+    /// Returns whether the server must respond to a probe before its address enters the configuration. The leader does not
+    /// probe itself.
+    /// </summary>
+    private bool RequiresProbe(MembershipRequest request) =>
+        !request.Force && request is AddVoter or AddNonvoter && request.Server != state.Self;
+
+    /// <summary>Probes whether the server is reachable. No other change starts in the meantime.</summary>
+    private void Probe(MembershipRequest request, IActorRef client, Server server)
+    {
+        var (link, settings) = (followers.LinkTo(server), state.Settings);
+        var (interval, timeout) = (settings.HeartbeatInterval, settings.Membership.ResponseTimeout);
+        var probe = Props.Create(() => new ProbeActor(link, interval, timeout));
+        _change = new PendingChange(request, client)
+        {
+            Probe = outbox.Spawn(probe.On(settings.Dispatcher), $"probe-{followers.NewName(server.Id)}"),
+        };
+    }
+
+    private void CancelProbe(PendingChange change, IRaftReply response)
+    {
+        outbox.Stop(change.Probe!);
+        Complete(response);
+    }
+
+    /// <summary>
+    /// Returns the reason why a server that has caught up cannot be promoted yet, or null if it can. Promotion must not bind
+    /// a vote to a lost journal, create a majority that cannot apply what it commits, or force the leader to reject commands
+    /// that the group uses.
+    /// </summary>
+    private string? CheckPromotion(ServerId server, PendingChange change) =>
+        followers.Find(server) is not { } follower || !(follower.AcknowledgedSentAt >= (change.CaughtUpSince ??= state.Now))
+            ? "it has not responded to a heartbeat since it caught up"
+        : follower.Journal != follower.Progress?.Journal ? "it responds with a different journal than the one that caught up"
+        : follower.NotServing is { } reason ? $"it is not serving clients: {reason}"
+        : (follower.Capabilities?.StateMachineVersion ?? 0) < state.Configuration.StateMachineVersion
+            ? $"its state machine supports version {follower.Capabilities?.StateMachineVersion ?? 0}, but the group's command "
+                + $"version is {state.Configuration.StateMachineVersion}"
+        : follower.Capabilities is { } capabilities ? types.CheckLogTypes(capabilities, change)
+        : null;
+
+    private void Complete(IRaftReply response)
+    {
+        if (_change is { } change)
+        {
+            outbox.Tell(change.Client, response);
+        }
+
+        _change = null;
+    }
+}

@@ -1,0 +1,86 @@
+using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.State;
+using Raft.Actors.Node.StateMachine;
+using Raft.Actors.Observation;
+using Raft.Actors.Replication;
+using Raft.Actors.Telemetry;
+
+namespace Raft.Actors.Node.Leader;
+
+/// <summary>
+/// Reports the status of a leader's followers to observers, metrics and operators. It does not affect the protocol.
+/// </summary>
+internal sealed class FollowerMonitor(
+    NodeState state, StateMachineProxy machine, LeaderState leadership, Followers followers, ObservationPublisher observations)
+{
+    private readonly FollowerFailureDetector _failureDetector = new();
+    private readonly TimeSpan _since = state.Now;
+
+    /// <summary>Publishes failed and resumed heartbeats, and the progress of snapshot transfers, to observers.</summary>
+    public void OnTick()
+    {
+        var (group, self, now) = (state.Settings.Group, state.Self, state.Now);
+        _failureDetector.Retain(follower => followers.Find(follower) is not null);
+        foreach (var follower in followers.Members)
+        {
+            var id = follower.Server.Id;
+            switch (_failureDetector.Check(id, LastContactWith(follower), now, state.Settings.HeartbeatTimeout))
+            {
+                case { } silentFor when silentFor > TimeSpan.Zero:
+                    observations.Publish(new HeartbeatFailed(group, self, id, silentFor));
+                    break;
+                case not null:
+                    observations.Publish(new HeartbeatResumed(group, self, id));
+                    break;
+            }
+
+            if (follower.Transfer is { } transfer && follower.PublishedTransfer != transfer.Progress)
+            {
+                var progress = transfer.Progress;
+                follower.PublishedTransfer = progress;
+                observations.PublishSnapshotProgress(
+                    SnapshotActivity.Sending, id, progress.Index, progress.BytesSent, progress.Bytes);
+            }
+        }
+
+        if (ServerMetrics.AreFollowerGaugesEnabled)
+        {
+            UpdateMetrics();
+        }
+    }
+
+    /// <summary>Updates the gauges for follower lag and last contact.</summary>
+    public void UpdateMetrics() => state.Metrics.SetStatus(leadership.Term, [.. followers.Members.Select(MetricsOf)]);
+
+    /// <summary>Returns the replication status of each follower.</summary>
+    public IEnumerable<FollowerStatus> Statuses() => followers.Members.Select(StatusOf);
+
+    /// <summary>
+    /// Returns the time of the last contact with a follower. Quiescence counts as contact here, but never for the leader
+    /// lease.
+    /// </summary>
+    private TimeSpan? LastContactWith(FollowerActors follower) =>
+        leadership.Lease.LastContact(follower.Server.Id) is var contact && follower.QuiescentUntil > contact
+            ? follower.QuiescentUntil
+            : contact;
+
+    private FollowerSample MetricsOf(FollowerActors follower) => new(
+        follower.Server.Id,
+        Math.Max(0, state.Log.LastIndex - (follower.Progress?.MatchIndex ?? 0)),
+        follower.QuiescenceToken is null ? LastContactWith(follower) ?? _since : null);
+
+    private FollowerStatus StatusOf(FollowerActors follower) => new(
+        follower.Server.Id,
+        follower.Progress?.State ?? ProgressState.Probe,
+        follower.Progress?.MatchIndex ?? 0,
+        follower.Progress?.NextIndex ?? leadership.Commitment.StartIndex,
+        follower.QuiescenceToken is null ? state.Now - LastContactWith(follower) : TimeSpan.Zero)
+    {
+        Transfer = follower.Transfer?.Progress,
+        Build = follower.Report?.Build,
+        Software = follower.Capabilities?.Software,
+        UnsupportedTypeCount = follower.Capabilities is { } capabilities
+            ? machine.Version.Capabilities.Types.Count(type => !capabilities.SupportsType(type))
+            : 0,
+    };
+}

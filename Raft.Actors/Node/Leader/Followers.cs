@@ -1,0 +1,247 @@
+using Akka.Event;
+using Raft.Actors.Dispatch;
+using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.State;
+using Raft.Actors.Replication;
+
+namespace Raft.Actors.Node.Leader;
+
+/// <summary>Manages a leader's followers for one term. Each follower has a replicator actor and a heartbeat actor.</summary>
+internal sealed class Followers(NodeState state, Outbox outbox, LeaderState leadership, bool isTrusted)
+{
+    // Removed servers that have not yet learned of their removal.
+    private readonly List<FollowerActors> _leaving = [];
+    private LogAdvanced? _published;
+    private long _round;
+
+    /// <summary>The followers in the current configuration.</summary>
+    public ImmutableArray<FollowerActors> Members { get; private set; } = [];
+
+    /// <summary>Whether a removed server has yet to learn of its removal.</summary>
+    public bool HasLeavingServers => _leaving.Count > 0;
+
+    /// <summary>Whether the log or the commit index has changed since they were last published to the replicators.</summary>
+    public bool HasUnpublishedChanges => _published?.CommitIndex != state.CommitIndex || !ReferenceEquals(
+        _published.Log, state.Log.View);
+
+    /// <summary>Returns a member's follower state, or null if the server is not a member or is this server.</summary>
+    public FollowerActors? Find(ServerId follower) => Members.FirstOrDefault(known => known.Server.Id == follower);
+
+    /// <summary>Generates a unique, unguessable name for a follower's actor (see <see cref="ResponseEndpointActor"/>).</summary>
+    public string NewName(ServerId follower) => $"{follower}-{outbox.NewSecret()}-{leadership.Term}";
+
+    /// <summary>Creates the link to a server for this term.</summary>
+    public FollowerLink LinkTo(Server server) =>
+        new(state.Settings.Group, state.Self, server.Id, leadership.Term, outbox.Resolve(server))
+        {
+            Identity = state.Identity.ForPeer(state.Configuration.Find(server.Id)),
+            CatchUpBytesPerSecond = server.Suffrage == Suffrage.Voter ? 0 : state.Settings.Membership.CatchUpBytesPerSecond,
+        };
+
+    /// <summary>Returns a follower's match index, or 0 if its journal is not the one recorded in the configuration.</summary>
+    public long MatchIndexOf(FollowerActors follower) =>
+        follower.Progress is { } progress && state.Configuration.MatchesJournal(follower.Server.Id, progress.Journal)
+            ? progress.MatchIndex
+            : 0;
+
+    /// <summary>Returns whether a server has responded to a heartbeat recently, regardless of its journal identity.</summary>
+    public bool HasRecentContact(ServerId server) =>
+        Find(server)?.LastResponseAt is { } lastContact && state.Now - lastContact <= state.Settings.LeaderLeaseTimeout;
+
+    /// <summary>Starts the actors for members that do not have any yet.</summary>
+    public void Start()
+    {
+        foreach (var server in state.Configuration.Servers)
+        {
+            if (server.Id != state.Self && Find(server.Id) is null)
+            {
+                Members = Members.Add(Start(server));
+            }
+        }
+    }
+
+    private FollowerActors Start(Server server)
+    {
+        var link = LinkTo(server);
+
+        // Copy to locals first: Akka.NET compiles any computation inside the Props expression on every call.
+        var (settings, random) = (state.Settings, new Random(state.Random.Next()));
+        var log = new LogAdvanced(state.Log.View, state.CommitIndex, state.Log.Skips.All);
+        var (last, interval, timeout) = (log.Log.LastIndex, settings.HeartbeatInterval, settings.HeartbeatTimeout);
+        var replicator = Props.Create(() => new ReplicatorActor(link, settings, random, log, last));
+        var (wantsReports, trusted) = (settings.AreChecksEnabled || state.Identity.Build is not null, isTrusted);
+        var heartbeat = Props.Create(() => new HeartbeatActor(link, interval, timeout, wantsReports, trusted));
+        var name = NewName(server.Id);
+        var follower = new FollowerActors(
+            server,
+            outbox.Spawn(replicator.On(settings.Dispatcher), $"replicator-{name}"),
+            outbox.Spawn(heartbeat.On(settings.Dispatcher), $"heartbeat-{name}"));
+        if (_round > 0)
+        {
+            // If this server is a voter, the reads in the current round may need its acknowledgement too.
+            outbox.Tell(follower.Heartbeat, new BeginRound(_round));
+        }
+
+        return follower;
+    }
+
+    /// <summary>Stops the actors of all followers at the end of the leadership.</summary>
+    public void StopAll()
+    {
+        foreach (var follower in Members.Concat(_leaving))
+        {
+            Stop(follower);
+        }
+    }
+
+    /// <summary>
+    /// Applies a new configuration, whose voters count immediately. Starts actors for new members, and replaces those of
+    /// members whose address changed. Removed members keep their actors until they have learned of their removal.
+    /// </summary>
+    public void OnConfigurationChanged()
+    {
+        foreach (var follower in Members)
+        {
+            if (state.Configuration.Find(follower.Server.Id) is not { } server)
+            {
+                Members = Members.Remove(follower);
+                _leaving.Add(follower);
+                follower.RemovedAt = state.Configurations.LatestIndex;
+                outbox.Tell(follower.Replicator, new FinishAt(follower.RemovedAt));
+            }
+            else if (server.Address != follower.Server.Address)
+            {
+                Members = Members.Remove(follower);
+                Stop(follower);
+            }
+            else
+            {
+                follower.Server = server;
+            }
+        }
+
+        foreach (var returned in _leaving.Where(leaving => state.Configuration.Contains(leaving.Server.Id)).ToArray())
+        {
+            ReleaseRemoved(returned.Server.Id);
+        }
+
+        Start();
+        leadership.Commitment.SetVoters(state.Configuration.Voters);
+        foreach (var follower in Members)
+        {
+            // A newly promoted voter has already acknowledged entries as a nonvoter.
+            leadership.Commitment.Match(follower.Server.Id, MatchIndexOf(follower));
+        }
+    }
+
+    /// <summary>Stops replicating to removed servers one election timeout after their removal was committed.</summary>
+    public void ReleaseExpiredRemovals()
+    {
+        foreach (var leaving in _leaving.ToArray())
+        {
+            if (leaving.RemovalDeadline is null && leaving.RemovedAt <= state.CommitIndex)
+            {
+                leaving.RemovalDeadline = state.Now + state.Settings.ElectionTimeout;
+            }
+            else if (leaving.RemovalDeadline <= state.Now)
+            {
+                ReleaseRemoved(leaving.Server.Id);
+            }
+        }
+    }
+
+    /// <summary>Stops the actors of a removed server.</summary>
+    public void ReleaseRemoved(ServerId removed)
+    {
+        if (_leaving.Find(leaving => leaving.Server.Id == removed) is { } leaving)
+        {
+            Stop(leaving);
+            _leaving.Remove(leaving);
+        }
+    }
+
+    /// <summary>
+    /// Publishes the log and the commit index to the replicators. Entries are replicated in parallel with the leader's own
+    /// journal write (dissertation 10.2.1).
+    /// </summary>
+    public void Publish()
+    {
+        if (!HasUnpublishedChanges)
+        {
+            return;
+        }
+
+        _published = new LogAdvanced(state.Log.View, state.CommitIndex, state.Log.Skips.All);
+        foreach (var follower in Members)
+        {
+            outbox.Tell(follower.Replicator, _published);
+        }
+
+        foreach (var leaving in _leaving)
+        {
+            outbox.Tell(leaving.Replicator, _published);
+        }
+    }
+
+    /// <summary>Sends an immediate heartbeat to every follower to confirm that this server is still the leader.</summary>
+    public void BeginRound(long round)
+    {
+        _round = round;
+        var begin = new BeginRound(round);
+        foreach (var follower in Members)
+        {
+            outbox.Tell(follower.Heartbeat, begin);
+        }
+    }
+
+    /// <summary>Notifies the actors of a follower that it responds again, so that they stop backing off.</summary>
+    public void OnReturned(FollowerReturned returned)
+    {
+        outbox.Logger.Info(
+            "{Server} regained contact with {Follower} after {Duration}", state.Name, returned.Follower, returned.SilentFor);
+        if (Find(returned.Follower) is { } follower)
+        {
+            outbox.Tell(follower.Replicator, returned);
+            if (follower.Transfer is { } transfer)
+            {
+                outbox.Tell(transfer.Sender, returned);
+            }
+        }
+    }
+
+    /// <summary>Announces in the heartbeats whether this leader's state can be used to repair other replicas.</summary>
+    public void AnnounceTrust(bool trusted)
+    {
+        if (trusted != isTrusted)
+        {
+            isTrusted = trusted;
+            foreach (var follower in Members)
+            {
+                outbox.Tell(follower.Heartbeat, new LeaderTrust(trusted));
+            }
+        }
+    }
+
+    /// <summary>Applies the configured heartbeat interval to all followers.</summary>
+    public void SetHeartbeatInterval()
+    {
+        foreach (var follower in Members.Concat(_leaving))
+        {
+            SetHeartbeatInterval(follower, state.Settings.HeartbeatInterval);
+        }
+    }
+
+    /// <summary>Sets the heartbeat interval of one follower.</summary>
+    public void SetHeartbeatInterval(FollowerActors follower, TimeSpan interval) =>
+        outbox.Tell(follower.Heartbeat, new HeartbeatTiming(interval, state.Settings.HeartbeatTimeout));
+
+    private void Stop(FollowerActors follower)
+    {
+        outbox.Stop(follower.Replicator);
+        outbox.Stop(follower.Heartbeat);
+        if (follower.Transfer is { } transfer)
+        {
+            outbox.Stop(transfer.Sender);
+        }
+    }
+}

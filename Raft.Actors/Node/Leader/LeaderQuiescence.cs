@@ -1,0 +1,223 @@
+using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.State;
+using Raft.Actors.Node.StateMachine;
+using Raft.Actors.Quiescence;
+using Raft.Actors.Replication;
+
+namespace Raft.Actors.Node.Leader;
+
+/// <summary>
+/// The leader's side of quiescence (docs/architecture.md, Quiet groups). The leader stops its heartbeats and its timer while
+/// the group is idle and the coalesced heartbeats of its followers' processes cover the group. Quiescence never extends the
+/// leader lease or confirms a read.
+/// </summary>
+internal sealed class LeaderQuiescence(
+    NodeState state, Outbox outbox, StateMachineProxy machine, LeaderState leadership, Followers followers,
+    LeadershipTransferTracker leadershipTransfer,
+    ConfigurationChanges changes, LeaderReads reads, FollowerMonitor reports, ConsistencyChecks checks)
+{
+    // Further requests are handled with what the leader knows now, which usually means "try again in a moment".
+    private const int MaxHeldRequests = 16;
+
+    private readonly List<(IRaftRequest Request, IActorRef Client)> _held = [];
+    private (long LastIndex, long Reads) _work;
+    private TimeSpan _idleSince = state.Now;
+    private TimeSpan? _wokeAt;
+    private bool _hasQuiesced;
+
+    /// <summary>Whether the leader is quiescent.</summary>
+    public bool IsQuiescent { get; private set; }
+
+    /// <summary>Whether the leader has just woken and is still waiting for some followers to respond.</summary>
+    public bool IsWaking => _wokeAt is not null;
+
+    private (long LastIndex, long Reads) Work => (state.Log.LastIndex, reads.ReceivedCount);
+
+    /// <summary>
+    /// Whether the group has been idle since the election. Such a group quiesces immediately: when a thousand groups start
+    /// together, the heartbeats of the first would starve the elections of the others.
+    /// </summary>
+    private bool IsUnused => !_hasQuiesced && Work == (leadership.Commitment.StartIndex, 0);
+
+    private bool IsIdle =>
+        Work == _work && machine.LastApplied == state.Log.LastIndex && machine.HasState && state.Journal.IsEmpty
+        && reads.Count == 0 && !leadershipTransfer.IsResultPending && machine.Integrity.IsTrusted && !checks.IsRunning;
+
+    /// <summary>Quiesces if the group has been idle for long enough. Called on each leader tick.</summary>
+    public void QuiesceIfIdle()
+    {
+        if (outbox.CoalescedHeartbeat is null || IsQuiescent)
+        {
+            return;
+        }
+
+        if (!IsIdle || IsWaking)
+        {
+            (_work, _idleSince) = (Work, state.Now);
+        }
+        else if ((IsUnused || state.Now - _idleSince >= state.Settings.QuiesceAfter)
+            && state.Now - leadership.ConfirmedAt <= state.Settings.LeaderLeaseTimeout
+            && changes.BlockedReason is null && !followers.HasLeavingServers
+            && followers.Members.All(follower => IsUnresponsive(follower) || IsReadyToQuiesce(follower)))
+        {
+            Quiesce();
+        }
+    }
+
+    /// <summary>
+    /// Wakes if there is work or an unresponsive follower has responded. After waking, releases the held requests once it is
+    /// known which followers are alive.
+    /// </summary>
+    public void WakeIfNeeded()
+    {
+        if (IsQuiescent && (!IsIdle || followers.Members.Any(HasReturned)))
+        {
+            Wake();
+        }
+
+        if (_wokeAt is { } wokeAt && (state.Now - wokeAt > state.Settings.LeaderLeaseTimeout || HaveRespondedSince(wokeAt)))
+        {
+            _wokeAt = null;
+            ReleaseHeld();
+        }
+    }
+
+    /// <summary>
+    /// Wakes for a request that depends on which followers are alive, and holds it until they have responded. Commands and
+    /// reads are not held, because they wait for a quorum anyway.
+    /// </summary>
+    /// <returns>Whether the request is held.</returns>
+    public bool TryHold(IRaftRequest request)
+    {
+        if (!(IsQuiescent || IsWaking) || request is not (MembershipRequest or TransferLeadership or Shutdown))
+        {
+            return false;
+        }
+
+        Wake();
+        if (_held.Count >= MaxHeldRequests)
+        {
+            return false;
+        }
+
+        _held.Add((request, outbox.Sender));
+        return true;
+    }
+
+    /// <summary>Wakes the leader when the coalesced heartbeats of a follower's process no longer cover the group.</summary>
+    /// <returns>False if the notification does not concern this leader's current quiescence.</returns>
+    public bool OnEnded(QuiescenceExpired ended)
+    {
+        if (followers.Members.FirstOrDefault(follower => follower.QuiescenceToken == ended.Token) is not { } silent)
+        {
+            return false;
+        }
+
+        Wake();
+        silent.QuiescentUntil = ended.RenewedAt;
+        return true;
+    }
+
+    /// <summary>Leaves quiescence and resumes heartbeats. Does nothing if the leader is awake.</summary>
+    public void Wake()
+    {
+        if (!IsQuiescent)
+        {
+            return;
+        }
+
+        (IsQuiescent, _wokeAt, _idleSince) = (false, state.Now, state.Now);
+        outbox.EndQuiescence();
+        foreach (var follower in followers.Members)
+        {
+            if (follower.QuiescenceToken is null)
+            {
+                followers.SetHeartbeatInterval(follower, state.Settings.HeartbeatInterval);
+                continue;
+            }
+
+            (follower.QuiescenceToken, follower.QuiescentUntil) = (null, state.Now);
+            outbox.Tell(follower.Heartbeat, Resume.Instance);
+            outbox.Tell(follower.Replicator, Resume.Instance);
+        }
+
+        leadership.StartTimer(outbox.Timers);
+    }
+
+    /// <summary>Ends quiescence when leadership ends. The node's next role handles the held requests.</summary>
+    public void End()
+    {
+        if (IsQuiescent)
+        {
+            outbox.EndQuiescence();
+        }
+
+        ReleaseHeld();
+    }
+
+    /// <summary>Rejects the held requests, except for a shutdown, which completes when the node stops.</summary>
+    public void RefuseHeld(RaftFailure reason)
+    {
+        foreach (var (_, client) in _held.Where(static held => held.Request is not Shutdown))
+        {
+            outbox.Tell(client, reason);
+        }
+
+        _held.RemoveAll(static held => held.Request is not Shutdown);
+    }
+
+    private void Quiesce()
+    {
+        // A follower starts an election after the full timeout. If it missed the Quiesce message, the leader must wake before
+        // then.
+        var halfTimeout = state.Settings.HeartbeatTimeout / 2;
+        outbox.Timers.Cancel(NodeTick.Leadership);
+        foreach (var follower in followers.Members)
+        {
+            if (IsUnresponsive(follower))
+            {
+                // A server that is down must not keep a thousand groups awake. It still gets heartbeats, because it may not
+                // contact the leader when it returns.
+                followers.SetHeartbeatInterval(follower, halfTimeout);
+                continue;
+            }
+
+            var pause = new Pause(outbox.NewToken());
+            follower.QuiescenceToken = pause.Token;
+            outbox.BeginQuiescence(pause.Token, follower.Server, timeout: halfTimeout);
+            outbox.Tell(follower.Heartbeat, pause);
+            outbox.Tell(follower.Replicator, pause);
+        }
+
+        (IsQuiescent, _hasQuiesced, _idleSince) = (true, true, state.Now);
+        reports.UpdateMetrics();
+    }
+
+    /// <summary>Returns whether a follower has been unresponsive for long enough to be reported to observers.</summary>
+    private bool IsUnresponsive(FollowerActors follower) =>
+        state.Now - (follower.LastResponseAt ?? _idleSince) > state.Settings.HeartbeatTimeout
+        && !(state.Now - follower.QuiescentUntil <= state.Settings.HeartbeatTimeout);
+
+    private bool IsReadyToQuiesce(FollowerActors follower) =>
+        follower is { CanQuiesce: true, Transfer: null, HasLostEntries: false, Server.RegainsVote: false }
+        && followers.HasRecentContact(follower.Server.Id)
+        && state.Configuration.MatchesJournal(follower.Server.Id, follower.Journal)
+        && followers.MatchIndexOf(follower) == state.Log.LastIndex && follower.State?.LastApplied == state.Log.LastIndex;
+
+    private bool HasReturned(FollowerActors follower) => follower.QuiescenceToken is null
+        && follower.LastResponseAt >= _idleSince;
+
+    private bool HaveRespondedSince(TimeSpan wokeAt) =>
+        leadership.ConfirmedAt >= wokeAt
+        && followers.Members.All(follower => follower.AcknowledgedSentAt >= wokeAt || !(follower.QuiescentUntil >= wokeAt));
+
+    private void ReleaseHeld()
+    {
+        foreach (var (request, client) in _held)
+        {
+            outbox.Self.Tell(request, client);
+        }
+
+        _held.Clear();
+    }
+}

@@ -1,0 +1,97 @@
+using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.State;
+using Raft.Actors.Node.StateMachine;
+using Raft.Actors.Replication;
+
+namespace Raft.Actors.Node.Leader;
+
+/// <summary>
+/// Routes the requests that a leader handles differently from a follower to the responsible component, or rejects them.
+/// </summary>
+internal sealed class LeaderRequestRouter(
+    NodeState state, Outbox outbox, StateMachineProxy machine, LeaderState leadership,
+    LeadershipTransferTracker leadershipTransfer, AdmissionController admission,
+    LeaderReads reads, RestoreRequests restores, SkipRequests skips, ConfigurationChanges changes,
+    LeadershipTransferInitiator transferInitiator,
+    ConsistencyChecks checks)
+{
+    /// <summary>Handles a request.</summary>
+    /// <returns>False if the request is handled the same way in every role.</returns>
+    public bool Handle(IRaftRequest request)
+    {
+        var handledBy = RequestRules.Of(request).ServedBy;
+        var (isEntry, isRead) = (handledBy == ServedBy.Log, request is Read { Consistency: not ReadConsistency.Stale });
+        if (!isEntry && !isRead && handledBy != ServedBy.Leader)
+        {
+            return false;
+        }
+
+        if (isEntry && leadershipTransfer.IsInProgress)
+        {
+            admission.Refuse(outbox.Sender, leadershipTransfer.RejectionForNewRequests());
+        }
+        else if ((isEntry || isRead) && machine.StoppedReason is { } stopped && request is not SkipEntry)
+        {
+            outbox.Reply(new Unavailable(stopped));
+        }
+        else
+        {
+            On(request);
+        }
+
+        return true;
+    }
+
+    private void On(IRaftRequest request)
+    {
+        switch (request)
+        {
+            case Apply apply:
+                admission.Propose(apply);
+                break;
+            case ApplyBarrier barrier:
+                admission.Propose(barrier);
+                break;
+            case RegisterSession or KeepSessionAlive or CloseSession:
+                admission.ProposeSession(request);
+                break;
+            case RestoreRequest restore:
+                restores.Propose(restore, admission, leadership.Commitment.HasCommittedInTerm);
+                break;
+            case SkipEntry skip:
+                skips.OnRequest(skip);
+                break;
+            case VerifyReplicas verify:
+                checks.OnRequest(verify);
+                break;
+            case VerifyLeader:
+                reads.EnqueueForConfirmation(
+                    new PendingRead(null, outbox.Sender, state.Now, state.Now + state.Settings.Reads.Timeout));
+                break;
+            case Read read:
+                On(read);
+                break;
+            case MembershipRequest change:
+                changes.OnRequest(change);
+                break;
+            case TransferLeadership transfer:
+                transferInitiator.OnTransferRequest(transfer);
+                break;
+            default:
+                outbox.Reply(new InvalidRequest($"the leader has no handler for {request.GetType().Name}"));
+                break;
+        }
+    }
+
+    private void On(Read read)
+    {
+        if (PayloadValidator.Validate(state, machine.Codec, read) is { } invalid)
+        {
+            outbox.Reply(invalid);
+        }
+        else
+        {
+            reads.OnRead(read, PendingRead.Of(read, outbox.Sender, state.Now, state.Settings.Reads));
+        }
+    }
+}

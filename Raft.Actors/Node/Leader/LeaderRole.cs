@@ -1,0 +1,357 @@
+using Akka.Event;
+using Raft.Actors.Applying;
+using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Identity;
+using Raft.Actors.Node.Snapshotting;
+using Raft.Actors.Node.State;
+using Raft.Actors.Node.StateMachine;
+using Raft.Actors.Quiescence;
+using Raft.Actors.Replication;
+using Raft.Actors.Snapshots;
+
+namespace Raft.Actors.Node.Leader;
+
+/// <summary>
+/// The leader role for one term (figure 3.1, leaders). It appends client commands, runs a replicator and a heartbeat actor
+/// for each follower, and commits the entries stored by a majority. It steps down when it loses contact with a quorum or its
+/// own journal stalls.
+/// </summary>
+internal sealed class LeaderRole
+{
+    private readonly NodeState _state;
+    private readonly Outbox _outbox;
+    private readonly ProposalQueue _proposals;
+    private readonly LeadershipTransferTracker _leadershipTransfer;
+    private readonly StateMachineProxy _machine;
+    private readonly LeaderState _leadership;
+    private readonly LostJournalHandler _lostJournals;
+    private readonly CommandVersionGate _version;
+    private readonly LeaderRequestRouter _requests;
+    private TimeSpan _lastTick;
+    private bool _skippedQuorumCheck;
+
+    /// <summary>Creates the role for a newly elected leader. The next entry is the first of its term.</summary>
+    public LeaderRole(
+        NodeState state, Outbox outbox, ProposalQueue proposals, LeadershipTransferTracker leadershipTransfer,
+        RestoreRequests restores,
+        StateMachineProxy machine, RetainedSnapshots retained, SnapshotCoordinator snapshots, LogCompactor compaction,
+        ObservationPublisher observations,
+        DateTimeOffset wallClock)
+    {
+        (_state, _outbox, _proposals, _leadershipTransfer, _machine) = (state, outbox, proposals, leadershipTransfer, machine);
+        _leadership = new LeaderState(state, wallClock);
+        _lastTick = state.Now;
+        Followers = new Followers(state, outbox, _leadership, machine.Integrity.IsTrusted);
+        Reads = new LeaderReads(state, outbox, _leadership, Followers, leadershipTransfer, machine);
+        _version = new CommandVersionGate(state, outbox, machine, Followers);
+        var types = new CommandTypeValidator(state, machine, Followers);
+        Admission = new AdmissionController(state, outbox, machine, _leadership, proposals, types, _version);
+        Changes = new ConfigurationChanges(state, outbox, _leadership, Followers, leadershipTransfer, Admission, types, machine);
+        _lostJournals = new LostJournalHandler(state, outbox, Followers, Changes);
+        TransferInitiator = new LeadershipTransferInitiator(
+            state, outbox, machine, _leadership, Followers, leadershipTransfer, proposals);
+        var skips = new SkipRequests(state, outbox, machine, _leadership, Followers, Admission);
+        Checks = new ConsistencyChecks(state, outbox, machine, _leadership, Followers, leadershipTransfer, Admission, snapshots);
+        _requests = new LeaderRequestRouter(
+            state, outbox, machine, _leadership, leadershipTransfer, Admission, Reads, restores, skips, Changes,
+            TransferInitiator, Checks);
+        SnapshotTransfers = new SnapshotTransfers(
+            state, outbox, machine, _leadership, Followers, retained, snapshots, compaction, observations);
+        Reports = new FollowerMonitor(state, machine, _leadership, Followers, observations);
+        Quiescence = new LeaderQuiescence(
+            state, outbox, machine, _leadership, Followers, leadershipTransfer, Changes, Reads, Reports, Checks);
+    }
+
+    /// <summary>The followers and their replication state.</summary>
+    public Followers Followers { get; }
+
+    /// <summary>Admission control for proposals.</summary>
+    public AdmissionController Admission { get; }
+
+    /// <summary>Selects the target of a leadership transfer and drives the transfer.</summary>
+    public LeadershipTransferInitiator TransferInitiator { get; }
+
+    /// <summary>The snapshot transfers to followers.</summary>
+    public SnapshotTransfers SnapshotTransfers { get; }
+
+    /// <summary>The reads served by the leader.</summary>
+    public LeaderReads Reads { get; }
+
+    /// <summary>The membership changes.</summary>
+    public ConfigurationChanges Changes { get; }
+
+    /// <summary>The consistency checks between replicas.</summary>
+    public ConsistencyChecks Checks { get; }
+
+    /// <summary>Reports the followers' status to observers and metrics.</summary>
+    public FollowerMonitor Reports { get; }
+
+    /// <summary>Quiesces the group while it is idle.</summary>
+    public LeaderQuiescence Quiescence { get; }
+
+    /// <summary>
+    /// The term in which this server must step down after the current message; null while it remains the leader.
+    /// </summary>
+    public long? StepDownTerm { get; private set; }
+
+    /// <summary>Whether there are entries, a new commit index or a heartbeat round to send to the followers.</summary>
+    public bool HasPendingSends => Followers.HasUnpublishedChanges || Reads.IsRoundDue;
+
+    /// <summary>Appends the term's no-op entry and starts replication.</summary>
+    /// <param name="pendingReads">The reads that this server accepted as a follower.</param>
+    public void Start(IReadOnlyList<PendingRead> pendingReads)
+    {
+        _outbox.Logger.Info("{Server} became the leader of term {Term}, starting at index {Index}", _state.Name, _state.Term,
+            _leadership.Commitment.StartIndex);
+
+        // The leader learns the commit index only by committing an entry of its own term (dissertation 6.4), and cannot wait
+        // for a client to send one.
+        _state.Append(Admission.NewEntry(EntryKind.Noop, EncodedPayload.None));
+        LimitCommitToDurable(_state.Journal.DurableIndex);
+        Followers.Start();
+        Reads.TakeOver(pendingReads);
+        _leadership.StartTimer(_outbox.Timers);
+    }
+
+    /// <summary>Handles a message in the leader role.</summary>
+    /// <returns>False if the message is handled the same way in every role.</returns>
+    public bool Handle(object message)
+    {
+        switch (message)
+        {
+            case IFollowerReport report when report.Term == _leadership.Term:
+                OnReport(report);
+                return true;
+            case IFollowerReport:
+                return true;
+            case LaterTermSeen seen:
+                OnLaterTermSeen(seen);
+                return true;
+            case NodeTick.Leadership:
+                OnTick();
+                return true;
+            case CommandDue due:
+                return Handle(due.Command);
+            case NodeTick.Check:
+                Checks.OnDue();
+                return true;
+            case NodeTick.EnqueueDeadline:
+                Admission.OnDeadline();
+                return true;
+            case ForwardedRequest forwarded:
+                return Handle(forwarded.Request);
+            case IRaftRequest request:
+                return Quiescence.TryHold(request) || _requests.Handle(request);
+            case QuiescenceExpired ended:
+                return Quiescence.OnEnded(ended);
+            case RequestReadIndex asked:
+                Reads.OnRequestReadIndex(asked);
+                return true;
+            default:
+                return false;
+        }
+    }
+
+    /// <summary>Sends the followers the changes that accumulated while the mailbox was drained.</summary>
+    public void SendPending()
+    {
+        Followers.Publish();
+        Reads.BeginRoundIfDue();
+    }
+
+    /// <summary>Commits the entries stored by a majority (figure 3.1, leaders, last rule).</summary>
+    public void CommitIfDue() => _state.CommitUpTo(_leadership.Commitment.CommitIndex);
+
+    /// <summary>
+    /// Steps down once this leader's own removal or demotion is committed. Until then it leads without counting itself
+    /// (dissertation 4.2.2).
+    /// </summary>
+    public void StepDownIfRemoved()
+    {
+        if (_state.Configurations.IsLatestCommitted && !_state.IsVoter)
+        {
+            _outbox.Logger.Info(
+                "{Server} stepped down: it is no longer a voter ({Configuration})", _state.Name, _state.Configuration);
+            TransferInitiator.SendTimeoutNowToBestVoter();
+            StepDownTerm ??= _state.Term;
+        }
+    }
+
+    /// <summary>
+    /// Advances the leader's own match index. Its log counts toward a majority only as far as it is durable.
+    /// </summary>
+    public void OnLogDurable(long durableIndex)
+    {
+        LimitCommitToDurable(durableIndex);
+        _leadership.Commitment.Match(_state.Self, durableIndex);
+    }
+
+    /// <summary>Applies reloaded settings, which may change the heartbeat interval.</summary>
+    public void OnSettingsChanged()
+    {
+        Quiescence.Wake();
+        _leadership.StartTimer(_outbox.Timers);
+        Followers.SetHeartbeatInterval();
+    }
+
+    /// <summary>
+    /// Ends the leadership and fails the pending requests. Uncommitted commands have an unknown outcome; queued commands and
+    /// reads were definitely not applied. The state machine still responds to committed commands.
+    /// </summary>
+    public void End()
+    {
+        var term = _leadership.Term;
+        _outbox.Timers.Cancel(NodeTick.Leadership);
+        _outbox.Timers.Cancel(NodeTick.EnqueueDeadline);
+        _outbox.Timers.Cancel(NodeTick.Check);
+        Followers.StopAll();
+        Quiescence.End();
+        foreach (var pending in _proposals.TakeUncommitted())
+        {
+            _outbox.Tell(pending.Client, new LeadershipLost(pending.Index, term));
+        }
+
+        Changes.OnLeadershipLost();
+        foreach (var client in _proposals.TakeWaiting())
+        {
+            _outbox.Tell(client, new NotLeader(default, null));
+        }
+
+        Reads.RefuseAll(new LeadershipLost(0, term));
+    }
+
+    /// <summary>
+    /// Keeps the commit index within the leader's durable log if the state machine is on disk. If that state ran ahead of the
+    /// log, the group could not be recovered from its last leader.
+    /// </summary>
+    private void LimitCommitToDurable(long durableIndex)
+    {
+        if (_machine.IsDurable)
+        {
+            _leadership.Commitment.LimitTo(durableIndex);
+        }
+    }
+
+    /// <summary>Handles a report from one of the leader's child actors.</summary>
+    private void OnReport(IFollowerReport report)
+    {
+        switch (report)
+        {
+            case FollowerProgress progress:
+                OnFollowerProgress(progress);
+                break;
+            case FollowerFinished finished:
+                Followers.ReleaseRemoved(finished.Follower);
+                break;
+            case HeartbeatAcknowledged acknowledged:
+                OnHeartbeatAcknowledged(acknowledged);
+                break;
+            case FollowerReturned returned:
+                Followers.OnReturned(returned);
+                break;
+            case SnapshotNeeded needed:
+                SnapshotTransfers.OnSnapshotNeeded(needed);
+                break;
+            case TransferProgress progress:
+                SnapshotTransfers.OnProgress(progress);
+                break;
+            case TransferEnded ended:
+                SnapshotTransfers.OnEnded(ended);
+                break;
+            case SendState send when Checks.WasOutvoted(send.Link.Follower):
+                // The follower may have missed the check result, and an incremental transfer would leave its diverged rows in
+                // place.
+                _machine.Tell(send with { Request = send.Request with { Mark = default } });
+                break;
+            case SendState:
+                _machine.Tell(report);
+                break;
+            case ServerProbed probed:
+                Changes.OnServerProbed(probed);
+                break;
+        }
+    }
+
+    private void OnFollowerProgress(FollowerProgress progress)
+    {
+        if (Followers.Find(progress.Follower) is { } follower)
+        {
+            follower.Progress = progress;
+            follower.HasLostEntries |= progress.HasLostEntries;
+            SnapshotTransfers.ReleaseRetainedEntries(follower);
+            _leadership.Commitment.Match(progress.Follower, Followers.MatchIndexOf(follower));
+        }
+    }
+
+    private void OnHeartbeatAcknowledged(HeartbeatAcknowledged acknowledged)
+    {
+        var header = acknowledged.Header;
+        Followers.Find(header.From)?.OnHeartbeatAcknowledged(acknowledged, _state.Now);
+        _state.Metrics.RecordRoundTrip(header.From, acknowledged.SentAt);
+        if (JournalIdentityCheck.CountsTowardQuorum(_state, _outbox, header))
+        {
+            _leadership.Lease.RecordContact(header.From, acknowledged.SentAt);
+            Reads.OnRoundAcknowledged(header.From, acknowledged.Round);
+        }
+    }
+
+    private void OnLaterTermSeen(LaterTermSeen seen)
+    {
+        // A removed server cannot depose the leader, whatever its term.
+        if (seen.Term > _state.Term && Followers.Find(seen.Follower) is not null)
+        {
+            _outbox.Logger.Info(
+                "{Server} stepped down: {Follower} is in the later term {Term}", _state.Name, seen.Follower, seen.Term);
+            StepDownTerm = seen.Term;
+        }
+    }
+
+    private void OnTick()
+    {
+        var now = _state.Now;
+
+        // If the tick itself is late, as after a pause, responses may still be in the mailbox, so leave the quorum check to
+        // the next tick. Never skip it twice in a row, or a leader on an overloaded machine would never step down.
+        _skippedQuorumCheck = !_skippedQuorumCheck && now - _lastTick > 2 * _state.Settings.HeartbeatInterval;
+        _lastTick = now;
+        if (_state.IsJournalStalled)
+        {
+            _outbox.Logger.Error(
+                "{Server} stepped down: its journal has not responded for more than {Timeout}; check the disk or the database",
+                _state.Name, _state.Settings.Journal.StallTimeout);
+            StepDownTerm = _state.Term;
+        }
+        else if (!_skippedQuorumCheck && !Quiescence.IsWaking
+            && _leadership.TimeSinceQuorumContact > _state.Settings.LeaderLeaseTimeout)
+        {
+            _outbox.Logger.Warning(
+                "{Server} stepped down in term {Term}: no response from a quorum for {Timeout}",
+                _state.Name, _state.Term, _state.Settings.LeaderLeaseTimeout);
+            StepDownTerm = _state.Term;
+        }
+        else
+        {
+            Reads.FailExpired();
+            MaintainMembership();
+            TransferInitiator.OnTick();
+            Checks.OnTick();
+            Reports.OnTick();
+            Quiescence.QuiesceIfIdle();
+        }
+    }
+
+    private void MaintainMembership()
+    {
+        if (!_leadershipTransfer.IsInProgress && Changes.BlockedReason is null)
+        {
+            _lostJournals.OnTick();
+        }
+
+        if (!_leadershipTransfer.IsInProgress && Changes.BlockedReason is null && _version.NextConfiguration() is { } next)
+        {
+            Changes.Append(next);
+        }
+
+        Followers.ReleaseExpiredRemovals();
+    }
+}

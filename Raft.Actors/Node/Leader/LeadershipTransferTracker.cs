@@ -1,0 +1,80 @@
+using Raft.Actors.Elections;
+using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.State;
+
+namespace Raft.Actors.Node.Leader;
+
+/// <summary>
+/// Tracks a leadership transfer (dissertation 3.10) from its start until the client has the result. It outlives the leader
+/// role, because the next leader is known only after this server has stepped down.
+/// </summary>
+internal sealed class LeadershipTransferTracker(NodeState state, Outbox outbox)
+{
+    private LeadershipTransfer? _current;
+
+    /// <summary>Whether this server is the leader and rejects new work because it is transferring leadership.</summary>
+    public bool IsInProgress => state.Role == RaftRole.Leader && _current?.Term == state.Term;
+
+    /// <summary>Whether the node shuts down when the transfer ends.</summary>
+    public bool IsShutdownRequested { get; private set; }
+
+    /// <summary>The target of the transfer.</summary>
+    public ServerId Target => _current?.To ?? default;
+
+    /// <summary>Whether a transfer has started and its result has not been reported yet.</summary>
+    public bool IsResultPending => _current is not null;
+
+    /// <summary>Returns the failure for requests that arrive during the transfer.</summary>
+    public RaftFailure RejectionForNewRequests() =>
+        IsShutdownRequested ? new ShuttingDown(Outcome.NotDone) : new LeadershipTransferInProgress();
+
+    /// <summary>Records that the node is shutting down. Returns false if a shutdown was already requested.</summary>
+    public bool TryBeginShutdown() => !IsShutdownRequested && (IsShutdownRequested = true);
+
+    /// <summary>Starts tracking a transfer of this term's leadership, and starts its timeout.</summary>
+    public void Begin(ServerId to, IActorRef? client)
+    {
+        // If this server was re-elected, a transfer from an earlier term may still be pending.
+        OnTimeout();
+        _current = new LeadershipTransfer(to, client, state.Term);
+        outbox.Timers.StartSingleTimer(NodeTick.Transfer, NodeTick.Transfer, state.Settings.ElectionTimeout);
+    }
+
+    /// <summary>
+    /// Records that <see cref="TimeoutNow"/> was sent. From now on the target may become the leader at any time.
+    /// </summary>
+    public void OnTimeoutNowSent() => _current!.IsTimeoutNowSent = true;
+
+    /// <summary>Completes the transfer as soon as the leader of a later term is known.</summary>
+    public void CompleteIfSucceeded()
+    {
+        if (_current is { } current && state.Role != RaftRole.Leader && !state.Leader.Id.IsNone && state.Term > current.Term)
+        {
+            Complete(new LeadershipTransferred(state.Leader.Id, state.Term));
+        }
+    }
+
+    /// <summary>Fails the pending transfer because it has timed out.</summary>
+    public void OnTimeout()
+    {
+        if (_current is { } current)
+        {
+            var reason = current.IsTimeoutNowSent
+                ? $"{current.To} was not elected in time"
+                : $"{current.To} did not catch up in time";
+            Complete(new LeadershipTransferFailed(reason, current.IsTimeoutNowSent ? Outcome.Unknown : Outcome.NotDone));
+        }
+    }
+
+    /// <summary>Ends the transfer and sends the result to the client.</summary>
+    public void Complete(object response)
+    {
+        if (_current?.Client is { } client)
+        {
+            outbox.Tell(client, response);
+        }
+
+        _current = null;
+        outbox.Timers.Cancel(NodeTick.Transfer);
+    }
+}

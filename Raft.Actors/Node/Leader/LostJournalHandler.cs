@@ -1,0 +1,63 @@
+using Akka.Event;
+using Raft.Actors.Membership;
+using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.State;
+
+namespace Raft.Actors.Node.Leader;
+
+/// <summary>
+/// Demotes a voter that has lost its journal, and promotes it again once it has caught up (docs/architecture.md, Identity).
+/// It makes one configuration change at a time.
+/// </summary>
+internal sealed class LostJournalHandler(NodeState state, Outbox outbox, Followers followers, ConfigurationChanges changes)
+{
+    /// <summary>Starts the next demotion or promotion, if one is needed.</summary>
+    public void OnTick()
+    {
+        var servers = state.Configuration.Servers;
+        if (servers.FirstOrDefault(HasLostJournal) is { } lost)
+        {
+            Demote(lost);
+        }
+        else if (servers.FirstOrDefault(server => server.RegainsVote && followers.HasRecentContact(server.Id)) is { } demoted)
+        {
+            changes.BeginCatchUp(new AddVoter(demoted.Id, demoted.Address), ActorRefs.Nobody);
+        }
+    }
+
+    private bool HasLostJournal(Server server) =>
+        server.Suffrage == Suffrage.Voter
+        && followers.Find(server.Id) is { Journal: { IsNone: false } journal } follower
+        && followers.HasRecentContact(server.Id)
+        && (!state.Configuration.MatchesJournal(server.Id, journal) || follower.HasLostEntries);
+
+    /// <summary>
+    /// Demotes a voter that has lost its journal. Losing acknowledged entries counts as losing the whole journal, even if the
+    /// journal identity is unchanged.
+    /// </summary>
+    private void Demote(Server lost)
+    {
+        var follower = followers.Find(lost.Id)!;
+        var journal = follower.Journal;
+        follower.HasLostEntries = false;
+        if (!state.Settings.Membership.ReplaceLostJournals)
+        {
+            if (outbox.ShouldLog(lost.Id, "lost journal"))
+            {
+                outbox.Logger.Error(
+                    "{Server} detected that {Follower} lost all or the tail of its journal {ExpectedJournal}, and now has "
+                    + "{Journal}. Its vote must not count: demote it, and add it as a voter again "
+                    + "(raft.membership.replace-lost-journals = off)",
+                    state.Name, lost.Id, lost.Journal, journal);
+            }
+        }
+        else if (ConfigurationRules.DemoteAfterJournalLoss(state.Configuration, lost.Id) is { } next)
+        {
+            outbox.Logger.Warning(
+                "{Server} detected that {Follower} lost all or the tail of its journal {ExpectedJournal}, and now has "
+                + "{Journal}. It is a nonvoter until it has caught up",
+                state.Name, lost.Id, lost.Journal, journal);
+            changes.Append(next);
+        }
+    }
+}

@@ -1,0 +1,344 @@
+using Raft.Actors.Applying;
+using Raft.Actors.Settings;
+using Raft.Actors.Telemetry;
+
+namespace Raft.Actors.Node.Leader;
+
+/// <summary>A client's request to append a log entry.</summary>
+internal sealed record Proposal(EntryKind Kind, EncodedPayload Data, ReadOnlyMemory<byte> Extensions, IActorRef Client)
+{
+    /// <summary>The client session that the entry belongs to or operates on.</summary>
+    public CommandSession? Session { get; init; }
+
+    /// <summary>The lowest command version of the group at which the command is accepted.</summary>
+    public int MinimumVersion { get; init; }
+
+    /// <summary>The W3C trace parent of the request; null if it is not traced.</summary>
+    public string? TraceParent { get; init; }
+
+    public int Size => Data.Length + Extensions.Length + LogEntry.Overhead;
+}
+
+/// <summary>
+/// Tracks the leader's in-flight proposals (accepted but not yet applied) and those waiting for admission. Both are limited
+/// in count and bytes, so neither a flood of commands nor a slow disk or state machine can exhaust the leader's memory.
+/// </summary>
+/// <remarks>
+/// Capacity is shared fairly. A sender may use at most <see cref="FairShareFactor"/> times the free capacity (Choudhury and
+/// Hahne, "Dynamic queue length thresholds for shared-memory packet switches", 1998): a single sender gets eight ninths,
+/// several get equal shares, and some capacity always remains for a new sender.
+/// <para>Waiting proposals are admitted by deficit round robin (Shreedhar and Varghese, "Efficient fair queuing using deficit
+/// round robin", 1995), so senders get equal bytes whatever their command size. The sender at the head reserves the capacity
+/// that it waits for, so small commands cannot starve a large one.</para>
+/// </remarks>
+internal sealed class ProposalQueue(AdmissionSettings settings, ServerMetrics? metrics = null)
+{
+    private const int FairShareFactor = 8;
+    private const int BytesPerTurn = 16 * 1024;
+
+    private static readonly TimeSpan MinRetryAfter = TimeSpan.FromMilliseconds(10);
+    private static readonly TimeSpan MaxRetryAfter = TimeSpan.FromSeconds(5);
+
+    private readonly Queue<Accepted> _uncommitted = new();
+    private readonly Queue<Accepted> _applying = new();
+    private readonly AdmissionUsage _inFlight = new();
+    private readonly AdmissionUsage _waitingUsage = new();
+
+    // Used only for lookups, never enumerated.
+    private readonly Dictionary<ActorPath, ProposalSender> _senders = [];
+
+    /// <summary>The senders with waiting proposals, in round-robin order.</summary>
+    private readonly LinkedList<ProposalSender> _roundRobin = new();
+
+    /// <summary>
+    /// Whether freed capacity is reserved for a command that is waiting only because the in-flight limit is reached.
+    /// </summary>
+    private bool _isReserved;
+
+    /// <summary>The latencies of recent commands.</summary>
+    public CommandLatencies Latencies { get; } = new();
+
+    /// <summary>The number of commands that are accepted but not yet applied.</summary>
+    public int InFlight => _uncommitted.Count + _applying.Count;
+
+    /// <summary>The number of commands waiting for admission.</summary>
+    public int WaitingCount => _waitingUsage.Count;
+
+    /// <summary>
+    /// Whether a waiting command may have become admissible since <see cref="TryTakeWaiting"/> last found none. This avoids
+    /// repeating a search through possibly thousands of senders.
+    /// </summary>
+    public bool MayAdmitWaiting { get; private set; }
+
+    /// <summary>The earliest deadline of a waiting command; null if none is waiting.</summary>
+    public TimeSpan? NextDeadline => _roundRobin.Count == 0
+        ? null
+        : _roundRobin.Min(static sender => sender.Waiting.Min(static waiting => waiting.Deadline));
+
+    /// <summary>
+    /// Returns whether a proposal can be admitted now: it fits its sender's share and the limits, and no waiting proposal has
+    /// priority.
+    /// </summary>
+    public bool HasCapacityFor(Proposal proposal)
+    {
+        // Skip the sender lookup while nothing is waiting and the total usage is within a single share.
+        var sender = _roundRobin.Count == 0 && IsWithinShare(_inFlight) ? null : Find(proposal.Client);
+        return !_isReserved && sender is not { Waiting.Count: > 0 } && IsWithinShare(sender?.InFlight) && Fits(proposal);
+    }
+
+    /// <summary>Records that a proposal was appended to the log.</summary>
+    public void Accept(long index, Proposal proposal, TimeSpan now = default)
+    {
+        var sender = FindOrAdd(proposal.Client);
+        sender.InFlight.Add(proposal.Size);
+        _inFlight.Add(proposal.Size);
+        _uncommitted.Enqueue(new Accepted(index, proposal.Client, proposal.Size, sender, now, proposal.TraceParent));
+        UpdatePendingMetric();
+    }
+
+    /// <summary>
+    /// Queues a proposal for admission until its timeout. Returns false if the queue or its sender's share of it is full.
+    /// </summary>
+    public bool TryEnqueue(Proposal proposal, TimeSpan now, TimeSpan timeout)
+    {
+        if (!Fits(_waitingUsage, proposal, settings.MaxCommandsWaiting, settings.MaxBytesWaiting)
+            || !IsWithinShare(
+                Find(proposal.Client)?.WaitingUsage, _waitingUsage, settings.MaxCommandsWaiting, settings.MaxBytesWaiting))
+        {
+            return false;
+        }
+
+        var sender = FindOrAdd(proposal.Client);
+        if (sender.Waiting.Count == 0)
+        {
+            sender.Credit = 0;
+            _roundRobin.AddLast(sender);
+        }
+
+        sender.Waiting.AddLast(new WaitingProposal(proposal, now, now + timeout));
+        sender.WaitingUsage.Add(proposal.Size);
+        _waitingUsage.Add(proposal.Size);
+        _isReserved |= IsWithinShare(sender.InFlight);
+        MayAdmitWaiting |= IsWithinShare(sender.InFlight);
+        return true;
+    }
+
+    /// <summary>Dequeues the next waiting proposal in round-robin order, if there is capacity for it.</summary>
+    public bool TryTakeWaiting(out Proposal proposal)
+    {
+        _isReserved = false;
+        for (var beyondShare = 0; beyondShare < _roundRobin.Count;)
+        {
+            var sender = _roundRobin.First!.Value;
+            var head = sender.Waiting.First!.Value.Proposal;
+            if (!IsWithinShare(sender.InFlight))
+            {
+                beyondShare++;
+                EndTurn(sender);
+            }
+            else if (head.Size > sender.Credit)
+            {
+                beyondShare = 0;
+                EndTurn(sender);
+                sender.Credit += BytesPerTurn;
+            }
+            else if (!Fits(head))
+            {
+                _isReserved = true;
+                break;
+            }
+            else
+            {
+                sender.Credit -= head.Size;
+                metrics?.Trace("raft.intake", head.TraceParent, sender.Waiting.First!.Value.Since);
+                RemoveWaiting(sender, sender.Waiting.First!);
+                proposal = head;
+                return true;
+            }
+        }
+
+        (proposal, MayAdmitWaiting) = (null!, false);
+        return false;
+    }
+
+    /// <summary>Removes and returns the commands whose deadline has passed, with the time that each has waited.</summary>
+    public IReadOnlyList<(IActorRef Client, TimeSpan Waited)> TakeExpired(TimeSpan now)
+    {
+        var expired = new List<(IActorRef, TimeSpan)>();
+        foreach (var sender in _roundRobin.ToArray())
+        {
+            for (var node = sender.Waiting.First; node is not null;)
+            {
+                var next = node.Next;
+                if (node.Value.Deadline <= now)
+                {
+                    expired.Add((node.Value.Proposal.Client, now - node.Value.Since));
+                    RemoveWaiting(sender, node);
+                }
+
+                node = next;
+            }
+        }
+
+        return expired;
+    }
+
+    /// <summary>
+    /// Removes all commands that are waiting for admission, and returns their clients. None of them is in the log.
+    /// </summary>
+    public IReadOnlyList<IActorRef> TakeWaiting()
+    {
+        var clients = new List<IActorRef>();
+        while (_roundRobin.First is { } turn)
+        {
+            clients.Add(turn.Value.Waiting.First!.Value.Proposal.Client);
+            RemoveWaiting(turn.Value, turn.Value.Waiting.First!);
+        }
+
+        _isReserved = false;
+        metrics?.RecordRefused(new NotLeader(default, null), clients.Count);
+        return clients;
+    }
+
+    /// <summary>
+    /// Marks the proposals up to an index as committed, and returns the clients that the state machine must respond to.
+    /// </summary>
+    public ImmutableArray<PendingReply> Commit(long commitIndex)
+    {
+        if (!_uncommitted.TryPeek(out var first) || first.Index > commitIndex)
+        {
+            return [];
+        }
+
+        var replies = ImmutableArray.CreateBuilder<PendingReply>();
+        while (_uncommitted.TryPeek(out var accepted) && accepted.Index <= commitIndex)
+        {
+            var committedAt = metrics?.Trace("raft.replicate", accepted.TraceParent, accepted.Since) ?? default;
+            _applying.Enqueue(_uncommitted.Dequeue() with { CommittedAt = committedAt });
+            replies.Add(new PendingReply(accepted.Index, accepted.Client));
+        }
+
+        metrics?.RecordCommitted(replies.Count, first.Since);
+        return replies.DrainToImmutable();
+    }
+
+    /// <summary>Returns whether a committed command at or below an index still counts as in flight.</summary>
+    public bool HasInFlightUpTo(long index) => _applying.TryPeek(out var first) && first.Index <= index;
+
+    /// <summary>
+    /// Releases the capacity of the commands up to an index, which the state machine has applied and responded to.
+    /// </summary>
+    public void OnApplied(long index, TimeSpan now = default)
+    {
+        while (_applying.TryPeek(out var accepted) && accepted.Index <= index)
+        {
+            Latencies.Add(now - accepted.Since);
+            metrics?.Trace("raft.apply", accepted.TraceParent, accepted.CommittedAt);
+            Release(_applying.Dequeue());
+        }
+
+        UpdatePendingMetric();
+    }
+
+    /// <summary>
+    /// Removes and returns the commands that are in the log but not known to be committed. Their outcome is unknown.
+    /// </summary>
+    public IReadOnlyList<PendingReply> TakeUncommitted()
+    {
+        PendingReply[] taken = [.. _uncommitted.Select(static accepted => new PendingReply(accepted.Index, accepted.Client))];
+        while (_uncommitted.TryDequeue(out var accepted))
+        {
+            Release(accepted);
+        }
+
+        metrics?.RecordLost(taken.Length);
+        UpdatePendingMetric();
+        return taken;
+    }
+
+    /// <summary>
+    /// Estimates when a rejected client should retry: the time that the in-flight commands need at the recent latency. The
+    /// estimate grows while no progress is made.
+    /// </summary>
+    public TimeSpan RetryAfter(TimeSpan now)
+    {
+        var oldest = _applying.TryPeek(out var first) || _uncommitted.TryPeek(out first) ? now - first.Since : TimeSpan.Zero;
+        var delay = oldest > Latencies.Last ? oldest : Latencies.Last;
+        return delay < MinRetryAfter ? MinRetryAfter : delay > MaxRetryAfter ? MaxRetryAfter : delay;
+    }
+
+    private void UpdatePendingMetric()
+    {
+        if (metrics is not null)
+        {
+            metrics.ProposalsPending = InFlight;
+        }
+    }
+
+    private static bool Fits(AdmissionUsage usage, Proposal proposal, int maxCount, long maxBytes) =>
+        usage.Count < maxCount && usage.Bytes + proposal.Size <= maxBytes + LogEntry.Overhead;
+
+    private static bool IsWithinShare(AdmissionUsage? own, AdmissionUsage all, int maxCount, long maxBytes) =>
+        own is null or { Count: 0 }
+        || (own.Count < (long)FairShareFactor * (maxCount - all.Count) && own.Bytes / FairShareFactor <= maxBytes - all.Bytes);
+
+    private bool Fits(Proposal proposal) => Fits(_inFlight, proposal, settings.MaxCommandsInFlight, settings.MaxBytesInFlight);
+
+    private bool IsWithinShare(AdmissionUsage? own) =>
+        IsWithinShare(own, _inFlight, settings.MaxCommandsInFlight, settings.MaxBytesInFlight);
+
+    private void EndTurn(ProposalSender sender)
+    {
+        _roundRobin.RemoveFirst();
+        _roundRobin.AddLast(sender);
+    }
+
+    private void RemoveWaiting(ProposalSender sender, LinkedListNode<WaitingProposal> waiting)
+    {
+        var size = waiting.Value.Proposal.Size;
+        MayAdmitWaiting = true;
+        sender.Waiting.Remove(waiting);
+        sender.WaitingUsage.Remove(size);
+        _waitingUsage.Remove(size);
+        if (sender.Waiting.Count == 0)
+        {
+            _roundRobin.Remove(sender);
+            RemoveIfIdle(sender);
+        }
+    }
+
+    private void Release(Accepted accepted)
+    {
+        MayAdmitWaiting = true;
+        accepted.Sender.InFlight.Remove(accepted.Size);
+        _inFlight.Remove(accepted.Size);
+        RemoveIfIdle(accepted.Sender);
+    }
+
+    private void RemoveIfIdle(ProposalSender sender)
+    {
+        if (sender.IsIdle)
+        {
+            _senders.Remove(sender.Path);
+        }
+    }
+
+    private ProposalSender? Find(IActorRef client) => _senders.GetValueOrDefault(ProposalSender.Of(client));
+
+    private ProposalSender FindOrAdd(IActorRef client)
+    {
+        var path = ProposalSender.Of(client);
+        if (!_senders.TryGetValue(path, out var sender))
+        {
+            _senders[path] = sender = new ProposalSender(path);
+        }
+
+        return sender;
+    }
+
+    private readonly record struct Accepted(
+        long Index, IActorRef Client, int Size, ProposalSender Sender, TimeSpan Since, string? TraceParent)
+    {
+        public TimeSpan CommittedAt { get; init; }
+    }
+}

@@ -1,0 +1,103 @@
+using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.State;
+using Raft.Actors.Node.StateMachine;
+using Raft.Actors.Serialization;
+using Raft.Actors.Snapshots;
+
+namespace Raft.Actors.Node.Leader;
+
+/// <summary>
+/// Validates and proposes the steps of a manual restore on the leader. The outcome is decided when the log is applied
+/// (<see cref="StateReplacement"/>).
+/// </summary>
+/// <remarks>
+/// It outlives the leader role, because the state machine may finish validating the content after this server has stepped
+/// down.
+/// </remarks>
+internal sealed class RestoreRequests(
+    NodeState state, Outbox outbox, StateMachineProxy machine, LeadershipTransferTracker leadershipTransfer)
+{
+    private readonly List<(long RestoreId, IActorRef Client)> _awaitingCheck = [];
+
+    /// <summary>Validates and proposes one step of a restore.</summary>
+    public void Propose(RestoreRequest request, AdmissionController admission, bool hasCommittedInTerm)
+    {
+        var (sender, settings) = (outbox.Sender, state.Settings);
+        switch (request)
+        {
+            case BeginRestore when machine.IsDurable:
+                outbox.Tell(sender, new RestoreRefused(StateReplacement.DurableStateUnsupported, Outcome.NotDone));
+                break;
+            case BeginRestore { Bytes: <= 0 } or RestoreBlock { Bytes.IsEmpty: true }:
+                outbox.Tell(sender, new InvalidRequest("there is nothing to restore"));
+                break;
+            case BeginRestore begin when begin.Bytes > settings.Snapshots.MaxRestoreBytes:
+                outbox.Tell(sender, new TooLarge(begin.Bytes, settings.Snapshots.MaxRestoreBytes));
+                break;
+            case BeginRestore:
+                ProposeStep(admission, EntryKind.BeginRestore, request, sender);
+                break;
+            case RestoreBlock block when block.Bytes.Length > settings.Admission.MaxCommandBytes:
+                outbox.Tell(sender, new TooLarge(block.Bytes.Length, settings.Admission.MaxCommandBytes));
+                break;
+            case RestoreBlock:
+                ProposeStep(admission, EntryKind.RestoreBlock, request, sender);
+                break;
+            case CompleteRestore when !hasCommittedInTerm:
+                outbox.Tell(sender, new Unavailable("the leader has not committed an entry of its term yet"));
+                break;
+            case CompleteRestore when _awaitingCheck.Count >= settings.Admission.MaxReadsWaiting:
+                outbox.Tell(sender, new Overloaded(_awaitingCheck.Count, Replication.PendingRead.RetryAfter));
+                break;
+            case CompleteRestore complete:
+                // Completing a restore with unreadable content would stop every state machine, so validate it first.
+                // Validation is slow, and duplicate requests share one run.
+                if (!_awaitingCheck.Exists(waiting => waiting.RestoreId == complete.RestoreId))
+                {
+                    machine.Tell(new CheckReplacement(complete.RestoreId));
+                }
+
+                _awaitingCheck.Add((complete.RestoreId, sender));
+                break;
+        }
+    }
+
+    /// <summary>Completes or rejects a restore after the state machine has validated its content.</summary>
+    /// <param name="result">The result of the validation.</param>
+    /// <param name="admission">The leader's admission control; null if this server is no longer the leader.</param>
+    public void OnReplacementChecked(ReplacementChecked result, AdmissionController? admission)
+    {
+        var waiting = _awaitingCheck.FindAll(waiting => waiting.RestoreId == result.RestoreId);
+        _awaitingCheck.RemoveAll(waiting => waiting.RestoreId == result.RestoreId);
+        var response = result.Response
+            ?? (admission is null ? new NotLeader(state.Leader.Id, state.LeaderAddress)
+                : leadershipTransfer.IsInProgress ? leadershipTransfer.RejectionForNewRequests()
+                : null);
+        foreach (var (restoreId, client) in waiting)
+        {
+            if (response is not null)
+            {
+                outbox.Tell(client, response);
+            }
+            else
+            {
+                var complete = new CompleteRestore(restoreId) { IsChecked = result.IsValidated };
+                ProposeStep(admission!, EntryKind.CompleteRestore, complete, client);
+            }
+        }
+    }
+
+    /// <summary>Rejects all requests that are waiting for validation.</summary>
+    public void RefuseAll(RaftFailure reason)
+    {
+        foreach (var (_, client) in _awaitingCheck)
+        {
+            outbox.Tell(client, reason);
+        }
+
+        _awaitingCheck.Clear();
+    }
+
+    private static void ProposeStep(AdmissionController admission, EntryKind kind, RestoreRequest step, IActorRef client) =>
+        admission.Propose(new Proposal(kind, RestoreFormat.Encode(step), default, client), enqueueTimeout: null);
+}

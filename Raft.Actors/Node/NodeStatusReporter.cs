@@ -1,0 +1,95 @@
+using Raft.Actors.Node.Leader;
+using Raft.Actors.Node.Snapshotting;
+using Raft.Actors.Node.State;
+using Raft.Actors.Node.StateMachine;
+
+namespace Raft.Actors.Node;
+
+/// <summary>Builds the server's status and configuration reports. It never changes state.</summary>
+internal sealed class NodeStatusReporter(
+    NodeState state, StateMachineProxy machine, ServingStatus serving, RetainedSnapshots retained, ProposalQueue proposals)
+{
+    public IntegrityStatus Integrity => machine.Integrity.Status;
+
+    private Capabilities LocalCapabilities => machine.Version.Capabilities;
+
+    /// <summary>Builds the server's status.</summary>
+    /// <param name="leader">The leader role; null if this server is not the leader.</param>
+    public RaftStatus Status(LeaderRole? leader) => new(
+        state.Settings.Group,
+        state.Self,
+        state.Role,
+        state.Term,
+        state.VotedFor,
+        state.Leader.Id,
+        state.LeaderAddress,
+        state.CommitIndex,
+        machine.LastApplied,
+        state.Log.FirstIndex,
+        state.Log.LastIndex,
+        state.Log.LastTerm,
+        state.Journal.DurableIndex,
+        state.Configuration,
+        proposals.InFlight,
+        leader is null ? state.Leader.TimeSinceContact(state.Now) : null,
+        leader is null ? [] : [.. leader.Reports.Statuses()])
+    {
+        Snapshot = retained.Newest?.Content is { } snapshot
+            ? new SnapshotStatus(snapshot.Index, snapshot.Term, snapshot.Bytes)
+            : SnapshotStatus.None,
+        Restore = machine.ManualRestore,
+        Identity = state.Identity.Group,
+        Journal = state.Identity.Journal,
+        NotServing = serving.NotServingReason,
+        Software = LocalCapabilities.Software,
+        Failure = machine.StoppedAt?.AsFailure,
+        CommandTimes = leader is null ? null : proposals.Latencies.Times,
+        IsQuiescent = leader?.Quiescence.IsQuiescent ?? state.Leader.IsQuiescent,
+        Build = state.Identity.Build,
+        Integrity = Integrity,
+    };
+
+    /// <summary>Builds a report of the group's configuration and of what this server knows about each member.</summary>
+    public ConfigurationInfo ConfigurationInfo(LeaderRole? leader) =>
+        new(state.Configurations.LatestIndex, state.Configuration, state.Configurations.IsLatestCommitted)
+        {
+            Members = [.. MemberStatuses(leader)],
+        };
+
+    /// <summary>Lists the status of this server and, on a leader, of each follower.</summary>
+    private IEnumerable<MemberStatus> MemberStatuses(LeaderRole? leader)
+    {
+        foreach (var server in state.Configuration.Servers)
+        {
+            if (server.Id == state.Self)
+            {
+                yield return StatusOf(server.Id, LocalCapabilities) with { NotServing = serving.NotServingReason };
+            }
+            else if (leader?.Followers.Find(server.Id) is { } follower)
+            {
+                yield return StatusOf(server.Id, follower.Capabilities) with
+                {
+                    NotServing = follower.NotServing,
+                    PendingPromotionReason = leader.Changes.GetPendingPromotionReason(server.Id),
+                };
+            }
+        }
+    }
+
+    private MemberStatus StatusOf(ServerId server, Capabilities? capabilities) => capabilities is null
+        ? new MemberStatus(server)
+        : new MemberStatus(server)
+        {
+            Software = capabilities.Software,
+            HighestEntryKind = capabilities.HighestEntryKind,
+            StateMachineVersion = capabilities.StateMachineVersion,
+            UnsupportedTypeCount = LocalCapabilities.Types.Count(type => !capabilities.SupportsType(type)),
+            UnsupportedTypes =
+            [
+                .. machine.Codec.Types
+                    .Where(type => !capabilities.SupportsType(type.Hash))
+                    .Select(static type => type.Name)
+                    .Take(MemberStatus.MaxNames),
+            ],
+        };
+}

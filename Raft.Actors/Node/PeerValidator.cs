@@ -1,0 +1,110 @@
+using Akka.Event;
+using Raft.Actors.Logging;
+using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.State;
+using Raft.Actors.Replication;
+
+namespace Raft.Actors.Node;
+
+/// <summary>
+/// Validates peer messages. Rejects unknown senders (<see cref="PeerFilter"/>), unsolicited responses
+/// (<see cref="ResponseEndpoint"/>) and messages that contradict local state.
+/// </summary>
+internal sealed class PeerValidator(NodeState state, Outbox outbox)
+{
+    private readonly PeerFilter _filter = new(state.Settings.Group, state.Self, state.Settings.Kind);
+
+    /// <summary>Validates a peer message, and logs a rejection at a limited rate.</summary>
+    /// <param name="message">The message to validate.</param>
+    /// <param name="wasSolicited">Whether it arrived at an actor that receives the responses to this server's requests.</param>
+    /// <returns><see langword="true"/> if the message was rejected and must be dropped.</returns>
+    public bool TryReject(IPeerMessage message, bool wasSolicited)
+    {
+        if (GetRejection(message, wasSolicited) is not { } refusal)
+        {
+            return false;
+        }
+
+        if (_filter.ShouldLog(refusal.Kind, message.Header.From, state.Configuration, state.Now))
+        {
+            outbox.Logger.Warning(
+                "{Server} rejected {MessageType} from {Sender}: {Reason}",
+                state.Name, message.GetType().Name, LogText.Sanitize(outbox.Sender.Path.ToString()), LogText.Sanitize(
+                    refusal.Reason));
+        }
+
+        if (message is ForwardedRequest)
+        {
+            // The sender is a client, whose server has not yet learned of its own removal.
+            outbox.Reply(new NotLeader(state.Leader.Id, state.LeaderAddress));
+        }
+
+        return true;
+    }
+
+    /// <summary>Rejects a request that could not be deserialized, and logs it at a limited rate.</summary>
+    public void RejectUnreadable(UnreadableRequest unreadable)
+    {
+        if (outbox.ShouldLog(default, "unreadable"))
+        {
+            outbox.Logger.Warning(
+                "{Server} rejected a request from {Sender}: {Reason}",
+                state.Name, LogText.Sanitize(outbox.Sender.Path.ToString()), unreadable.Reason);
+        }
+
+        outbox.Reply(new InvalidRequest(unreadable.Reason));
+    }
+
+    /// <summary>
+    /// Rejects a message from an unauthenticated peer that contradicts local state. The node does not exclude itself, because
+    /// anyone could then force it out of the group with a forged message. While the current leader contradicts committed
+    /// entries, this server stops serving clients; the leader's next entries resolve the doubt.
+    /// </summary>
+    public void RejectContradiction(IPeerMessage message, SafetyBrokenException broken)
+    {
+        if (broken.AffectsCommitted)
+        {
+            state.Safety.RecordContradiction(broken.Message);
+        }
+
+        if (outbox.ShouldLog(message.Header.From, broken.AffectsCommitted ? "contradiction" : "second leader"))
+        {
+            outbox.Logger.Error(
+                "{Server} rejected {MessageType}: {Reason}. Either the message was forged, or the group's safety is broken "
+                + "(docs/repair.md, Broken safety)",
+                state.Name, message.GetType().Name, broken.Message);
+        }
+    }
+
+    private PeerRefusal? GetRejection(IPeerMessage message, bool wasSolicited)
+    {
+        if (!wasSolicited && RequiresResponseEndpoint(message))
+        {
+            return new PeerRefusal(
+                PeerRefusalKind.Unsolicited,
+                "it is an unsolicited response: it was forged, or a server runs a different version");
+        }
+
+        var own = new LocalIdentity(state.Identity.Group, state.Log.LastIndex > 0, state.Term);
+        return _filter.GetRejection(message, state.Configuration, state.Leader.Id, state.HasLiveLeader, own)
+            ?? CheckStateMachineName(message.Header)
+            ?? (message is AppendEntries append && EntryRules.GetValidationError(append) is { } invalidReason
+                ? new PeerRefusal(PeerRefusalKind.Malformed, invalidReason)
+                : null);
+    }
+
+    private PeerRefusal? CheckStateMachineName(PeerHeader header) =>
+        state.Identity.Build is { } own && header.Identity is { StateMachine: not 0 and var peerStateMachine }
+        && peerStateMachine != state.Identity.StateMachine
+            ? new PeerRefusal(
+                PeerRefusalKind.Group,
+                $"server {header.From} runs a different state machine than '{own.StateMachine}'; its status shows which. If "
+                + $"you renamed the class, set raft.state-machine.name to the old name")
+            : null;
+
+    /// <summary>
+    /// Returns whether a message is a response that is valid only at a per-request endpoint, not at the node's well-known
+    /// address. Read index responses are exempt: they carry an unguessable sequence number instead.
+    /// </summary>
+    private static bool RequiresResponseEndpoint(IPeerMessage message) => message is IPeerResponse and not ReadIndexResponse;
+}

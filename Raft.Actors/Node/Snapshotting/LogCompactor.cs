@@ -1,0 +1,147 @@
+using Akka.Event;
+using Akka.Persistence;
+using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.State;
+using Raft.Actors.Node.StateMachine;
+using Raft.Actors.Replication;
+using Raft.Actors.Snapshots;
+
+namespace Raft.Actors.Node.Snapshotting;
+
+/// <summary>
+/// Performs log compaction (dissertation, chapter 5). Entries covered by a snapshot are removed from memory immediately, and
+/// from the journal in the background.
+/// </summary>
+internal sealed class LogCompactor(NodeState state, Outbox outbox, RetainedSnapshots retained, StateMachineProxy machine)
+{
+    private readonly CompactionPlanner _planner = new(state.Settings.Snapshots.MaxEventsPerDelete);
+    private bool _isDeleting;
+    private long _snapshotNumber;
+
+    // Entries up to this index may be removed from memory and from the journal.
+    private long _compacted;
+
+    /// <summary>
+    /// The last index that the newest snapshot covers, excluding the trailing entries. Followers may still need some entries
+    /// below it.
+    /// </summary>
+    public long CompactableIndex { get; private set; }
+
+    /// <summary>The sequence number up to which the journal has confirmed a deletion since the node started.</summary>
+    public long DeletedSequenceNr => _planner.DeletedSequenceNr;
+
+    /// <summary>Whether the journal has yet to respond to a deletion.</summary>
+    public bool IsDeleting => _isDeleting;
+
+    /// <summary>Records a persisted journal event.</summary>
+    public void Add(long sequenceNr, IJournalEvent written)
+    {
+        if (written is SnapshotCompleted completed)
+        {
+            _planner.AddCompleted(sequenceNr, completed.Newest.Index, completed.DiscardsLog);
+        }
+        else
+        {
+            _planner.Add(sequenceNr, written is EntriesAppended appended ? appended.LastIndex : 0);
+        }
+    }
+
+    /// <summary>Compacts the log if there is a new snapshot, or if followers no longer need the retained entries.</summary>
+    /// <param name="followers">This server's followers; empty if it is not the leader.</param>
+    public void CompactIfDue(ImmutableArray<FollowerActors> followers)
+    {
+        // A missing state may have to be rebuilt from an older snapshot and the whole log.
+        if (!machine.HasState || retained.Newest is not { } newest)
+        {
+            return;
+        }
+
+        // A damaged state cannot be sent, so only the log can catch up an intact replica that is behind.
+        if (machine.Integrity.Damage is not null && state.Log.Bytes < state.Settings.Snapshots.EffectiveMaxLogBytes / 2)
+        {
+            return;
+        }
+
+        if (newest.Number != _snapshotNumber)
+        {
+            (_snapshotNumber, CompactableIndex) = (newest.Number, TrailingBoundary(newest.Index));
+        }
+        else if (_compacted >= CompactableIndex || IsNeededBy(followers))
+        {
+            return;
+        }
+
+        _compacted = Math.Max(_compacted, LimitForFollowers(CompactableIndex, followers));
+        state.Log.CompactTo(Math.Max(state.Log.BaseIndex, Math.Min(_compacted, machine.LastApplied)));
+        CompactJournal();
+    }
+
+    private bool IsNeededBy(ImmutableArray<FollowerActors> followers) =>
+        followers.Any(
+            follower => follower.RetainEntriesAfter >= state.Log.BaseIndex && follower.RetainEntriesAfter < CompactableIndex);
+
+    /// <summary>
+    /// Deletes all events that the newest snapshot covers, if that reaches a sequence number. The trailing entries stay in
+    /// memory for the followers. Requires that no deletion is in progress.
+    /// </summary>
+    public bool TryDeleteJournalPast(long sequenceNr)
+    {
+        var limit = _planner.MaxDeletable();
+        if (limit < sequenceNr)
+        {
+            return false;
+        }
+
+        _isDeleting = true;
+        outbox.DeleteJournalTo(limit);
+        return true;
+    }
+
+    /// <summary>Handles a successful journal deletion, and starts the next one if needed.</summary>
+    public void OnDeleted(DeleteMessagesSuccess deleted)
+    {
+        _isDeleting = false;
+        _planner.OnDeleted(deleted.ToSequenceNr);
+        CompactJournal();
+    }
+
+    /// <summary>Handles a failed journal deletion.</summary>
+    public void OnDeleteFailed(DeleteMessagesFailure failed)
+    {
+        _isDeleting = false;
+        outbox.Logger.Warning(
+            "{Server} failed to delete old journal events: {Reason}; it will retry after the next snapshot",
+            state.Name, failed.Cause.Message);
+    }
+
+    /// <summary>Returns the index after which a snapshot's trailing entries start.</summary>
+    private long TrailingBoundary(long snapshotIndex)
+    {
+        var lowest = Math.Max(state.Log.BaseIndex, snapshotIndex - state.Settings.Snapshots.TrailingEntries);
+        var bytes = 0L;
+        var index = snapshotIndex;
+        while (index > lowest && (bytes += state.Log[index].Size) <= state.Settings.Snapshots.TrailingBytes)
+        {
+            index--;
+        }
+
+        return index;
+    }
+
+    /// <summary>Lowers a compaction index to retain the entries that followers need; see <see cref="HeldEntries"/>.</summary>
+    private long LimitForFollowers(long index, ImmutableArray<FollowerActors> followers) => HeldEntries.Boundary(
+        index,
+        state.Log.BaseIndex,
+        followers.Select(static follower => follower.RetainEntriesAfter).OfType<long>(),
+        state.Settings.Snapshots.ThresholdBytes + state.Settings.Snapshots.TrailingBytes,
+        at => state.Log[at].Size);
+
+    private void CompactJournal()
+    {
+        if (!_isDeleting && _planner.NextDeleteTo(_compacted) is { } sequenceNr)
+        {
+            _isDeleting = true;
+            outbox.DeleteJournalTo(sequenceNr);
+        }
+    }
+}

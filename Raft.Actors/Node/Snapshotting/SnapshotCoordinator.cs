@@ -1,0 +1,291 @@
+using Akka.Event;
+using Raft.Actors.Durable;
+using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.State;
+using Raft.Actors.Node.StateMachine;
+using Raft.Actors.Snapshots;
+
+namespace Raft.Actors.Node.Snapshotting;
+
+/// <summary>
+/// Coordinates this server's snapshots (dissertation, chapter 5). The state machine provides a view, the snapshotter stores
+/// it, and a journal event makes it effective. Only one snapshot is taken or received at a time.
+/// </summary>
+internal sealed class SnapshotCoordinator(
+    NodeState state, Outbox outbox, StateMachineProxy machine, RetainedSnapshots retained, ObservationPublisher observations)
+{
+    private readonly SnapshotPolicy _policy =
+        new(state.Settings.Snapshots, state.Settings.RestartMinBackoff, state.Settings.RestartMaxBackoff);
+
+    private readonly List<IActorRef> _waitingClients = [];
+
+    /// <summary>The snapshot being taken or received; null if there is none.</summary>
+    public PendingSnapshot? Pending { get; private set; }
+
+    /// <summary>Whether the backoff after a failed snapshot is still running.</summary>
+    public bool IsBackingOff => _policy.IsBackingOff(state.Now);
+
+    /// <summary>Whether only a snapshot from the leader can restore this server's state.</summary>
+    public bool NeedsLeaderSnapshot => !machine.CanCatchUpFromLog && Pending is null && !machine.Integrity.DefersRepair;
+
+    /// <summary>Starts the snapshot policy and its timer after recovery.</summary>
+    public void Start()
+    {
+        _policy.Initialize(retained.NewestIndex, state.Now);
+        StartTimer();
+    }
+
+    /// <summary>Handles the state machine's views and the snapshotter's results.</summary>
+    /// <returns>False for any other message.</returns>
+    public bool Handle(object message)
+    {
+        switch (message)
+        {
+            case ViewTaken view:
+                OnViewTaken(view);
+                return true;
+            case SnapshotStored { Snapshot: var stored } when IsBeingTaken(stored) && Checkpoint.Is(stored.Content):
+                machine.Tell(new SyncCheckpoint(stored));
+                return true;
+            case SnapshotStored stored:
+                CompleteIfBeingTaken(stored.Snapshot);
+                return true;
+            case CheckpointReached reached:
+                CompleteIfBeingTaken(reached.Checkpoint);
+                return true;
+            case SnapshotFailed failed:
+                OnFailed(failed.Number, failed.Reason);
+                return true;
+            default:
+                return false;
+        }
+    }
+
+    /// <summary>Applies reloaded settings.</summary>
+    public void OnSettingsChanged()
+    {
+        _policy.Settings = state.Settings.Snapshots;
+        StartTimer();
+    }
+
+    private void StartTimer()
+    {
+        if (state.Settings.Snapshots.IsEnabled)
+        {
+            outbox.Timers.StartPeriodicTimer(NodeTick.Snapshot, NodeTick.Snapshot, _policy.Tick);
+        }
+    }
+
+    /// <summary>Handles a client's request to take a snapshot.</summary>
+    public void OnTakeSnapshot()
+    {
+        if (GetRejection() is { } reason)
+        {
+            outbox.Reply(new SnapshotNotTaken(reason));
+            return;
+        }
+
+        _waitingClients.Add(outbox.Sender);
+        BeginTaking();
+    }
+
+    /// <summary>Counts the entries newly committed after an index toward the snapshot threshold.</summary>
+    public void OnCommitted(long previous) => _policy.OnCommitted(CommittedBytesAfter(previous));
+
+    private long CommittedBytesAfter(long index) => state.Log.SizeOf(Math.Max(index, state.Log.BaseIndex) + 1, state.CommitIndex);
+
+    /// <summary>Takes a snapshot if one is due.</summary>
+    public void TakeIfDue()
+    {
+        if (machine.StoppedAt is null && GetRejection() is null
+            && (_policy.IsDue(machine.LastApplied, state.Now) || (state.IsLogFull && !IsBackingOff)))
+        {
+            BeginTaking();
+        }
+    }
+
+    /// <summary>
+    /// Takes a snapshot to replace damaged files, even if there are no new entries. Respects the backoff after a failure.
+    /// </summary>
+    public void TakeEvenIfUpToDate()
+    {
+        if (GetRejection() is null or SnapshotNotTaken.UpToDate && machine.LastApplied >= Math.Max(1, retained.NewestIndex)
+            && !IsBackingOff)
+        {
+            BeginTaking();
+        }
+    }
+
+    /// <summary>Takes a snapshot if one can be taken now.</summary>
+    public void TakeIfPossible()
+    {
+        if (GetRejection() is null)
+        {
+            BeginTaking();
+        }
+    }
+
+    private string? GetRejection() =>
+        !state.Settings.Snapshots.IsEnabled ? "no snapshot store is configured; set raft.snapshots.plugin"
+        : Pending is { IsReceived: true } ? SnapshotNotTaken.Receiving
+        : Pending is not null ? SnapshotNotTaken.InProgress
+        : !machine.HasState ? "the state machine is still waiting for its state"
+        : machine.FaultDescription is { } stopped ? stopped
+        : state.Log.Skips.SpansIndex(machine.LastApplied) ? "an entry is being skipped"
+        : machine.LastApplied <= retained.NewestIndex ? SnapshotNotTaken.UpToDate
+        : null;
+
+    private void BeginTaking()
+    {
+        var number = Begin(first: null);
+        state.Journal.WhenDurable(() =>
+        {
+            if (Pending?.Number == number)
+            {
+                observations.PublishSnapshotProgress(SnapshotActivity.Taking, default, 0, 0, 0);
+                machine.Tell(new TakeView(number));
+            }
+        });
+    }
+
+    /// <summary>Starts tracking a new snapshot.</summary>
+    /// <param name="first">The first chunk if the snapshot is received from a leader; null if it is taken locally.</param>
+    /// <returns>The snapshot's number.</returns>
+    public long Begin(InstallSnapshot? first)
+    {
+        Pending = new PendingSnapshot(retained.AllocateNumber(), first);
+        return Pending.Number;
+    }
+
+    /// <summary>Sends the state machine's view to the snapshotter to be written.</summary>
+    private void OnViewTaken(ViewTaken view)
+    {
+        if (Pending?.Number != view.Number)
+        {
+            view.View?.Dispose();
+            return;
+        }
+
+        if (state.Log.Skips.SpansIndex(view.Index))
+        {
+            view.View?.Dispose();
+            OnFailed(view.Number, "an entry is being skipped");
+            return;
+        }
+
+        var (index, configuration) = state.Configurations.At(view.Index);
+        outbox.Logger.Debug("{Server} started writing a snapshot at index {Index}", state.Name, view.Index);
+        outbox.Tell(retained.Snapshotter, new WriteSnapshot(view, configuration, index));
+    }
+
+    private bool IsBeingTaken(StoredSnapshot snapshot) =>
+        Pending is { IsReceived: false, IsStored: false } pending && pending.Number == snapshot.Number;
+
+    private void CompleteIfBeingTaken(StoredSnapshot snapshot)
+    {
+        if (IsBeingTaken(snapshot))
+        {
+            Complete(snapshot, discardsLog: false, whenDurable: OnTaken);
+        }
+    }
+
+    /// <summary>Records a complete snapshot in the journal, which makes it effective.</summary>
+    /// <param name="snapshot">The stored snapshot.</param>
+    /// <param name="discardsLog">Whether it replaces the whole log.</param>
+    /// <param name="whenDurable">A callback that runs once the event is durable.</param>
+    public void Complete(StoredSnapshot snapshot, bool discardsLog, Action<StoredSnapshot> whenDurable)
+    {
+        Pending = Pending! with { IsStored = true };
+
+        // Once the log is discarded, it no longer continues from the older snapshots.
+        ImmutableArray<StoredSnapshot> snapshots =
+            [snapshot, .. discardsLog ? [] : retained.All.Take(state.Settings.Snapshots.Retain - 1)];
+        var completed = new SnapshotCompleted(snapshots, discardsLog, state.Term, state.VotedFor)
+        {
+            Journal = state.Identity.Journal,
+            Group = state.Identity.Group,
+        };
+        state.AddSnapshot(completed);
+        state.Journal.WhenDurable(OnCompleted);
+
+        void OnCompleted()
+        {
+            Pending = null;
+            retained.Replace(snapshots);
+            _policy.OnSnapshotTaken(snapshot.Index, CommittedBytesAfter(snapshot.Index), state.Now);
+            whenDurable(snapshot);
+        }
+    }
+
+    private void OnTaken(StoredSnapshot snapshot)
+    {
+        var (index, bytes) = (snapshot.Index, snapshot.Content.Bytes);
+        outbox.Logger.Info("{Server} took a snapshot at index {Index} ({Bytes} bytes)", state.Name, index, bytes);
+        observations.PublishSnapshotProgress(SnapshotActivity.Taken, default, index, bytes, bytes);
+        RespondToWaiting(new SnapshotTaken(index, snapshot.Content.Term, bytes));
+    }
+
+    /// <summary>Handles a failure to store the pending snapshot.</summary>
+    private void OnFailed(long number, string reason)
+    {
+        if (Pending is not { IsStored: false } pending || pending.Number != number)
+        {
+            return;
+        }
+
+        outbox.Logger.Warning(
+            "{Server} failed to {Operation} a snapshot: {Reason}", state.Name, pending.IsReceived ? "receive" : "take", reason);
+        ClearFailed(pending);
+        _policy.OnSnapshotFailed(state.Now);
+        RespondToWaiting(new SnapshotNotTaken(reason));
+    }
+
+    /// <summary>Cancels the pending snapshot, unless it is already stored.</summary>
+    public void Abandon(string reason)
+    {
+        if (Pending is { IsStored: false } pending)
+        {
+            ClearFailed(pending);
+            outbox.Tell(retained.Snapshotter, new AbandonSnapshot(pending.Number));
+            if (pending.FirstChunk is { } first && Checkpoint.Is(first.Content))
+            {
+                machine.Tell(new AbandonSnapshot(pending.Number));
+            }
+
+            RespondToWaiting(new SnapshotNotTaken(reason));
+        }
+    }
+
+    /// <summary>Clears the pending snapshot, and reports its failure to observers.</summary>
+    private void ClearFailed(PendingSnapshot pending)
+    {
+        var first = pending.FirstChunk;
+        observations.PublishSnapshotProgress(
+            SnapshotActivity.Failed, first?.Header.From ?? default, first?.Content.Index ?? 0, 0, 0);
+        Pending = null;
+    }
+
+    /// <summary>Discards a received snapshot that is fully stored but no longer of use.</summary>
+    public void Discard() => Pending = null;
+
+    /// <summary>Responds to the clients that are waiting for a snapshot.</summary>
+    public void RespondToWaiting(IRaftReply response)
+    {
+        foreach (var client in _waitingClients)
+        {
+            outbox.Tell(client, response);
+        }
+
+        _waitingClients.Clear();
+    }
+}
+
+/// <summary>A snapshot that this incarnation of the node is taking or receiving.</summary>
+/// <param name="Number">The snapshot's number.</param>
+/// <param name="FirstChunk">The first chunk if the snapshot is received from a leader; null if it is taken locally.</param>
+/// <param name="IsStored">Whether it is fully stored, and its journal event is being written.</param>
+internal sealed record PendingSnapshot(long Number, InstallSnapshot? FirstChunk, bool IsStored = false)
+{
+    /// <summary>Whether the snapshot is received from a leader.</summary>
+    public bool IsReceived => FirstChunk is not null;
+}

@@ -1,0 +1,241 @@
+using Akka.Event;
+using Raft.Actors.Durable;
+using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Identity;
+using Raft.Actors.Node.State;
+using Raft.Actors.Node.StateMachine;
+using Raft.Actors.Replication;
+using Raft.Actors.Snapshots;
+
+namespace Raft.Actors.Node.Snapshotting;
+
+/// <summary>
+/// The receiver side of InstallSnapshot (dissertation, figure 5.3). A leader sends its snapshot to a follower that needs
+/// compacted entries. The follower stores the chunks as they arrive (<see cref="OnInstallSnapshot"/>). When all are stored
+/// (<see cref="OnStored"/>), a single journal event installs the snapshot atomically (<see cref="OnInstalled"/>). Nothing
+/// changes before that event.
+/// </summary>
+internal sealed class SnapshotInstaller(
+    NodeState state, Outbox outbox, StateMachineProxy machine, StateMachineFaultHandler faults, RetainedSnapshots retained,
+    SnapshotCoordinator snapshots,
+    LocalMembership membership, ObservationPublisher observations)
+{
+    // The latest chunk of the snapshot being received. The final response is sent to its sender.
+    private (InstallSnapshot Chunk, IActorRef Sender, TimeSpan At) _latest;
+
+    /// <summary>Handles a snapshot chunk from the current leader.</summary>
+    public void OnInstallSnapshot(InstallSnapshot install)
+    {
+        state.CheckAgainstCommitted(install.Content.Index, install.Content.Term, install.Header.From);
+        if (AlreadyCovers(install.Content))
+        {
+            AcknowledgeInstalled(install, outbox.Sender);
+        }
+        else if (GetRejection(install.Content) is not null)
+        {
+            Refuse(install, outbox.Sender);
+        }
+        else if (snapshots.Pending is { FirstChunk: { } first } receiving
+            && (first.Header.From, first.Header.Term) == (install.Header.From, install.Header.Term)
+            && first.Content == install.Content)
+        {
+            Receive(receiving, install);
+        }
+        else if (snapshots.Pending is { IsStored: true } || snapshots.IsBackingOff)
+        {
+            // A stored snapshot is still being recorded in the journal, or the store has just failed. The leader will resend
+            // the chunk.
+            return;
+        }
+        else if (install.Offset > 0)
+        {
+            Respond(outbox.Sender, install, InstallStatus.Receiving, 0);
+        }
+        else
+        {
+            BeginReceiving(install);
+        }
+    }
+
+    /// <summary>
+    /// Returns whether this server already has, or will reach from its own log, everything that a snapshot covers.
+    /// </summary>
+    private bool AlreadyCovers(SnapshotDescriptor content) =>
+        machine.CanCatchUpFromLog && (content.Index <= state.CommitIndex || state.Log.TermAt(content.Index) == content.Term);
+
+    private string? GetRejection(SnapshotDescriptor content) =>
+        !state.Settings.Snapshots.IsEnabled ? "this server has no snapshot store"
+        : content.Configuration.Voters.IsEmpty || content.ConfigurationIndex > content.Index ? "its configuration is invalid"
+        : content.Index is < 1 or > EntryRules.MaxIndex ? $"its index {content.Index} is invalid"
+        : content.Term < 1 || content.Term > state.Term
+            ? $"its last entry has term {content.Term}, but the leader's term is {state.Term}"
+        : content.Index < state.Log.BaseIndex ? "it is older than the start of the log, which would leave a gap"
+        : content.Index < machine.Integrity.Isolation?.Index ? "it is older than the state that it would repair"
+        : null;
+
+    /// <summary>Rejects a snapshot, and logs the reason at a limited rate.</summary>
+    public void Refuse(InstallSnapshot install, IActorRef leader)
+    {
+        if (GetRejection(install.Content) is { } reason && outbox.ShouldLog(install.Header.From, reason))
+        {
+            outbox.Logger.Warning(
+                "{Server} rejected the snapshot at index {Index} from {Leader}: {Reason}",
+                state.Name, install.Content.Index, install.Header.From, reason);
+        }
+
+        Respond(leader, install, InstallStatus.Refused, 0);
+    }
+
+    /// <summary>
+    /// Acknowledges a snapshot whose entries this server already has, and commits them, once they are durable.
+    /// </summary>
+    private void AcknowledgeInstalled(InstallSnapshot install, IActorRef leader)
+    {
+        state.Journal.WhenDurable(
+            () =>
+            {
+                if (state.Term == install.Header.Term)
+                {
+                    Respond(leader, install, InstallStatus.Installed, install.Content.Bytes);
+                    state.CommitUpTo(install.Content.Index);
+                }
+            },
+            key: nameof(InstallSnapshot));
+    }
+
+    private void BeginReceiving(InstallSnapshot install)
+    {
+        snapshots.Abandon("a snapshot is being received from the leader");
+        outbox.Logger.Info(
+            "{Server} started receiving a snapshot at index {Index} ({Bytes} bytes) from {Leader}",
+            state.Name, install.Content.Index, install.Content.Bytes, install.Header.From);
+        _latest = (install, outbox.Sender, state.Now);
+        var number = snapshots.Begin(install);
+        observations.PublishSnapshotProgress(
+            SnapshotActivity.Receiving, install.Header.From, install.Content.Index, 0, install.Content.Bytes);
+        var sender = outbox.Sender;
+        state.Journal.WhenDurable(() =>
+        {
+            if (snapshots.Pending?.Number == number)
+            {
+                outbox.Tell(retained.Snapshotter, new BeginReceive(number, install, sender));
+            }
+        });
+    }
+
+    private void Receive(PendingSnapshot receiving, InstallSnapshot install)
+    {
+        _latest = (install, outbox.Sender, state.Now);
+        if (!receiving.IsStored)
+        {
+            outbox.Tell(retained.Snapshotter, new ReceiveChunk(receiving.Number, install, outbox.Sender));
+        }
+    }
+
+    /// <summary>Abandons the snapshot being received if the term has changed or the leader has stopped sending.</summary>
+    public void AbandonIfStale()
+    {
+        if (snapshots.Pending is not { FirstChunk: { } first })
+        {
+            return;
+        }
+
+        if (first.Header.Term != state.Term)
+        {
+            snapshots.Abandon("a new term has started");
+        }
+        else if (state.Now - _latest.At > state.Settings.Replication.SnapshotIdleTimeout)
+        {
+            snapshots.Abandon("the leader stopped sending it");
+        }
+    }
+
+    /// <summary>Returns whether a snapshot is the one being received.</summary>
+    public bool IsReceiving(StoredSnapshot snapshot) =>
+        snapshots.Pending is { IsReceived: true, IsStored: false } pending && pending.Number == snapshot.Number;
+
+    /// <summary>
+    /// Installs a fully stored snapshot. A checkpoint contains no state, so it is installed only once the on-disk state has
+    /// reached it.
+    /// </summary>
+    public void OnStored(StoredSnapshot snapshot)
+    {
+        machine.MarkAsCopy();
+        if (Checkpoint.Is(snapshot.Content))
+        {
+            machine.Tell(new ReachCheckpoint(snapshot, state.HeaderTo(_latest.Chunk.Header.From), _latest.Sender));
+        }
+        else
+        {
+            Install(snapshot);
+        }
+    }
+
+    /// <summary>
+    /// Handles a chunk of a leader's on-disk state. It is accepted only while that leader's checkpoint is being received.
+    /// </summary>
+    public void OnStateChunk(StateChunk chunk)
+    {
+        if (snapshots.Pending?.FirstChunk?.Header is { } leader
+            && (leader.From, leader.Term) == (chunk.Header.From, chunk.Header.Term))
+        {
+            _latest.At = state.Now;
+            machine.Tell(chunk);
+        }
+    }
+
+    /// <summary>
+    /// Installs a snapshot. The log is retained if it contains the snapshot's last entry, and discarded otherwise (rules 6 to
+    /// 8).
+    /// </summary>
+    public void Install(StoredSnapshot snapshot)
+    {
+        var content = snapshot.Content;
+        var (message, leader, _) = _latest;
+        var isRedundant = AlreadyCovers(content);
+        if (isRedundant || GetRejection(content) is not null)
+        {
+            // The snapshot is no longer of use. Respond immediately, so that the leader does not have to retry.
+            snapshots.Discard();
+            if (isRedundant)
+            {
+                AcknowledgeInstalled(message, leader);
+            }
+            else
+            {
+                Refuse(message, leader);
+            }
+
+            return;
+        }
+
+        snapshots.Complete(snapshot, discardsLog: state.Log.TermAt(content.Index) != content.Term, whenDurable: OnInstalled);
+    }
+
+    /// <summary>Acknowledges a durably installed snapshot to the leader, and loads it into the state machine.</summary>
+    private void OnInstalled(StoredSnapshot snapshot)
+    {
+        var (index, bytes) = (snapshot.Index, snapshot.Content.Bytes);
+        outbox.Logger.Info("{Server} installed a snapshot at index {Index} ({Bytes} bytes)", state.Name, index, bytes);
+        var (message, leader, _) = _latest;
+        if (state.Term == message.Header.Term)
+        {
+            Respond(leader, message, InstallStatus.Installed, bytes);
+        }
+
+        observations.PublishSnapshotProgress(SnapshotActivity.Installed, message.Header.From, index, bytes, bytes);
+        state.CommitSnapshot(snapshot);
+        machine.MarkAsCopy();
+        membership.RecordMembership(snapshot.Content.Configuration);
+        if (machine.StoppedAt is { } fault)
+        {
+            faults.RestartNode($"the leader's snapshot at index {index} is past {fault.Location}");
+            return;
+        }
+
+        machine.Load(snapshot, libraryOnly: false);
+    }
+
+    private void Respond(IActorRef leader, InstallSnapshot install, InstallStatus status, long offset) =>
+        outbox.Tell(leader, new InstallSnapshotResponse(state.HeaderTo(install.Header.From), install.Sequence, status, offset));
+}

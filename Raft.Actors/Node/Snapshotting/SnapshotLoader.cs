@@ -1,0 +1,73 @@
+using Akka.Event;
+using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.State;
+using Raft.Actors.Node.StateMachine;
+using Raft.Actors.Snapshots;
+
+namespace Raft.Actors.Node.Snapshotting;
+
+/// <summary>
+/// Selects the snapshot from which the state machine is restored, at startup and after a snapshot fails to load.
+/// </summary>
+internal sealed class SnapshotLoader(NodeState state, Outbox outbox, RetainedSnapshots retained, StateMachineProxy machine)
+{
+    /// <summary>
+    /// Loads the newest snapshot that cannot include a skipped entry. It falls back to an older snapshot, or to an empty
+    /// state if the log is complete; nothing from the skipped entry on is applied until the skip is committed. If neither is
+    /// available, the server needs the leader's state.
+    /// </summary>
+    /// <param name="newest">The newest snapshot.</param>
+    public void LoadTrusted(StoredSnapshot newest)
+    {
+        if (state.Log.Skips.SpansIndex(newest.Index))
+        {
+            outbox.Logger.Warning(
+                "{Server} ignored its snapshot at index {Index}: it may include an entry that was later "
+                    + "skipped", state.Name, newest.Index);
+            retained.RemoveAll(snapshot => snapshot.Index < state.Log.BaseIndex || state.Log.Skips.SpansIndex(snapshot.Index));
+        }
+
+        if (retained.Newest is { } trusted)
+        {
+            machine.Load(trusted, libraryOnly: !state.Settings.Snapshots.RestoreOnStart);
+        }
+        else if (state.Log.BaseIndex == 0)
+        {
+            machine.DispatchCommitted([]);
+        }
+        else
+        {
+            machine.MarkStateMissing();
+        }
+    }
+
+    /// <summary>
+    /// Falls back to an older snapshot from which the log continues, because a partly loaded state is unusable. If there is
+    /// none, the server needs the leader's snapshot. Until that arrives it keeps its log and its vote, but neither serves nor
+    /// leads.
+    /// </summary>
+    public void OnLoadFailed(RestoreFailed failed)
+    {
+        if (!machine.TryFailLoad(failed.Snapshot))
+        {
+            return;
+        }
+
+        var failedIndex = failed.Snapshot.Index;
+        retained.Remove(failed.Snapshot);
+        if (retained.All.FirstOrDefault(older => older.Index < failedIndex && older.Index >= state.Log.BaseIndex) is { } older)
+        {
+            outbox.Logger.Error(
+                "{Server} failed to restore its snapshot at index {Index} ({Reason}); it falls back to the snapshot at index "
+                    + "{OlderIndex}",
+                state.Name, failedIndex, failed.Reason, older.Index);
+            machine.Load(older, libraryOnly: !state.Settings.Snapshots.RestoreOnStart);
+            return;
+        }
+
+        outbox.Logger.Error(
+            "{Server} failed to restore its snapshot at index {Index} ({Reason}) and has no usable older one; it waits for a "
+            + "snapshot from the leader",
+            state.Name, failedIndex, failed.Reason);
+    }
+}

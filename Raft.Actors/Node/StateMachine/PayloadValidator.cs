@@ -1,0 +1,39 @@
+using Raft.Actors.Node.State;
+using Raft.Actors.Serialization;
+
+namespace Raft.Actors.Node.StateMachine;
+
+/// <summary>
+/// Checks that a request's payload can be serialized for other servers. A remote request has already proved this; a local
+/// request must not be accepted here if it would be rejected elsewhere.
+/// </summary>
+internal static class PayloadValidator
+{
+    /// <summary>Returns a failure if the request's command or query cannot be serialized, or null.</summary>
+    public static RaftFailure? Validate(NodeState state, PayloadCodec codec, IRaftRequest request)
+    {
+        try
+        {
+            switch (request)
+            {
+                case Apply apply:
+                    _ = codec.EncodeReadable(apply.Command);
+                    break;
+                case Read read:
+                    _ = codec.EncodeReadable(read.Query);
+                    break;
+            }
+
+            return null;
+        }
+        catch (PayloadException exception)
+        {
+            return ToFailure(state, exception);
+        }
+    }
+
+    /// <summary>Converts a serialization error to the failure for the client.</summary>
+    public static RaftFailure ToFailure(NodeState state, PayloadException exception) => exception.Size is { } encoded
+        ? new TooLarge(encoded, state.Settings.Admission.MaxCommandBytes)
+        : new InvalidRequest(exception.Message);
+}

@@ -1,0 +1,196 @@
+using Raft.Actors.Integrity;
+using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.State;
+
+namespace Raft.Actors.Node.StateMachine;
+
+/// <summary>
+/// Tracks whether this replica's state is trusted, and its participation in consistency checks (docs/integrity.md).
+/// </summary>
+internal sealed class ReplicaIntegrity(NodeState state, Outbox outbox, IntegrityHistory history)
+{
+    private static readonly TimeSpan RepairWindow = TimeSpan.FromHours(1);
+
+    // Generated when a leader first asks for a report.
+    private ulong? _incarnation;
+    private ulong _revisions;
+    private ReplicaReport? _report;
+    private bool _isChecked;
+    private bool _hasAttemptedRepair;
+
+    public IntegrityHistory History { get; private set; } = history;
+
+    /// <summary>The reason why the state machine has stopped; null while it applies the log.</summary>
+    public StateIsolated? Isolation { get; private set; }
+
+    /// <summary>
+    /// Damage that a read has detected; null if there is none. The replica keeps serving until another server is the leader.
+    /// </summary>
+    public string? Damage { get; private set; }
+
+    /// <summary>Damage in a snapshot or a journal segment, which the server repairs from its own state; null if none.</summary>
+    public string? StorageDamage { get; private set; }
+
+    /// <summary>Whether the state has a canonical snapshot; null until that is known.</summary>
+    public bool? IsHashable { get; set; }
+
+    /// <summary>This replica's part in the latest check that it has started; null if there is none.</summary>
+    public LocalCheck? Check { get; private set; }
+
+    public ConsistencyCheck? LastCheck { get; private set; }
+
+    /// <summary>When the result of <see cref="LastCheck"/> was applied.</summary>
+    public TimeSpan? LastCheckAt { get; private set; }
+
+    /// <summary>
+    /// The term whose leader announced in its latest heartbeat that it can repair other replicas; 0 if it did not.
+    /// </summary>
+    public long TrustedLeaderTerm { get; set; }
+
+    public bool IsIsolated => Isolation is not null || History.Suspension is not null;
+
+    /// <summary>Whether the state is neither isolated nor damaged, so that this replica is fit to lead.</summary>
+    public bool IsTrusted => !IsIsolated && Damage is null;
+
+    /// <summary>
+    /// Whether to postpone repair. A suspended replica needs a state only to compact its log, so that it can accept more
+    /// entries.
+    /// </summary>
+    public bool DefersRepair => History.Suspension is not null
+        && state.Log.Bytes < state.Settings.Snapshots.EffectiveMaxLogBytes / 2;
+
+    /// <summary>The reason why the replica serves no clients; null if it is not isolated.</summary>
+    public string? IsolationReason =>
+        History.Suspension is { } suspension
+            ? $"it stays out of service after {state.Settings.Integrity.MaxRepairs} repairs within an hour: {suspension}. "
+                + "Fix the cause, then restart the server (docs/repair.md, Replicas that differ)"
+        : Isolation is { } isolation ? $"it waits for the leader's state, because {isolation.Reason}"
+        : null;
+
+    public IntegrityStatus Status => new()
+    {
+        LastCheck = LastCheck,
+        NotChecked = !state.Settings.AreChecksEnabled ? IntegrityStatus.Unchecked.NotChecked
+            : IsHashable is false ? "the state machine has no canonical snapshot (docs/state-machines.md)"
+            : null,
+        Problem = IsolationReason
+            ?? (Damage is { } damage ? $"its state is damaged, and no other server has taken over: {damage}" : null)
+            ?? StorageDamage
+            ?? (LastCheck is { Outcome: CheckOutcome.Outvoted or CheckOutcome.NoMajority } failed ? failed.Summary : null),
+        IsIsolated = IsIsolated,
+        Repairs = History.Repairs,
+    };
+
+    public ReplicaReport Report => _report is { } report && report.Build == state.Identity.Build ? report : _report = NewReport();
+
+    public void OnHashStarted(HashStarted started) => (Check, _report) = (new(started.Index, started.Source, state.Now), null);
+
+    public void OnHashComputed(HashComputed computed)
+    {
+        if (Check is { } check && check.Index == computed.Index)
+        {
+            (Check, _report) = (check with { Hash = computed.Hash, EndedAt = state.Now }, null);
+            IsHashable = computed.IsHashable ?? IsHashable;
+        }
+    }
+
+    public void OnHashCancelled(HashCancelled cancelled)
+    {
+        if (Check?.Index == cancelled.Index)
+        {
+            (Check, _report) = (null, null);
+        }
+    }
+
+    public void OnConcluded(ConsistencyCheck result)
+    {
+        (LastCheck, LastCheckAt, _report) = (result, state.Now, null);
+
+        // After a restart the log has results that concern an earlier incarnation's state.
+        if (Check is { EndedAt: not null } own && own.Index == result.Index
+            && result.Find(state.Self, state.Identity.Journal) is { Outcome: not ReplicaOutcome.NoHash } listed
+            && listed.Hash == own.Hash)
+        {
+            _isChecked = true;
+            History = History with { IsCopy = listed.IsCopy };
+        }
+    }
+
+    public void OnDamaged(string reason) => (Damage, _report) = (Damage ?? reason, null);
+
+    public void OnStorageChanged(string? damage)
+    {
+        StorageDamage = damage;
+        if (damage is null)
+        {
+            CountRepair();
+        }
+    }
+
+    public void OnIsolated(StateIsolated isolation)
+    {
+        // A repair that fails on new damage counts too; otherwise repairs would be written to a bad disk forever.
+        if (History.Suspension is null && (Isolation is null || _hasAttemptedRepair))
+        {
+            ImmutableArray<TimeSpan> recent = [.. History.RecentFaults.Where(at => state.Now - at < RepairWindow), state.Now];
+            var isSuspended = recent.Length > state.Settings.Integrity.MaxRepairs;
+            History = History with { RecentFaults = recent, Suspension = isSuspended ? isolation.Reason : null };
+        }
+
+        (Isolation, Check, _hasAttemptedRepair, _report) = (isolation, null, false, null);
+    }
+
+    /// <summary>Marks the state as a copy, because a leader's state is about to replace it or has replaced it.</summary>
+    public void OnCopying()
+    {
+        History = History with { IsCopy = state.Settings.AreChecksEnabled };
+        (Check, _isChecked, _hasAttemptedRepair, _incarnation, _report) = (null, false, true, null, null);
+    }
+
+    /// <summary>An earlier process has marked the state as a copy.</summary>
+    public void OnCopyMarked() => (History, _report) = (History with { IsCopy = true }, null);
+
+    public void OnRepaired()
+    {
+        CountRepair();
+        (Isolation, Damage, _report) = (null, null, null);
+    }
+
+    private void CountRepair()
+    {
+        History = History with { Repairs = History.Repairs + 1 };
+        state.Metrics.RecordRepair();
+    }
+
+    private ReplicaReport NewReport()
+    {
+        var incarnation = _incarnation ??= outbox.NewToken();
+        var check = IsIsolated ? null : Check;
+        return new ReplicaReport(Math.Max(1, unchecked(incarnation + ++_revisions)), incarnation)
+        {
+            Build = state.Identity.Build,
+            CheckIndex = check?.Index ?? 0,
+            IsHashing = check is { EndedAt: null },
+            Hash = check?.Hash,
+            NeedsCheck = !_isChecked && !IsIsolated && state.Settings.AreChecksEnabled,
+            IsCopy = History.IsCopy,
+            IsDamaged = Damage is not null,
+            IsolatedAt = IsIsolated ? Isolation?.Index ?? 0 : null,
+        };
+    }
+}
+
+/// <summary>A replica's local progress in a consistency check.</summary>
+/// <param name="Index">The index of the check entry.</param>
+/// <param name="Source">The source chosen by the operator; none in an automatic check.</param>
+/// <param name="StartedAt">When hashing started.</param>
+internal sealed record LocalCheck(long Index, ServerId Source, TimeSpan StartedAt)
+{
+    /// <summary>When hashing ended; null while it runs.</summary>
+    public TimeSpan? EndedAt { get; init; }
+
+    /// <summary>The hash; null while it is computed, or if the state has none.</summary>
+    public StateHash? Hash { get; init; }
+
+    public TimeSpan Duration => EndedAt - StartedAt ?? TimeSpan.Zero;
+}

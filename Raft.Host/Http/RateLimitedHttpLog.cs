@@ -1,0 +1,22 @@
+using Raft.Actors.Logging;
+
+namespace Raft.Host.Http;
+
+/// <summary>Rate-limits warnings that untrusted clients can trigger, to one per minute.</summary>
+internal sealed partial class RateLimitedHttpLog(ILogger logger)
+{
+    private readonly KeyedLogRateLimiter<ILogger> _limit = new(TimeProvider.System);
+
+    public void Warn(string message)
+    {
+        if (_limit.ShouldLog(logger, out var suppressed))
+        {
+            Log(logger, message, suppressed);
+        }
+    }
+
+    [LoggerMessage(
+        Level = Microsoft.Extensions.Logging.LogLevel.Warning,
+        Message = "{Warning} ({Suppressed} similar messages were suppressed)")]
+    private static partial void Log(ILogger logger, string warning, long suppressed);
+}

@@ -1,0 +1,96 @@
+using Raft.Actors.Applying;
+using Raft.Actors.Node.Follower;
+using Raft.Actors.Node.State;
+using static Raft.Tests.Infrastructure.LogBuilder;
+
+namespace Raft.Tests.Node.Parts;
+
+/// <summary>Tests the components of a follower whose leader is n2.</summary>
+public sealed class FollowerComponentTests
+{
+    private readonly NodeComponentFixture _fixture = new("apply-on-follower = forward");
+    private readonly AppendEntriesHandler _appendHandler;
+    private readonly FollowerReadHandler _readHandler;
+
+    public FollowerComponentTests()
+    {
+        State.Leader.Set(Server2);
+        var quiescence = new FollowerQuiescence(State, Outbox, _fixture.Serving, _fixture.Snapshots);
+        _appendHandler = new AppendEntriesHandler(
+            State, Outbox, _fixture.Machine, _fixture.Serving, _fixture.Retained, _fixture.Snapshots, quiescence);
+        _readHandler = new FollowerReadHandler(State, Outbox, _fixture.Machine, _fixture.Serving, firstSequence: 100);
+    }
+
+    private NodeState State => _fixture.State;
+
+    private RecordingOutbox Outbox => _fixture.Outbox;
+
+    private PeerHeader Leader => _fixture.HeaderFrom(Server2);
+
+    [Fact]
+    public void Entries_are_committed_and_acknowledged_in_one_response_after_the_flush()
+    {
+        _appendHandler.OnAppendEntries(new AppendEntries(Leader, 1, 1, 1, Entries(2, 2), 9));
+        _appendHandler.OnAppendEntries(new AppendEntries(Leader, 2, 2, 2, Entries(3, 2), 9));
+        Assert.Equal((0, 0), (Outbox.Take<AppendEntriesResponse>().Length, State.CommitIndex));
+        _fixture.FlushJournal();
+        Assert.Equal((3, 3), (Outbox.TakeSingle<AppendEntriesResponse>().MatchIndex, State.CommitIndex));
+    }
+
+    [Fact]
+    public void Log_conflict_is_rejected_and_the_retry_overwrites_the_conflicting_entries()
+    {
+        _fixture.AppendUpTo(4);
+        State.SetTermAndVote(3, default);
+        _appendHandler.OnAppendEntries(new AppendEntries(Leader, 1, 3, 3, [], 0));
+        Assert.True(Outbox.TakeSingle<AppendEntriesResponse>() is { Success: false, ConflictTerm: 2, ConflictIndex: 2 });
+        _appendHandler.OnAppendEntries(new AppendEntries(Leader, 2, 1, 1, Entries(2, 2, 3), 0));
+        Assert.Equal([1, 2, 3], TermsOf(State.Log.View));
+    }
+
+    [Fact]
+    public void Heartbeat_response_waits_for_a_new_term_to_be_durable_but_not_for_entries()
+    {
+        State.Append(Entry(2, 2));
+        _appendHandler.OnHeartbeat(new Heartbeat(Leader, 1));
+        State.SetTermAndVote(3, default);
+        _appendHandler.OnHeartbeat(new Heartbeat(Leader, 2));
+        Assert.Equal(1, Outbox.TakeSingle<HeartbeatResponse>().Sequence);
+        _fixture.FlushJournal();
+        Assert.Equal(2, Outbox.TakeSingle<HeartbeatResponse>().Sequence);
+    }
+
+    [Fact]
+    public void Follower_read_waits_for_the_read_index_and_then_for_its_commit()
+    {
+        _readHandler.OnRead(new Read("q", ReadConsistency.Follower));
+        _readHandler.ProcessWaiting();
+        _readHandler.ProcessWaiting();
+        _readHandler.Handle(new ReadIndexResponse(Leader, Outbox.TakeSingle<RequestReadIndex>("n2").Sequence, 3));
+        _fixture.ApplyUpTo(2);
+        _readHandler.ProcessWaiting();
+        Assert.Empty(Outbox.Take<RunQueries>());
+        _fixture.ApplyUpTo(3);
+        _readHandler.ProcessWaiting();
+        Outbox.TakeSingle<RunQueries>("machine");
+    }
+
+    [Fact]
+    public void Pending_read_is_rejected_when_a_snapshot_starts_loading()
+    {
+        _readHandler.OnRead(new Read("q", ReadConsistency.Follower));
+        _fixture.Machine.Load(NodeComponentFixture.Snapshot(1, 9), libraryOnly: false);
+        _readHandler.ProcessWaiting();
+        Assert.Matches("snapshot at index 9", Outbox.TakeSingle<Unavailable>().Message);
+    }
+
+    [Fact]
+    public void Request_is_forwarded_only_if_its_rules_allow_it()
+    {
+        var forwarder = new RequestForwarder(State, Outbox);
+        Assert.False(forwarder.TryForward(new BeginRestore(1, 1)));
+        Assert.True(forwarder.TryForward(new TransferLeadership()));
+        Assert.IsType<TransferLeadership>(Outbox.TakeSingle<ForwardedRequest>("n2").Request);
+        Assert.Equal(0, forwarder.Count);
+    }
+}

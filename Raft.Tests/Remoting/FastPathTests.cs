@@ -1,0 +1,174 @@
+using System.Collections.Concurrent;
+using Raft.Actors.Remoting;
+using Raft.Actors.Remoting.FastPath;
+using Raft.Actors.Serialization;
+using Raft.Tests.Infrastructure;
+using Raft.Tests.Serialization;
+
+namespace Raft.Tests.Remoting;
+
+/// <summary>
+/// Tests the fast path: when a connection is open, messages between servers bypass Akka.Remote's actors, and arrive as they
+/// would have through Akka.Remote.
+/// </summary>
+public sealed class FastPathTests : IAsyncLifetime
+{
+    private const string Types = """
+        raft.types = ["Raft.Tests.Serialization.Deposit, Raft.Tests", "Raft.Tests.Serialization.Account, Raft.Tests"]
+        """;
+
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(20);
+
+    private readonly List<ActorSystem> _systems = [];
+    private readonly BlockingCollection<(object Message, IActorRef Sender)> _received = [];
+
+    public static TheoryData<string, bool> Receivers => new()
+    {
+        { "", true },
+        { "raft.remoting.transport = dot-netty", true },
+
+        // Akka.Remote reads every message itself, as in an older version.
+        { "raft.door.enabled = off", false },
+    };
+
+    [Theory]
+    [MemberData(nameof(Receivers))]
+    public async Task Every_peer_message_arrives_unchanged_and_its_sender_can_be_replied_to(string receiver, bool hasFastPath)
+    {
+        var (here, there) = (Start(""), Start(receiver));
+        var sender = here.ActorOf(Props.Create(() => new Collector(_received)));
+        var server = Reference(here, there, there.ActorOf(Props.Create(() => new Collector(_received)), "server"));
+        var messages = Samples.All.Select(static sample => sample.Message).OfType<IPeerMessage>().ToArray();
+        Assert.True(messages.Length > 20, $"only {messages.Length} samples");
+
+        await OpenAsync(here, server, sender);
+        foreach (var message in messages)
+        {
+            server.Tell(message, sender);
+            var (received, from) = Next();
+            Assert.Equal(Bytes(here, message), Bytes(there, received));
+            Assert.Equal(sender.Path.ToSerializationFormatWithAddress(AddressOf(here)), from.Path.ToSerializationFormat());
+            Assert.Equal(hasFastPath, from is FastPathActorRef);
+
+            from.Tell(message, ActorRefs.NoSender);
+            Assert.Equal(Bytes(here, message), Bytes(here, Next().Message));
+        }
+    }
+
+    [Fact]
+    public async Task Message_refused_by_a_full_connection_falls_back_to_Akka_Remote()
+    {
+        var (here, there) = (Start(""), Start(""));
+        var server = Reference(here, there, there.ActorOf(Props.Create(() => new Collector(_received)), "server"));
+        var full = new FullConnection(AddressOf(there));
+        await OpenAsync(here, server, ActorRefs.Nobody);
+        FastPathConnections.Of(here).Register(full);
+
+        var other = Reference(here, there, "server");
+        other.Tell(Beat(7), ActorRefs.NoSender);
+
+        Assert.Equal(7, Assert.IsType<Heartbeat>(Next().Message).Sequence);
+        Assert.Equal(1, full.SendAttempts);
+    }
+
+    [Fact]
+    public async Task Fast_path_reopens_after_the_remote_system_restarts()
+    {
+        var (here, there) = (Start(""), Start(""));
+        var address = AddressOf(there);
+        there.ActorOf(Props.Create(() => new Collector(_received)), "server");
+        var server = Reference(here, there, "server");
+        await OpenAsync(here, server, ActorRefs.Nobody);
+
+        await there.Terminate();
+        await UntilAsync(
+            () => FastPathConnections.Of(here).Find(address) is null, () => server.Tell(Beat(0), ActorRefs.NoSender));
+        var again = Start($"akka.remote.dot-netty.tcp.port = {address.Port}");
+        again.ActorOf(Props.Create(() => new Collector(_received)), "server");
+
+        await OpenAsync(here, server, ActorRefs.Nobody);
+    }
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public async Task DisposeAsync()
+    {
+        await Task.WhenAll(_systems.Select(static system => system.Terminate()));
+        _received.Dispose();
+    }
+
+    private static Heartbeat Beat(long sequence) =>
+        new(new PeerHeader(ProtocolVersion.Current, "g", new ServerId("n1"), new ServerId("n2"), 1), sequence);
+
+    private static byte[] Bytes(ActorSystem system, object message) =>
+        system.Serialization.FindSerializerFor(message).ToBinary(message);
+
+    private static Address AddressOf(ActorSystem system) => ((ExtendedActorSystem)system).Provider.DefaultAddress;
+
+    private static FastPathActorRef Reference(ActorSystem here, ActorSystem there, IActorRef actor) =>
+        Reference(here, there, actor.Path.Name);
+
+    private static FastPathActorRef Reference(ActorSystem here, ActorSystem there, string name) => new(
+        ((ExtendedActorSystem)here).Provider.ResolveActorRef($"{AddressOf(there)}/user/{name}"),
+        FastPathConnections.Of(here),
+        RaftSerialization.CodecOf(here));
+
+    private static async Task UntilAsync(Func<bool> condition, Action attempt)
+    {
+        var end = DateTime.UtcNow + Timeout;
+        while (!condition())
+        {
+            Assert.True(DateTime.UtcNow < end, "the condition was not met in time");
+            attempt();
+            await Task.Delay(TimeSpan.FromMilliseconds(20));
+        }
+    }
+
+    private ActorSystem Start(string hocon)
+    {
+        var system = ExternalActorSystem.Start($"{hocon}\n{Types}", RaftRemoting.Defaults, "raft");
+        _systems.Add(system);
+        return system;
+    }
+
+    /// <summary>Opens the fast path. The first messages go through Akka.Remote, which establishes the connection.</summary>
+    private async Task OpenAsync(ActorSystem here, FastPathActorRef server, IActorRef sender)
+    {
+        await UntilAsync(
+            () => FastPathConnections.Of(here).Find(server.Path.Address) is { IsOpen: true } && _received.Count > 0,
+            () => server.Tell(Beat(0), sender));
+        server.Tell(Beat(long.MaxValue), sender);
+        while (Next().Message is not Heartbeat { Sequence: long.MaxValue })
+        {
+            // Discard the messages sent before the marker.
+        }
+    }
+
+    private (object Message, IActorRef Sender) Next()
+    {
+        Assert.True(_received.TryTake(out var next, Timeout), "no message was received");
+        return next;
+    }
+
+    private sealed class Collector(BlockingCollection<(object Message, IActorRef Sender)> received) : UntypedActor
+    {
+        protected override void OnReceive(object message) => received.Add((message, Sender));
+    }
+
+    private sealed class FullConnection(Address system) : IFastPathConnection
+    {
+        public int SendAttempts { get; private set; }
+
+        public Address System => system;
+
+        public Address Self => system;
+
+        public bool IsOpen => true;
+
+        public bool Send(ReadOnlySpan<byte> head, ReadOnlySpan<byte> message)
+        {
+            SendAttempts++;
+            return false;
+        }
+    }
+}
