@@ -21,7 +21,7 @@ namespace Raft.Actors.Node;
 internal sealed class NodeMailbox : MailboxType, IProducesMessageQueue<NodeMessageQueue>
 {
     /// <summary>The path of the mailbox's configuration section.</summary>
-    public const string Id = "raft.intake-mailbox";
+    public const string Id = "raft.node-mailbox";
 
     private readonly int _maxRequests;
     private readonly long _maxBytes;

@@ -28,7 +28,7 @@ internal sealed record RaftEnvironment(
     /// <summary>The state machine's change feed for watchers; null if it publishes no changes.</summary>
     public Watching.ChangeFeed? Changes { get; init; }
 
-    /// <summary>The process's <see cref="Resting.CoalescedHeartbeatActor"/>; null if the group never quiesces.</summary>
+    /// <summary>The process's <see cref="Quiescence.CoalescedHeartbeatActor"/>; null if the group never quiesces.</summary>
     public IActorRef? CoalescedHeartbeat { get; init; }
 
     /// <summary>The election rate limiter shared by the process's groups; null if this group is not limited.</summary>

@@ -29,7 +29,7 @@ internal static class FrameSizeCheck
     public static void Validate(Config systemConfig, RaftSettings settings)
     {
         var (limit, limitName) = settings.Admission.MaxCommandBytes >= settings.Replication.MaxBytesPerMessage
-            ? (settings.Admission.MaxCommandBytes, "raft.intake.max-command-bytes")
+            ? (settings.Admission.MaxCommandBytes, "raft.admission.max-command-bytes")
             : (settings.Replication.MaxBytesPerMessage, "raft.replication.max-bytes-per-message");
         foreach (var transport in systemConfig.GetStringList("akka.remote.enabled-transports", []))
         {

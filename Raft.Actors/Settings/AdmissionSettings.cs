@@ -56,18 +56,18 @@ public sealed record AdmissionSettings
 
     internal void Validate()
     {
-        RaftSettings.CheckPositive(MaxCommandsInFlight, "raft.intake.max-commands-in-flight");
-        RaftSettings.CheckPositive(MaxCommandBytes, "raft.intake.max-command-bytes");
+        RaftSettings.CheckPositive(MaxCommandsInFlight, "raft.admission.max-commands-in-flight");
+        RaftSettings.CheckPositive(MaxCommandBytes, "raft.admission.max-command-bytes");
         RaftSettings.Check(
-            MaxBytesInFlight >= MaxCommandBytes, "raft.intake.max-bytes-in-flight", MaxBytesInFlight,
+            MaxBytesInFlight >= MaxCommandBytes, "raft.admission.max-bytes-in-flight", MaxBytesInFlight,
             $"must be at least raft.admission.max-command-bytes ({MaxCommandBytes})");
         RaftSettings.Check(
-            MaxCommandsWaiting >= 0, "raft.intake.max-commands-waiting", MaxCommandsWaiting, "must not be negative");
+            MaxCommandsWaiting >= 0, "raft.admission.max-commands-waiting", MaxCommandsWaiting, "must not be negative");
         RaftSettings.Check(
-            MaxBytesWaiting >= MaxCommandBytes, "raft.intake.max-bytes-waiting", MaxBytesWaiting,
+            MaxBytesWaiting >= MaxCommandBytes, "raft.admission.max-bytes-waiting", MaxBytesWaiting,
             $"must be at least raft.admission.max-command-bytes ({MaxCommandBytes})");
         RaftSettings.Check(
-            EnqueueTimeout >= TimeSpan.Zero, "raft.intake.enqueue-timeout", EnqueueTimeout, "must not be negative");
-        RaftSettings.CheckPositive(MaxReadsWaiting, "raft.intake.max-reads-waiting");
+            EnqueueTimeout >= TimeSpan.Zero, "raft.admission.enqueue-timeout", EnqueueTimeout, "must not be negative");
+        RaftSettings.CheckPositive(MaxReadsWaiting, "raft.admission.max-reads-waiting");
     }
 }

@@ -28,15 +28,15 @@ internal static class ConfigurationKeys
     /// </summary>
     private static readonly ImmutableArray<string> UncheckedSections =
     [
-        "raft.node-dispatcher", "raft.chained-dispatcher", "raft.state-machine-dispatcher", "raft.intake-mailbox",
+        "raft.node-dispatcher", "raft.chained-dispatcher", "raft.state-machine-dispatcher", "raft.node-mailbox",
         "raft.tls.servers", GroupSections.Path,
     ];
 
     /// <summary>The keys that all groups of an actor system share. A group's section cannot override them.</summary>
     private static readonly ImmutableArray<string> SharedKeys =
     [
-        "group", "groups", "types", "object-formats", "remoting", "door", "tls", "client-only", "persistence",
-        "node-dispatcher", "chained-dispatcher", "state-machine-dispatcher", "intake-mailbox",
+        "group", "groups", "types", "object-formats", "remoting", "inbound-filter", "tls", "client-only", "persistence",
+        "node-dispatcher", "chained-dispatcher", "state-machine-dispatcher", "node-mailbox",
     ];
 
     /// <summary>
@@ -50,8 +50,10 @@ internal static class ConfigurationKeys
     /// </summary>
     /// <param name="config">The configuration to check.</param>
     /// <param name="extensions">The default configuration of other packages, whose keys are also valid.</param>
+    /// <exception cref="RaftConfigurationException">A setting has its name from version 0.1.</exception>
     public static ImmutableArray<UnknownKey> FindUnknown(Config config, Config? extensions = null)
     {
+        RenamedSettings.Reject(config);
         var reference = (extensions ?? Config.Empty).WithFallback(RaftSettings.DefaultConfig());
         var known = reference.GetValue("raft").GetObject();
         return FindUnknownInSection(config, reference, "raft", UncheckedSections)

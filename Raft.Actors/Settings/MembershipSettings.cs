@@ -48,6 +48,6 @@ public sealed record MembershipSettings
         RaftSettings.CheckPositive(CatchUpTimeout, "raft.membership.catch-up-timeout");
         RaftSettings.Check(
             CatchUpBytesPerSecond >= 0, "raft.membership.catch-up-bytes-per-second", CatchUpBytesPerSecond, "use 0 for no limit");
-        RaftSettings.CheckPositive(ResponseTimeout, "raft.membership.answer-timeout");
+        RaftSettings.CheckPositive(ResponseTimeout, "raft.membership.response-timeout");
     }
 }

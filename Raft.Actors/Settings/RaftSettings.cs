@@ -346,7 +346,7 @@ public sealed record RaftSettings
         Check(
             LeaderLeaseTimeout >= HeartbeatInterval * 2, "raft.leader-lease-timeout", LeaderLeaseTimeout,
             $"must be at least two heartbeats ({FormatDuration(HeartbeatInterval * 2)}), or a healthy leader would step down");
-        Check(QuiesceAfter >= TimeSpan.Zero, "raft.rest-after", QuiesceAfter, "must not be negative");
+        Check(QuiesceAfter >= TimeSpan.Zero, "raft.quiesce-after", QuiesceAfter, "must not be negative");
         CheckPositive(MaxObservers, "raft.max-observers");
         Membership.Validate();
         Discovery.Validate();

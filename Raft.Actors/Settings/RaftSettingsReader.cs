@@ -30,7 +30,7 @@ internal static class RaftSettingsReader
             ElectionTimeout = ReadDuration(raft, "election-timeout"),
             LeaderLeaseTimeout = ReadDuration(raft, "leader-lease-timeout"),
             CommitTimeout = ReadDuration(raft, "commit-timeout"),
-            QuiesceAfter = ReadDuration(raft, "rest-after"),
+            QuiesceAfter = ReadDuration(raft, "quiesce-after"),
             PreVote = ReadBoolean(raft, "pre-vote"),
             ApplyOnFollower = ReadString(raft, "apply-on-follower") switch
             {
@@ -45,7 +45,7 @@ internal static class RaftSettingsReader
             {
                 CatchUpTimeout = ReadDuration(raft, "membership.catch-up-timeout"),
                 CatchUpBytesPerSecond = ReadByteSize(raft, "membership.catch-up-bytes-per-second", long.MaxValue),
-                ResponseTimeout = ReadDuration(raft, "membership.answer-timeout"),
+                ResponseTimeout = ReadDuration(raft, "membership.response-timeout"),
                 ReplaceLostJournals = ReadBoolean(raft, "membership.replace-lost-journals"),
             },
             Discovery = new DiscoverySettings
@@ -77,13 +77,13 @@ internal static class RaftSettingsReader
             },
             Admission = new AdmissionSettings
             {
-                MaxCommandsInFlight = ReadInt(raft, "intake.max-commands-in-flight"),
-                MaxBytesInFlight = ReadByteSize(raft, "intake.max-bytes-in-flight", long.MaxValue),
-                MaxCommandsWaiting = ReadInt(raft, "intake.max-commands-waiting"),
-                MaxBytesWaiting = ReadByteSize(raft, "intake.max-bytes-waiting", long.MaxValue),
-                EnqueueTimeout = ReadDuration(raft, "intake.enqueue-timeout"),
-                MaxCommandBytes = (int)ReadByteSize(raft, "intake.max-command-bytes", int.MaxValue),
-                MaxReadsWaiting = ReadInt(raft, "intake.max-reads-waiting"),
+                MaxCommandsInFlight = ReadInt(raft, "admission.max-commands-in-flight"),
+                MaxBytesInFlight = ReadByteSize(raft, "admission.max-bytes-in-flight", long.MaxValue),
+                MaxCommandsWaiting = ReadInt(raft, "admission.max-commands-waiting"),
+                MaxBytesWaiting = ReadByteSize(raft, "admission.max-bytes-waiting", long.MaxValue),
+                EnqueueTimeout = ReadDuration(raft, "admission.enqueue-timeout"),
+                MaxCommandBytes = (int)ReadByteSize(raft, "admission.max-command-bytes", int.MaxValue),
+                MaxReadsWaiting = ReadInt(raft, "admission.max-reads-waiting"),
             },
             Journal = new JournalSettings
             {
@@ -103,9 +103,9 @@ internal static class RaftSettingsReader
             {
                 Timeout = ReadDuration(raft, "sessions.timeout"),
                 MaxSessions = ReadInt(raft, "sessions.max-sessions"),
-                MaxResults = ReadInt(raft, "sessions.max-answers"),
-                MaxResultBytes = (int)ReadByteSize(raft, "sessions.max-answer-bytes", int.MaxValue),
-                MaxRetainedBytes = ReadByteSize(raft, "sessions.max-kept-bytes", long.MaxValue),
+                MaxResults = ReadInt(raft, "sessions.max-results"),
+                MaxResultBytes = (int)ReadByteSize(raft, "sessions.max-result-bytes", int.MaxValue),
+                MaxRetainedBytes = ReadByteSize(raft, "sessions.max-retained-bytes", long.MaxValue),
             },
             Snapshots = new SnapshotSettings
             {

@@ -45,10 +45,10 @@ public sealed record SessionSettings
     {
         RaftSettings.Check(Timeout >= TimeSpan.FromSeconds(1), "raft.sessions.timeout", Timeout, "must be at least 1 s");
         RaftSettings.CheckPositive(MaxSessions, "raft.sessions.max-sessions");
-        RaftSettings.CheckPositive(MaxResults, "raft.sessions.max-answers");
-        RaftSettings.CheckPositive(MaxResultBytes, "raft.sessions.max-answer-bytes");
+        RaftSettings.CheckPositive(MaxResults, "raft.sessions.max-results");
+        RaftSettings.CheckPositive(MaxResultBytes, "raft.sessions.max-result-bytes");
         RaftSettings.Check(
-            MaxRetainedBytes >= MaxResultBytes, "raft.sessions.max-kept-bytes", MaxRetainedBytes,
+            MaxRetainedBytes >= MaxResultBytes, "raft.sessions.max-retained-bytes", MaxRetainedBytes,
             $"must be at least raft.sessions.max-result-bytes ({MaxResultBytes})");
     }
 }

@@ -12,7 +12,7 @@ internal sealed class SupervisedProcess : IDisposable
 {
     private const string Shell = "/bin/sh";
 
-    private const string MarkerVariable = "RAFT_LOCK_GUARDIAN";
+    private const string MarkerVariable = "RAFT_LOCK_WRAPPER";
 
     /// <summary>
     /// The watchdog script. It suspends each process before listing its children, so that no new ones can be started. If this

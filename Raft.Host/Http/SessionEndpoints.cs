@@ -23,13 +23,15 @@ internal sealed class SessionEndpoints(RaftGateway gateway, HttpApiSettings sett
     /// The request header with the lowest sequence number for which the client still awaits a result. It defaults to the
     /// write's own number, which suits a client that sends one write at a time.
     /// </summary>
-    public const string LowestPendingHeader = "X-Raft-Lowest-Unanswered";
+    public const string LowestPendingHeader = "X-Raft-Lowest-Pending";
+
+    private const string OldLowestPendingHeader = "X-Raft-Lowest-Unanswered";
 
     public void Map(IEndpointRouteBuilder routes)
     {
         routes.MapPost("/sessions", (RequestDelegate)RegisterAsync);
         routes.MapPut("/sessions/{id}", (RequestDelegate)(context =>
-            SendAsync(context, new KeepSessionAlive(Id(context), Number(context.Request.Headers, LowestPendingHeader) ?? 1))));
+            SendAsync(context, new KeepSessionAlive(Id(context), LowestPending(context.Request.Headers) ?? 1))));
         routes.MapDelete("/sessions/{id}", (RequestDelegate)(context => SendAsync(context, new CloseSession(Id(context)))));
     }
 
@@ -38,7 +40,7 @@ internal sealed class SessionEndpoints(RaftGateway gateway, HttpApiSettings sett
     public static CommandSession? Read(IHeaderDictionary headers)
     {
         var (session, sequence) = (Number(headers, SessionHeader), Number(headers, SequenceHeader));
-        var lowest = Number(headers, LowestPendingHeader);
+        var lowest = LowestPending(headers);
         return (session, sequence) switch
         {
             ({ } id, { } number) => new CommandSession(id, number, lowest ?? number),
@@ -46,6 +48,11 @@ internal sealed class SessionEndpoints(RaftGateway gateway, HttpApiSettings sett
             _ => throw Refused($"a write in a session must have both {SessionHeader} and {SequenceHeader}"),
         };
     }
+
+    /// <summary>Rejects the header's name from version 0.1. Ignoring it would discard results that the client awaits.</summary>
+    private static long? LowestPending(IHeaderDictionary headers) => headers.ContainsKey(OldLowestPendingHeader)
+        ? throw Refused($"{OldLowestPendingHeader} was renamed in version 0.2; use {LowestPendingHeader}")
+        : Number(headers, LowestPendingHeader);
 
     private static long? Number(IHeaderDictionary headers, string name) => headers[name] switch
     {

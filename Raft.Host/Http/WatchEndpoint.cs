@@ -235,7 +235,7 @@ internal sealed class WatchEndpoint(
         WriteText(
             context, $"event: gone\ndata: {{\"reason\":\"changes up to {compactedIndex} are no longer retained on this server, "
             + $"but the watch is at {watcher.From}: the client was too slow, or this server installed a "
-            + $"snapshot\",\"forgotten\":{compactedIndex}}}\n\n");
+            + $"snapshot\",\"compactedIndex\":{compactedIndex}}}\n\n");
         await FlushAsync(context, end);
     }
 

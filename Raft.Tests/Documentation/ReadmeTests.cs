@@ -75,7 +75,7 @@ public sealed class ReadmeTests
               heartbeat-timeout = 100ms
               election-timeout = 100ms
               leader-lease-timeout = 50ms
-              intake.enqueue-timeout = 5s
+              admission.enqueue-timeout = 5s
               storage.directory = {{HoconText.Quote(directory.Path)}}
             }
             akka.actor.provider = remote
@@ -93,7 +93,7 @@ public sealed class ReadmeTests
               group = counter
               server-id = n1
               servers = [ { id = n1, address = "akka.tcp://raft@127.0.0.1:4053" } ]
-              intake.max-command-bytes = 2b
+              admission.max-command-bytes = 2b
               storage.directory = {{HoconText.Quote(directory.Path)}}
             }
             akka.actor.provider = remote

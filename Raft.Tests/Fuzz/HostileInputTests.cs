@@ -17,7 +17,7 @@ public sealed class HostileInputTests(ITestOutputHelper output)
     [InlineData("messages", 200_000)]
     [InlineData("json", 50_000)]
     [InlineData("hyperion", 50_000)]
-    [InlineData("door", 100_000)]
+    [InlineData("inbound-filter", 100_000)]
     [InlineData("transport", 20_000)]
     [InlineData("wire", 1000)]
     [InlineData("http", 1000)]

@@ -273,7 +273,7 @@ public sealed class ConfigurationTests
 
         Assert.Equal(fits, refused is null);
         Assert.True(fits || (refused is RaftConfigurationException && refused.Message.Contains(
-            "raft.intake.max-command-bytes", StringComparison.Ordinal)));
+            "raft.admission.max-command-bytes", StringComparison.Ordinal)));
     }
 
     [Fact]

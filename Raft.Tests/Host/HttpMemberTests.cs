@@ -106,10 +106,10 @@ public sealed class HttpMemberTests
         Assert.Equal("1.2.3", first.GetProperty("software").GetString());
         Assert.Equal((9, 3, 0), Numbers(first));
         Assert.Equal((8, 2, 3), Numbers(second));
-        Assert.Equal("Bank.Deposit, Bank", Assert.Single(second.GetProperty("lackedTypes").EnumerateArray()).GetString());
+        Assert.Equal("Bank.Deposit, Bank", Assert.Single(second.GetProperty("unsupportedTypes").EnumerateArray()).GetString());
         Assert.Equal(
             ("no state", "it serves nobody: no state"),
-            (second.GetProperty("notServing").GetString(), second.GetProperty("waitsToVote").GetString()));
+            (second.GetProperty("notServing").GetString(), second.GetProperty("pendingPromotionReason").GetString()));
     }
 
     [Fact]
@@ -124,7 +124,7 @@ public sealed class HttpMemberTests
         Assert.All(servers.EnumerateArray(), static server => Assert.False(
             server.TryGetProperty("announced", out var announced)
                 && announced.ValueKind != JsonValueKind.Null
-                && announced.TryGetProperty("lacksTypes", out _)));
+                && announced.TryGetProperty("unsupportedTypeCount", out _)));
     }
 
     [Theory]
@@ -203,5 +203,5 @@ public sealed class HttpMemberTests
     private static (int HighestEntryKind, int StateMachineVersion, int UnsupportedTypeCount) Numbers(JsonElement announced) => (
         announced.GetProperty("highestEntryKind").GetInt32(),
         announced.GetProperty("stateMachineVersion").GetInt32(),
-        announced.GetProperty("lacksTypes").GetInt32());
+        announced.GetProperty("unsupportedTypeCount").GetInt32());
 }

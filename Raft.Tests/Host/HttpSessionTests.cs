@@ -26,7 +26,7 @@ public sealed class HttpSessionTests
 
         using var created = await fixture.Client.PostAsync("/sessions", null);
         using var keep = new HttpRequestMessage(HttpMethod.Put, "/sessions/7");
-        keep.Headers.Add("X-Raft-Lowest-Unanswered", "5");
+        keep.Headers.Add("X-Raft-Lowest-Pending", "5");
         using var kept = await fixture.Client.SendAsync(keep);
         using var ended = await fixture.Client.DeleteAsync("/sessions/7");
 
@@ -35,7 +35,7 @@ public sealed class HttpSessionTests
         Assert.Equal(
             (7, 600_000),
             (body.RootElement.GetProperty("session").GetInt64(), body.RootElement.GetProperty("timeoutMs").GetInt64()));
-        Assert.Equal(256, body.RootElement.GetProperty("maxAnswers").GetInt32());
+        Assert.Equal(256, body.RootElement.GetProperty("maxResults").GetInt32());
         Assert.Equal((HttpStatusCode.OK, HttpStatusCode.OK), (kept.StatusCode, ended.StatusCode));
         Assert.Equal([new RegisterSession(), new KeepSessionAlive(7, 5), new CloseSession(7)], received);
     }
@@ -66,7 +66,7 @@ public sealed class HttpSessionTests
         });
 
         await WriteAsync(fixture, ("X-Raft-Session", "7"), ("X-Raft-Sequence", "3"));
-        await WriteAsync(fixture, ("X-Raft-Session", "7"), ("X-Raft-Sequence", "3"), ("X-Raft-Lowest-Unanswered", "2"));
+        await WriteAsync(fixture, ("X-Raft-Session", "7"), ("X-Raft-Sequence", "3"), ("X-Raft-Lowest-Pending", "2"));
         await WriteAsync(fixture);
 
         Assert.Equal([new CommandSession(7, 3, 3), new CommandSession(7, 3, 2), null], sessions);
@@ -75,7 +75,7 @@ public sealed class HttpSessionTests
     [Theory]
     [InlineData("X-Raft-Session", "7")]
     [InlineData("X-Raft-Sequence", "7")]
-    [InlineData("X-Raft-Lowest-Unanswered", "7")]
+    [InlineData("X-Raft-Lowest-Pending", "7")]
     [InlineData("X-Raft-Session", "0")]
     [InlineData("X-Raft-Session", "first")]
     public async Task Incomplete_or_invalid_session_headers_are_rejected_with_400(string header, string value)

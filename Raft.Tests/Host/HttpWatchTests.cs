@@ -164,7 +164,7 @@ public sealed class HttpWatchTests
         _feed.Restored(50);
         var last = await NextAsync(events);
         Assert.Equal("event: gone", last[0]);
-        Assert.Contains("\"forgotten\":50", last[1], StringComparison.Ordinal);
+        Assert.Contains("\"compactedIndex\":50", last[1], StringComparison.Ordinal);
         Assert.Null(await events.ReadLineAsync());
     }
 

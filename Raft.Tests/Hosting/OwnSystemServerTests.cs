@@ -19,7 +19,7 @@ public sealed class OwnSystemServerTests
         using var directory = new TemporaryDirectory();
         var port = HostGroup.FreePorts(1)[0];
 
-        using var refused = Create("raft.intake.max-command-bytes = 9MiB");
+        using var refused = Create("raft.admission.max-command-bytes = 9MiB");
         await Assert.ThrowsAsync<RaftConfigurationException>(() => refused.StartAsync());
 
         using var host = Create(string.Empty);

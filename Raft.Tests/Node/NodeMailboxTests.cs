@@ -20,7 +20,7 @@ public sealed class NodeMailboxTests : Akka.TestKit.Xunit2.TestKit
     private readonly NodeMessageQueue _queue;
 
     public NodeMailboxTests(ITestOutputHelper output)
-        : base("akka.test.single-expect-default = 10s", "intake", output)
+        : base("akka.test.single-expect-default = 10s", "mailbox", output)
     {
         _ = RaftExtension.Get(Sys);
         _flood = CreateTestProbe("flood");

@@ -12,8 +12,8 @@ public sealed class ReferenceConfTests
 {
     private static readonly string[] NotSettings =
     [
-        "door.", "remoting.", "tls.", "storage.", "types", "object-formats",
-        "node-dispatcher.", "chained-dispatcher.", "state-machine-dispatcher.", "disk-dispatcher.", "intake-mailbox.",
+        "inbound-filter.", "remoting.", "tls.", "storage.", "types", "object-formats",
+        "node-dispatcher.", "chained-dispatcher.", "state-machine-dispatcher.", "disk-dispatcher.", "node-mailbox.",
     ];
 
     [Fact]

@@ -146,7 +146,7 @@ public sealed class HostileMessagesTests(ITestOutputHelper output)
     [Fact]
     public async Task Host_ignores_remote_stop_messages_even_with_the_inbound_filter_disabled()
     {
-        const string FilterDisabled = "\nraft.door.enabled = off\n";
+        const string FilterDisabled = "\nraft.inbound-filter.enabled = off\n";
         using var group = new HostGroup(
             output, static options => options with { Configuration = options.Configuration + FilterDisabled }, size: 1);
         await group.StartAsync();

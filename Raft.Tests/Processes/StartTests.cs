@@ -16,7 +16,7 @@ public sealed class StartTests(ITestOutputHelper output)
         { "raft.server-id = \"\"", "raft.server-id" },
         { "raft.server-id = n9", "n9" },
         { "raft { heartbeat-timeout = 2s, election-timeout = 1s }", "raft.election-timeout" },
-        { "akka.remote.dot-netty.tcp.maximum-frame-size = 1MiB", "raft.intake.max-command-bytes" },
+        { "akka.remote.dot-netty.tcp.maximum-frame-size = 1MiB", "raft.admission.max-command-bytes" },
         { "raft.heartbeat-timeout = soon", "raft.heartbeat-timeout" },
         { "raft.storage.directory = \"/proc/nowhere\"", "raft.storage.directory" },
         {

@@ -28,7 +28,7 @@ public sealed class FastPathTests : IAsyncLifetime
         { "raft.remoting.transport = dot-netty", true },
 
         // Akka.Remote reads every message itself, as in an older version.
-        { "raft.door.enabled = off", false },
+        { "raft.inbound-filter.enabled = off", false },
     };
 
     [Theory]

@@ -36,9 +36,9 @@ public sealed class ScenarioFileTests(ITestOutputHelper output)
     [InlineData("elect 1\nexpect leader 2 # no", "x:2: expect leader 2: n2 is Follower; n1 Leader t2")]
     [InlineData("elect 1\nexpect leader 1 term 7", "x:2: expect leader 1 term 7: it leads term 2")]
     [InlineData("elect 1\nexpect log 1 = 1 1", "x:2: expect log 1 = 1 1: it is 1 2")]
-    [InlineData("elect 1\npropose 1 x=5\nawait answer = done\nexpect state 1 x=6", "x:4: expect state 1 x=6: x=5")]
-    [InlineData("elect 1\nread 1 x as a\nexpect answer b = 5", "x:3: expect answer b = 5: nothing of that name was asked")]
-    [InlineData("elect 1\ncrash 1\nread 1 x\nawait answer = 5", "x:4: await answer = 5: after 60 s there is no answer")]
+    [InlineData("elect 1\npropose 1 x=5\nawait response = done\nexpect state 1 x=6", "x:4: expect state 1 x=6: x=5")]
+    [InlineData("elect 1\nread 1 x as a\nexpect response b = 5", "x:3: expect response b = 5: nothing of that name was asked")]
+    [InlineData("elect 1\ncrash 1\nread 1 x\nawait response = 5", "x:4: await response = 5: after 60 s there is no response")]
     [InlineData("elect 1\ncrash 2\npause 2 1s", "x:3: pause 2 1s: n2 is down")]
     public void Scenario_error_is_reported_with_its_line_number(string text, string error) =>
         Assert.StartsWith(

@@ -96,7 +96,7 @@ public sealed class ScrubbingTests : IAsyncLifetime, IDisposable
     [Fact]
     public async Task Quiescent_group_stays_quiescent_during_scrubbing()
     {
-        await StartAsync(isOnDisk: false, "rest-after = 1s");
+        await StartAsync(isOnDisk: false, "quiesce-after = 1s");
         await AppendAsync(20);
         for (var deadline = Task.Delay(Timeout); !await IsQuiescentAsync(); await NextPassAsync())
         {

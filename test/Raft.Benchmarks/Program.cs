@@ -23,7 +23,7 @@ try
         ["failover", .. var options] => await FailoverCommand.RunAsync(options),
         ["hops", .. var options] => await HopsCommand.RunAsync(options),
         ["micro", .. var options] => MicroCommand.Run(options),
-        ["rest", .. var options] => await QuiescenceCommand.RunAsync(options),
+        ["quiescence", .. var options] => await QuiescenceCommand.RunAsync(options),
         ["steady", .. var options] => await SteadyCommand.RunAsync(options),
         ["soak", .. var options] => await SoakCommand.RunAsync(options),
         ["load", .. var options] => await LoadCommand.RunAsync(options),
@@ -67,7 +67,7 @@ static int Usage()
           hops      the stages of one Apply: microseconds, bytes allocated, and a command's cost per process [--seconds S]
           micro     BenchmarkDotNet on the parts that need no disk or network: serializers, log, batches, quorum, reads
                     [--filter GLOB]
-          rest      resource use of quiescent groups, and their start and wake times [--seconds S] [--groups N,N] [--hocon TEXT]
+          quiescence  resource use, start and wake times of quiescent groups [--seconds S] [--groups N,N] [--hocon TEXT]
           steady    leader changes under load while another process saturates all cores [--minutes M] [--hogs N]
           soak      a long run at half of peak load: throughput, latency, memory and disk usage [--minutes M]
           load      three processes over Akka.Remote on loopback, an fsync per commit, clients in the leader's process;

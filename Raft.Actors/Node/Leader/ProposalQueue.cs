@@ -150,7 +150,7 @@ internal sealed class ProposalQueue(AdmissionSettings settings, ServerMetrics? m
             else
             {
                 sender.Credit -= head.Size;
-                metrics?.Trace("raft.intake", head.TraceParent, sender.Waiting.First!.Value.Since);
+                metrics?.Trace("raft.admission", head.TraceParent, sender.Waiting.First!.Value.Since);
                 RemoveWaiting(sender, sender.Waiting.First!);
                 proposal = head;
                 return true;

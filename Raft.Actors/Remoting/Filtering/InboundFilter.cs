@@ -30,7 +30,7 @@ internal sealed class InboundFilter
         (_system, _identityRules, MaxFrame) = ((ExtendedActorSystem)system, identityRules, maxFrame);
         FastPath = FastPathConnections.Of(system);
         _rules = new FrameRules(settings, identityRules);
-        _log = Akka.Event.Logging.GetLogger(system, "door");
+        _log = Akka.Event.Logging.GetLogger(system, "inbound-filter");
     }
 
     /// <summary>The transport's maximum frame size in bytes.</summary>

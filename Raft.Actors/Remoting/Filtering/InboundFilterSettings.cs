@@ -28,7 +28,7 @@ internal sealed record InboundFilterSettings
     /// <exception cref="RaftConfigurationException">A setting is malformed; the message names it.</exception>
     public static InboundFilterSettings Create(Config config, bool inCluster)
     {
-        var section = config.WithFallback(RaftSettings.DefaultConfig()).GetConfig("raft.door");
+        var section = config.WithFallback(RaftSettings.DefaultConfig()).GetConfig("raft.inbound-filter");
         return new InboundFilterSettings
         {
             Enabled = section.GetBoolean("enabled", true),

@@ -291,7 +291,7 @@ public sealed class SocketTransport : Transport
     private async Task HandleInboundAsync(Socket socket, IAssociationEventListener listener)
     {
         PeerCertificateCheck? check = null;
-        var peer = "somebody";
+        var peer = "an unknown peer";
         try
         {
             _pending.Add(socket)?.Dispose();

@@ -180,12 +180,12 @@ public sealed class PersistenceHostingTests : IDisposable
     }
 
     [Theory]
-    [InlineData("raft.persistence.lanes = 0", "raft.persistence.lanes = '0'")]
-    [InlineData("raft.persistence.lanes = many", "raft.persistence.lanes = 'many'")]
+    [InlineData("raft.persistence.max-batches-in-flight = 0", "raft.persistence.max-batches-in-flight = '0'")]
+    [InlineData("raft.persistence.max-batches-in-flight = many", "raft.persistence.max-batches-in-flight = 'many'")]
     [InlineData("raft.persistence.max-batch-in-flight = 2", "the closest match is raft.persistence.max-batches-in-flight")]
     [InlineData("raft.persistence.write-timeout = 1s", "resend-after = '1000 ms'")]
     [InlineData("raft.persistence.page-bytes = 1MiB", "page-bytes = '1048576'")]
-    [InlineData("raft.intake.max-command-bytes = 32KiB", "entities need at least 64KiB")]
+    [InlineData("raft.admission.max-command-bytes = 32KiB", "entities need at least 64KiB")]
     [InlineData("raft.client-only = on", "tcp.hostname and .port: not set")]
     [InlineData("akka.persistence.raft.contacts = []", "use Raft:Servers together with Raft:ClientOnly")]
     [InlineData("akka.persistence.raft.partitions = 4", "use AddPersistence(partitions: …)")]

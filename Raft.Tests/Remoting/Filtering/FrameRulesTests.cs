@@ -342,7 +342,7 @@ public sealed class FrameRulesTests
     [InlineData("serializers = [ 17, \"-5\" ]", true, new[] { -5, 17 })]
     public void Inbound_filter_settings_are_parsed_from_HOCON(string section, bool enabled, int[] serializers)
     {
-        var read = InboundFilterSettings.Create(ConfigurationFactory.ParseString($"raft.door {{ {section} }}"), inCluster: false);
+        var read = InboundFilterSettings.Create(ConfigurationFactory.ParseString($"raft.inbound-filter {{ {section} }}"), inCluster: false);
         Assert.Equal(enabled, read.Enabled);
         Assert.Equal(serializers, read.Serializers.Order());
     }
@@ -350,7 +350,7 @@ public sealed class FrameRulesTests
     [Fact]
     public void Non_numeric_serializer_id_is_a_configuration_error()
     {
-        var config = ConfigurationFactory.ParseString("raft.door.serializers = [ json ]");
+        var config = ConfigurationFactory.ParseString("raft.inbound-filter.serializers = [ json ]");
         var refusal = Assert.Throws<RaftConfigurationException>(() => InboundFilterSettings.Create(config, inCluster: false));
         Assert.Contains("'json'", refusal.Message, StringComparison.Ordinal);
     }

@@ -50,14 +50,14 @@ public sealed class InboundFilterTests : InboundFilterTestBase
     [Fact]
     public async Task Attack_instantiates_its_object_when_the_filter_is_disabled()
     {
-        await StartAsync("door { enabled = off }");
+        await StartAsync("inbound-filter { enabled = off }");
         await AssertMarkerIsInstantiatedAsync();
     }
 
     [Fact]
     public async Task Allowing_one_serializer_admits_its_messages_and_still_rejects_others()
     {
-        await StartAsync("door { serializers = [ 1 ] }");
+        await StartAsync("inbound-filter { serializers = [ 1 ] }");
         await AssertMarkerIsInstantiatedAsync();
         Assert.Empty(LogLines);
         To("/user/raft-g").Tell(PoisonPill.Instance);

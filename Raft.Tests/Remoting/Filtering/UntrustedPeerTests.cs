@@ -143,6 +143,6 @@ public sealed class UntrustedPeerTests() : InboundFilterTestBase(Sizes)
         Assert.Empty(FilterWarnings(await StartAsync()));
 
         static IEnumerable<string> FilterWarnings(IEnumerable<string> lines) =>
-            lines.Where(static line => line.Contains("door", StringComparison.Ordinal));
+            lines.Where(static line => line.Contains("inbound filter", StringComparison.Ordinal));
     }
 }

@@ -95,13 +95,13 @@ internal sealed class DashboardEndpoints(IActorRef history, ServerHealth health,
             MayOperate = await process.MayOperate(context),
             Members = latest?.Configuration.Servers.Select(server =>
                 Show(server, leader, process.DashboardUrlOf(server, latest.Configuration))),
-            Moments = groupHistory.Samples.Select(static moment => new
+            Samples = groupHistory.Samples.Select(static sample => new
             {
-                Time = moment.Time.ToUnixTimeMilliseconds(),
-                moment.CommitIndex,
-                moment.Leader,
-                MedianMs = moment.Times?.Median.TotalMilliseconds,
-                SlowestMs = moment.Times?.Slowest.TotalMilliseconds,
+                Time = sample.Time.ToUnixTimeMilliseconds(),
+                sample.CommitIndex,
+                sample.Leader,
+                MedianMs = sample.Times?.Median.TotalMilliseconds,
+                SlowestMs = sample.Times?.Slowest.TotalMilliseconds,
             }),
             Events = groupHistory.Events.Select(
                 static one => new { Time = one.Time.ToUnixTimeMilliseconds(), one.Text, one.IsWarning }),

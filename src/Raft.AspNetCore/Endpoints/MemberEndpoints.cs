@@ -87,8 +87,8 @@ internal sealed class MemberEndpoints(RaftGateway gateway, ActorSystem system, E
         member.Software,
         HighestEntryKind = member.Software is null ? (byte?)null : member.HighestEntryKind,
         StateMachineVersion = member.Software is null ? (int?)null : member.StateMachineVersion,
-        LacksTypes = member.Software is null ? (int?)null : member.UnsupportedTypeCount,
-        LackedTypes = member.UnsupportedTypes.IsEmpty ? null : member.UnsupportedTypes.AsEnumerable(),
+        UnsupportedTypeCount = member.Software is null ? (int?)null : member.UnsupportedTypeCount,
+        UnsupportedTypes = member.UnsupportedTypes.IsEmpty ? null : member.UnsupportedTypes.AsEnumerable(),
         member.NotServing,
         member.PendingPromotionReason,
     };

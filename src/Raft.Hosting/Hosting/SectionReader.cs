@@ -72,6 +72,13 @@ internal sealed partial class SectionReader(
         $"{given.Path} is not a known setting; the closest match is {ConfigurationPath.GetParentPath(given.Path)}:"
         + known.MinBy(key => ConfigurationKeys.EditDistance(given.Key.ToUpperInvariant(), key.ToUpperInvariant())));
 
+    private static RaftConfigurationException? Renamed(IConfigurationSection given, string prefix) => RenamedSettings.All
+        .Where(setting => setting.Old.StartsWith(prefix, StringComparison.Ordinal)
+            && HasKey(given, Pascal(setting.Old[prefix.Length..])))
+        .Select(setting => RenamedSettings.Error(
+            given.Path, $"{ConfigurationPath.GetParentPath(given.Path)}:{Pascal(setting.New[prefix.Length..])}"))
+        .FirstOrDefault();
+
     private static IEnumerable<IConfigurationSection> Children(IConfigurationSection given) => string.IsNullOrEmpty(given.Value)
         ? given.GetChildren()
         : throw new RaftConfigurationException($"{given.Path} is a section and takes no value; set the keys below it");
@@ -149,7 +156,7 @@ internal sealed partial class SectionReader(
         foreach (var child in Children(given))
         {
             var key = known.Items.Keys.FirstOrDefault(one => HasKey(child, Pascal(one)))
-                ?? throw UnknownKey(child, known.Items.Keys.Select(Pascal));
+                ?? throw Renamed(child, prefix) ?? UnknownKey(child, known.Items.Keys.Select(Pascal));
             var path = prefix + key;
             if (isGroupSection && (ConfigurationKeys.IsShared(path) || Shorthands.Contains(path)))
             {

@@ -27,12 +27,12 @@ internal sealed class EntitySettings
         WriteTimeout = Duration("write-timeout");
         ReadTimeout = Duration("read-timeout");
         ResendAfter = Duration("resend-after");
-        MaxBatchesInFlight = Read("lanes", key => _section.GetInt(key));
+        MaxBatchesInFlight = Read("max-batches-in-flight", key => _section.GetInt(key));
         MaxCommandBytes = GroupSections.Read(config, Group, ReadMaxCommandBytes);
         MaxWaitingBytes = Bytes("max-waiting-bytes", MaxCommandBytes, 1 << 30);
         PageBytes = Bytes("page-bytes", 1 << 10, Math.Min(MaxCommandBytes / 2, Messages.EntityLimits.MaxPageBytes));
 
-        Check(MaxBatchesInFlight is >= 1 and <= 64, "lanes", MaxBatchesInFlight, "use 1 to 64");
+        Check(MaxBatchesInFlight is >= 1 and <= 64, "max-batches-in-flight", MaxBatchesInFlight, "use 1 to 64");
         Check(
             ResendAfter < WriteTimeout && ResendAfter < ReadTimeout, "resend-after", ResendAfter,
             "must be below write-timeout and read-timeout");
@@ -83,6 +83,7 @@ internal sealed class EntitySettings
                 "system" => "the Raft builder's own settings, such as Raft:ServerId, Raft:Servers and Raft:Storage:Directory",
                 "contacts" => "Raft:Servers together with Raft:ClientOnly",
                 "partitions" => "AddPersistence(partitions: …)",
+                "lanes" => $"{Path}.max-batches-in-flight in the Raft builder's settings",
                 "dispatcher" => "akka.persistence.journal.raft.dispatcher",
                 _ => $"{Path}.{key} in the Raft builder's settings",
             };
@@ -93,8 +94,8 @@ internal sealed class EntitySettings
 
     private static int ReadMaxCommandBytes(Config group)
     {
-        var bytes = RaftSettingsReader.ReadByteSize(group.GetConfig("raft"), "intake.max-command-bytes", 1 << 30);
-        RaftSettings.Check(bytes >= 64 << 10, "raft.intake.max-command-bytes", bytes, "entities need at least 64KiB");
+        var bytes = RaftSettingsReader.ReadByteSize(group.GetConfig("raft"), "admission.max-command-bytes", 1 << 30);
+        RaftSettings.Check(bytes >= 64 << 10, "raft.admission.max-command-bytes", bytes, "entities need at least 64KiB");
         return (int)bytes;
     }
 

@@ -23,11 +23,11 @@ internal static class QuiescenceCommand
 
     public static async Task<int> RunAsync(string[] options)
     {
-        var line = new CommandOptions("rest", options, "seconds", "groups", "journal", "directory", "hocon");
+        var line = new CommandOptions("quiescence", options, "seconds", "groups", "journal", "directory", "hocon");
         foreach (var groups in line.Text("groups", "1,100,1000").Split(',').Select(Parse))
         {
             var hocon = $"raft.storage.journal = {line.Text("journal", "segments")}\nbenchmark.groups = {groups}\n";
-            using var processes = new NodeGroup(line.Directory("rest"), Servers, hocon + line.Text("hocon", string.Empty));
+            using var processes = new NodeGroup(line.Directory("quiescence"), Servers, hocon + line.Text("hocon", string.Empty));
             await MeasureAsync(processes, (int)groups, TimeSpan.FromSeconds(line.Number("seconds", 30)));
         }
 

@@ -24,7 +24,7 @@ internal static class FloodCommand
         var mailbox = line.Text("mailbox", "bounded") switch
         {
             "bounded" => string.Empty,
-            "unbounded" => "raft.intake-mailbox.mailbox-type = \"Akka.Dispatch.UnboundedDequeBasedMailbox, Akka\"",
+            "unbounded" => "raft.node-mailbox.mailbox-type = \"Akka.Dispatch.UnboundedDequeBasedMailbox, Akka\"",
             var other => throw new UsageException($"--mailbox {other}: use bounded or unbounded"),
         };
         using var group = new NodeGroup(line.Directory("flood"), Servers, $$"""

@@ -32,7 +32,7 @@ internal sealed class NodeGroup : ProcessGroup
                   storage.directory = {{HoconText.Quote(nodeDirectory)}}
                 }
                 # The echo that tells what a round trip takes by itself: bytes (4), sent to a selection (6).
-                raft.door.serializers = [4, 6]
+                raft.inbound-filter.serializers = [4, 6]
                 akka {
                   loglevel = WARNING
                   stdout-loglevel = OFF

@@ -24,7 +24,7 @@ internal sealed class InboundFilterTarget : IFuzzTarget
     public long AdmittedCount { get; private set; }
 
     /// <inheritdoc />
-    public string Name => "door";
+    public string Name => "inbound-filter";
 
     /// <inheritdoc />
     public Task TryAsync(Random random)

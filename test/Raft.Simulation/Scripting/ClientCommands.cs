@@ -36,7 +36,7 @@ internal static class ClientCommands
             var server = world.Server(tokens.TakeServer(), tokens.Line);
             world.Client.Ask(server, TakeName(tokens), new RegisterSession());
         }),
-        new("pledge SERVER to SERVER [times NUMBER] [as NAME]", static (world, tokens) =>
+        new("bootstrap-vote SERVER to SERVER [times NUMBER] [as NAME]", static (world, tokens) =>
         {
             var server = world.Server(tokens.TakeServer(), tokens.Line);
             tokens.Expect("to");

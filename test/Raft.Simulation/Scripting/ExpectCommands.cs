@@ -27,7 +27,7 @@ internal sealed record ScenarioFact(string Usage, Func<ScenarioWorld, ScenarioTo
         new(
             "term SERVER = TERM",
             NumberFact(static (_, server) => CheckedGroup.Observe(server)?.Term ?? server.Disk.Durable.Term)),
-        new("resting SERVER = yes | no", static (world, tokens) =>
+        new("quiescent SERVER = yes | no", static (world, tokens) =>
         {
             var server = world.Server(tokens.TakeServer(), tokens.Line);
             tokens.Expect("=");
@@ -63,7 +63,7 @@ internal sealed record ScenarioFact(string Usage, Func<ScenarioWorld, ScenarioTo
                 .Distinct().Count() == 1 ? null : "the logs differ";
         }),
         new("state SERVER REGISTER=VALUE ...", StateFact),
-        new("answer [NAME] = none | VALUE | MESSAGE | done | not-done | unknown", ResponseFact),
+        new("response [NAME] = none | VALUE | MESSAGE | done | not-done | unknown", ResponseFact),
     ];
 
     private static Func<string?> LeaderFact(ScenarioWorld world, ScenarioTokens tokens)
@@ -165,7 +165,7 @@ internal sealed record ScenarioFact(string Usage, Func<ScenarioWorld, ScenarioTo
 
     public static string Text(ScenarioRequest request) =>
         request.Response is null
-            ? "there is no answer"
+            ? "there is no response"
             : $"it is {MessageText.Of(request.Response)}{(request.Value is { } value ? $" with {value}" : string.Empty)}";
 
     private static string? Compare(string expected, string found) => expected == found ? null : $"it is {found}";

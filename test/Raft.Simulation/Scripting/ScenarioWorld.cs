@@ -88,7 +88,7 @@ internal sealed class ScenarioWorld
     {
         var settings = RaftSettings.Create(ConfigurationFactory.ParseString(
             $"raft {{ group = {CheckedGroup.Group}, server-id = n1, snapshots.plugin = \"{Swarm.SnapshotPlugin}\" "
-                + $"}}\nraft.rest-after = 0s\nraft.integrity {{ check-interval = 0s, scrub-interval = 0s }}\n"
+                + $"}}\nraft.quiesce-after = 0s\nraft.integrity {{ check-interval = 0s, scrub-interval = 0s }}\n"
                 + string.Join('\n', _settings)));
         var world = new SimulatedWorld(Seed, Trace) { MaxTimerLateness = TimeSpan.Zero };
         var millisecond = TimeSpan.FromMilliseconds(1);

@@ -45,7 +45,7 @@ internal static class ServerCommands
 
             snapshots.Damage((number - 0.5) / snapshots.Chunks, isLost: true);
         }),
-        new("mend-machine SERVER", static (world, tokens) =>
+        new("repair-machine SERVER", static (world, tokens) =>
             world.Server(tokens.TakeServer(), tokens.Line).AppliesPoisonCommands = true),
         new(
             "lose-disk SERVER",
@@ -64,7 +64,7 @@ internal static class ServerCommands
             world.Group.MountForeignDisk(world.Server(tokens.TakeServer(), tokens.Line), Forever)),
         new("unlink-snapshots SERVER", static (world, tokens) =>
             world.Server(tokens.TakeServer(), tokens.Line).Disk.Snapshots.Unlink()),
-        new("mend-disk SERVER", static (world, tokens) => RepairDisk(world.Server(tokens.TakeServer(), tokens.Line))),
+        new("repair-disk SERVER", static (world, tokens) => RepairDisk(world.Server(tokens.TakeServer(), tokens.Line))),
     ];
 
     /// <summary>Heals all faults that a scenario has left active.</summary>

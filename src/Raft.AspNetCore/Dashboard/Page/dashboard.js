@@ -172,7 +172,7 @@ function showServer(data) {
     if (data.integrity.repairs) facts.push(['Repairs', data.integrity.repairs]);
   }
   if (data.disk) facts.push(['Disk', `${bytes(data.disk.free)} free of ${bytes(data.disk.total)}`]);
-  if (data.restore) facts.push(['Import', `${bytes(data.restore.bytesTaken)} of ${bytes(data.restore.bytes)}`]);
+  if (data.restore) facts.push(['Import', `${bytes(data.restore.bytesReceived)} of ${bytes(data.restore.bytes)}`]);
   if (data.notServing) facts.push(['Serves nobody', data.notServing]);
   find('server').replaceChildren(...facts.flatMap(([name, value]) => [element('dt', name), element('dd', value)]));
 }

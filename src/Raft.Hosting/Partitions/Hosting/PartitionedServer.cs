@@ -46,7 +46,7 @@ internal sealed class PartitionedServer
             partitions is > 0 and <= PartitionMap.MaxPartitions, nameof(partitions), partitions,
             $"use 1 to {PartitionMap.MaxPartitions}");
         RaftSettings.Check(
-            _settings.Admission.MaxCommandBytes >= 16 * 1024, "raft.intake.max-command-bytes",
+            _settings.Admission.MaxCommandBytes >= 16 * 1024, "raft.admission.max-command-bytes",
             _settings.Admission.MaxCommandBytes,
             "partitions need at least 16KiB");
         (newReplica(_settings, new PayloadCodec([])).StateMachine() as IDisposable)?.Dispose();
