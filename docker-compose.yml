@@ -1,13 +1,13 @@
-# Three servers that find one another and begin their group by themselves, each in a container with a volume of its own.
-# HTTP is at 8080, 8081 and 8082 of this machine, only at the loopback address, because it has no users.
+# Three servers that discover one another and bootstrap their group automatically, each with its own container and volume.
+# HTTP is published on ports 8080, 8081 and 8082, on loopback only, because it has no authentication.
 #   docker-compose up --build
 #   curl -X PUT --data-binary hello http://127.0.0.1:8080/kv/greeting
-# Start two more, which join the group:
+# Start two more servers, which join the group:
 #   docker-compose --profile more up
-# The servers prove themselves to one another by certificates. The service `certificates` makes them at the first start.
-# Here all certificates are in one volume. On separate machines, give each server only its own directory
+# The servers authenticate one another with certificates, which the `certificates` service creates on first start.
+# Here all certificates share one volume. On separate machines, give each server only its own directory
 # (docs/protect.md, Certificates).
-# You need docker-compose 1.29 or newer.
+# Requires docker-compose 1.29 or later.
 version: "3.8"
 
 x-node: &node
@@ -32,23 +32,22 @@ x-environment: &environment
   RAFT_GROUP: kv
   RAFT_SEEDS: n1:4053,n2:4053,n3:4053
   RAFT_BOOTSTRAP_EXPECT: 3
-  # Listens on all addresses of the container. The container's host name is the server's public name and its id.
+  # Listen on all of the container's interfaces. The container's host name is the server's advertised name and its id.
   RAFT_BIND_HOST: 0.0.0.0
   RAFT_HTTP_URL: http://*:8080
   RAFT_DATA: /data
   RAFT_TLS_AUTHORITY: /certificates/authority.pem
-  # HTTP also listens on all addresses of the container, and has no TLS and no users. It is published only at the
-  # loopback address.
+  # HTTP also listens on all of the container's interfaces, without TLS or authentication. It is published on loopback only.
   RAFT_INSECURE: http
 
 services:
-  # Makes the missing certificates and ends. The authority's key is in a volume that no server sees.
+  # Creates any missing certificates and exits. The CA's private key is in a volume that no server mounts.
   certificates:
     image: raftakka-host
     build:
       context: .
       dockerfile: Raft.Host/Dockerfile
-    # The servers may be in the group `locks` too (hocon/locks.conf).
+    # The certificates are also valid for the group `locks` (hocon/locks.conf).
     command: ["certificates", "--out", "/certificates", "--authority", "/authority", "--servers", "n1,n2,n3,n4,n5",
       "--group", "kv,locks"]
     restart: "no"

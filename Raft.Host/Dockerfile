@@ -1,8 +1,8 @@
-# Build from the repository's root: docker build -f Raft.Host/Dockerfile -t raftakka-host .
+# Build from the repository root: docker build -f Raft.Host/Dockerfile -t raftakka-host .
 FROM mcr.microsoft.com/dotnet/sdk:10.0 AS build
 WORKDIR /source
 
-# First copy only the files that decide the packages, so that a change of code does not restore them again.
+# Copy only the files that affect the restore first, so that code changes do not invalidate the restore layer.
 COPY Directory.Build.props Directory.Build.targets Directory.Packages.props BannedSymbols.txt .editorconfig ./
 COPY Raft.Actors/Raft.Actors.csproj Raft.Actors/
 COPY src/Raft.AspNetCore/Raft.AspNetCore.csproj src/Raft.AspNetCore/
@@ -11,7 +11,7 @@ COPY src/Raft.Cluster/Raft.Cluster.csproj src/Raft.Cluster/
 COPY src/Raft.Hyperion/Raft.Hyperion.csproj src/Raft.Hyperion/
 COPY src/Raft.Sql/Raft.Sql.csproj src/Raft.Sql/
 COPY Raft.Host/Raft.Host.csproj Raft.Host/
-# It is compiled ahead of time: it then starts in half of the time, and elects its first leader as fast as its tenth.
+# ReadyToRun compilation halves startup time, and makes the first election as fast as later ones.
 RUN dotnet restore Raft.Host/Raft.Host.csproj --use-current-runtime -p:PublishReadyToRun=true
 
 COPY hocon/ hocon/
@@ -30,11 +30,11 @@ WORKDIR /app
 COPY --from=build /out ./
 COPY hocon/ /app/hocon/
 
-# A volume that you mount here takes over the owner, so the process need not be root.
+# Volumes mounted here inherit this owner, so the process does not need to run as root.
 RUN mkdir -p /data /certificates /authority && chown "$APP_UID" /data /certificates /authority
 USER $APP_UID
 VOLUME /data
-# Listens on all addresses of the container. Therefore it does not start without RAFT_TLS_CERTIFICATE and
+# The host listens on all of the container's interfaces, so it refuses to start unless you set either RAFT_TLS_CERTIFICATE and
 # RAFT_INSECURE=http, or RAFT_INSECURE=on.
 ENV RAFT_DATA=/data RAFT_HTTP_URL=http://*:8080 RAFT_BIND_HOST=0.0.0.0
 EXPOSE 8080 4053

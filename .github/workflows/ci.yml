@@ -16,7 +16,7 @@ concurrency:
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
-  # Process tests need root for network namespaces and loop devices. The full run is nightly, or on demand.
+  # Process tests need root for network namespaces and loop devices. The full suite runs nightly or on demand.
   linux:
     runs-on: ubuntu-24.04
     timeout-minutes: 90
@@ -31,7 +31,7 @@ jobs:
           global-json-file: global.json
       - run: sudo env "PATH=$PATH" "DOTNET_ROOT=$DOTNET_ROOT" bash ".ci/$SCRIPT"
 
-  # The README's test command, on a machine that has only the SDK.
+  # Runs the README's test command, on a machine that has only the SDK.
   desktop:
     strategy:
       fail-fast: false
@@ -40,7 +40,7 @@ jobs:
     runs-on: ${{ matrix.os }}
     timeout-minutes: 45
     env:
-      # On a build server a missing PostgreSQL would fail its tests.
+      # In CI, tests that need PostgreSQL would otherwise fail when it is missing.
       RAFT_TEST_SKIP_POSTGRES: "1"
     steps:
       - uses: actions/checkout@v4

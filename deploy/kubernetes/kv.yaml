@@ -1,4 +1,4 @@
-# Three servers of Raft.Host. docs/kubernetes.md says why each line is there, and makes the namespace and the two secrets.
+# Three Raft.Host servers. docs/kubernetes.md explains each setting, and creates the namespace and the two secrets.
 apiVersion: v1
 kind: Service
 metadata: { name: kv-servers, namespace: raft }

@@ -1,8 +1,8 @@
-# Shows when the alerts fire: promtool test rules deploy/monitoring/alerts.test.yml
+# Tests when the alerts fire: promtool test rules deploy/monitoring/alerts.test.yml
 rule_files: [alerts.yml]
 evaluation_interval: 30s
 tests:
-  - name: One of three servers dies, and then the leader.
+  - name: One of three servers fails, and then the leader fails.
     interval: 30s
     input_series:
       - { series: 'raft_has_leader{group="kv", server="n1"}', values: '1x19 0x30' }
@@ -17,7 +17,7 @@ tests:
         expr: count by (alertname, group) (ALERTS{alertstate="firing"})
         exp_samples: [{ labels: '{alertname="RaftNoLeader", group="kv"}', value: 1 }]
 
-  - name: A group that goes on, with all that can be wrong with it.
+  - name: A group that stays available while every other alert fires.
     interval: 30s
     input_series:
       - { series: 'raft_has_leader{group="kv", server="n1"}', values: '1x60' }

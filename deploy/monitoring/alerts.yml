@@ -1,5 +1,5 @@
-# Alerts for Prometheus, for groups whose servers are scraped at /metrics (docs/run.md, Monitoring).
-# alerts.test.yml shows when they fire: promtool test rules deploy/monitoring/alerts.test.yml
+# Prometheus alerts for groups whose servers are scraped at /metrics (docs/run.md, Monitoring).
+# alerts.test.yml tests when they fire: promtool test rules deploy/monitoring/alerts.test.yml
 groups:
   - name: raft
     rules:
@@ -8,16 +8,16 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: Group {{ $labels.group }} has no leader, so nobody can write.
-          description: Is a majority of its servers running, and do they reach one another?
+          summary: Group {{ $labels.group }} has no leader and cannot accept writes.
+          description: Check that a majority of its servers is running and that they can reach one another.
 
       - alert: RaftServerWithoutLeader
         expr: (raft_has_leader == 0) and on (group) (max by (group) (raft_has_leader) == 1)
         for: 2m
         labels: { severity: warning }
         annotations:
-          summary: Server {{ $labels.server }} of group {{ $labels.group }} hears no leader, and others do.
-          description: Look at its network, and at `notServing` in its /status.
+          summary: Server {{ $labels.server }} of group {{ $labels.group }} has no leader, although other servers do.
+          description: Check its network, and `notServing` in its /status.
 
       - alert: RaftQuorumAtRisk
         expr: >-
@@ -26,30 +26,30 @@ groups:
         for: 3m
         labels: { severity: critical }
         annotations:
-          summary: If one more server of group {{ $labels.group }} fails, nobody can write.
-          description: /status of {{ $labels.server }}, the leader, says who does not answer. Bring that server back.
+          summary: Group {{ $labels.group }} will lose its quorum if one more server fails.
+          description: /status on the leader, {{ $labels.server }}, shows which server is unreachable. Restore that server.
 
       - alert: RaftLeaderChangesOften
         expr: max by (group) (increase(raft_leader_changes_total[15m])) > 3
         labels: { severity: warning }
         annotations:
-          summary: Group {{ $labels.group }} has changed its leader more than three times in 15 minutes.
-          description: Disks, processors or the network are too slow for its timeouts, or servers restart.
+          summary: Group {{ $labels.group }} changed leader more than three times in 15 minutes.
+          description: Disks, CPUs or the network are too slow for the configured timeouts, or servers are restarting.
 
       - alert: RaftOutcomeUnknown
         expr: sum by (group) (increase(raft_proposals_lost_total[15m])) > 5
         labels: { severity: warning }
         annotations:
-          summary: Clients of group {{ $labels.group }} do not know whether some writes were done.
-          description: A leader failed with writes under way. Look at why, and at what your clients do then.
+          summary: Some writes to group {{ $labels.group }} ended with an unknown outcome.
+          description: A leader failed with writes in flight. Find the cause, and check how your clients handle unknown outcomes.
 
       - alert: RaftOverloaded
         expr: sum by (group) (rate(raft_proposals_refused_total{reason=~"overloaded|timeout"}[5m])) > 0
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: Group {{ $labels.group }} refuses writes, because more come than it can take.
-          description: The durations of commits, journal and state machine show what is slow.
+          summary: Group {{ $labels.group }} is overloaded and is rejecting writes.
+          description: Compare the commit, journal write and apply latencies to find the bottleneck.
 
       - alert: RaftSlowJournal
         expr: >-
@@ -57,8 +57,8 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: One in a hundred writes to the journal of {{ $labels.server }} takes more than 0.5 s.
-          description: Look at its disk. A leader whose journal hangs makes way for another server.
+          summary: The p99 journal write latency on {{ $labels.server }} exceeds 0.5 s.
+          description: Check its disk. A leader whose journal stalls steps down.
 
       - alert: RaftSlowNetwork
         expr: >-
@@ -66,49 +66,49 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: One in a hundred heartbeats from {{ $labels.server }} to {{ $labels.peer }} takes more than 150 ms.
-          description: Look at the network between them, and at the processors of both.
+          summary: The p99 heartbeat round-trip time from {{ $labels.server }} to {{ $labels.peer }} exceeds 150 ms.
+          description: Check the network between them, and the CPU load on both.
 
       - alert: RaftFollowerBehind
         expr: min_over_time(raft_follower_lag[10m]) > 1000
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: Server {{ $labels.peer }} of group {{ $labels.group }} has been far behind for 15 minutes.
-          description: Is it running, and is its disk as fast as the others'?
+          summary: Server {{ $labels.peer }} of group {{ $labels.group }} has lagged by over 1000 entries for 15 minutes.
+          description: Check that it is running and that its disk is as fast as those of the other servers.
 
       - alert: RaftNodeRestarts
         expr: increase(raft_node_restarts_total[15m]) > 2
         labels: { severity: warning }
         annotations:
-          summary: The node of {{ $labels.server }} in group {{ $labels.group }} fails again and again.
-          description: Its log has the reason, in the line "is down (…) and starts again in …".
+          summary: The node of {{ $labels.server }} in group {{ $labels.group }} is restarting repeatedly.
+          description: The server logs the cause in the message "is down (…) and will restart in …".
 
       - alert: RaftSnapshotsFail
         expr: increase(raft_snapshot_failures_total[1h]) > 3
         labels: { severity: warning }
         annotations:
-          summary: Server {{ $labels.server }} of group {{ $labels.group }} cannot take, send or receive snapshots.
-          description: Its log has the reason. Meanwhile its log of commands grows on the disk.
+          summary: Server {{ $labels.server }} of group {{ $labels.group }} is failing to take, send or receive snapshots.
+          description: The server logs the cause. Until it is fixed, the Raft log keeps growing on disk.
 
       - alert: RaftIntegrityProblem
         expr: raft_integrity_problem > 0
         for: 5m
         labels: { severity: critical }
         annotations:
-          summary: Server {{ $labels.server }} of group {{ $labels.group }} knows of damage or divergence that is not repaired.
-          description: Its status has the reason in integrity.problem (docs/repair.md, Replicas that differ).
+          summary: Server {{ $labels.server }} of group {{ $labels.group }} reports unrepaired corruption or divergence.
+          description: See integrity.problem in its status (docs/repair.md, Replicas that differ).
 
       - alert: RaftReplicaRepaired
         expr: increase(raft_integrity_repairs_total[1h]) > 0
         labels: { severity: warning }
         annotations:
-          summary: Server {{ $labels.server }} of group {{ $labels.group }} has repaired damaged or diverged data.
-          description: Its log has the cause. Check its disk, its memory, and whether it runs the same build as the others.
+          summary: Server {{ $labels.server }} of group {{ $labels.group }} repaired corrupt or diverged data.
+          description: The server logs the cause. Check its disk and memory, and that it runs the same build as the others.
 
       - alert: RaftCertificateEnds
         expr: remoting_certificate_remaining_days < 14
         labels: { severity: warning }
         annotations:
-          summary: The certificate of {{ $labels.instance }} is valid for less than 14 days, and then the others refuse it.
-          description: Renew it, and put the new file in its place (docs/protect.md, Certificates).
+          summary: The certificate of {{ $labels.instance }} expires in less than 14 days, after which peers will reject it.
+          description: Renew it and replace the certificate file (docs/protect.md, Certificates).

@@ -1,8 +1,8 @@
-# The bank's three branches, each in a container with a volume of its own. There is no database.
+# The bank's three branches, each with its own container and volume. There is no database.
 #   dotnet build -c Release && docker-compose up -d
 #   docker-compose run customers        # meanwhile: docker-compose kill b2 && docker-compose start b2
 #   curl http://127.0.0.1:5111/accounts/ann
-# The branches talk without TLS, within the network of this file. HTTP is published only at the loopback address.
+# The branches communicate without TLS inside the Compose network. HTTP is published on loopback only.
 version: "3.8"
 
 x-bank: &bank
@@ -11,7 +11,7 @@ x-bank: &bank
   working_dir: /bank
   environment:
     BANK_HOSTS: b1,b2,b3
-  # Akka.Cluster ends the process of a member that it has downed. The group needs that server back.
+  # Akka.Cluster terminates the process of a downed member. Restart it, because the Raft group needs that server.
   restart: unless-stopped
   stop_grace_period: 30s
 

@@ -1,13 +1,13 @@
 #!/usr/bin/env bash
-# Starts three branches and their customers, and kills a branch in the midst: bash try.sh
-# The customers compare the accounts with their receipts, and their exit code is this script's.
+# Starts three branches and their customers, and kills one branch under load: bash try.sh
+# The customers check the accounts against their receipts. The script exits with their exit code.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")"
 program=bin/Release/net10.0/bank
 [ -x "$program" ] || dotnet build -c Release
 trap '{ kill $(jobs -p); wait; } 2> /dev/null' EXIT
 
-# Starts a branch again whenever it ends, as systemd or Docker would.
+# Restarts a branch whenever it exits, as systemd or Docker would.
 keep() {
     trap 'kill -9 $!; exit' TERM
     while true; do
@@ -23,7 +23,7 @@ for branch in 1 2 3; do keep "$branch" & done
     read -r open
     echo "$open"
     sleep 3
-    echo "Branch 2 is killed, and starts again."
+    echo "Killing branch 2. It will restart automatically."
     kill -9 "$(cat data/2.pid)"
     cat
 }

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Starts three servers and a client, kills the leader in the midst, and starts it again: bash try.sh
-# The client compares the ledger with its receipts, and its exit code is this script's.
+# Starts three servers and a client, kills the leader under load, and restarts it: bash try.sh
+# The client checks the ledger against its receipts. The script exits with the client's exit code.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")"
 program=bin/Release/net10.0/ledger
@@ -16,17 +16,17 @@ for server in 1 2 3; do start "$server"; done
 
 "$program" client "${SECONDS_TO_RUN:-10}" &
 client=$!
-# A server that has heard of no leader yet names none.
+# The response is empty until the server knows the leader.
 leader=
 while [ -z "$leader" ]; do
     sleep 0.2
     leader=$(curl -s --retry 60 --retry-connrefused http://127.0.0.1:5071/leader)
 done
 sleep 3
-echo "The leader, server $leader, is killed."
+echo "Killing the leader, server $leader."
 kill -9 "${servers[$leader]}"
 sleep 3
-echo "It is started again."
+echo "Restarting server $leader."
 start "$leader"
 
 wait "$client"

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Tests the rules, then has Aspire start three servers, and kills one: bash try.sh
+# Tests the business rules, then starts three servers with Aspire and kills one: bash try.sh
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")"
 dotnet test -c Release tests

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Replaces the software of a running group, server by server, while it is written to: bash try.sh
+# Performs a rolling upgrade of a group while it accepts writes: bash try.sh
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")"
 for release in before after; do
@@ -17,14 +17,14 @@ post() {
 }
 
 for server in 1 2 3; do start before "$server"; done
-echo "apples, with the old software: $(post 1 apples)"
+echo "apples, with the old version: $(post 1 apples)"
 for server in 1 2 3; do
     kill "${servers[$server]}"
     wait "${servers[$server]}" || true
     start after "$server"
-    echo "apples, with the new software on server $server: $(post "$server" apples)"
+    echo "apples, with the new version on server $server: $(post "$server" apples)"
 done
 
 apples=$(post 1 apples/10)
-echo "apples, with ten more by the new command: $apples"
+echo "apples, after adding ten with the new command: $apples"
 [ "$apples" = 14 ]
