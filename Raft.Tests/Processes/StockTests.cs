@@ -125,9 +125,9 @@ public sealed class StockTests(ITestOutputHelper output) : IDisposable
             """
             () => {
               const row = document.querySelector('#members tr:last-child');
-              [...row.querySelectorAll('button')].find(button => button.textContent == 'Take its vote')?.click();
+              [...row.querySelectorAll('button')].find(button => button.textContent == 'Demote')?.click();
               document.querySelector('dialog[open] #yes')?.click();
-              return row.textContent.includes('has no vote');
+              return row.textContent.includes('nonvoter');
             }
             """,
             new WaitForFunctionOptions { Timeout = WaitOptions.Timeout, PollingInterval = 1000 });

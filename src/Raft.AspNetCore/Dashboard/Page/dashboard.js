@@ -75,7 +75,7 @@ function memberRow(member, data) {
   const isLeader = member.role === 'leader';
   const role = element('td', member.role === 'silent' ? 'unreachable' : member.role,
     { class: { leader: 'leads', silent: 'bad' }[member.role] ?? '' });
-  if (!member.votes) role.append(element('small', 'has no vote'));
+  if (!member.votes) role.append(element('small', 'nonvoter'));
   const checked = data.integrity?.lastCheck?.replicas.find(replica => replica.id === member.id)?.outcome;
   if (checked === 'outvoted' || checked === 'differs') role.append(element('small', 'state diverged', { class: 'bad' }));
   const match = element('td', member.matchIndex ?? '?', { 'data-name': 'Match index' });
@@ -101,7 +101,7 @@ function operations(member) {
   if (member.votes && member.role !== 'leader') {
     add('Make leader', `Transfer leadership to ${member.id}?`, 'POST', `/leader?to=${id}`);
   }
-  if (member.votes) add('Take its vote', `Demote ${member.id} to nonvoter? It keeps its data.`, 'POST', `/members/${id}/demote`);
+  if (member.votes) add('Demote', `Demote ${member.id} to nonvoter? It keeps its data.`, 'POST', `/members/${id}/demote`);
   else add('Promote', `Promote ${member.id} to voter?`, 'POST', `/members/${id}/promote`);
   add('Remove', `Remove ${member.id} from the group?`, 'DELETE', `/members/${id}`);
   return cell;
@@ -128,7 +128,7 @@ function drawLines(chart, data, series) {
 }
 
 function showHistory(data) {
-  const moments = data.moments;
+  const moments = data.samples;
   const rates = moments.slice(1).map((moment, i) =>
     [moment.time, Math.max(0, moment.commitIndex - moments[i].commitIndex) * 1000 / (moment.time - moments[i].time)]);
   const highest = drawLines(find('rates'), data, [{ points: rates, style: '' }]);
