@@ -128,30 +128,30 @@ function drawLines(chart, data, series) {
 }
 
 function showHistory(data) {
-  const moments = data.samples;
-  const rates = moments.slice(1).map((moment, i) =>
-    [moment.time, Math.max(0, moment.commitIndex - moments[i].commitIndex) * 1000 / (moment.time - moments[i].time)]);
+  const samples = data.samples;
+  const rates = samples.slice(1).map((sample, i) =>
+    [sample.time, Math.max(0, sample.commitIndex - samples[i].commitIndex) * 1000 / (sample.time - samples[i].time)]);
   const highest = drawLines(find('rates'), data, [{ points: rates, style: '' }]);
   find('rate').textContent = rates.length ? `${Math.round(rates.at(-1)[1])}, peak ${Math.round(highest)}` : '';
 
-  const timed = moments.filter(moment => moment.medianMs != null);
+  const timed = samples.filter(sample => sample.medianMs != null);
   drawLines(find('latencies'), data, [
-    { points: timed.map(moment => [moment.time, moment.medianMs]), style: '' },
-    { points: timed.map(moment => [moment.time, moment.slowestMs]), style: 'two' },
+    { points: timed.map(sample => [sample.time, sample.medianMs]), style: '' },
+    { points: timed.map(sample => [sample.time, sample.slowestMs]), style: 'two' },
   ]);
   const last = timed.at(-1);
   find('times').textContent = last ? `median ${milliseconds(last.medianMs)}, max ${milliseconds(last.slowestMs)}` : '';
 
-  const names = [...new Set(moments.map(moment => moment.leader).filter(Boolean))].sort();
+  const names = [...new Set(samples.map(sample => sample.leader).filter(Boolean))].sort();
   const color = name => colors[names.indexOf(name) % colors.length];
   find('leaders').setAttribute('viewBox', '0 0 100 1');
   find('leaders').setAttribute('preserveAspectRatio', 'none');
-  find('leaders').replaceChildren(...moments.filter(moment => moment.leader).map(moment => {
+  find('leaders').replaceChildren(...samples.filter(sample => sample.leader).map(sample => {
     const part = svgElement('rect', {
-      x: (moment.time - data.now + 600000) / 6000 - 0.85, y: 0, width: 0.9, height: 1, fill: color(moment.leader),
+      x: (sample.time - data.now + 600000) / 6000 - 0.85, y: 0, width: 0.9, height: 1, fill: color(sample.leader),
     });
     const title = svgElement('title', {});
-    title.textContent = `${clock(moment.time)}: ${moment.leader}`;
+    title.textContent = `${clock(sample.time)}: ${sample.leader}`;
     part.append(title);
     return part;
   }));
