@@ -1,0 +1,106 @@
+using Akka.Persistence;
+using Raft.Actors;
+using Raft.Actors.Settings;
+using Raft.Actors.Snapshots;
+using Raft.Actors.Storage;
+using Raft.Actors.Storage.Chunks;
+using Raft.Tests.Infrastructure;
+using Raft.Tests.Storage;
+
+namespace Raft.Tests.Snapshots;
+
+/// <summary>Tests the file-based snapshot store, which needs only the core package.</summary>
+public sealed class SnapshotFilesTests : IDisposable
+{
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
+
+    private readonly TemporaryDirectory _directory = new();
+
+    private RaftStorageSettings Settings => new() { Directory = _directory["data"] };
+
+    private string Folder => _directory["data", "kv", "n1", "snapshots"];
+
+    public void Dispose() => _directory.Dispose();
+
+    [Fact]
+    public Task Snapshot_store_saves_loads_and_deletes_chunks_by_key() => SnapshotContract.StoresChunksByKey(Settings);
+
+    [Fact]
+    public Task Node_restarts_from_its_snapshot() => SnapshotContract.NodeRestartsFromSnapshot(Settings);
+
+    [Fact]
+    public async Task Store_reports_a_corrupt_chunk_and_recreates_a_deleted_directory()
+    {
+        await using var world = StorageHarness.Start(Settings, "kv");
+        _ = RaftExtension.Get(world.System);
+        var store = Akka.Persistence.Persistence.Instance.Apply(world.System).SnapshotStoreFor(RaftStorage.SnapshotPlugin("kv"));
+        var keys = new SnapshotKeys(SnapshotKeys.PersistenceIdOf("raft/kv/n1"));
+        var save = keys.Save(new SnapshotChunk(1, 1, new byte[] { 1, 2, 3 }));
+        Assert.IsType<SaveSnapshotSuccess>(await store.Ask<object>(save, Timeout));
+        var file = Assert.Single(Directory.GetFiles(Folder));
+        var bytes = await File.ReadAllBytesAsync(file);
+        bytes[^2] ^= 1;
+        await File.WriteAllBytesAsync(file, bytes);
+
+        var failed = Assert.IsType<LoadSnapshotFailed>(await store.Ask<object>(keys.Load(1, 1), Timeout));
+        Directory.Delete(Folder, recursive: true);
+
+        Assert.True(ChunkReader.IsDamage(failed.Cause), failed.Cause.ToString());
+        Assert.Null(Assert.IsType<LoadSnapshotResult>(await store.Ask<object>(keys.Load(1, 1), Timeout)).Snapshot);
+        Assert.IsType<SaveSnapshotSuccess>(await store.Ask<object>(save, Timeout));
+        Assert.NotNull(Assert.IsType<LoadSnapshotResult>(await store.Ask<object>(keys.Load(1, 1), Timeout)).Snapshot);
+    }
+
+    [Theory]
+    [InlineData(StorageProvider.Sqlite, JournalKind.Auto)]
+    [InlineData(StorageProvider.Files, JournalKind.Sql)]
+    public void Existing_SQLite_snapshot_store_stays_in_use(StorageProvider provider, JournalKind journal)
+    {
+        var n1 = new ServerId("n1");
+        RaftStorage.Open(Settings with { Provider = provider, Journal = journal }, n1, "kv").Dispose();
+
+        using var storage = RaftStorage.Open(Settings, n1, "kv");
+
+        Assert.Contains("SqlSnapshotStore", StoreOf(storage), StringComparison.Ordinal);
+        Assert.False(Directory.Exists(Folder));
+    }
+
+    [Fact]
+    public async Task File_snapshot_store_stays_in_use_after_switching_to_SQLite()
+    {
+        var n1 = new ServerId("n1");
+        await using (var world = StorageHarness.Start(Settings, "kv"))
+        {
+            await StorageHarness.Write(world.Probe("kv"), "an event");
+        }
+
+        AssertInFiles(Settings with { Provider = StorageProvider.Sqlite });
+
+        using (RaftStorage.OpenExisting(Settings, n1, "kv", isReadOnly: false, out var stopped))
+        {
+            Assert.True(stopped.ConvertTo(JournalKind.Sql));
+        }
+
+        AssertInFiles(Settings);
+
+        void AssertInFiles(RaftStorageSettings settings)
+        {
+            using var storage = RaftStorage.Open(settings, n1, "kv");
+            Assert.Contains(nameof(ChunkStore), StoreOf(storage), StringComparison.Ordinal);
+        }
+    }
+
+    [UnixFact(SkipReason.SymbolicLinks)]
+    public void Symbolic_link_at_the_snapshot_directory_is_rejected()
+    {
+        Directory.CreateDirectory(_directory["elsewhere"]);
+        Directory.CreateDirectory(_directory["data", "kv", "n1"]);
+        Directory.CreateSymbolicLink(Folder, _directory["elsewhere"]);
+
+        var refusal = Assert.Throws<RaftConfigurationException>(() => RaftStorage.Open(Settings, new ServerId("n1"), "kv"));
+
+        Assert.Contains("symbolic link", refusal.Message, StringComparison.Ordinal);
+    }
+
+    private static string StoreOf(RaftStorage storage) => storage.Config.GetString(RaftStorage.SnapshotPlugin("kv") + ".class");
+}
