@@ -133,7 +133,8 @@ public sealed class RaftExtension : IExtension
         ShutDownWithSystem(supervisor, settings);
         EarlyCompilation.Schedule(_system);
         var started = new StartedServer(
-            _system, settings, supervisor, () => Volatile.Read(ref stateMachineType)) { Changes = changes };
+            _system, settings, supervisor, () => Volatile.Read(ref stateMachineType))
+        { Changes = changes };
         ImmutableInterlocked.Update(ref _servers, known => known.Add(started));
         return supervisor;
 

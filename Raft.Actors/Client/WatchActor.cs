@@ -78,7 +78,8 @@ internal sealed class WatchActor(Watch watch, RaftClientSettings settings)
                 break;
             case ChangesCompacted compacted:
                 End(new WatchEnded(
-                    _cursor.Next, WatchEnd.Compacted, compacted.Message) { CompactedIndex = compacted.CompactedIndex });
+                    _cursor.Next, WatchEnd.Compacted, compacted.Message)
+                { CompactedIndex = compacted.CompactedIndex });
                 break;
             case DeadlineExceeded late:
                 End(new WatchEnded(_cursor.Next, WatchEnd.TimedOut, late.Reason));

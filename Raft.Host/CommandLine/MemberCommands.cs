@@ -18,7 +18,8 @@ internal static class MemberCommands
         var address = new Argument<string>("address") { Description = "The address at which peers reach the server, HOST:PORT" };
         var isNonvoter = new Option<bool>("--nonvoter") { Description = "Add the server as a nonvoter" };
         var inAllGroups = new Option<bool>(
-            "--all-groups") { Description = "Apply the change to every group of the process; safe to repeat" };
+            "--all-groups")
+        { Description = "Apply the change to every group of the process; safe to repeat" };
         var member = new Command("member", "Show and change the members")
         {
             options.WithRequest(new("list", "Show the members"), List),

@@ -17,7 +17,8 @@ internal static class SnapshotCommands
     public static Command Create(ServerOptions options)
     {
         var from = new Option<string?>(
-            "--from") { Description = "The group that the file was exported from, if it is a different one" };
+            "--from")
+        { Description = "The group that the file was exported from, if it is a different one" };
         var yes = CommandHelpers.Yes();
         var stale = new Option<bool>("--stale")
         {

@@ -78,7 +78,8 @@ public sealed class KnownServersTests
         var polled = Enumerable.Range(0, 2).SelectMany(round => Enumerable.Range(0, 2).Select(watch =>
         {
             var poll = new ClientCall(
-                1, new ReadChanges(1, default), SendMode.Immediate, null, default) { Poll = new(round, null) };
+                1, new ReadChanges(1, default), SendMode.Immediate, null, default)
+            { Poll = new(round, null) };
             return (watch, _servers.SelectServer(poll, default));
         }));
 

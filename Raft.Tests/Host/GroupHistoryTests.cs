@@ -34,8 +34,13 @@ public sealed class GroupHistoryTests : Akka.TestKit.Xunit2.TestKit
     [Fact]
     public void Quiescent_follower_records_the_leader_without_querying_it()
     {
-        var quiescent = HttpApiFixture.Status with { Role = RaftRole.Follower, LeaderId = new ServerId(
-            "n2"), IsQuiescent = true };
+        var quiescent = HttpApiFixture.Status with
+        {
+            Role = RaftRole.Follower,
+            LeaderId = new ServerId(
+            "n2"),
+            IsQuiescent = true
+        };
 
         Assert.Equal("n2", (GroupHistory.Empty with { Own = quiescent }).Record(StartTime).Samples[0].Leader);
         Assert.Null(

@@ -76,7 +76,12 @@ public sealed class ReadSimulationTests
                 });
         return Run.Run(
             seed,
-            new SimulationOptions { Swarm = swarm, Duration = TimeSpan.FromSeconds(32), Schedule = new Schedule(
-                [.. partitions]) });
+            new SimulationOptions
+            {
+                Swarm = swarm,
+                Duration = TimeSpan.FromSeconds(32),
+                Schedule = new Schedule(
+                [.. partitions])
+            });
     }
 }

@@ -104,7 +104,8 @@ public sealed class SnapshotComponentTests
         _fixture.TakeSnapshotAt(3);
         _fixture.TakeSnapshotAt(9);
         var follower = new FollowerActors(
-            NodeComponentFixture.ThreeVoters.Servers[1], ActorRefs.Nobody, ActorRefs.Nobody) { CatchUpFrom = 4 };
+            NodeComponentFixture.ThreeVoters.Servers[1], ActorRefs.Nobody, ActorRefs.Nobody)
+        { CatchUpFrom = 4 };
         _fixture.Compactor.CompactIfDue([follower]);
         Assert.Equal(4, State.Log.BaseIndex);
         _fixture.Compactor.CompactIfDue([]);

@@ -238,9 +238,14 @@ public sealed class PoisonTests(ITestOutputHelper output) : GroupTest(output)
         // Rewrite the responses from the start, so that no leader ever learns the servers' real capabilities.
         var older = highestEntryKind == 0 ? null : new Capabilities("0.9.9", highestEntryKind, []);
         Network.Rewrites = message => message is HeartbeatResponse { CapabilitiesDigest: not null } response
-            ? response with { CapabilitiesDigest = older?.Digest, Capabilities = older, State = older is null
+            ? response with
+            {
+                CapabilitiesDigest = older?.Digest,
+                Capabilities = older,
+                State = older is null
                 ? null
-                : response.State }
+                : response.State
+            }
             : message;
         StartGroup(3);
         var poison = await PoisonAsync();

@@ -128,10 +128,10 @@ public sealed class DataOriginTests : IDisposable
     /// <summary>Simulates a file system on which any file named <c>origin</c> has an inherited creation time.</summary>
     private DataOrigin Tunnelled(string name, Func<string> inherited) =>
         new(_directory[name, "kv", "n1"], JournalDirectory.DatabaseFileName)
-    {
-        HasTunnelling = true,
-        CreationTimeOf = path => Path.GetFileName(path) == "origin" ? inherited() : FileCreationTime.Of(path),
-    };
+        {
+            HasTunnelling = true,
+            CreationTimeOf = path => Path.GetFileName(path) == "origin" ? inherited() : FileCreationTime.Of(path),
+        };
 
     private void Start(string name, JournalKind journal) =>
         RaftStorage.Open(new RaftStorageSettings { Directory = _directory[name], Journal = journal }, N1, "kv").Dispose();

@@ -77,7 +77,8 @@ internal sealed class LeaderReads(
         if (_waiting.Count < state.Settings.Admission.MaxReadsWaiting)
         {
             EnqueueForConfirmation(new PendingRead(
-                null, outbox.Sender, state.Now, state.Now + state.Settings.Reads.Timeout) { ReadIndexRequest = request });
+                null, outbox.Sender, state.Now, state.Now + state.Settings.Reads.Timeout)
+            { ReadIndexRequest = request });
         }
     }
 

@@ -115,8 +115,11 @@ internal sealed class NodeState
 
     /// <summary>Creates the header of a message to a server, with the current term unless another is given.</summary>
     public PeerHeader HeaderTo(ServerId to, long? term = null) =>
-        new(ProtocolVersion.Current, Settings.Group, Self, to, term ?? Term) { Identity = Identity.ForPeer(
-            Configuration.Find(to)) };
+        new(ProtocolVersion.Current, Settings.Group, Self, to, term ?? Term)
+        {
+            Identity = Identity.ForPeer(
+            Configuration.Find(to))
+        };
 
     /// <summary>Sets the term and vote, and queues them for the journal before any message is sent in that term.</summary>
     public void SetTermAndVote(long term, ServerId votedFor)

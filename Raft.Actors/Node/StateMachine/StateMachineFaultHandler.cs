@@ -27,9 +27,12 @@ internal sealed class StateMachineFaultHandler(
     /// </summary>
     public void OnFault(StateMachineFault fault)
     {
-        var failed = fault.Entries with { Occurrences = previousFailure?.Contains(fault) == true
+        var failed = fault.Entries with
+        {
+            Occurrences = previousFailure?.Contains(fault) == true
             ? previousFailure.Occurrences + 1
-            : 1 };
+            : 1
+        };
         if (failed.Occurrences > 1 && !termination.IsStopping)
         {
             StayWithoutState(fault, failed.Occurrences);

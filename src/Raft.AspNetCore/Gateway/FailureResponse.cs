@@ -102,7 +102,8 @@ internal static class FailureResponse
         }
 
         var body = new ErrorBody(
-            message, JsonResponse.Text(failure.Outcome)) { Leader = leader, Permanent = failure.IsPermanent };
+            message, JsonResponse.Text(failure.Outcome))
+        { Leader = leader, Permanent = failure.IsPermanent };
         return JsonResponse.WriteAsync(context, Status(failure), body);
     }
 }

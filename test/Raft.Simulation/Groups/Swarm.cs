@@ -110,8 +110,14 @@ internal sealed record Swarm
         return after == TimeSpan.Zero || random.Chance(0.5) ? withQuiescence : withQuiescence with
         {
             // The clients' sessions must outlast their think times (seed 26122600119).
-            Settings = withQuiescence.Settings with { Sessions = swarm.Settings.Sessions with { Timeout = TimeSpan.FromMinutes(
-                10) } },
+            Settings = withQuiescence.Settings with
+            {
+                Sessions = swarm.Settings.Sessions with
+                {
+                    Timeout = TimeSpan.FromMinutes(
+                10)
+                }
+            },
             HasLeaseReader = false,
             Load = swarm.Load with
             {

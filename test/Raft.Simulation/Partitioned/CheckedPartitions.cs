@@ -17,7 +17,8 @@ internal sealed class CheckedPartitions
     {
         var rules = Rules = new PartitionRules(world);
         State = new PartitionedState(
-            world, plan, random => new SlotRegister(random, rules.ReportViolation)) { NodeStepped = OnStepped };
+            world, plan, random => new SlotRegister(random, rules.ReportViolation))
+        { NodeStepped = OnStepped };
         world.Logged = OnLogged;
     }
 

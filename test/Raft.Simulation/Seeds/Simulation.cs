@@ -186,7 +186,8 @@ internal static class Simulation
         }
 
         var counts = new Dictionary<string, int>(
-            nemesis.InjectedCounts) { ["quiescence"] = group.QuiesceCount, ["consistency check"] = rules.Checks };
+            nemesis.InjectedCounts)
+        { ["quiescence"] = group.QuiesceCount, ["consistency check"] = rules.Checks };
         return new SimulationResult(
             seed, trace.Hash, rules.Violations, world.Elapsed, world.Steps, group.Network.Delivered, rules.Elections,
             group.Crashes, nemesis.Partitions, counts, rules.Committed, history.Operations.Count, history.Done, trace.Text);

@@ -17,17 +17,17 @@ internal static class ConnectionErrors
     /// <param name="timeout">The handshake timeout.</param>
     public static string DescribeHandshakeFailure(Exception failure, string? refusal, TimeSpan timeout) => refusal
         ?? failure switch
-    {
-        OperationCanceledException => $"it did not respond to the TLS handshake within {timeout.TotalSeconds:0.#} s",
-        AuthenticationException { InnerException: null } => $"the peer does not use TLS ({InnermostMessage(failure)})",
-        AuthenticationException when IsAlert(failure) =>
-            $"it rejected the handshake ({InnermostMessage(failure)}); it may not accept this server's certificate",
-        AuthenticationException => $"the TLS handshake failed ({InnermostMessage(failure)})",
-        _ when IsReset(failure) => "it reset the connection during the TLS handshake",
-        _ when IsAlert(failure) =>
-            $"it rejected the handshake ({InnermostMessage(failure)}); it may not accept this server's certificate",
-        _ => $"it closed the connection during the TLS handshake ({InnermostMessage(failure)})",
-    };
+        {
+            OperationCanceledException => $"it did not respond to the TLS handshake within {timeout.TotalSeconds:0.#} s",
+            AuthenticationException { InnerException: null } => $"the peer does not use TLS ({InnermostMessage(failure)})",
+            AuthenticationException when IsAlert(failure) =>
+                $"it rejected the handshake ({InnermostMessage(failure)}); it may not accept this server's certificate",
+            AuthenticationException => $"the TLS handshake failed ({InnermostMessage(failure)})",
+            _ when IsReset(failure) => "it reset the connection during the TLS handshake",
+            _ when IsAlert(failure) =>
+                $"it rejected the handshake ({InnermostMessage(failure)}); it may not accept this server's certificate",
+            _ => $"it closed the connection during the TLS handshake ({InnermostMessage(failure)})",
+        };
 
     /// <summary>
     /// Returns whether the peer sent a TLS alert, as it does when it rejects a certificate. With TLS 1.3, the alert arrives

@@ -53,8 +53,11 @@ internal sealed class FixedPartitionMachine(IDurableStateMachine state, PayloadC
             return SlotEnvelope.Refusal;
         }
 
-        _header = _header with { Partition = _header.Partition ?? new(
-            open.Map, new SlotRange(open.Slots[0], open.Slots.Length)) };
+        _header = _header with
+        {
+            Partition = _header.Partition ?? new(
+            open.Map, new SlotRange(open.Slots[0], open.Slots.Length))
+        };
         return PartitionJson.Write(new StepResult(IsDone: true));
     }
 

@@ -36,8 +36,11 @@ internal static class MapRules
                 Change(map, partition, change),
             BeginMove { Slots: > 0 } begin
                 when map is { Move: null, Reshaping: { } reshaping } && map.Find(reshaping.To)!.IsBootstrapped =>
-                new(map with { Move = new(
-                    map.Generation, reshaping.From, reshaping.To, [.. reshaping.Slots.Take(begin.Slots)], null) }),
+                new(map with
+                {
+                    Move = new(
+                    map.Generation, reshaping.From, reshaping.To, [.. reshaping.Slots.Take(begin.Slots)], null)
+                }),
             DecideMove decide when map.Move is { IsCommitted: null } move && move.Id == decide.Move =>
                 new((decide.Commits ? Commit(map, move) : map) with { Move = move with { IsCommitted = decide.Commits } }),
             EndMove end when map.Move is { IsCommitted: not null } move && move.Id == end.Move => new(map with { Move = null }),
