@@ -22,7 +22,7 @@ internal static class GroupKinds
 {
     public static string Describe(this GroupKind kind) => kind switch
     {
-        GroupKind.Ordinary => "a group without partitions",
+        GroupKind.Ordinary => "an unpartitioned group",
         GroupKind.Map => "the map of a partitioned state",
         GroupKind.FixedMap => "the map of fixed partitions",
         _ => $"a group of unknown kind {(int)kind}",

@@ -148,7 +148,7 @@ public sealed class HttpAccessTests
     [InlineData("a { role = admin, token = \"0123456789abcdef\" }", "host.http.users.a.role = 'admin'")]
     [InlineData("a { token = \"0123456789abcdef\" }", "host.http.users.a.role = ''")]
     [InlineData("a { role = read, token = \"secret\" }", "host.http.users.a: the token has 6 characters")]
-    [InlineData("a { role = read, token = \"sha256:12\" }", "host.http.users.a: after 'sha256:'")]
+    [InlineData("a { role = read, token = \"sha256:12\" }", "host.http.users.a: 'sha256:' must be followed")]
     [InlineData("a { role = read, tokn = \"0123456789abcdef\" }", "host.http.users.a.tokn is unknown")]
     [InlineData("a { role = read, token-file = \"/nowhere\" }", "host.http.users.a.token-file = '/nowhere'")]
     [InlineData("a = read", "host.http.users.a: use a name")]

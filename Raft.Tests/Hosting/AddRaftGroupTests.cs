@@ -81,7 +81,7 @@ public sealed class AddRaftGroupTests
 
         var refusal = await Assert.ThrowsAsync<RaftConfigurationException>(() => server.StartAsync());
 
-        Assert.EndsWith("set another port in Raft:Servers or Raft:Address", refusal.Message, StringComparison.Ordinal);
+        Assert.EndsWith("change the port in Raft:Servers or Raft:Address", refusal.Message, StringComparison.Ordinal);
     }
 
     private static IHost Build(string[] settings)

@@ -60,8 +60,11 @@ public sealed class GoldenBytesTests
         foreach (var type in types)
         {
             Assert.True(MessageTable.ByType.ContainsKey(type), $"{type.Name} has no manifest in MessageTable");
-            Assert.Contains(Samples.All, sample => sample.Message.GetType() == type);
-            Assert.True(Golden.ContainsKey(type.Name), $"{type.Name} has no golden bytes");
+
+            // A sample keeps its name when its type is renamed, because golden lines never change.
+            Assert.True(
+                Samples.All.Any(sample => sample.Message.GetType() == type && Golden.ContainsKey(sample.Name)),
+                $"{type.Name} has no golden bytes");
         }
     }
 

@@ -294,7 +294,7 @@ public sealed class SegmentedLogTests : IDisposable
         }
 
         File.Delete(Directory.GetFiles(Files).Order(StringComparer.Ordinal).ElementAt(5));
-        Assert.Contains("lacks", Assert.Throws<InvalidDataException>(() => Open()).Message, StringComparison.Ordinal);
+        Assert.Contains("is missing", Assert.Throws<InvalidDataException>(() => Open()).Message, StringComparison.Ordinal);
     }
 
     [Fact]

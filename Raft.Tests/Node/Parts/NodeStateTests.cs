@@ -139,7 +139,7 @@ public sealed class NodeStateTests
             State, _fixture.Machine, _fixture.Serving, _fixture.Retained, new ProposalQueue(new()));
         Assert.Null(reports.Status(null).NotServing);
         _fixture.Machine.MarkStateMissing();
-        Assert.Matches("has no trusted state", reports.Status(null).NotServing);
+        Assert.Matches("it has no state", reports.Status(null).NotServing);
         State.Safety.RecordViolation("two leaders");
         Assert.Matches("two leaders", reports.Status(null).NotServing);
     }

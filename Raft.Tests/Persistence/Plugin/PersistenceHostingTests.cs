@@ -90,7 +90,7 @@ public sealed class PersistenceHostingTests : IDisposable
         await (await application.StartAsync("in Akka's default journal", Recovery.None)).WriteAsync("a");
         await host.Services.GetRequiredService<RaftClient>().ApplyAsync(new byte[1], EntityGroup.WaitTimeout);
         Assert.False(Assert.IsType<RaftPersistenceException>((await writer.NextAsync<WriteMessagesFailed>()).Cause).IsConflict);
-        Assert.Contains("Group 'entities'", (await reader.NextAsync<ReplayMessagesFailure>()).Cause.Message);
+        Assert.Contains("group 'entities'", (await reader.NextAsync<ReplayMessagesFailure>()).Cause.Message);
         Assert.Equal(PersistenceHealthStatus.Unhealthy, (await journalHealth).Result.Status);
         Assert.Equal(PersistenceHealthStatus.Unhealthy, (await snapshotStoreHealth).Result.Status);
         Assert.Equal(

@@ -29,8 +29,8 @@ public sealed class IdentitySettingsTests : IDisposable
         Assert.Equal(mode, Create(section).Mode.ToString());
 
     [Theory]
-    [InlineData("identities = on", "raft.tls.identities = 'on' needs raft.tls.authority")]
-    [InlineData("identities = log", "raft.tls.identities = 'log' needs raft.tls.authority")]
+    [InlineData("identities = on", "raft.tls.identities = 'on' requires raft.tls.authority")]
+    [InlineData("identities = log", "raft.tls.identities = 'log' requires raft.tls.authority")]
     [InlineData("identities = maybe", "raft.tls.identities = 'maybe'")]
     [InlineData("clients = all", "raft.tls.clients = 'all'")]
     [InlineData("servers { \"n 1\" = a }", "raft.tls.servers: 'n 1'")]

@@ -50,7 +50,7 @@ internal sealed partial class SectionReader(
     /// <summary>Replaces the HOCON paths in an error message with the corresponding configuration keys.</summary>
     public string ToSectionPaths(string message) => HoconPath().Replace(
         message.Replace(ListeningAddress.HostAndPort, "raft.address", StringComparison.Ordinal)
-            .Replace($"{Tcp}.port", "port in raft.servers or raft.address", StringComparison.Ordinal)
+            .Replace($"{Tcp}.port", "the port in raft.servers or raft.address", StringComparison.Ordinal)
             .Replace($"{Tcp}.ssl.certificate.path", "raft.tls.certificate", StringComparison.Ordinal)
             .Replace($"{Tcp}.ssl.certificate.password", "raft.tls.password", StringComparison.Ordinal),
         path => root.Path + (path.Groups["group"].Success ? $":Groups:{path.Groups["group"].Value}" : string.Empty)

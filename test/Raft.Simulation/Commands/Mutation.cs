@@ -324,7 +324,7 @@ internal sealed record Mutation(string Name, string File, string Original, strin
             " || followers.Members.Any(HasReturned)", string.Empty),
         new("quiescence: operator requests are not deferred", "Node/Leader/LeaderRole.cs", "Quiescence.TryHold(request) || ",
             string.Empty),
-        ForLocks("locks: time to live measured from the response's arrival", "Client/OwnerLife.cs",
+        ForLocks("locks: time to live measured from the response's arrival", "Client/OwnerIncarnation.cs",
             "Interlocked.Exchange(ref _confirmedFrom, sent);", "Interlocked.Exchange(ref _confirmedFrom, _time.GetTimestamp());"),
         ForLocks("locks: owners expire by the leaders' wall clocks", "Coordinator.cs",
             "        _now += Math.Max(0, command.LogTime - _logTime);", "        _now = Math.Max(_now, command.Timestamp);"),

@@ -1,0 +1,37 @@
+using Akka.Configuration;
+using Raft.Actors;
+using Raft.Actors.Settings;
+using Raft.Persistence;
+
+namespace Raft.Tests.Settings;
+
+public sealed class RenamedSettingsTests
+{
+    [Theory]
+    [InlineData("raft.rest-after = 0s", "raft.rest-after", "raft.quiesce-after")]
+    [InlineData("raft.intake-mailbox { mailbox-type = x }", "raft.intake-mailbox", "raft.node-mailbox")]
+    [InlineData("raft.groups.a.intake.max-command-bytes = 1MiB", "raft.groups.a.intake", "raft.groups.a.admission")]
+    public async Task Old_setting_name_stops_a_plain_actor_system_and_names_its_successor(string hocon, string old, string current)
+    {
+        var system = ActorSystem.Create("renamed", ConfigurationFactory.ParseString(hocon));
+        try
+        {
+            var error = Assert.Throws<RaftConfigurationException>(() => RaftExtension.Get(system));
+
+            Assert.Equal($"{old} was renamed in version 0.2; use {current}", error.Message);
+        }
+        finally
+        {
+            await system.Terminate();
+        }
+    }
+
+    [Fact]
+    public void Each_new_name_is_a_setting_and_no_old_name_is()
+    {
+        var reference = RaftPersistence.Defaults.WithFallback(RaftSettings.DefaultConfig()).GetConfig("raft");
+
+        Assert.All(RenamedSettings.All, setting => Assert.True(reference.HasPath(setting.New), setting.New));
+        Assert.All(RenamedSettings.All, setting => Assert.False(reference.HasPath(setting.Old), setting.Old));
+    }
+}
