@@ -132,9 +132,10 @@ public sealed class RaftExtension : IExtension
 
         ShutDownWithSystem(supervisor, settings);
         EarlyCompilation.Schedule(_system);
-        var started = new StartedServer(
-            _system, settings, supervisor, () => Volatile.Read(ref stateMachineType))
-        { Changes = changes };
+        var started = new StartedServer(_system, settings, supervisor, () => Volatile.Read(ref stateMachineType))
+        {
+            Changes = changes,
+        };
         ImmutableInterlocked.Update(ref _servers, known => known.Add(started));
         return supervisor;
 
@@ -158,24 +159,27 @@ public sealed class RaftExtension : IExtension
     {
         lock (_coalescerLock)
         {
-            var (actor, dispatcher) = _heartbeatCoalescer ??=
-                (_system.SystemActorOf(CoalescedHeartbeatActor.Props(
-                    ResolveCoalescer, settings.Dispatcher), CoalescedHeartbeatActor.Name), settings.Dispatcher);
+            var (actor, dispatcher) = _heartbeatCoalescer ??= (
+                _system.SystemActorOf(
+                    CoalescedHeartbeatActor.Props(ResolveCoalescer, settings.Dispatcher), CoalescedHeartbeatActor.Name),
+                settings.Dispatcher);
             return dispatcher == settings.Dispatcher ? actor : null;
         }
 
-        IActorRef ResolveCoalescer(Address process) => new FastPathActorRef(
-            _system.Provider.ResolveActorRef($"{process}/system/{CoalescedHeartbeatActor.Name}"), FastPathConnections.Of(_system),
-            _codec);
+        IActorRef ResolveCoalescer(Address process) =>
+            new FastPathActorRef(
+                _system.Provider.ResolveActorRef($"{process}/system/{CoalescedHeartbeatActor.Name}"),
+                FastPathConnections.Of(_system), _codec);
     }
 
     /// <summary>
     /// Shuts a node down gracefully and leaves its supervisor running. The wait is bounded, so that a hung node cannot keep
     /// the process alive.
     /// </summary>
-    internal static Task ShutDownAsync(IActorRef supervisor, RaftSettings settings) => supervisor.Ask<object>(
-        new Shutdown { IsSystemShutdown = true }, settings.ElectionTimeout + settings.Journal.StallTimeout
-            + settings.HeartbeatTimeout);
+    internal static Task ShutDownAsync(IActorRef supervisor, RaftSettings settings) =>
+        supervisor.Ask<object>(
+            new Shutdown { IsSystemShutdown = true },
+            settings.ElectionTimeout + settings.Journal.StallTimeout + settings.HeartbeatTimeout);
 
     /// <summary>
     /// Replaces this server's address in the initial configuration with the one that Akka.Remote has bound, if its port is 0.

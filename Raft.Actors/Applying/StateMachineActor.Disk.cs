@@ -107,8 +107,9 @@ internal sealed partial class StateMachineActor
     /// </summary>
     private void ResumeFrom(ReadOnlyMemory<byte> bytes)
     {
-        (var bookmark, _sessions) = bytes.IsEmpty ? (new Bookmark(default, 0, 0, 0, 0), new SessionTable(codec)) : ReadBookmark(
-            bytes);
+        (var bookmark, _sessions) = bytes.IsEmpty
+            ? (new Bookmark(default, 0, 0, 0, 0), new SessionTable(codec))
+            : ReadBookmark(bytes);
         (_group, _lastApplied, _lastAppliedTerm, _version, _lastSkip) = bookmark;
         if (!bytes.IsEmpty)
         {

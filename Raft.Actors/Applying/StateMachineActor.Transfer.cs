@@ -55,8 +55,8 @@ internal sealed partial class StateMachineActor
         catch (Exception thrown)
         {
             Context.GetLogger().Warning(
-                "{Server} failed to open a snapshot for follower {Follower}: {Reason}", settings.PersistenceId, link.Follower,
-                thrown.Message);
+                "{Server} failed to open a snapshot for follower {Follower}: {Reason}",
+                settings.PersistenceId, link.Follower, thrown.Message);
             return null;
         }
 

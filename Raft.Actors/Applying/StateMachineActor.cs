@@ -316,8 +316,8 @@ internal sealed partial class StateMachineActor(
     };
 
     private InvalidRequest? GetFilterRejection(LogEntry entry) =>
-        _stateMachine is ICommandFilter filter && entry.Kind == EntryKind.Command && filter.GetRejectionReason(
-            entry.Data) is { } reason
+        _stateMachine is ICommandFilter filter && entry.Kind == EntryKind.Command
+            && filter.GetRejectionReason(entry.Data) is { } reason
             ? new InvalidRequest(reason)
             : null;
 

@@ -113,8 +113,9 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
                 Register();
                 break;
             case Tick.KeepAlive when _session.Id > 0:
-                Start(new KeepSessionAlive(
-                    _session.Id, _session.LowestPendingSequence), SendMode.Immediate, _settings.Timeout, null);
+                Start(
+                    new KeepSessionAlive(_session.Id, _session.LowestPendingSequence),
+                    SendMode.Immediate, _settings.Timeout, null);
                 break;
             case Tick.KeepAlive:
                 break;

@@ -77,9 +77,10 @@ internal sealed class WatchActor(Watch watch, RaftClientSettings settings)
                 Timers.StartSingleTimer(Tick.Poll, Tick.Poll, settings.MinBackoff);
                 break;
             case ChangesCompacted compacted:
-                End(new WatchEnded(
-                    _cursor.Next, WatchEnd.Compacted, compacted.Message)
-                { CompactedIndex = compacted.CompactedIndex });
+                End(new WatchEnded(_cursor.Next, WatchEnd.Compacted, compacted.Message)
+                {
+                    CompactedIndex = compacted.CompactedIndex,
+                });
                 break;
             case DeadlineExceeded late:
                 End(new WatchEnded(_cursor.Next, WatchEnd.TimedOut, late.Reason));

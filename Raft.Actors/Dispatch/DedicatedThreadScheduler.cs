@@ -149,8 +149,8 @@ internal sealed class DedicatedThreadScheduler : SchedulerBase, IDisposable
     }
 
     /// <summary>Rounds a due time up to the next tick, at which the timer fires.</summary>
-    private TimeSpan RoundUpToTick(TimeSpan due) => new(
-        (due.Ticks + _tickDuration.Ticks - 1) / _tickDuration.Ticks * _tickDuration.Ticks);
+    private TimeSpan RoundUpToTick(TimeSpan due) =>
+        new((due.Ticks + _tickDuration.Ticks - 1) / _tickDuration.Ticks * _tickDuration.Ticks);
 
     /// <summary>
     /// Removes cancelled timers. Most timers are deadlines that are cancelled long before they are due, and would otherwise

@@ -51,8 +51,8 @@ internal sealed class StateSender(SendState firstRequest, OutgoingState state, R
         {
             // This reads the application's snapshot. An exception fails only this attempt, and the follower retries.
             Context.GetLogger().Warning(
-                "{Server} failed to read its state for follower {Follower}: {Reason}", settings.PersistenceId,
-                firstRequest.Link.Follower, thrown.Message);
+                "{Server} failed to read its state for follower {Follower}: {Reason}",
+                settings.PersistenceId, firstRequest.Link.Follower, thrown.Message);
             if (thrown is StateDamagedException)
             {
                 Context.Parent.Tell(thrown);

@@ -248,8 +248,8 @@ internal sealed class JsonContract
                 // <Name>k__BackingField backs a property. Other names that start with < are captured constructor parameters.
                 var isCompilerGenerated = field.Name.StartsWith('<');
                 var name = isCompilerGenerated ? field.Name[1..field.Name.IndexOf('>', StringComparison.Ordinal)] : field.Name;
-                var isCapturedParameter = isCompilerGenerated && !field.Name.EndsWith(
-                    "k__BackingField", StringComparison.Ordinal);
+                var isCapturedParameter = isCompilerGenerated
+                    && !field.Name.EndsWith("k__BackingField", StringComparison.Ordinal);
                 var member = (MemberInfo?)level.GetProperty(name, Declared) ?? field;
                 if (!isCapturedParameter && !serialized.Contains(name) && !member.IsDefined(typeof(JsonIgnoreAttribute)))
                 {

@@ -55,8 +55,8 @@ internal sealed class JournalAudit
     }
 
     /// <summary>Records that the remaining rows cannot be read.</summary>
-    public void RecordUnreadableTail(string reason) => AddProblem(
-        _last + 1, $"the journal is unreadable from this event onward: {reason}");
+    public void RecordUnreadableTail(string reason) =>
+        AddProblem(_last + 1, $"the journal is unreadable from this event onward: {reason}");
 
     /// <summary>Records damage that affects the whole journal.</summary>
     public void RecordDamage(string description) => AddProblem(0, description);

@@ -46,8 +46,8 @@ internal sealed class NodeMailbox : MailboxType, IProducesMessageQueue<NodeMessa
     }
 
     /// <inheritdoc />
-    public override IMessageQueue Create(IActorRef owner, ActorSystem system) => new NodeMessageQueue(
-        owner, _maxRequests, _maxBytes);
+    public override IMessageQueue Create(IActorRef owner, ActorSystem system) =>
+        new NodeMessageQueue(owner, _maxRequests, _maxBytes);
 }
 
 /// <summary>
@@ -141,8 +141,9 @@ internal sealed class NodeMessageQueue : IMessageQueue, IUnboundedDequeBasedMess
         SenderUsage? sender = null;
         var isFull = count > maxCount || bytes > maxBytes;
         var isHalfFull = count > maxCount / 2 || bytes > maxBytes / 2;
-        if (isFull || (isHalfFull
-            && (sender = TryChargeSender(envelope.Sender, RemainingCapacity(maxCount, count, maxBytes, bytes))) is null))
+        if (isFull
+            || (isHalfFull
+                && (sender = TryChargeSender(envelope.Sender, RemainingCapacity(maxCount, count, maxBytes, bytes))) is null))
         {
             Interlocked.Add(ref _usage, -cost);
             var refusal = new Overloaded((int)count, RetryAfter);

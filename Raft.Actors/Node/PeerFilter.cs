@@ -86,8 +86,7 @@ internal sealed class PeerFilter(string group, ServerId self, GroupKind groupKin
 
         var carriesLogPosition = message is not (
             IPeerResponse or Heartbeat or Quiesce or CoalescedHeartbeat or TimeoutNow or ForwardedRequest or RequestReadIndex
-                or BootstrapEntryWritten
-            or RequestBootstrap);
+            or BootstrapEntryWritten or RequestBootstrap);
         return carriesLogPosition && !hasLiveLeader
             ? null
             : new(PeerRefusalKind.Member, $"server {header.From} is not a member ({configuration})");

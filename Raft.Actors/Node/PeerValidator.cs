@@ -29,8 +29,8 @@ internal sealed class PeerValidator(NodeState state, Outbox outbox)
         {
             outbox.Logger.Warning(
                 "{Server} rejected {MessageType} from {Sender}: {Reason}",
-                state.Name, message.GetType().Name, LogText.Sanitize(outbox.Sender.Path.ToString()), LogText.Sanitize(
-                    refusal.Reason));
+                state.Name, message.GetType().Name, LogText.Sanitize(outbox.Sender.Path.ToString()),
+                LogText.Sanitize(refusal.Reason));
         }
 
         if (message is ForwardedRequest)

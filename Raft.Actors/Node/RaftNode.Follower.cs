@@ -53,7 +53,7 @@ internal sealed partial class RaftNode
     /// </summary>
     private bool IsEligibleToLead =>
         (_machine.HasState || MayLeadToTransfer) && !_machine.Version.IsUnsupported && !_state.IsJournalStalled
-            && !IsAwaitingStateMachine;
+        && !IsAwaitingStateMachine;
 
     /// <summary>
     /// An isolated server may have the longest log among the live voters, and then no other can win. It leads only to bring

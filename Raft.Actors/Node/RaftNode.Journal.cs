@@ -45,7 +45,8 @@ internal sealed partial class RaftNode
     {
         // Akka.Persistence stops the actor after this call. The event may or may not have been written.
         ReportJournalFailure($"a write failed: {cause.Message}");
-        _logger.Error(cause, "{Server} failed to write to its journal and is stopping; it restarts when the journal works again",
+        _logger.Error(
+            cause, "{Server} failed to write to its journal and is stopping; it restarts when the journal works again",
             PersistenceId);
     }
 

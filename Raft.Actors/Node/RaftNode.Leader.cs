@@ -14,8 +14,7 @@ internal sealed partial class RaftNode
         _state.Safety.ClearContradiction();
         _leader = new LeaderRole(
             _state, _outbox, _proposals, _leadershipTransfer, _restores, _machine, _retainedSnapshots, _snapshots, _compaction,
-            _observations,
-            Context.System.Scheduler.Now);
+            _observations, Context.System.Scheduler.Now);
         BecomeRole(RaftRole.Leader, _leader.Handle);
         _leader.Start(_followerReads.TakeAll());
     }

@@ -270,8 +270,9 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
         if (_refusalLogLimiter.ShouldLog(Now, out _))
         {
             var sender = LogText.Sanitize(Sender.Path.ToString());
-            _logger.Warning("{Server} rejected a shutdown request from {Sender}: {Reason}", Settings.PersistenceId,
-                sender, RefusedShutdown.Reason);
+            _logger.Warning(
+                "{Server} rejected a shutdown request from {Sender}: {Reason}",
+                Settings.PersistenceId, sender, RefusedShutdown.Reason);
         }
 
         Sender.Tell(RefusedShutdown, Self);

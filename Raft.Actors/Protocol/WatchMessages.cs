@@ -51,6 +51,6 @@ public sealed record ChangesCompacted(long CompactedIndex) : RaftFailure(Outcome
 
     /// <inheritdoc />
     public override string Message =>
-        $"changes up to index {CompactedIndex} have been compacted; read the current state, then watch from the index "
-            + $"after that read";
+        $"changes up to index {CompactedIndex} have been compacted; read the current state, "
+            + $"then watch from the index after that read";
 }

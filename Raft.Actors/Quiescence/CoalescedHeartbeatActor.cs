@@ -12,8 +12,8 @@ internal sealed class CoalescedHeartbeatActor(Func<Address, IActorRef> resolve) 
     /// <summary>The actor's name under <c>/system</c>.</summary>
     public const string Name = "raft-pulse";
 
-    private readonly SortedDictionary<Address, (QuiescenceTokenSet Tokens, IActorRef CoalescedHeartbeat)> _processes = new(
-        Address.Comparer);
+    private readonly SortedDictionary<Address, (QuiescenceTokenSet Tokens, IActorRef CoalescedHeartbeat)> _processes =
+        new(Address.Comparer);
     private readonly Dictionary<IActorRef, List<RegisterQuiescence>> _byNode = [];
 
     // The shortest interval that any registration has requested; null while the timer is stopped.

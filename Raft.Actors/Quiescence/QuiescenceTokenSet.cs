@@ -19,8 +19,8 @@ internal sealed class QuiescenceTokenSet
     /// <summary>Adds a node's token. Returns false if the limit is reached or the token is already registered.</summary>
     public bool TryAdd(RegisterQuiescence registration, IActorRef node, TimeSpan now)
     {
-        if (Count >= CoalescedHeartbeat.MaxTokens || !_entries.TryAdd(
-            registration.Token, new Entry(registration, node) { RenewedAt = now }))
+        if (Count >= CoalescedHeartbeat.MaxTokens
+            || !_entries.TryAdd(registration.Token, new Entry(registration, node) { RenewedAt = now }))
         {
             return false;
         }
@@ -74,8 +74,9 @@ internal sealed class QuiescenceTokenSet
     /// </param>
     public List<(IActorRef Node, QuiescenceExpired Ended)> GetExpired(TimeSpan now, TimeSpan timeSinceLastSend) =>
     [
-        .. _entries.Values.Where(entry => now - entry.RenewedAt >= entry.Registration.Timeout
-            || timeSinceLastSend >= entry.Registration.Timeout)
+        .. _entries.Values
+            .Where(entry =>
+                now - entry.RenewedAt >= entry.Registration.Timeout || timeSinceLastSend >= entry.Registration.Timeout)
             .Select(static entry => (entry.Node, new QuiescenceExpired(entry.Registration.Token, entry.RenewedAt))),
     ];
 

@@ -71,8 +71,8 @@ internal sealed class FollowerReads<T>(long firstSequence)
     /// <summary>Handles the leader's read index response. Late and duplicate responses are tolerated.</summary>
     public void OnResponse(long sequence, long index)
     {
-        if (sequence <= _acknowledgedSequence || sequence > _sentSequence || _sent[sequence % HistorySize] is var sent
-            && sent.Sequence != sequence)
+        if (sequence <= _acknowledgedSequence || sequence > _sentSequence
+            || _sent[sequence % HistorySize] is var sent && sent.Sequence != sequence)
         {
             return;
         }

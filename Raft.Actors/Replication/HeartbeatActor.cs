@@ -8,7 +8,7 @@ namespace Raft.Actors.Replication;
 /// </summary>
 internal sealed class HeartbeatActor(
     FollowerLink link, TimeSpan interval, TimeSpan silenceThreshold, bool wantsReports, bool isLeaderTrusted)
-        : UntypedActor, IWithTimers
+    : UntypedActor, IWithTimers
 {
     // Only this many recent heartbeats are tracked. Responses to older ones add no information.
     private const int HistorySize = 64;
@@ -90,8 +90,8 @@ internal sealed class HeartbeatActor(
         if (response.Sequence <= 0 || response.Sequence > _sequence)
         {
             _invalidResponses.Report(
-                Context.GetLogger(), response, $"it acknowledges heartbeat {response.Sequence}, but only {_sequence} were sent",
-                Now);
+                Context.GetLogger(), response,
+                $"it acknowledges heartbeat {response.Sequence}, but only {_sequence} were sent", Now);
             return;
         }
 

@@ -18,8 +18,9 @@ internal sealed class InvalidResponseLog
         if (_limiter.ShouldLog(now, out var suppressed))
         {
             var others = suppressed == 0 ? string.Empty : $" ({suppressed} more were rejected since the last warning)";
-            logger.Warning("rejected {MessageType} claiming to be from {Sender}: {Reason}{Suppressed}", response.GetType()
-                .Name, response.Header.From, reason, others);
+            logger.Warning(
+                "rejected {MessageType} claiming to be from {Sender}: {Reason}{Suppressed}",
+                response.GetType().Name, response.Header.From, reason, others);
         }
     }
 }

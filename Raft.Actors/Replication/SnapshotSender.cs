@@ -286,8 +286,8 @@ internal sealed class SnapshotSender : UntypedActor, IWithTimers
         if (failure is not null)
         {
             _logger.Warning(
-                "{Server} failed to send {Follower} the snapshot at index {Index}: {Reason}", _name, _link.Follower,
-                _snapshot.Index, failure);
+                "{Server} failed to send {Follower} the snapshot at index {Index}: {Reason}",
+                _name, _link.Follower, _snapshot.Index, failure);
         }
 
         Context.Parent.Tell(

@@ -18,17 +18,16 @@ internal static class JournalFormat
         if (version > supported)
         {
             throw new MalformedMessageException(
-                $"{description} in format {version} was written by a later version of RaftAkka; this version reads "
-                    + $"format {supported}. "
-                    + $"Run the version that wrote it, or a later one");
+                $"{description} in format {version} was written by a later version of RaftAkka; "
+                    + $"this version reads format {supported}. Run the version that wrote it, or a later one");
         }
 
         if (version != supported)
         {
             throw new MalformedMessageException(
-                $"{description} has format {version}, which no release of RaftAkka wrote; this version reads format "
-                    + $"{supported}. If a "
-                + $"build before 0.1.0 wrote it, export a snapshot with that build, and import it into a new group");
+                $"{description} has format {version}, which no release of RaftAkka wrote; this version reads format {supported}. "
+                    + $"If a build before 0.1.0 wrote it, export a snapshot with that build, "
+                    + $"and import it into a new group");
         }
     }
 

@@ -98,9 +98,8 @@ internal static class PlainValues
         return bytes;
     }
 
-    private static int StringOffset(ReadOnlySpan<byte> bytes) => bytes.Length > 1 && bytes[1] == LongStringMarker
-        ? 2 + sizeof(int)
-        : 2;
+    private static int StringOffset(ReadOnlySpan<byte> bytes) =>
+        bytes.Length > 1 && bytes[1] == LongStringMarker ? 2 + sizeof(int) : 2;
 
     private static long StringLength(ReadOnlySpan<byte> bytes)
     {

@@ -305,8 +305,8 @@ internal sealed class SessionTable(PayloadCodec codec)
     /// Whether the results of pending commands could reach the limit on retained bytes. If so, the decision must wait for
     /// those results; otherwise it would depend on the replica's batch boundaries.
     /// </summary>
-    private bool MayReachByteLimit => _pending > 0 && RetainedBytes
-        + ((long)_pending * _limits.MaxResultBytes) >= _limits.MaxRetainedBytes;
+    private bool MayReachByteLimit =>
+        _pending > 0 && RetainedBytes + ((long)_pending * _limits.MaxResultBytes) >= _limits.MaxRetainedBytes;
 
     private void Touch(ClientSession session, long lowestPendingSequence)
     {

@@ -128,8 +128,8 @@ public static class SnapshotFile
     private static async Task<byte[]> ReadAsync(Stream file, int count, CancellationToken cancellationToken)
     {
         var bytes = new byte[count];
-        return await file.ReadAtLeastAsync(bytes, count, throwOnEndOfStream: false, cancellationToken).ConfigureAwait(
-            false) == count
+        return await file.ReadAtLeastAsync(bytes, count, throwOnEndOfStream: false, cancellationToken).ConfigureAwait(false)
+            == count
             ? bytes
             : throw new InvalidDataException("this is not a snapshot file, or it is truncated: it ends within the header");
     }

@@ -82,8 +82,8 @@ internal sealed class Snapshotter : UntypedActor
             case LoadSnapshotFailed unreachable:
                 _sweep.OnStoreUnavailable();
                 _logger.Debug(
-                    "{Server} failed to scan for obsolete snapshot chunks: {Reason}", _settings.PersistenceId,
-                    unreachable.Cause.Message);
+                    "{Server} failed to scan for obsolete snapshot chunks: {Reason}",
+                    _settings.PersistenceId, unreachable.Cause.Message);
                 break;
             case DeleteSnapshotSuccess:
                 _sweep.OnDeleteCompleted();

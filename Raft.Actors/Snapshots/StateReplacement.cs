@@ -187,8 +187,8 @@ internal sealed class StateReplacement
         if (_target is not null)
         {
             return new RestoreRefused(
-                $"restore {_id} is already in progress; it is abandoned after {IdleTimeoutMilliseconds / 1000} s "
-                    + $"without progress",
+                $"restore {_id} is already in progress; "
+                    + $"it is abandoned after {IdleTimeoutMilliseconds / 1000} s without progress",
                 Outcome.NotDone);
         }
 

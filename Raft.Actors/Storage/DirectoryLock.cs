@@ -84,10 +84,10 @@ internal sealed class DirectoryLock : IDisposable
 
     public void Dispose() => _file.Dispose();
 
-    private static JournalInUseException InUse(string directory, string group, ServerId server) => new(
-        $"{DescribeOwner(directory)} is running server {server} of group {group} in {directory}; stop it first, or "
-            + $"give this server "
-        + $"its own directory (raft.storage.directory)");
+    private static JournalInUseException InUse(string directory, string group, ServerId server) =>
+        new(
+            $"{DescribeOwner(directory)} is running server {server} of group {group} in {directory}; stop it first, "
+                + $"or give this server its own directory (raft.storage.directory)");
 
     private static bool TryLock(string path, out FileStream? file)
     {

@@ -234,10 +234,11 @@ internal sealed class DirectoryStorage : GroupStorage
     /// <inheritdoc />
     protected override string SetUpSnapshots(string pluginId, bool sharesThreads) => _snapshots.SetUp(pluginId, sharesThreads);
 
-    private IJournalFiles OpenJournal(string directory, JournalKind kind, bool isReadOnly) => kind == JournalKind.Segments
-        ? new SegmentFiles(directory, PersistenceId, _settings.SegmentSize)
-        : _databases.Require(Path.Combine(directory, JournalDirectory.DatabaseFileName)).Journal(
-            directory, PersistenceId, isReadOnly);
+    private IJournalFiles OpenJournal(string directory, JournalKind kind, bool isReadOnly) =>
+        kind == JournalKind.Segments
+            ? new SegmentFiles(directory, PersistenceId, _settings.SegmentSize)
+            : _databases.Require(Path.Combine(directory, JournalDirectory.DatabaseFileName))
+                .Journal(directory, PersistenceId, isReadOnly);
 
     private ISnapshotFiles OpenSnapshots(string directory, bool isReadOnly)
     {

@@ -32,8 +32,8 @@ internal static class JournalDirectory
 
         var existing = hasSql ? JournalKind.Sql : hasSegments ? JournalKind.Segments : JournalKind.Auto;
         RaftSettings.Check(
-            configured == JournalKind.Auto || existing == JournalKind.Auto || existing == configured, "raft.storage.journal",
-            NameOf(configured),
+            configured == JournalKind.Auto || existing == JournalKind.Auto || existing == configured,
+            "raft.storage.journal", NameOf(configured),
             $"{directory} contains a journal of the other kind, which the server would ignore; set it to auto or "
             + $"{NameOf(existing)}, or convert the journal first (Raft.Host convert --to {NameOf(configured)})");
         return configured != JournalKind.Auto ? configured : existing != JournalKind.Auto ? existing : JournalKind.Segments;

@@ -52,8 +52,8 @@ internal static class Instruments
             + "committed.");
 
     public static Histogram<double> CommitDuration { get; } = Meter.CreateHistogram(
-        "raft.commit.duration",
-        "s", "The time from appending a proposal to committing it, for the oldest proposal of each batch.",
+        "raft.commit.duration", "s",
+        "The time from appending a proposal to committing it, for the oldest proposal of each batch.",
         advice: LatencyBuckets);
 
     public static Histogram<double> JournalWriteDuration { get; } = Meter.CreateHistogram(
@@ -87,8 +87,8 @@ internal static class Instruments
         "The number of times that this server replaced a damaged or diverged state, snapshot or segment.");
 
     public static ObservableGauge<int> IntegrityProblem { get; } = Gauge<int>(
-        "raft.integrity.problem",
-        null, "1 if this server has detected damage or divergence that is not repaired yet, otherwise 0.",
+        "raft.integrity.problem", null,
+        "1 if this server has detected damage or divergence that is not repaired yet, otherwise 0.",
         static server => server.Integrity.Problem is null ? 0 : 1);
 
     public static ObservableGauge<int> Isolated { get; } = Gauge<int>(
@@ -139,8 +139,8 @@ internal static class Instruments
         "raft.snapshot.size", "By", "The size of the server's newest snapshot.", static server => server.Snapshot?.Bytes);
 
     public static ObservableGauge<double> SnapshotAge { get; } = Gauge<double>(
-        "raft.snapshot.age",
-        "s", "The time since the newest snapshot was completed, or since the node recovered it from its journal.",
+        "raft.snapshot.age", "s",
+        "The time since the newest snapshot was completed, or since the node recovered it from its journal.",
         static server => server.AgeOf(server.Snapshot?.At));
 
     public static ObservableGauge<long> FollowerLag { get; } = Meter.CreateObservableGauge(

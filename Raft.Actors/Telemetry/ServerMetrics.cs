@@ -146,8 +146,8 @@ internal sealed class ServerMetrics(string group, ServerId server)
     public void RecordSnapshot(long bytes) => Snapshot = new SnapshotSample(bytes, Now);
 
     /// <summary>Sets the followers' replication progress for a term in which this server is the leader.</summary>
-    public void SetStatus(long term, ImmutableArray<FollowerSample> followers) => _followers = new FollowerSamples(
-        term, followers);
+    public void SetStatus(long term, ImmutableArray<FollowerSample> followers) =>
+        _followers = new FollowerSamples(term, followers);
 
     /// <summary>Buffers the count and latency of committed proposals until <see cref="OnMessageHandled"/> is called.</summary>
     /// <param name="count">The number of proposals.</param>

@@ -21,8 +21,8 @@ internal static class Traces
     /// Returns the <c>traceparent</c> to keep on a command's in-memory entry, or null if there is no listener or its length
     /// is invalid. The length is checked because messages to followers have no room for an arbitrary string from a client.
     /// </summary>
-    public static string? FilterTraceParent(string? traceParent) => traceParent is { Length: TraceParentLength }
-        && Source.HasListeners() ? traceParent : null;
+    public static string? FilterTraceParent(string? traceParent) =>
+        traceParent is { Length: TraceParentLength } && Source.HasListeners() ? traceParent : null;
 
     /// <summary>
     /// Returns the <c>traceparent</c> of the last traced entry, or null if no entry is traced or there is no listener.

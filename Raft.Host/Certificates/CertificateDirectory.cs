@@ -93,8 +93,9 @@ internal sealed class CertificateDirectory(string directory, string authorityDir
         Write(Path.Combine(ownerDirectory, owner.Name + ".pem"), certificate.ExportCertificatePem(), isSecret: false);
 
         // The .pfx file is written last, because its existence marks the certificate as issued and a running host watches it.
-        Write(PfxPath(owner), certificate.ExportPkcs12(
-            Pkcs12ExportPbeParameters.Pbes2Aes256Sha256, password: null), isSecret: true);
+        Write(
+            PfxPath(owner), certificate.ExportPkcs12(Pkcs12ExportPbeParameters.Pbes2Aes256Sha256, password: null),
+            isSecret: true);
     }
 
     private X509Certificate2 ReadAuthority()

@@ -26,9 +26,10 @@ internal static class CertificatesCommand
         var clients = CommandHelpers.NonEmpty<string[]>("--clients", "app=HOST,...");
         var groups = CommandHelpers.NonEmpty<string[]>("--group", "The groups that they belong to: kv,locks,... Default: kv");
         var days = CommandHelpers.Number("--days", $"Validity period in days. Default: {DefaultDays}", 1, 3650);
-        var renew = new Option<bool>(
-            "--renew")
-        { Description = "Replace the existing certificates of the named servers and clients" };
+        var renew = new Option<bool>("--renew")
+        {
+            Description = "Replace the existing certificates of the named servers and clients",
+        };
         var command = new Command("certificates", "Create the group's certificate authority and any missing certificates")
         {
             outputDirectory, authority, servers, clients, groups, days, renew,

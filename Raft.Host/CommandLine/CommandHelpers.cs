@@ -12,9 +12,8 @@ internal static class CommandHelpers
     public static Option<string[]> ConfigFiles() =>
         NonEmpty<string[]>("--config", "A HOCON file; may be repeated, and later files override earlier ones");
 
-    public static Option<bool> Yes() => new(
-        "--yes")
-    { Description = "Apply the change; without this option, only print what would be done" };
+    public static Option<bool> Yes() =>
+        new("--yes") { Description = "Apply the change; without this option, only print what would be done" };
 
     /// <summary>Creates an option that rejects an empty value, which is what an unset shell variable expands to.</summary>
     public static Option<T> NonEmpty<T>(string name, string description)

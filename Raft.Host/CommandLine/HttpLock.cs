@@ -116,8 +116,8 @@ internal sealed class HttpLock(HttpClient client, ImmutableArray<Uri> urls, stri
             // The lock was granted, but the response was lost. Releasing requires a token, which the holder gets by acquiring
             // again.
             if (status == HttpStatusCode.BadRequest && Token == 0
-                && await SendAsync(
-                    HttpMethod.Post, string.Empty, _settings.EffectiveRenewalInterval) is (HttpStatusCode.OK, var body))
+                && await SendAsync(HttpMethod.Post, string.Empty, _settings.EffectiveRenewalInterval)
+                    is (HttpStatusCode.OK, var body))
             {
                 Token = ParseToken(body);
                 (status, _) = await SendAsync(HttpMethod.Delete, TokenQuery, _settings.EffectiveRenewalInterval);

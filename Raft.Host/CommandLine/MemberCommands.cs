@@ -17,9 +17,10 @@ internal static class MemberCommands
         var id = new Argument<string>("id") { Description = "A server's id, such as n4" };
         var address = new Argument<string>("address") { Description = "The address at which peers reach the server, HOST:PORT" };
         var isNonvoter = new Option<bool>("--nonvoter") { Description = "Add the server as a nonvoter" };
-        var inAllGroups = new Option<bool>(
-            "--all-groups")
-        { Description = "Apply the change to every group of the process; safe to repeat" };
+        var inAllGroups = new Option<bool>("--all-groups")
+        {
+            Description = "Apply the change to every group of the process; safe to repeat",
+        };
         var member = new Command("member", "Show and change the members")
         {
             options.WithRequest(new("list", "Show the members"), List),
@@ -54,8 +55,8 @@ internal static class MemberCommands
                     throw new UsageException("--previous refers to one group's log, so it cannot be combined with --all-groups");
                 }
 
-                var (change, notMemberError) = (request(parsed), ConfigurationRules.NotAMemberMessage(
-                    parsed.GetRequiredValue(id)));
+                var (change, notMemberError) =
+                    (request(parsed), ConfigurationRules.NotAMemberMessage(parsed.GetRequiredValue(id)));
                 using var groups = new AllGroupsMembershipChange(options.UrlsOf(parsed), ServerOptions.MembershipChangeTimeout);
                 return await groups.ChangeAsync(
                     parsed,

@@ -22,11 +22,11 @@ internal static class PartitionCommands
             options.WithRequest(new("merge", "Move all of a partition's slots to another partition") { id, target }, parsed =>
                 (HttpMethod.Post, $"partitions/{parsed.GetValue(id)}/merge?into={parsed.GetValue(target)}")),
             options.WithRequest(
-                new("cancel", "Cancel a split or merge; slots that have already moved are not moved back"), static _ =>
-                (HttpMethod.Post, "partitions/cancel")),
+                new("cancel", "Cancel a split or merge; slots that have already moved are not moved back"),
+                static _ => (HttpMethod.Post, "partitions/cancel")),
             options.WithRequest(
-                new("use", "Drain a server of leaders or replicas, or return it to full use") { server, use }, parsed =>
-                (HttpMethod.Put, $"partitions/servers/{parsed.Escaped(server)}?use={parsed.Escaped(use)}")),
+                new("use", "Drain a server of leaders or replicas, or return it to full use") { server, use },
+                parsed => (HttpMethod.Put, $"partitions/servers/{parsed.Escaped(server)}?use={parsed.Escaped(use)}")),
         };
         command.SetAction(async (parsed, cancellationToken) =>
         {

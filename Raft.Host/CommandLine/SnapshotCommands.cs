@@ -16,9 +16,10 @@ internal static class SnapshotCommands
 
     public static Command Create(ServerOptions options)
     {
-        var from = new Option<string?>(
-            "--from")
-        { Description = "The group that the file was exported from, if it is a different one" };
+        var from = new Option<string?>("--from")
+        {
+            Description = "The group that the file was exported from, if it is a different one",
+        };
         var yes = CommandHelpers.Yes();
         var stale = new Option<bool>("--stale")
         {

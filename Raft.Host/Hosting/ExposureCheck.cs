@@ -30,8 +30,9 @@ internal static class ExposureCheck
     /// </exception>
     public static string? Require(IReadOnlyList<NodeConfiguration> configurations)
     {
-        var exposed = configurations.SelectMany(static one => FindExposedListeners(one).Select(
-            listener => (Place: listener, one.Host.Insecure))).ToArray();
+        var exposed = configurations
+            .SelectMany(static one => FindExposedListeners(one).Select(listener => (Place: listener, one.Host.Insecure)))
+            .ToArray();
         var refused = exposed.Where(static one => one.Insecure < one.Place.RequiredMode).ToArray();
         if (refused.Length > 0)
         {

@@ -209,8 +209,8 @@ internal sealed class HoconSyntaxCheck
         }
 
         // A self-reference is allowed when it extends an object.
-        var isExtended = _text.AsSpan(end + 1).TrimStart(' ') is ['{', ..] || _text.AsSpan(0, _position).TrimEnd(
-            ' ') is [.., '}'];
+        var isExtended = _text.AsSpan(end + 1).TrimStart(' ') is ['{', ..]
+            || _text.AsSpan(0, _position).TrimEnd(' ') is [.., '}'];
         if (!isExtended && path == string.Join('.', _names))
         {
             throw SyntaxError(_line, $"'{Excerpt(path)}' refers to itself, which Akka.NET cannot read; write the whole value");
@@ -263,8 +263,8 @@ internal sealed class HoconSyntaxCheck
 
     private bool IsComment() => Next == '#' || (Next == '/' && _position + 1 < _text.Length && _text[_position + 1] == '/');
 
-    private bool IsSeparator() => Next is '=' or ':' or '{'
-        || (Next == '+' && _position + 1 < _text.Length && _text[_position + 1] == '=');
+    private bool IsSeparator() =>
+        Next is '=' or ':' or '{' || (Next == '+' && _position + 1 < _text.Length && _text[_position + 1] == '=');
 
     private static string Excerpt(string text)
     {

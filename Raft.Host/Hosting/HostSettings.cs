@@ -110,7 +110,8 @@ internal sealed record HostSettings
 
         return settings.WritesOnFollower == WritesOnFollower.Redirect && settings.HttpAddresses.IsEmpty
             ? throw new RaftConfigurationException(
-                "host.writes-on-follower = 'redirect' needs the redirect targets in host.http-addresses { n1 = \"http://…\", … }")
+                "host.writes-on-follower = 'redirect' needs the redirect targets in "
+                    + "host.http-addresses { n1 = \"http://…\", … }")
             : settings;
     }
 

@@ -41,7 +41,6 @@ internal static class JsonLine
     }
 
     // The text may be untrusted input of any length.
-    private static string Truncate(string text) => text.Length <= LineLogger.MaxLength
-        ? text
-        : text[..LineLogger.MaxLength] + "…";
+    private static string Truncate(string text) =>
+        text.Length <= LineLogger.MaxLength ? text : text[..LineLogger.MaxLength] + "…";
 }

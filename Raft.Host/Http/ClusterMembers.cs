@@ -56,8 +56,8 @@ internal sealed class ClusterMembers
 
         public ChangeLog()
         {
-            Receive<ClusterEvent.IMemberEvent>(change =>
-                _log.Info(
+            Receive<ClusterEvent.IMemberEvent>(
+                change => _log.Info(
                     "cluster member {Address} changed its status to {Status}", change.Member.Address, change.Member.Status));
             Receive<ClusterEvent.UnreachableMember>(change =>
                 _log.Warning("cluster member {Address} became unreachable", change.Member.Address));

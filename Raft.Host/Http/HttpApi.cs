@@ -88,8 +88,8 @@ internal static class HttpApi
                 : [routes => LockEndpoints.Map(routes, _ => new LockEndpoints(gateway, settings))];
 
             // Routes that exist for only one kind of group are mapped at the root for the first group of that kind.
-            foreach (var builderForGroup in RouteBuilders(
-                group == groups.First(other => other.Feed is null == group.Feed is null)))
+            foreach (var builderForGroup in
+                RouteBuilders(group == groups.First(other => other.Feed is null == group.Feed is null)))
             {
                 Array.ForEach(data, map => map(builderForGroup.WithRequiredRole(Role.Read, Role.Write)));
             }

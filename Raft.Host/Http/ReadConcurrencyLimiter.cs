@@ -30,8 +30,8 @@ internal sealed class ReadConcurrencyLimiter
             ? new Permit(semaphore)
             : throw new RequestRefusedException(
                 StatusCodes.Status503ServiceUnavailable,
-                $"the request timed out waiting behind {MaxConcurrentReads} concurrent reads of this consistency "
-                    + $"level; try again");
+                $"the request timed out waiting behind {MaxConcurrentReads} concurrent reads "
+                    + $"of this consistency level; try again");
     }
 
     /// <summary>A permit for one read.</summary>

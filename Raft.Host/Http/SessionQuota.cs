@@ -127,8 +127,8 @@ internal sealed class SessionQuota(int limit, TimeSpan lifetime, TimeProvider ti
 
     private void Remove(Reservation reservation)
     {
-        if (_clients.TryGetValue(reservation.Client, out var reservations) && reservations.Remove(
-            reservation) && reservations.Count == 0)
+        if (_clients.TryGetValue(reservation.Client, out var reservations)
+            && reservations.Remove(reservation) && reservations.Count == 0)
         {
             _clients.Remove(reservation.Client);
         }

@@ -166,8 +166,9 @@ internal sealed class WatchEndpoint(
                     if (!hasLeader && !hadLeader)
                     {
                         WriteText(
-                            context, "event: unavailable\ndata: {\"reason\":\"this server has no leader, so it may be missing "
-                            + "changes; continue at another server\"}\n\n");
+                            context,
+                            "event: unavailable\ndata: {\"reason\":\"this server has no leader, so it may be missing "
+                                + "changes; continue at another server\"}\n\n");
                         await FlushAsync(context, end);
                         return;
                     }
@@ -233,9 +234,10 @@ internal sealed class WatchEndpoint(
 
         var compactedIndex = feed.CompactedIndex;
         WriteText(
-            context, $"event: gone\ndata: {{\"reason\":\"changes up to {compactedIndex} are no longer retained on this server, "
-            + $"but the watch is at {watcher.From}: the client was too slow, or this server installed a "
-            + $"snapshot\",\"compactedIndex\":{compactedIndex}}}\n\n");
+            context,
+            $"event: gone\ndata: {{\"reason\":\"changes up to {compactedIndex} are no longer retained on this server, "
+                + $"but the watch is at {watcher.From}: the client was too slow, "
+                + $"or this server installed a snapshot\",\"compactedIndex\":{compactedIndex}}}\n\n");
         await FlushAsync(context, end);
     }
 

@@ -68,7 +68,8 @@ public sealed class NodeShapeTests
             {string.Join('\n', scattered.Select(static field => $"{field.Key}: {string.Join(", ", field)}"))}
             Listed:
             {string.Join('\n', Scattered)}
-            Move a newly found field into a component of the node. Remove a field that is now assigned in fewer files from the list.
+            Move a newly found field into a component of the node.
+            Remove a field that is now assigned in fewer files from the list.
             """);
     }
 

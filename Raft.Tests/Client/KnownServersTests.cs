@@ -68,7 +68,9 @@ public sealed class KnownServersTests
         Assert.Equal(Contacts, ChosenServers(first, 0));
 
         List<string> ChosenServers(ClientCall call, int seconds) =>
-            [.. Enumerable.Range(0, 4).Select(_ => _servers.SelectServer(call, TimeSpan.FromSeconds(seconds))!).Distinct()
+            [.. Enumerable.Range(0, 4)
+                .Select(_ => _servers.SelectServer(call, TimeSpan.FromSeconds(seconds))!)
+                .Distinct()
                 .Order()];
     }
 
@@ -77,9 +79,10 @@ public sealed class KnownServersTests
     {
         var polled = Enumerable.Range(0, 2).SelectMany(round => Enumerable.Range(0, 2).Select(watch =>
         {
-            var poll = new ClientCall(
-                1, new ReadChanges(1, default), SendMode.Immediate, null, default)
-            { Poll = new(round, null) };
+            var poll = new ClientCall(1, new ReadChanges(1, default), SendMode.Immediate, null, default)
+            {
+                Poll = new(round, null),
+            };
             return (watch, _servers.SelectServer(poll, default));
         }));
 

@@ -277,8 +277,9 @@ public sealed class RaftClientTests : Akka.TestKit.Xunit2.TestKit
         sent[2].Respond(new SessionLimitReached("full"));
         sent[0].Respond(new Applied(41, 1, null));
         await _caller.ExpectMsgAsync<Applied>();
-        var retry = new[] { await NextRequestAsync(), await NextRequestAsync() }.OrderBy(static request =>
-            request.Session.Sequence).ToArray();
+        var retry = new[] { await NextRequestAsync(), await NextRequestAsync() }
+            .OrderBy(static request => request.Session.Sequence)
+            .ToArray();
         Assert.Equal(("2", "3"), (Text(retry[0]), Text(retry[1])));
         retry[1].Respond(new Applied(42, 1, null));
         await _caller.ExpectMsgAsync<Applied>();
@@ -430,8 +431,8 @@ public sealed class RaftClientTests : Akka.TestKit.Xunit2.TestKit
         Assert.Null(await nullRead);
     }
 
-    private static string Text(CapturedRequest request) => System.Text.Encoding.UTF8.GetString(
-        (byte[])((Apply)request.Request).Command);
+    private static string Text(CapturedRequest request) =>
+        System.Text.Encoding.UTF8.GetString((byte[])((Apply)request.Request).Command);
 
     private static Apply Command(string text) => new(System.Text.Encoding.UTF8.GetBytes(text));
 

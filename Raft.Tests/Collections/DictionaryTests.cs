@@ -153,9 +153,8 @@ public sealed class DictionaryTests : IDisposable
     public async Task Watch_fails_with_the_reason_when_the_group_stays_unavailable(bool beforeFirstStep)
     {
         Commit(("kept", "1"));
-        _intercept = request => beforeFirstStep || request is ReadChanges
-            ? new DeadlineExceeded(Outcome.NotDone, 1, "silence")
-            : null;
+        _intercept = request =>
+            beforeFirstStep || request is ReadChanges ? new DeadlineExceeded(Outcome.NotDone, 1, "silence") : null;
         var client = new RaftClient(_client.Actor, _client.Settings with { WatchTimeout = TimeSpan.FromMilliseconds(300) });
         var watch = new ReplicatedDictionary<string, string>(client, "d").WatchAsync();
 
@@ -240,9 +239,8 @@ public sealed class DictionaryTests : IDisposable
         using var host = builder.Build();
         var requests = 0;
         Commit(("Shop:Banner", "Sale"));
-        _intercept = request => request is Read && !optional && ++requests > 2
-            ? null
-            : new DeadlineExceeded(Outcome.NotDone, 1, "");
+        _intercept = request =>
+            request is Read && !optional && ++requests > 2 ? null : new DeadlineExceeded(Outcome.NotDone, 1, "");
 
         await host.StartAsync(_timeout.Token);
 

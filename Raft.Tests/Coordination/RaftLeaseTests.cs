@@ -213,9 +213,10 @@ public sealed class RaftLeaseTests : CoordinationTest
         Assert.NotEqual(group.ToSettings("here").Address, other.ToSettings("here").Address);
     }
 
-    private RaftLease LeaseOf(CoordinationClient client) => new(
-        new LeaseSettings(
-            Name, "owner", new TimeoutSettings(TimeSpan.FromSeconds(3), Settings.TimeToLive, OperationTimeout), Config.Empty),
-        () => client,
-        Time);
+    private RaftLease LeaseOf(CoordinationClient client) =>
+        new(
+            new LeaseSettings(
+                Name, "owner", new TimeoutSettings(TimeSpan.FromSeconds(3), Settings.TimeToLive, OperationTimeout), Config.Empty),
+            () => client,
+            Time);
 }

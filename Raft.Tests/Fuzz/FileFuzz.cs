@@ -26,8 +26,9 @@ internal sealed class FileFuzz(Action<string> report)
     /// <summary>The number of runs per outcome.</summary>
     public string Summary =>
         string.Join(
-            ", ", _outcomes.OrderBy(static outcome => outcome.Key, StringComparer.Ordinal).Select(
-                static outcome => $"{outcome.Key} {outcome.Value}"));
+            ", ",
+            _outcomes.OrderBy(static outcome => outcome.Key, StringComparer.Ordinal)
+                .Select(static outcome => $"{outcome.Key} {outcome.Value}"));
 
     /// <summary>Runs a number of damage iterations.</summary>
     /// <param name="seed">The seed of the first iteration. Each later iteration increments it.</param>
@@ -193,9 +194,9 @@ internal sealed class FileFuzz(Action<string> report)
         {
             var bytes = damaged.GetValueOrDefault("snapshot", []);
             await SnapshotFile.VerifyAsync(new MemoryStream(bytes));
-            return (bytes.AsSpan().SequenceEqual(original)
-                ? "intact"
-                : "WRONG: a damaged snapshot file was accepted", description);
+            return (
+                bytes.AsSpan().SequenceEqual(original) ? "intact" : "WRONG: a damaged snapshot file was accepted",
+                description);
         }
         catch (InvalidDataException)
         {

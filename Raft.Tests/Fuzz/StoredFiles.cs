@@ -41,8 +41,10 @@ internal sealed record StoredFiles(
         var settings = new StoredFiles(string.Empty, journal, ImmutableSortedDictionary<string, byte[]>.Empty, [], 0)
             .Settings(directory["data"]);
         var incarnations = Enumerable.Range(0, 2)
-            .Select(incarnation => Enumerable.Range(incarnation * writes, writes).Select(write => Write(write, largest))
-            .ToArray()).ToArray();
+            .Select(incarnation => Enumerable.Range(incarnation * writes, writes)
+                .Select(write => Write(write, largest))
+                .ToArray())
+            .ToArray();
         await RunIncarnationAsync(settings, incarnations[0], static () => { });
         var files = ImmutableSortedDictionary<string, byte[]>.Empty;
         await RunIncarnationAsync(settings, incarnations[1], () => files = Capture(settings.Directory));

@@ -22,8 +22,8 @@ public sealed class HealthRulesTests
         };
 
         Assert.Equal(
-            "n3 is 80 entries behind; 50 committed entries are waiting to be applied", HealthRules.FindReplicationProblem(
-                status, 10));
+            "n3 is 80 entries behind; 50 committed entries are waiting to be applied",
+            HealthRules.FindReplicationProblem(status, 10));
         Assert.Null(HealthRules.FindReplicationProblem(status, 80));
     }
 

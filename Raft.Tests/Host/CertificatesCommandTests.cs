@@ -20,9 +20,8 @@ public sealed class CertificatesCommandTests : IDisposable
         using var authority = X509CertificateLoader.LoadCertificateFromFile(_directory["authority.pem"]);
         foreach (var (name, uri, hosts) in new[]
         {
-            ("n1",
-                new PrincipalName("Bank", "n1"), new[] { "127.0.0.1", "h1.example" }),
-                ("n2", new PrincipalName("Bank", "n2"), ["n2"]),
+            ("n1", new PrincipalName("Bank", "n1"), new[] { "127.0.0.1", "h1.example" }),
+            ("n2", new PrincipalName("Bank", "n2"), ["n2"]),
             ("app", new PrincipalName("Bank", "app"), ["::1"]),
         })
         {
@@ -135,8 +134,8 @@ public sealed class CertificatesCommandTests : IDisposable
     [InlineData("--out", "d", "--servers", "n1", "--days", "0")]
     [InlineData("--out", "d", "--servers", "n1", "--days", "9999")]
     [InlineData("--out", "d", "--servers", "n1", "--group", "k/v")]
-    public Task Invalid_arguments_produce_a_usage_error(params string[] arguments) => HostCommands.AssertUsageErrorAsync(
-        ["certificates", .. arguments]);
+    public Task Invalid_arguments_produce_a_usage_error(params string[] arguments) =>
+        HostCommands.AssertUsageErrorAsync(["certificates", .. arguments]);
 
     public void Dispose() => _directory.Dispose();
 

@@ -68,8 +68,8 @@ public sealed class CommandLineTests
     [InlineData("lock", "l", "--wiat", "5", "--", "true")]
     [InlineData("lock", "l", "--ttl", "0", "--", "true")]
     [InlineData("lock", "--", "sleep", "1")]
-    public Task Invalid_arguments_produce_a_usage_error(params string[] arguments) => HostCommands.AssertUsageErrorAsync(
-        arguments);
+    public Task Invalid_arguments_produce_a_usage_error(params string[] arguments) =>
+        HostCommands.AssertUsageErrorAsync(arguments);
 
     [Theory]
     [InlineData("certificates", "--help")]

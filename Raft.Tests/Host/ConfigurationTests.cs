@@ -69,8 +69,8 @@ public sealed class ConfigurationTests
         Assert.Equal("raft.example.com *.svc.cluster.local", string.Join(' ', node.Host.AllowedHosts));
         Assert.Equal(
             ["*.svc.cluster.local", "a.example", "b.example", "raft.example.com"],
-            HttpApiSettings.Create(node).AllowedHosts.Remove(System.Net.Dns.GetHostName()).Distinct().Order(
-                StringComparer.Ordinal));
+            HttpApiSettings.Create(node).AllowedHosts.Remove(System.Net.Dns.GetHostName()).Distinct()
+                .Order(StringComparer.Ordinal));
         Assert.Equal(WritesOnFollower.Redirect, node.Host.WritesOnFollower);
         Assert.Equal(ApplyOnFollower.Redirect, node.Raft.ApplyOnFollower);
         Assert.Equal(new Uri("http://b.example"), node.Host.HttpAddresses["n2"]);

@@ -59,6 +59,6 @@ public sealed class ExposureCheckTests
     [InlineData("hostname = \"no.such.host.invalid\"", false)]
     public void Akka_Remote_counts_as_exposed_when_it_listens_on_a_non_loopback_address(string tcp, bool isExposed) =>
         Assert.Equal(
-        isExposed, RaftRemoting.ExposureOf(
-            ConfigurationFactory.ParseString($"akka.remote.dot-netty.tcp {{ {tcp} }}")) is not null);
+            isExposed,
+            RaftRemoting.ExposureOf(ConfigurationFactory.ParseString($"akka.remote.dot-netty.tcp {{ {tcp} }}")) is not null);
 }

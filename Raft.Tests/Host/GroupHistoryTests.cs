@@ -37,9 +37,8 @@ public sealed class GroupHistoryTests : Akka.TestKit.Xunit2.TestKit
         var quiescent = HttpApiFixture.Status with
         {
             Role = RaftRole.Follower,
-            LeaderId = new ServerId(
-            "n2"),
-            IsQuiescent = true
+            LeaderId = new ServerId("n2"),
+            IsQuiescent = true,
         };
 
         Assert.Equal("n2", (GroupHistory.Empty with { Own = quiescent }).Record(StartTime).Samples[0].Leader);

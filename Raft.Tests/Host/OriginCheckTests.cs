@@ -22,8 +22,8 @@ public sealed class OriginCheckTests
     [InlineData("Raft.Example.Com")]
     [InlineData("raft-0.raft.svc.cluster.local:80")]
     [InlineData("")]
-    public void Mutating_request_for_an_IP_address_localhost_or_a_listed_host_is_allowed(string host) => Assert.Null(
-        Refusal("POST", host));
+    public void Mutating_request_for_an_IP_address_localhost_or_a_listed_host_is_allowed(string host) =>
+        Assert.Null(Refusal("POST", host));
 
     [Theory]
     [InlineData("evil.example")]
@@ -106,8 +106,8 @@ public sealed class OriginCheckTests
     [InlineData("https://example.com", false)]
     [InlineData("10.0.0.1", false)]
     [InlineData("", false)]
-    public void Allowed_hosts_must_be_DNS_names_with_an_optional_wildcard_prefix(string text, bool isName) => Assert.Equal(
-        isName, HostNamePattern.IsValid(text));
+    public void Allowed_hosts_must_be_DNS_names_with_an_optional_wildcard_prefix(string text, bool isName) =>
+        Assert.Equal(isName, HostNamePattern.IsValid(text));
 
     private static string? Refusal(string method, string host, string? origin = null, string? site = null) =>
         Check.GetRejection(new RequestSource(method, "/members/n2/demote", host, origin, site));

@@ -58,8 +58,8 @@ public sealed class SeveralGroupsTests
     [Fact]
     public void Default_group_must_be_one_of_the_configured_groups()
     {
-        var config = ConfigurationFactory.ParseString("raft.group = ledger").WithFallback(
-            ConfigurationFactory.ParseString(TwoGroups));
+        var config = ConfigurationFactory.ParseString("raft.group = ledger")
+            .WithFallback(ConfigurationFactory.ParseString(TwoGroups));
         var exception = Assert.Throws<RaftConfigurationException>(
             () => NodeConfiguration.Create(config.WithFallback(NodeConfiguration.Defaults())));
         Assert.StartsWith(

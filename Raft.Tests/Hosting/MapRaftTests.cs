@@ -243,8 +243,9 @@ public sealed class MapRaftTests(MapRaftTests.Shop shop) : IClassFixture<MapRaft
             using var request = new HttpRequestMessage(new HttpMethod(method), Url + path);
             Array.ForEach(headers, header => request.Headers.Add(header.Name, header.Value));
             using var response = await browser.SendAsync(request);
-            return ((int)response.StatusCode, response.Headers.Location?.OriginalString
-                ?? await response.Content.ReadAsStringAsync());
+            return (
+                (int)response.StatusCode,
+                response.Headers.Location?.OriginalString ?? await response.Content.ReadAsStringAsync());
         }
 
         /// <summary>Sends a GET request, retrying on 503 and 504.</summary>

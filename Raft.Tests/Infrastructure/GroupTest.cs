@@ -238,8 +238,10 @@ public abstract class GroupTest : IDisposable
     protected async Task<T[]> AskConcurrently<T>(TestServer server, IEnumerable<IRaftRequest> requests)
     {
         var trackedRequests = requests.Select(request => Send(server, string.Empty, request)).ToArray();
-        return [.. (await Task.WhenAll(trackedRequests.Select(ResponseTo))).Select(
-            static response => Assert.IsType<T>(response))];
+        return
+        [
+            .. (await Task.WhenAll(trackedRequests.Select(ResponseTo))).Select(static response => Assert.IsType<T>(response)),
+        ];
     }
 
     protected Task<RaftStatus> StatusOf(TestServer server) => Ask<RaftStatus>(server, new GetStatus());

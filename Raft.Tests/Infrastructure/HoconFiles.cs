@@ -23,8 +23,8 @@ internal static class HoconFiles
         }
 
         return Path.Combine(
-            directory?.FullName ?? throw new DirectoryNotFoundException(
-                "hocon/ was not found in any parent directory of the tests"),
+            directory?.FullName
+                ?? throw new DirectoryNotFoundException("hocon/ was not found in any parent directory of the tests"),
             "hocon",
             file);
     }

@@ -16,8 +16,8 @@ public sealed partial class TestSeedTests
     [InlineData("", 1)]
     [InlineData("0", 0)]
     [InlineData("2147483647", int.MaxValue)]
-    public void Seed_is_parsed_from_the_variable_and_defaults_to_1(string? text, int seed) => Assert.Equal(
-        seed, TestSeed.Parse(text));
+    public void Seed_is_parsed_from_the_variable_and_defaults_to_1(string? text, int seed) =>
+        Assert.Equal(seed, TestSeed.Parse(text));
 
     [Theory]
     [InlineData("one")]

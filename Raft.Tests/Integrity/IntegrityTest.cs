@@ -46,8 +46,8 @@ public abstract class IntegrityTest(ITestOutputHelper output) : GroupTest(output
         StateDirectory = () => Directory.CreateDirectory(PathOf(environment.Settings.ServerId, "state")).FullName,
     };
 
-    private protected BalanceMachineBuild BuildOf(ServerId server) => _builds.GetOrAdd(
-        server, static _ => new BalanceMachineBuild());
+    private protected BalanceMachineBuild BuildOf(ServerId server) =>
+        _builds.GetOrAdd(server, static _ => new BalanceMachineBuild());
 
     protected string PathOf(ServerId server, params string[] names) => Path.Combine([_directory[server.Value], .. names]);
 

@@ -99,9 +99,8 @@ public sealed class ConvertTests : IDisposable
         {
             var isMoved = stage == "moved" || (stage == "half moved" && file == next.Keys.Min());
             await File.WriteAllBytesAsync(
-                Path.Combine(isMoved ? Folder : stagingDirectory, file), stage == "half written"
-                    ? bytes[..(bytes.Length / 2)]
-                    : bytes);
+                Path.Combine(isMoved ? Folder : stagingDirectory, file),
+                stage == "half written" ? bytes[..(bytes.Length / 2)] : bytes);
         }
 
         foreach (var file in JournalDirectory.FilesOf(Folder, from).Skip(stage == "half removed" ? 1 : 0).ToArray())

@@ -50,8 +50,8 @@ public sealed class DamagedStorageTests : IDisposable
             "another file" => With(stored, "journal.db", stored.Files["snapshots.db"]).Remove("confirmed"),
             "the mark is ahead" => WithMark(stored, 1000),
             "the journal is older" => With(
-                await StoredFiles.CreateAsync(JournalKind.Sql, isStopped: true, writes: 2), "confirmed",
-                stored.Files["confirmed"]),
+                await StoredFiles.CreateAsync(JournalKind.Sql, isStopped: true, writes: 2),
+                "confirmed", stored.Files["confirmed"]),
             "the log is alone" => stored.Files.Remove("journal.db"),
             "the header of the log" => With(stored, "journal.db-wal", WithFlippedBit(log, 20)),
             "a frame of the log" => With(stored, "journal.db-wal", WithFlippedBit(log, 32 + (2 * (24 + Page)) + 1000)),

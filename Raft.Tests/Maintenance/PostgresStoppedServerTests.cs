@@ -22,8 +22,8 @@ public sealed class PostgresStoppedServerTests(PostgresFixture postgres)
         AssertAccessIsExclusiveAsync(Settings, JournalContract.NewGroup());
 
     [PostgresFact]
-    public Task Recovery_appends_a_new_configuration() => AssertRecoveryAppendsConfigurationAsync(
-        Settings, JournalContract.NewGroup());
+    public Task Recovery_appends_a_new_configuration() =>
+        AssertRecoveryAppendsConfigurationAsync(Settings, JournalContract.NewGroup());
 
     [PostgresFact]
     public async Task Inspect_prints_the_journal()

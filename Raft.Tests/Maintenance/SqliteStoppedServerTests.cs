@@ -23,16 +23,16 @@ public sealed class SqliteStoppedServerTests : IDisposable
     public Task SQLite_journal_of_a_stopped_server_is_readable() => AssertJournalIsReadableAsync(Settings, "kv");
 
     [Fact]
-    public Task Maintenance_and_a_running_server_exclude_each_other_on_a_SQLite_journal() => AssertAccessIsExclusiveAsync(
-        Settings, "kv");
+    public Task Maintenance_and_a_running_server_exclude_each_other_on_a_SQLite_journal() =>
+        AssertAccessIsExclusiveAsync(Settings, "kv");
 
     [Fact]
-    public Task Recovery_appends_a_new_configuration_to_a_SQLite_journal() => AssertRecoveryAppendsConfigurationAsync(
-        Settings, "kv");
+    public Task Recovery_appends_a_new_configuration_to_a_SQLite_journal() =>
+        AssertRecoveryAppendsConfigurationAsync(Settings, "kv");
 
     [Fact]
-    public Task Segmented_journal_of_a_stopped_server_is_readable() => AssertJournalIsReadableAsync(
-        Settings with { Journal = JournalKind.Segments }, "kv");
+    public Task Segmented_journal_of_a_stopped_server_is_readable() =>
+        AssertJournalIsReadableAsync(Settings with { Journal = JournalKind.Segments }, "kv");
 
     [Fact]
     public Task Maintenance_and_a_running_server_exclude_each_other_on_a_segmented_journal() =>

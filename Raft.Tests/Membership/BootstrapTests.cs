@@ -78,8 +78,8 @@ public sealed class BootstrapTests(ITestOutputHelper output) : MembershipTest(ou
         for (var number = 1; number <= 3; number++)
         {
             Assert.Equal(
-                Id(1), (await Ask<DiscoveryVoteGranted>(this[number], new DiscoveryVoteRequest(Id(1), configuration)))
-                    .Coordinator);
+                Id(1),
+                (await Ask<DiscoveryVoteGranted>(this[number], new DiscoveryVoteRequest(Id(1), configuration))).Coordinator);
             Assert.IsType<DiscoveryVoteGranted>(await Ask<object>(this[number], new DiscoveryVoteRequest(Id(1), configuration)));
         }
 

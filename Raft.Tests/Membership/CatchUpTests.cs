@@ -17,8 +17,8 @@ public sealed class CatchUpTests
     }
 
     [Fact]
-    public void Round_shorter_than_an_election_timeout_completes_catch_up() => Assert.True(
-        _catchUp.IsCaughtUp(1000, 1500, Milliseconds(100)));
+    public void Round_shorter_than_an_election_timeout_completes_catch_up() =>
+        Assert.True(_catchUp.IsCaughtUp(1000, 1500, Milliseconds(100)));
 
     [Fact]
     public void Round_longer_than_an_election_timeout_starts_another_round()

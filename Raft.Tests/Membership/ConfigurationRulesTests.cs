@@ -15,8 +15,10 @@ public sealed class ConfigurationRulesTests
 
     public static TheoryData<string, Configuration, MembershipRequest, string> Steps => new()
     {
-        { "a new voter joins as a nonvoter first", OneVoter, new AddVoter(
-            Id(2), AddressOf(2)), "n1, n2 (nonvoter), then promoted" },
+        {
+            "a new voter joins as a nonvoter first", OneVoter, new AddVoter(Id(2), AddressOf(2)),
+            "n1, n2 (nonvoter), then promoted"
+        },
         { "AddVoter for an existing voter", ThreeVoters, new AddVoter(Id(2), AddressOf(2)), "nothing to change" },
         { "a voter changes its address", ThreeVoters, new AddVoter(Id(2), AddressOf(9)), "n1, n2 at 9, n3" },
         { "a nonvoter is promoted", VoterAndNonvoter, new AddVoter(Id(2), AddressOf(2)), "nothing to change, then promoted" },
@@ -39,8 +41,10 @@ public sealed class ConfigurationRulesTests
         { "a nonvoter is removed", VoterAndNonvoter, new RemoveServer(Id(2)), "n1" },
         { "the last voter is removed", VoterAndNonvoter, new RemoveServer(Id(1)), "refused: n1 is the last voter" },
         { "an unknown server is removed", OneVoter, new RemoveServer(Id(7)), "refused: server n7 is not a member" },
-        { "a new server with another server's address", ThreeVoters, new AddVoter(
-            Id(4), AddressOf(2)), "refused: server n2 already has the address" },
+        {
+            "a new server with another server's address", ThreeVoters, new AddVoter(Id(4), AddressOf(2)),
+            "refused: server n2 already has the address"
+        },
         {
             "a change to another server's address",
             ThreeVoters,

@@ -52,8 +52,9 @@ public sealed class PeerFilterTests
 
     [Fact]
     public void Sender_with_the_receivers_own_id_is_rejected() =>
-        Assert.Contains("another server running with the same id", RejectionReason(
-            ValidHeader with { From = Server1 }), StringComparison.Ordinal);
+        Assert.Contains(
+            "another server running with the same id", RejectionReason(ValidHeader with { From = Server1 }),
+            StringComparison.Ordinal);
 
     [Fact]
     public void Negative_term_is_rejected() =>
@@ -75,8 +76,9 @@ public sealed class PeerFilterTests
         Assert.Null(RejectionReasonFor(own, new Heartbeat(step, 1)));
 
         // An empty server cannot know how far its group's term has advanced.
-        Assert.Null(RejectionReasonFor(
-            own with { HasEntries = false }, new Heartbeat(ValidHeader with { Term = TermLimits.MaxTerm }, 1)));
+        Assert.Null(
+            RejectionReasonFor(
+                own with { HasEntries = false }, new Heartbeat(ValidHeader with { Term = TermLimits.MaxTerm }, 1)));
     }
 
     /// <summary>
@@ -238,8 +240,7 @@ public sealed class PeerFilterTests
         {
             var refusal = _filter.GetRejection(
                 new Heartbeat(ValidHeader with { Term = -1 - number, From = new ServerId($"x{number}") }, number),
-                Members, default,
-                false, default);
+                Members, default, false, default);
             logged += _filter.ShouldLog(refusal!.Kind, new ServerId($"x{number}"), Members, Milliseconds(0)) ? 1 : 0;
             logged += _filter.ShouldLog(refusal.Kind, Server2, Members, Milliseconds(0)) ? 1 : 0;
         }

@@ -46,7 +46,8 @@ public sealed class ApprovedApiTests
             {Missing(found, from: approved)}
             Gone:
             {Missing(approved, from: found)}
-            If that is right, run this test with {ApprovalVariable}=1, commit {file}, and say in CHANGELOG.md what users must change.
+            If that is right, run this test with {ApprovalVariable}=1, commit {file},
+            and say in CHANGELOG.md what users must change.
             """);
     }
 
@@ -56,8 +57,8 @@ public sealed class ApprovedApiTests
     public void Every_dependency_is_used(string package)
     {
         var used = Load(package).GetReferencedAssemblies().Select(static assembly => assembly.Name);
-        var declared = XDocument.Load(Path.Combine(
-            RepositoryFiles.Root, RepositoryFiles.DirectoryOf(package), package + ".csproj"))
+        var declared = XDocument
+            .Load(Path.Combine(RepositoryFiles.Root, RepositoryFiles.DirectoryOf(package), package + ".csproj"))
             .Descendants()
             .Where(static element => element.Name.LocalName is "PackageReference" or "ProjectReference")
             .Where(static element => element.Attribute("PrivateAssets") is null)

@@ -82,9 +82,10 @@ public sealed class PartitionOperatorTests(ITestOutputHelper output) : IAsyncLif
         _mayChange.Reset();
         await InitializeAsync();
 
-        var first = await AwaitAsync("raft/health/ready", response =>
-            (bool?)response["ready"] == true || $"{response["reason"]}".EndsWith(
-                $"caught up yet: {blockedPartition}", StringComparison.Ordinal));
+        var first = await AwaitAsync(
+            "raft/health/ready",
+            response => (bool?)response["ready"] == true
+                || $"{response["reason"]}".EndsWith($"caught up yet: {blockedPartition}", StringComparison.Ordinal));
         Assert.False((bool)first["ready"]!);
         var checks = await _application.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync();
         Assert.Equal(HealthStatus.Unhealthy, checks.Entries["raft-notes-ready"].Status);

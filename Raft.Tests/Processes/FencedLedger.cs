@@ -56,8 +56,11 @@ internal sealed class FencedLedger
     {
         lock (_lock)
         {
-            return _heldIntervals.Where(interval => interval.Value.To >= time).Select(static interval => interval.Key.Lease)
-                .Distinct().Count();
+            return _heldIntervals
+                .Where(interval => interval.Value.To >= time)
+                .Select(static interval => interval.Key.Lease)
+                .Distinct()
+                .Count();
         }
     }
 
@@ -69,8 +72,12 @@ internal sealed class FencedLedger
     {
         lock (_lock)
         {
-            return [.. _heldIntervals.GroupBy(static interval => interval.Key.Lease).SelectMany(
-                static grants => ViolationsOf([.. grants]))];
+            return
+            [
+                .. _heldIntervals
+                    .GroupBy(static interval => interval.Key.Lease)
+                    .SelectMany(static grants => ViolationsOf([.. grants])),
+            ];
         }
     }
 

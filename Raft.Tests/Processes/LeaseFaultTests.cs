@@ -75,8 +75,8 @@ public sealed class LeaseFaultTests : IDisposable
             // the wall clock.
             var settleTime = fault > 0 ? MemberConfiguration.ReleaseAfter : TimeSpan.Zero;
             await UntilAsync(
-                () => _memberCounts.All(static count => count == Size) && Stopwatch.GetElapsedTime(
-                    Volatile.Read(ref _lastChange)) > settleTime,
+                () => _memberCounts.All(static count => count == Size)
+                    && Stopwatch.GetElapsedTime(Volatile.Read(ref _lastChange)) > settleTime,
                 "The cluster is not complete");
             Array.ForEach(_clocks, clock => clock.Set(TimeSpan.FromSeconds(_random.Next(-100_000_000, 100_000_000))));
             await InjectFaultAsync(fault, _lastWriter);

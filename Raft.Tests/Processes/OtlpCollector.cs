@@ -82,7 +82,8 @@ internal sealed class OtlpCollector : IAsyncDisposable
         return found.DrainToImmutable();
     }
 
-    private void MapExportEndpoint(string path, ConcurrentQueue<ByteString> exports) => _application.MapPost(
-        path, async context =>
-        exports.Enqueue(await ByteString.FromStreamAsync(context.Request.Body, context.RequestAborted)));
+    private void MapExportEndpoint(string path, ConcurrentQueue<ByteString> exports) =>
+        _application.MapPost(
+            path,
+            async context => exports.Enqueue(await ByteString.FromStreamAsync(context.Request.Body, context.RequestAborted)));
 }

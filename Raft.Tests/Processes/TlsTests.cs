@@ -49,8 +49,8 @@ public sealed class TlsTests(ITestOutputHelper output)
         var term = (await group.Hosts[0].Client.StatusAsync())!.Term;
         await CampaignAsync(group, TimeSpan.FromSeconds(3), "akka.tcp", string.Empty);
         await CampaignAsync(
-            group, TimeSpan.FromSeconds(3), "akka.ssl.tcp", Tls + Certificate(
-                otherAuthority.WriteServer(directory["stranger.pfx"])));
+            group, TimeSpan.FromSeconds(3), "akka.ssl.tcp",
+            Tls + Certificate(otherAuthority.WriteServer(directory["stranger.pfx"])));
         foreach (var host in group.Hosts)
         {
             Assert.Equal(term, (await host.Client.StatusAsync())!.Term);

@@ -268,8 +268,9 @@ internal sealed class WriteLoad : IAsyncDisposable
 
         var list = read.Status == 200 ? read.Text : string.Empty;
         var known = Numbers(list);
-        var done = client.Writes.Where(static write => write.Response.Outcome == KnownOutcome.Done).Select(
-            static write => write.Number);
+        var done = client.Writes
+            .Where(static write => write.Response.Outcome == KnownOutcome.Done)
+            .Select(static write => write.Number);
         if (done.Except(known).Any())
         {
             _violations.Enqueue($"{client.ListKey} lacks numbers that were acknowledged: {read}");

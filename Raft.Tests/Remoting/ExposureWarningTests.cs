@@ -51,8 +51,8 @@ public sealed class ExposureWarningTests
         // The listener handles this request after every warning that was published before it.
         Assert.Equal("all", await listener.Ask<string>("all", TimeSpan.FromSeconds(10)));
         Assert.Equal(
-            times, warnings.Count(
-                static line => line.StartsWith("INSECURE: Akka.Remote listens on 0.0.0.0", StringComparison.Ordinal)));
+            times,
+            warnings.Count(static line => line.StartsWith("INSECURE: Akka.Remote listens on 0.0.0.0", StringComparison.Ordinal)));
         await system.Terminate();
     }
 

@@ -19,8 +19,12 @@ public sealed class FloodTests(ITestOutputHelper output) : GroupTest(output, Tes
 
     protected override RaftSettings SettingsOf(int number, int size) => base.SettingsOf(number, size) with
     {
-        Admission =
-            new AdmissionSettings { MaxCommandsInFlight = 2000, MaxBytesInFlight = 1024 * 1024, MaxBytesWaiting = 1024 * 1024 },
+        Admission = new AdmissionSettings
+        {
+            MaxCommandsInFlight = 2000,
+            MaxBytesInFlight = 1024 * 1024,
+            MaxBytesWaiting = 1024 * 1024,
+        },
     };
 
     [Fact]
@@ -60,8 +64,8 @@ public sealed class FloodTests(ITestOutputHelper output) : GroupTest(output, Tes
 
         await watching.CancelAsync();
         Output.WriteLine(
-            $"peak mailbox size: {peakMailboxSize} messages; longest time without leader contact: "
-                + $"{(await longest).TotalMilliseconds:0} ms");
+            $"peak mailbox size: {peakMailboxSize} messages; "
+                + $"longest time without leader contact: {(await longest).TotalMilliseconds:0} ms");
         Assert.InRange(peakMailboxSize, 1, 16384 + 1000);
         leader.Journal.WriteTime = TimeSpan.Zero;
         await Apply(leader, "after");

@@ -209,8 +209,9 @@ public sealed class ProposalQueueTests
         Assert.Equal("akka://s/temp", ProposalSender.Of(new PathOnlyActorRef("temp", "$a")).ToString());
         Assert.Equal(
             ProposalSender.Of(new PathOnlyActorRef("temp", "$a")), ProposalSender.Of(new PathOnlyActorRef("temp", "$b")));
-        Assert.NotEqual(ProposalSender.Of(new PathOnlyActorRef("user", "a", "$a")), ProposalSender.Of(
-            new PathOnlyActorRef("user", "b", "$a")));
+        Assert.NotEqual(
+            ProposalSender.Of(new PathOnlyActorRef("user", "a", "$a")),
+            ProposalSender.Of(new PathOnlyActorRef("user", "b", "$a")));
     }
 
     [Fact]

@@ -67,8 +67,9 @@ public sealed class HyperionPayloadTests
         Assert.Throws<PayloadException>(() => Codec.Decode(other.Encode(new Unlisted("x"))));
         Assert.Throws<PayloadException>(() => Codec.Decode(other.Encode(new List<Unlisted> { new("x") })));
         var failure = Assert.Throws<PayloadException>(() => Codec.Decode(other.Encode(new Holder(new Unlisted("x")))));
-        Assert.Contains("'Raft.Tests.Serialization.Holder, Raft.Tests', or a type that it contains", failure.Message,
-            StringComparison.Ordinal);
+        Assert.Contains(
+            "'Raft.Tests.Serialization.Holder, Raft.Tests', or a type that it contains",
+            failure.Message, StringComparison.Ordinal);
         Assert.Equal(new Holder(new Deposit("a", 1)), Codec.Decode(other.Encode(new Holder(new Deposit("a", 1)))));
 
         // This byte is Hyperion's marker for a plain System.Object, which is not allowed as a top-level payload.

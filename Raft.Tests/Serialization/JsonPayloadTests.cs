@@ -115,8 +115,8 @@ public sealed class JsonPayloadTests
         var capabilities = codec.GetCapabilities("x");
         Assert.All(codec.TypesIn(plan), type => Assert.True(capabilities.SupportsType(type.Hash)));
         Assert.All(
-            codec.TypesIn(codec.Encode(new List<Plan> { new([new Put(1)]) })), type => Assert.True(
-                capabilities.SupportsType(type.Hash)));
+            codec.TypesIn(codec.Encode(new List<Plan> { new([new Put(1)]) })),
+            type => Assert.True(capabilities.SupportsType(type.Hash)));
     }
 
     [Fact]

@@ -14,8 +14,8 @@ public sealed class PlainValuesTests
 
     [Theory]
     [MemberData(nameof(Values))]
-    public void Primitive_value_round_trips(object value) => Assert.Equal(
-        value, PlainValues.Read(PlainValues.Write(value, MaxBytes)));
+    public void Primitive_value_round_trips(object value) =>
+        Assert.Equal(value, PlainValues.Read(PlainValues.Write(value, MaxBytes)));
 
     [Theory]
     [MemberData(nameof(Values))]

@@ -336,8 +336,12 @@ internal static class Samples
         ("HeartbeatResponse/not-serving",
             new HeartbeatResponse(Identified, 300) { CapabilitiesDigest = 0x1122_3344_5566_7788, NotServing = "why" }),
         ("HeartbeatResponse/may-rest",
-            new HeartbeatResponse(
-                Identified, 300) { CapabilitiesDigest = 7, State = new StateReport(131, 0), CanQuiesce = true }),
+            new HeartbeatResponse(Identified, 300)
+            {
+                CapabilitiesDigest = 7,
+                State = new StateReport(131, 0),
+                CanQuiesce = true,
+            }),
         ("RaftStatus/resting", new RaftStatus(
             "bank", new ServerId("n2"), RaftRole.Follower, 300, default, new ServerId("n1"), null,
             131, 131, 1, 131, 300, 131, Servers, 0, TimeSpan.Zero, [])
@@ -352,8 +356,12 @@ internal static class Samples
             KnownReport = 8,
         }),
         ("HeartbeatResponse/known-report",
-            new HeartbeatResponse(
-                Identified, 300) { CapabilitiesDigest = 7, State = new StateReport(131, 0), ReportRevision = 8 }),
+            new HeartbeatResponse(Identified, 300)
+            {
+                CapabilitiesDigest = 7,
+                State = new StateReport(131, 0),
+                ReportRevision = 8,
+            }),
         ("HeartbeatResponse/report", new HeartbeatResponse(Identified, 300)
         {
             CapabilitiesDigest = 7,

@@ -79,8 +79,8 @@ public sealed class ReferenceConfTests
                 var value = property.GetValue(record)!;
                 var key = prefix + Key(property.Name);
                 if (value is MembershipSettings or DiscoverySettings or ReplicationSettings or AdmissionSettings
-                    or JournalSettings
-                    or ReadSettings or SessionSettings or SnapshotSettings or WatchSettings or IntegritySettings)
+                    or JournalSettings or ReadSettings or SessionSettings or SnapshotSettings or WatchSettings
+                    or IntegritySettings)
                 {
                     Add(value, key + ".");
                 }

@@ -218,8 +218,8 @@ public sealed class LinearizabilityCheckerTests
     private void Write(long value, long start, long end, long before) =>
         Call(OperationKind.Write, value, start).Done(end, before);
 
-    private void Read(long start, long end, long returns, int key = 0) => Call(OperationKind.Read, 0, start, key).Done(
-        end, returns);
+    private void Read(long start, long end, long returns, int key = 0) =>
+        Call(OperationKind.Read, 0, start, key).Done(end, returns);
 
     private void AssertLinearizable() => Assert.Null(LinearizabilityChecker.Check(_history));
 

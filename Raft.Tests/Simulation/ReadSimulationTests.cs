@@ -80,8 +80,7 @@ public sealed class ReadSimulationTests
             {
                 Swarm = swarm,
                 Duration = TimeSpan.FromSeconds(32),
-                Schedule = new Schedule(
-                [.. partitions])
+                Schedule = new Schedule([.. partitions]),
             });
     }
 }

@@ -15,12 +15,12 @@ public sealed class HeldEntriesTests
     public void Entries_needed_by_the_slowest_follower_are_retained() => Assert.Equal(20, Boundary(100, 10, 1000, 50, 20, 90));
 
     [Fact]
-    public void Follower_that_needs_only_later_entries_does_not_delay_compaction() => Assert.Equal(
-        100, Boundary(100, 10, 1000, 100, 150));
+    public void Follower_that_needs_only_later_entries_does_not_delay_compaction() =>
+        Assert.Equal(100, Boundary(100, 10, 1000, 100, 150));
 
     [Fact]
-    public void Follower_that_needs_compacted_entries_does_not_delay_compaction() => Assert.Equal(
-        100, Boundary(100, 10, 1000, 9));
+    public void Follower_that_needs_compacted_entries_does_not_delay_compaction() =>
+        Assert.Equal(100, Boundary(100, 10, 1000, 9));
 
     [Fact]
     public void Follower_that_needs_compacted_entries_does_not_affect_retention_for_others() =>
@@ -37,6 +37,6 @@ public sealed class HeldEntriesTests
     }
 
     [Fact]
-    public void Follower_beyond_the_byte_limit_does_not_affect_retention_for_others() => Assert.Equal(
-        95, Boundary(100, 10, 100, 20, 95));
+    public void Follower_beyond_the_byte_limit_does_not_affect_retention_for_others() =>
+        Assert.Equal(95, Boundary(100, 10, 100, 20, 95));
 }

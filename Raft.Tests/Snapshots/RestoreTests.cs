@@ -82,8 +82,8 @@ public sealed class RestoreTests(ITestOutputHelper output) : GroupTest(output)
         var begun = await Ask<RestoreBegun>(first, new BeginRestore(Content.Length, Crc32C.Of(Content)));
         var half = Content.Length / 2;
         Assert.Equal(
-            half, (await Ask<RestoreBlockAccepted>(first, new RestoreBlock(begun.RestoreId, 0, Content.AsMemory(0, half))))
-                .Offset);
+            half,
+            (await Ask<RestoreBlockAccepted>(first, new RestoreBlock(begun.RestoreId, 0, Content.AsMemory(0, half)))).Offset);
         foreach (var server in Servers)
         {
             await Eventually(async () => Assert.Equal((await StatusOf(first)).LastApplied, (await StatusOf(server)).LastApplied));

@@ -20,8 +20,7 @@ public sealed class SnapshotComponentTests
     {
         _installer = new SnapshotInstaller(
             State, Outbox, _fixture.Machine, _fixture.CreateFaultHandler(), _fixture.Retained, _fixture.Snapshots,
-            new LocalMembership(State, Outbox),
-            _fixture.Observations);
+            new LocalMembership(State, Outbox), _fixture.Observations);
         _exporter = new SnapshotExporter(State, Outbox, _fixture.Retained, _fixture.Machine);
         _cleaner = new SnapshotCleaner(State, Outbox, _fixture.Retained, _fixture.Snapshots, _exporter);
     }
@@ -103,9 +102,10 @@ public sealed class SnapshotComponentTests
     {
         _fixture.TakeSnapshotAt(3);
         _fixture.TakeSnapshotAt(9);
-        var follower = new FollowerActors(
-            NodeComponentFixture.ThreeVoters.Servers[1], ActorRefs.Nobody, ActorRefs.Nobody)
-        { CatchUpFrom = 4 };
+        var follower = new FollowerActors(NodeComponentFixture.ThreeVoters.Servers[1], ActorRefs.Nobody, ActorRefs.Nobody)
+        {
+            CatchUpFrom = 4,
+        };
         _fixture.Compactor.CompactIfDue([follower]);
         Assert.Equal(4, State.Log.BaseIndex);
         _fixture.Compactor.CompactIfDue([]);

@@ -39,8 +39,8 @@ public sealed class SnapshotFileTests(ITestOutputHelper output)
             // The new group has the same name but a different identity, so the import must be confirmed with --from.
             var refused = follower.Run("snapshot", "import", file, "--yes", "--url", follower.Options.Http.ToString());
             Assert.True(
-                refused.ExitCode == 1 && refused.Text.Contains(
-                    "a different group that is also named 'kv'", StringComparison.Ordinal),
+                refused.ExitCode == 1
+                    && refused.Text.Contains("a different group that is also named 'kv'", StringComparison.Ordinal),
                 refused.Text);
             var imported = follower.Run(
                 "snapshot", "import", file, "--yes", "--from", "kv", "--url", follower.Options.Http.ToString());

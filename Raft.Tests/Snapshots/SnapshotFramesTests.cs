@@ -64,7 +64,8 @@ public sealed class SnapshotFramesTests
     [Fact]
     public void Truncated_snapshot_is_incomplete()
     {
-        var content = SnapshotFrames.Write([], [], Memory([[1, 2, 3]])).SelectMany(static fragment => fragment.ToArray())
+        var content = SnapshotFrames.Write([], [], Memory([[1, 2, 3]]))
+            .SelectMany(static fragment => fragment.ToArray())
             .ToArray();
         for (var length = 0; length < content.Length; length++)
         {

@@ -164,7 +164,8 @@ public sealed class CommandVersionTests(ITestOutputHelper output) : MembershipTe
         StartEmpty(2);
         var addVoter = Send(first, string.Empty, new AddVoter(Id(2), AddressOf(2)));
         await Eventually(async () => Assert.Contains(
-            "version", (await Members(first)).Single(member => member.ServerId == Id(2)).PendingPromotionReason,
+            "version",
+            (await Members(first)).Single(member => member.ServerId == Id(2)).PendingPromotionReason,
             StringComparison.Ordinal));
         Assert.Equal([Id(1)], (await ConfigurationAt(first)).Configuration.Voters.AsEnumerable());
         Assert.Empty(this[2].Applied);
@@ -191,8 +192,9 @@ public sealed class CommandVersionTests(ITestOutputHelper output) : MembershipTe
         StartEmpty(2);
         var refused = ReasonOf(
             await Ask<object>(first, new AddVoter(Id(2), AddressOf(2)) { CatchUpTimeout = TimeSpan.FromSeconds(4) }));
-        Assert.Contains("it did not become eligible to vote within 4 s: it is not serving clients: it has no state", refused,
-            StringComparison.Ordinal);
+        Assert.Contains(
+            "it did not become eligible to vote within 4 s: it is not serving clients: it has no state",
+            refused, StringComparison.Ordinal);
         _broken.Clear();
         await RestartAs(2, software: 1);
         await Change(new AddVoter(Id(2), AddressOf(2)));

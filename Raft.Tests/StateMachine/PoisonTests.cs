@@ -63,8 +63,9 @@ public sealed class PoisonTests(ITestOutputHelper output) : GroupTest(output)
 
         var noSnapshot = Assert.IsType<SnapshotNotTaken>(await Ask<object>(leader, new TakeSnapshot()));
         Assert.Contains(expectedReason, noSnapshot.Message, StringComparison.Ordinal);
-        Assert.Contains("has already applied the entries up to", await SkipRejectionReason(
-            leader, new SkipEntry(1, 1)), StringComparison.Ordinal);
+        Assert.Contains(
+            "has already applied the entries up to", await SkipRejectionReason(leader, new SkipEntry(1, 1)),
+            StringComparison.Ordinal);
         Assert.Contains(
             $"has term {poison.Term}, not", await SkipRejectionReason(leader, poison with { Term = 99 }),
             StringComparison.Ordinal);
@@ -242,9 +243,7 @@ public sealed class PoisonTests(ITestOutputHelper output) : GroupTest(output)
             {
                 CapabilitiesDigest = older?.Digest,
                 Capabilities = older,
-                State = older is null
-                ? null
-                : response.State
+                State = older is null ? null : response.State,
             }
             : message;
         StartGroup(3);

@@ -73,9 +73,8 @@ public sealed class StateMachineTests(ITestOutputHelper output) : GroupTest(outp
     [Fact]
     public async Task Replica_that_throws_on_a_local_fault_restarts_and_converges_with_the_others()
     {
-        _decorate = static (server, incarnation, machine) => server == Id(2) && incarnation == 1
-            ? new ThrowsAt("c5", machine)
-            : machine;
+        _decorate = static (server, incarnation, machine) =>
+            server == Id(2) && incarnation == 1 ? new ThrowsAt("c5", machine) : machine;
         StartGroup(3);
         var commands = Enumerable.Range(0, 10).Select(static number => $"c{number}").ToArray();
         foreach (var command in commands)

@@ -50,8 +50,8 @@ public sealed class PostgresStorageTests(PostgresFixture postgres)
     public Task Node_restarts_from_its_snapshot() => SnapshotContract.NodeRestartsFromSnapshot(Settings);
 
     [PostgresFact]
-    public void Storage_setup_preserves_the_applications_data_options() => JournalContract.MergesWithApplicationDataOptions(
-        Settings);
+    public void Storage_setup_preserves_the_applications_data_options() =>
+        JournalContract.MergesWithApplicationDataOptions(Settings);
 
     [PostgresFact]
     public void Table_columns_match_the_Akka_Persistence_Sql_schema()
@@ -62,8 +62,9 @@ public sealed class PostgresStorageTests(PostgresFixture postgres)
         var raftOptions = StorageSchema.Options(storage, RaftStorage.JournalPlugin("kv"));
         Assert.Equal(
             StorageSchema.PostgresColumns(pluginOptions, "journal"), StorageSchema.PostgresColumns(raftOptions, "raft_journal"));
-        Assert.Equal(StorageSchema.PostgresColumns(pluginOptions, "snapshot"), StorageSchema.PostgresColumns(
-            raftOptions, "raft_snapshots"));
+        Assert.Equal(
+            StorageSchema.PostgresColumns(pluginOptions, "snapshot"),
+            StorageSchema.PostgresColumns(raftOptions, "raft_snapshots"));
     }
 
     [PostgresFact]
@@ -151,7 +152,8 @@ public sealed class PostgresStorageTests(PostgresFixture postgres)
     public void Database_with_synchronous_commit_off_is_rejected()
     {
         var connectionInfo = CreateDatabase();
-        Execute(connectionInfo,
+        Execute(
+            connectionInfo,
             $"ALTER DATABASE {new NpgsqlConnectionStringBuilder(connectionInfo).Database} SET synchronous_commit = off");
         var refusal = Assert.Throws<RaftConfigurationException>(
             () => RaftStorage.Open(Settings with { ConnectionString = connectionInfo }, N1, "kv"));

@@ -57,8 +57,8 @@ public sealed class SqliteStorageTests : IDisposable
     public Task Node_restarts_from_its_snapshot() => SnapshotContract.NodeRestartsFromSnapshot(Settings);
 
     [Fact]
-    public void Storage_setup_preserves_the_applications_data_options() => JournalContract.MergesWithApplicationDataOptions(
-        Settings);
+    public void Storage_setup_preserves_the_applications_data_options() =>
+        JournalContract.MergesWithApplicationDataOptions(Settings);
 
     [Fact]
     public async Task Every_connection_uses_WAL_and_synchronous_FULL_under_load()

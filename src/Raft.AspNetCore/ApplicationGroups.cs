@@ -41,8 +41,8 @@ internal sealed class ApplicationGroups
                 .OrderBy(static server => server.System.Settings.Config.GetString("raft.group") != server.Settings.Group)
                 .ToArray();
             var process = new HostProcessInfo(
-                [.. servers.Select(static server => server.Settings.Group)], context => access.IsAuthorizedAsync(
-                    context, Role.Operate))
+                [.. servers.Select(static server => server.Settings.Group)],
+                context => access.IsAuthorizedAsync(context, Role.Operate))
             {
                 MaySeeReasons = context => access.IsAuthorizedAsync(context, Role.Read),
                 IsPartitioned = group => runtime?.Builder.FindGroup(group) is { IsPartitioned: true },

@@ -39,8 +39,8 @@ internal sealed class PolicyAuthorizer
         Allowed,
     }
 
-    public async Task<bool> IsAuthorizedAsync(HttpContext context, Role role) => await EvaluateAsync(
-        context, role) == Verdict.Allowed;
+    public async Task<bool> IsAuthorizedAsync(HttpContext context, Role role) =>
+        await EvaluateAsync(context, role) == Verdict.Allowed;
 
     /// <summary>Requires the caller to have a role.</summary>
     /// <exception cref="RequestRefusedException">The caller is not authenticated, or does not have the role.</exception>
@@ -65,8 +65,8 @@ internal sealed class PolicyAuthorizer
             StatusCodes.Status403Forbidden,
             names.Length > 0
                 ? $"this request requires the application's policy {names}, which you do not satisfy"
-                : $"this request is disabled: the application configures no policy for it, as in "
-                    + $"MapRaft({RoleName(role)}: \"…\")");
+                : $"this request is disabled: the application configures no policy for it, "
+                    + $"as in MapRaft({RoleName(role)}: \"…\")");
     }
 
     /// <summary>Challenges an unauthenticated user who opens the dashboard.</summary>

@@ -45,14 +45,15 @@ internal sealed class DiscoveredServers(TimeSpan maxAge)
     {
         foreach (var (address, observation) in _byAddress.ToArray())
         {
-            if (now - observation.LastSeenAt > maxAge || !view.Members.Any(
-                member => member.Address == address && member.IsReachable))
+            if (now - observation.LastSeenAt > maxAge
+                || !view.Members.Any(member => member.Address == address && member.IsReachable))
             {
                 _byAddress.Remove(address);
             }
         }
 
-        foreach (var gone in _lastIdByAddress.Keys.Where(address => view.Members.All(member => member.Address != address))
+        foreach (var gone in _lastIdByAddress.Keys
+            .Where(address => view.Members.All(member => member.Address != address))
             .ToArray())
         {
             _lastIdByAddress.Remove(gone);

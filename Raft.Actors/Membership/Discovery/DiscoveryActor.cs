@@ -77,8 +77,8 @@ internal sealed class DiscoveryActor : UntypedActor, IWithTimers
 
     public static Props Props(DiscoveryEnvironment environment) => Akka.Actor.Props.Create(() => new DiscoveryActor(environment));
 
-    protected override void PreStart() => Timers.StartPeriodicTimer(
-        Tick.Discover, Tick.Discover, TimeSpan.Zero, Settings.Interval);
+    protected override void PreStart() =>
+        Timers.StartPeriodicTimer(Tick.Discover, Tick.Discover, TimeSpan.Zero, Settings.Interval);
 
     protected override void OnReceive(object message)
     {

@@ -40,8 +40,8 @@ internal static class LostMajority
             + $"(docs/repair.md, A majority is lost for good)";
     }
 
-    private static string Names(DiscoveredServer[] servers) => string.Join(
-        " and ", servers.Select(static server => server.Id.Value));
+    private static string Names(DiscoveredServer[] servers) =>
+        string.Join(" and ", servers.Select(static server => server.Id.Value));
 
     private static string HostOf(DiscoveredServer server) => server.Address.Split('@')[^1];
 }

@@ -60,10 +60,11 @@ internal abstract class Outbox(NodeState state)
     /// Registers a quiescent link to a peer with the coalesced heartbeat actor. The link ends when that peer's process has
     /// been silent for the timeout.
     /// </summary>
-    public void BeginQuiescence(ulong token, Server other, TimeSpan timeout) => Tell(
-        CoalescedHeartbeat!,
-        new RegisterQuiescence(
-            token, Resolve(other).Path.Address, state.HeaderTo(other.Id), state.Settings.HeartbeatInterval, timeout));
+    public void BeginQuiescence(ulong token, Server other, TimeSpan timeout) =>
+        Tell(
+            CoalescedHeartbeat!,
+            new RegisterQuiescence(
+                token, Resolve(other).Path.Address, state.HeaderTo(other.Id), state.Settings.HeartbeatInterval, timeout));
 
     /// <summary>Unregisters all of the node's quiescent links.</summary>
     public void EndQuiescence() => Tell(CoalescedHeartbeat!, Quiescence.UnregisterQuiescence.Instance);

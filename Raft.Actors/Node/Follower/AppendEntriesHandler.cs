@@ -13,8 +13,7 @@ namespace Raft.Actors.Node.Follower;
 /// </summary>
 internal sealed class AppendEntriesHandler(
     NodeState state, Outbox outbox, StateMachineProxy machine, ServingStatus serving, RetainedSnapshots retained,
-    SnapshotCoordinator snapshots,
-    FollowerQuiescence quiescence)
+    SnapshotCoordinator snapshots, FollowerQuiescence quiescence)
 {
     private PendingAcknowledgement? _latestAcknowledgement;
     private (IActorRef Leader, Heartbeat Heartbeat)? _heldHeartbeat;
@@ -158,9 +157,10 @@ internal sealed class AppendEntriesHandler(
         CreateResponse(append, append.Sequence, success: false, matchIndex: 0, match.ConflictTerm, match.ConflictIndex));
 
     private AppendEntriesResponse CreateResponse(
-        AppendEntries append, long sequence, bool success, long matchIndex, long conflictTerm, long conflictIndex) => new(
-        state.HeaderTo(append.Header.From), sequence, success, matchIndex, conflictTerm, conflictIndex,
-        snapshots.NeedsLeaderSnapshot);
+        AppendEntries append, long sequence, bool success, long matchIndex, long conflictTerm, long conflictIndex) =>
+        new(
+            state.HeaderTo(append.Header.From), sequence, success, matchIndex, conflictTerm, conflictIndex,
+            snapshots.NeedsLeaderSnapshot);
 
     /// <summary>
     /// Responds to a heartbeat. The response never waits for entries, only for a new term to become durable. While it waits,

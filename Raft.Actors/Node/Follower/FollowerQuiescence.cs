@@ -18,8 +18,8 @@ internal sealed class FollowerQuiescence(NodeState state, Outbox outbox, Serving
     /// <summary>
     /// Whether this server can quiesce: it needs nothing from the leader that it could request only in a response.
     /// </summary>
-    public bool CanQuiesce => outbox.CoalescedHeartbeat is not null && serving.NotServingReason is null
-        && !snapshots.NeedsLeaderSnapshot;
+    public bool CanQuiesce =>
+        outbox.CoalescedHeartbeat is not null && serving.NotServingReason is null && !snapshots.NeedsLeaderSnapshot;
 
     /// <summary>Enters quiescence at the request of the current leader.</summary>
     public void Quiesce(ulong token)

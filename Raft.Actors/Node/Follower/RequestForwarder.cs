@@ -122,9 +122,8 @@ internal sealed class RequestForwarder(NodeState state, Outbox outbox)
             return;
         }
 
-        (_lastObserved, _leaderKnownUntil) = ((state.Term, !state.Leader.Id.IsNone), _lastObserved.IsLed
-            ? state.Now
-            : _leaderKnownUntil);
+        (_lastObserved, _leaderKnownUntil) =
+            ((state.Term, !state.Leader.Id.IsNone), _lastObserved.IsLed ? state.Now : _leaderKnownUntil);
         if (state.KnownLeader is { } leader)
         {
             foreach (var pending in _pending.Values)

@@ -220,8 +220,9 @@ internal sealed class GroupBootstrapper(NodeState state, Outbox outbox)
 
         if (state.VotedFor.IsNone)
         {
-            outbox.Logger.Info("{Server} voted for {Coordinator} to bootstrap with configuration {Configuration}", state.Name,
-                coordinator, request.Configuration);
+            outbox.Logger.Info(
+                "{Server} voted for {Coordinator} to bootstrap with configuration {Configuration}",
+                state.Name, coordinator, request.Configuration);
         }
 
         CastVote(coordinator);
@@ -309,8 +310,9 @@ internal sealed class GroupBootstrapper(NodeState state, Outbox outbox)
 
     private void WriteFirstEntry(Configuration configuration)
     {
-        outbox.Logger.Info("{Server} bootstrapped group {GroupIdentity} with configuration {Configuration}", state.Name,
-            configuration.Identity, configuration);
+        outbox.Logger.Info(
+            "{Server} bootstrapped group {GroupIdentity} with configuration {Configuration}",
+            state.Name, configuration.Identity, configuration);
         state.Identity.Join(configuration.Identity);
         var encoded = ConfigurationCodec.Encode(configuration);
         state.Append(new LogEntry(FirstEntry, BootstrapTerm, EntryKind.Configuration, encoded, default, 0));

@@ -27,8 +27,9 @@ internal sealed class LocalMembership(NodeState state, Outbox outbox)
     /// <summary>Handles a newly committed configuration.</summary>
     public void OnCommitted(long index, Configuration configuration)
     {
-        outbox.Logger.Info("{Server} learned that the configuration at index {Index} is committed: {Configuration}", state.Name,
-            index, configuration);
+        outbox.Logger.Info(
+            "{Server} learned that the configuration at index {Index} is committed: {Configuration}",
+            state.Name, index, configuration);
         if (_wasMember && !configuration.Contains(state.Self))
         {
             outbox.Logger.Warning(

@@ -12,8 +12,7 @@ namespace Raft.Actors.Node.Leader;
 /// </summary>
 internal sealed class AdmissionController(
     NodeState state, Outbox outbox, StateMachineProxy machine, LeaderState leadership, ProposalQueue proposals,
-    CommandTypeValidator types,
-    CommandVersionGate version)
+    CommandTypeValidator types, CommandVersionGate version)
 {
     // Cap the timeout, so that a client-supplied value cannot overflow the clock.
     private static readonly TimeSpan MaxEnqueueTimeout = TimeSpan.FromDays(1);

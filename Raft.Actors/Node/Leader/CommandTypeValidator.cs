@@ -74,8 +74,9 @@ internal sealed class CommandTypeValidator(NodeState state, StateMachineProxy ma
 
         change.Types = new CheckedTypes(capabilities.Digest, index, unsupported);
         return unsupported is not null
-            ? $"it does not support the type '{unsupported}', which is in the log; list the type in its raft.types"
-            : index < log.LastIndex ? $"its supported types are being checked against the log: {index} of {log.LastIndex} entries"
+                ? $"it does not support the type '{unsupported}', which is in the log; list the type in its raft.types"
+            : index < log.LastIndex
+                ? $"its supported types are being checked against the log: {index} of {log.LastIndex} entries"
             : null;
     }
 

@@ -15,8 +15,7 @@ namespace Raft.Actors.Node.Leader;
 /// </summary>
 internal sealed class ConfigurationChanges(
     NodeState state, Outbox outbox, LeaderState leadership, Followers followers, LeadershipTransferTracker leadershipTransfer,
-    AdmissionController admission,
-    CommandTypeValidator types, StateMachineProxy machine)
+    AdmissionController admission, CommandTypeValidator types, StateMachineProxy machine)
 {
     private PendingChange? _change;
 
@@ -43,9 +42,8 @@ internal sealed class ConfigurationChanges(
     /// Returns the reason why a server that has caught up is not promoted yet, or null if there is none or the server is not
     /// being promoted.
     /// </summary>
-    public string? GetPendingPromotionReason(ServerId server) => _change is { } change && change.Request.Server == server
-        ? change.DelayReason
-        : null;
+    public string? GetPendingPromotionReason(ServerId server) =>
+        _change is { } change && change.Request.Server == server ? change.DelayReason : null;
 
     /// <summary>Handles an operator's membership change request.</summary>
     public void OnRequest(MembershipRequest request)
@@ -69,8 +67,9 @@ internal sealed class ConfigurationChanges(
     /// <summary>Appends a configuration entry, which takes effect immediately.</summary>
     public void Append(Configuration next)
     {
-        outbox.Logger.Info("{Server} appended a configuration change at index {Index}: {Configuration}", state.Name,
-            state.Log.LastIndex + 1, next);
+        outbox.Logger.Info(
+            "{Server} appended a configuration change at index {Index}: {Configuration}",
+            state.Name, state.Log.LastIndex + 1, next);
         if (_change is { } change)
         {
             change.Index = state.Log.LastIndex + 1;

@@ -15,8 +15,7 @@ namespace Raft.Actors.Node.Leader;
 /// </summary>
 internal sealed class ConsistencyChecks(
     NodeState state, Outbox outbox, StateMachineProxy machine, LeaderState leadership, Followers followers,
-    LeadershipTransferTracker leadershipTransfer,
-    AdmissionController admission, SnapshotCoordinator snapshots)
+    LeadershipTransferTracker leadershipTransfer, AdmissionController admission, SnapshotCoordinator snapshots)
 {
     // The pause after a check is at least this many times its duration, whatever the interval.
     private const int PausePerDuration = 20;
@@ -44,8 +43,7 @@ internal sealed class ConsistencyChecks(
     /// <summary>Whether this leader has applied the results of earlier terms, and may append an entry.</summary>
     private bool IsReady =>
         machine.LastApplied >= leadership.Commitment.StartIndex && machine.UnavailableReason is null
-            && !leadershipTransfer.IsInProgress
-        && !state.IsLogFull;
+        && !leadershipTransfer.IsInProgress && !state.IsLogFull;
 
     /// <summary>The reports of the replicas that serve, this one included.</summary>
     private IEnumerable<ReplicaReport> Reports => followers.Members
@@ -130,8 +128,8 @@ internal sealed class ConsistencyChecks(
 
     /// <summary>Returns whether the last check has outvoted a server.</summary>
     public bool WasOutvoted(ServerId server) =>
-        _local.LastCheck?.Replicas.Any(
-            replica => replica.ServerId == server && replica.Outcome == ReplicaOutcome.Outvoted) == true;
+        _local.LastCheck?.Replicas.Any(replica => replica.ServerId == server && replica.Outcome == ReplicaOutcome.Outvoted)
+            == true;
 
     private TimeSpan? NextDueAt()
     {

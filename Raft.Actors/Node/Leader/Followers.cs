@@ -21,8 +21,8 @@ internal sealed class Followers(NodeState state, Outbox outbox, LeaderState lead
     public bool HasLeavingServers => _leaving.Count > 0;
 
     /// <summary>Whether the log or the commit index has changed since they were last published to the replicators.</summary>
-    public bool HasUnpublishedChanges => _published?.CommitIndex != state.CommitIndex || !ReferenceEquals(
-        _published.Log, state.Log.View);
+    public bool HasUnpublishedChanges =>
+        _published?.CommitIndex != state.CommitIndex || !ReferenceEquals(_published.Log, state.Log.View);
 
     /// <summary>Returns a member's follower state, or null if the server is not a member or is this server.</summary>
     public FollowerActors? Find(ServerId follower) => Members.FirstOrDefault(known => known.Server.Id == follower);

@@ -13,8 +13,8 @@ namespace Raft.Actors.Node.Leader;
 /// </summary>
 internal sealed class LeaderQuiescence(
     NodeState state, Outbox outbox, StateMachineProxy machine, LeaderState leadership, Followers followers,
-    LeadershipTransferTracker leadershipTransfer,
-    ConfigurationChanges changes, LeaderReads reads, FollowerMonitor reports, ConsistencyChecks checks)
+    LeadershipTransferTracker leadershipTransfer, ConfigurationChanges changes, LeaderReads reads, FollowerMonitor reports,
+    ConsistencyChecks checks)
 {
     // Further requests are handled with what the leader knows now, which usually means "try again in a moment".
     private const int MaxHeldRequests = 16;
@@ -204,8 +204,8 @@ internal sealed class LeaderQuiescence(
         && state.Configuration.MatchesJournal(follower.Server.Id, follower.Journal)
         && followers.MatchIndexOf(follower) == state.Log.LastIndex && follower.State?.LastApplied == state.Log.LastIndex;
 
-    private bool HasReturned(FollowerActors follower) => follower.QuiescenceToken is null
-        && follower.LastResponseAt >= _idleSince;
+    private bool HasReturned(FollowerActors follower) =>
+        follower.QuiescenceToken is null && follower.LastResponseAt >= _idleSince;
 
     private bool HaveRespondedSince(TimeSpan wokeAt) =>
         leadership.ConfirmedAt >= wokeAt

@@ -76,9 +76,10 @@ internal sealed class LeaderReads(
     {
         if (_waiting.Count < state.Settings.Admission.MaxReadsWaiting)
         {
-            EnqueueForConfirmation(new PendingRead(
-                null, outbox.Sender, state.Now, state.Now + state.Settings.Reads.Timeout)
-            { ReadIndexRequest = request });
+            EnqueueForConfirmation(new PendingRead(null, outbox.Sender, state.Now, state.Now + state.Settings.Reads.Timeout)
+            {
+                ReadIndexRequest = request,
+            });
         }
     }
 

@@ -10,10 +10,8 @@ namespace Raft.Actors.Node.Leader;
 /// </summary>
 internal sealed class LeaderRequestRouter(
     NodeState state, Outbox outbox, StateMachineProxy machine, LeaderState leadership,
-    LeadershipTransferTracker leadershipTransfer, AdmissionController admission,
-    LeaderReads reads, RestoreRequests restores, SkipRequests skips, ConfigurationChanges changes,
-    LeadershipTransferInitiator transferInitiator,
-    ConsistencyChecks checks)
+    LeadershipTransferTracker leadershipTransfer, AdmissionController admission, LeaderReads reads, RestoreRequests restores,
+    SkipRequests skips, ConfigurationChanges changes, LeadershipTransferInitiator transferInitiator, ConsistencyChecks checks)
 {
     /// <summary>Handles a request.</summary>
     /// <returns>False if the request is handled the same way in every role.</returns>

@@ -33,10 +33,8 @@ internal sealed class LeaderRole
     /// <summary>Creates the role for a newly elected leader. The next entry is the first of its term.</summary>
     public LeaderRole(
         NodeState state, Outbox outbox, ProposalQueue proposals, LeadershipTransferTracker leadershipTransfer,
-        RestoreRequests restores,
-        StateMachineProxy machine, RetainedSnapshots retained, SnapshotCoordinator snapshots, LogCompactor compaction,
-        ObservationPublisher observations,
-        DateTimeOffset wallClock)
+        RestoreRequests restores, StateMachineProxy machine, RetainedSnapshots retained, SnapshotCoordinator snapshots,
+        LogCompactor compaction, ObservationPublisher observations, DateTimeOffset wallClock)
     {
         (_state, _outbox, _proposals, _leadershipTransfer, _machine) = (state, outbox, proposals, leadershipTransfer, machine);
         _leadership = new LeaderState(state, wallClock);
@@ -101,8 +99,9 @@ internal sealed class LeaderRole
     /// <param name="pendingReads">The reads that this server accepted as a follower.</param>
     public void Start(IReadOnlyList<PendingRead> pendingReads)
     {
-        _outbox.Logger.Info("{Server} became the leader of term {Term}, starting at index {Index}", _state.Name, _state.Term,
-            _leadership.Commitment.StartIndex);
+        _outbox.Logger.Info(
+            "{Server} became the leader of term {Term}, starting at index {Index}",
+            _state.Name, _state.Term, _leadership.Commitment.StartIndex);
 
         // The leader learns the commit index only by committing an entry of its own term (dissertation 6.4), and cannot wait
         // for a client to send one.

@@ -14,8 +14,7 @@ namespace Raft.Actors.Node.Leader;
 /// </summary>
 internal sealed class LeadershipTransferInitiator(
     NodeState state, Outbox outbox, StateMachineProxy machine, LeaderState leadership, Followers followers,
-    LeadershipTransferTracker leadershipTransfer,
-    ProposalQueue proposals)
+    LeadershipTransferTracker leadershipTransfer, ProposalQueue proposals)
 {
     // A leader that is still serving waits this many election timeouts between attempts, because a transfer blocks commands.
     private const int TimeoutsBetweenAttempts = 10;

@@ -15,8 +15,7 @@ namespace Raft.Actors.Node.Leader;
 /// </summary>
 internal sealed class SnapshotTransfers(
     NodeState state, Outbox outbox, StateMachineProxy machine, LeaderState leadership, Followers followers,
-    RetainedSnapshots retained,
-    SnapshotCoordinator snapshots, LogCompactor compaction, ObservationPublisher observations)
+    RetainedSnapshots retained, SnapshotCoordinator snapshots, LogCompactor compaction, ObservationPublisher observations)
 {
     /// <summary>Starts sending a snapshot to a follower that needs one, if a suitable snapshot exists.</summary>
     public void OnSnapshotNeeded(SnapshotNeeded needed)
@@ -115,8 +114,8 @@ internal sealed class SnapshotTransfers(
     /// </summary>
     public void ReleaseRetainedEntries(FollowerActors follower)
     {
-        if (follower.CatchUpFrom is { } installed && Math.Max(
-            installed, follower.Progress?.MatchIndex ?? 0) is var replicatedIndex)
+        if (follower.CatchUpFrom is { } installed
+            && Math.Max(installed, follower.Progress?.MatchIndex ?? 0) is var replicatedIndex)
         {
             follower.CatchUpFrom = replicatedIndex >= compaction.CompactableIndex ? null : replicatedIndex;
         }

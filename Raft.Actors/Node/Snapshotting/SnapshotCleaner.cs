@@ -25,8 +25,9 @@ internal sealed class SnapshotCleaner(
         if (state.Journal.HasWritten && IsDue(followers))
         {
             (_highest, _recorded, _inUse) = (retained.HighestNumber, retained.Recorded, [.. InUse(followers)]);
-            outbox.Tell(retained.Snapshotter, new SweepSnapshots(
-                [.. _recorded.Select(static recorded => recorded.Number), .. _inUse], _highest));
+            outbox.Tell(
+                retained.Snapshotter,
+                new SweepSnapshots([.. _recorded.Select(static recorded => recorded.Number), .. _inUse], _highest));
         }
     }
 

@@ -17,8 +17,7 @@ namespace Raft.Actors.Node.Snapshotting;
 /// </summary>
 internal sealed class SnapshotInstaller(
     NodeState state, Outbox outbox, StateMachineProxy machine, StateMachineFaultHandler faults, RetainedSnapshots retained,
-    SnapshotCoordinator snapshots,
-    LocalMembership membership, ObservationPublisher observations)
+    SnapshotCoordinator snapshots, LocalMembership membership, ObservationPublisher observations)
 {
     // The latest chunk of the snapshot being received. The final response is sent to its sender.
     private (InstallSnapshot Chunk, IActorRef Sender, TimeSpan At) _latest;

@@ -110,15 +110,14 @@ internal sealed class NodeState
     public bool IsLogFull => HasLogReachedLimitTimes(1);
 
     /// <summary>Returns whether the in-memory log has reached a multiple of its size limit.</summary>
-    public bool HasLogReachedLimitTimes(int factor) => Settings.Snapshots.IsEnabled
-        && Log.Bytes >= factor * Settings.Snapshots.EffectiveMaxLogBytes;
+    public bool HasLogReachedLimitTimes(int factor) =>
+        Settings.Snapshots.IsEnabled && Log.Bytes >= factor * Settings.Snapshots.EffectiveMaxLogBytes;
 
     /// <summary>Creates the header of a message to a server, with the current term unless another is given.</summary>
     public PeerHeader HeaderTo(ServerId to, long? term = null) =>
         new(ProtocolVersion.Current, Settings.Group, Self, to, term ?? Term)
         {
-            Identity = Identity.ForPeer(
-            Configuration.Find(to))
+            Identity = Identity.ForPeer(Configuration.Find(to)),
         };
 
     /// <summary>Sets the term and vote, and queues them for the journal before any message is sent in that term.</summary>

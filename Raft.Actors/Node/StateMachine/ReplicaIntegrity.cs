@@ -56,8 +56,8 @@ internal sealed class ReplicaIntegrity(NodeState state, Outbox outbox, Integrity
     /// Whether to postpone repair. A suspended replica needs a state only to compact its log, so that it can accept more
     /// entries.
     /// </summary>
-    public bool DefersRepair => History.Suspension is not null
-        && state.Log.Bytes < state.Settings.Snapshots.EffectiveMaxLogBytes / 2;
+    public bool DefersRepair =>
+        History.Suspension is not null && state.Log.Bytes < state.Settings.Snapshots.EffectiveMaxLogBytes / 2;
 
     /// <summary>The reason why the replica serves no clients; null if it is not isolated.</summary>
     public string? IsolationReason =>

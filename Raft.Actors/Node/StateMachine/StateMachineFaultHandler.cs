@@ -29,9 +29,7 @@ internal sealed class StateMachineFaultHandler(
     {
         var failed = fault.Entries with
         {
-            Occurrences = previousFailure?.Contains(fault) == true
-            ? previousFailure.Occurrences + 1
-            : 1
+            Occurrences = previousFailure?.Contains(fault) == true ? previousFailure.Occurrences + 1 : 1,
         };
         if (failed.Occurrences > 1 && !termination.IsStopping)
         {
@@ -120,7 +118,8 @@ internal sealed class StateMachineFaultHandler(
         var isStateInvalid = false;
         foreach (var skip in state.Log.Skips.CommittedBetween(previous, state.CommitIndex))
         {
-            outbox.Logger.Warning("{Server} skipped entry {Index} of term {Term} because of entry {SkipIndex}",
+            outbox.Logger.Warning(
+                "{Server} skipped entry {Index} of term {Term} because of entry {SkipIndex}",
                 state.Name, skip.Index, skip.Term, skip.At);
             foreach (var pending in replies.Where(pending => pending.Index == skip.At))
             {
@@ -157,8 +156,8 @@ internal sealed class StateMachineFaultHandler(
     /// </summary>
     public void RebuildIfSkipped()
     {
-        if (machine.StoppedAt is { } fault && !_isRebuilding && (state.Role != RaftRole.Leader || IsSoleVoter) && IsSkipped(
-            fault))
+        if (machine.StoppedAt is { } fault && !_isRebuilding && (state.Role != RaftRole.Leader || IsSoleVoter)
+            && IsSkipped(fault))
         {
             _isRebuilding = true;
             state.Journal.WhenDurable(() => RestartNode("it rebuilds its state without a skipped entry"));

@@ -142,8 +142,8 @@ internal sealed class StateMachineProxy(
             {
                 case { ReadIndexRequest: { } request }:
                     outbox.Tell(
-                        read.Client, new ReadIndexResponse(
-                            state.HeaderTo(request.Header.From), request.Sequence, state.CommitIndex));
+                        read.Client,
+                        new ReadIndexResponse(state.HeaderTo(request.Header.From), request.Sequence, state.CommitIndex));
                     break;
                 case { IsWatchStart: true }:
                     outbox.Tell(read.Client, new ChangesRead(state.CommitIndex + 1, []));

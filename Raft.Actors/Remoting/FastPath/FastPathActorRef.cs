@@ -9,8 +9,8 @@ namespace Raft.Actors.Remoting.FastPath;
 /// </summary>
 internal sealed class FastPathActorRef(IActorRef remote, FastPathConnections connections, PayloadCodec codec) : ActorRefBase
 {
-    private readonly byte[] _recipient = EnvelopeWriter.EncodeActorField(
-        EnvelopeWriter.Recipient, remote.Path.ToSerializationFormat());
+    private readonly byte[] _recipient =
+        EnvelopeWriter.EncodeActorField(EnvelopeWriter.Recipient, remote.Path.ToSerializationFormat());
     private volatile IFastPathConnection? _connection;
     private volatile CachedSender? _sender;
 

@@ -44,8 +44,8 @@ internal readonly record struct FrameRejection(FrameRejectionKind Kind, int Seri
     private const int MaxText = 80;
 
     /// <summary>Whether the rejection is due to the peer's identity rather than the message.</summary>
-    public bool IsIdentityViolation => Kind is FrameRejectionKind.Impersonation or FrameRejectionKind.NotAServer
-        or FrameRejectionKind.Address;
+    public bool IsIdentityViolation =>
+        Kind is FrameRejectionKind.Impersonation or FrameRejectionKind.NotAServer or FrameRejectionKind.Address;
 
     /// <summary>The explanation to log for an operator.</summary>
     public string Reason => Kind switch

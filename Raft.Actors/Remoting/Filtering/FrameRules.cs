@@ -189,6 +189,6 @@ internal sealed class FrameRules(InboundFilterSettings settings, IdentityRules? 
         return reader.IsMalformed ? new FrameRejection(FrameRejectionKind.Malformed)
             : path.Length > PayloadRules.MaxPathBytes
                 ? new FrameRejection(FrameRejectionKind.TooLong, Text: FrameRejection.Sanitize(path))
-                : null;
+            : null;
     }
 }

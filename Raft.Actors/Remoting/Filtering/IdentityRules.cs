@@ -84,6 +84,8 @@ internal sealed class IdentityRules(IdentitySettings settings, bool checksHosts)
     }
 
     private static FrameRejection Impersonation(CertificateIdentity holder, ReadOnlySpan<byte> manifest, string claimed) =>
-        new(FrameRejectionKind.Impersonation, Text: $"'{FrameRejection.Sanitize(manifest)}' claiming to be from server {claimed}",
+        new(
+            FrameRejectionKind.Impersonation,
+            Text: $"'{FrameRejection.Sanitize(manifest)}' claiming to be from server {claimed}",
             Holder: holder.ToString());
 }

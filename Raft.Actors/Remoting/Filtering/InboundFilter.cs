@@ -64,8 +64,8 @@ internal sealed class InboundFilter
     public IAssociationEventListener WrapListener(IAssociationEventListener listener) => new FilteringListener(this, listener);
 
     /// <summary>Wraps an outbound connection so that the frames received on it are filtered.</summary>
-    public AssociationHandle WrapConnection(AssociationHandle connection) => new FilteredConnection(
-        this, connection, isOutgoing: true);
+    public AssociationHandle WrapConnection(AssociationHandle connection) =>
+        new FilteredConnection(this, connection, isOutgoing: true);
 
     /// <summary>Returns the identity in a connection's peer certificate; null if identities are not checked.</summary>
     public CertificateIdentity? GetPeerIdentity(AssociationHandle connection) => _identityRules.Mode == IdentityMode.Off

@@ -120,8 +120,8 @@ internal sealed class CertificateIdentity
     {
         var uris = ImmutableArray.CreateBuilder<string>();
         var uri = new Asn1Tag(TagClass.ContextSpecific, 6);
-        foreach (var extension in certificate.Extensions.Where(
-            static extension => extension.Oid?.Value == SubjectAlternativeNameOid))
+        foreach (var extension in
+            certificate.Extensions.Where(static extension => extension.Oid?.Value == SubjectAlternativeNameOid))
         {
             try
             {

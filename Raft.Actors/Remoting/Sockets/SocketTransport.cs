@@ -174,8 +174,8 @@ public sealed class SocketTransport : Transport
         var check = _tls.CreateCheck(remoteAddress, remoteAddress.ToString());
         try
         {
-            var secure = await _tls.AuthenticateAsClientAsync(stream, remoteAddress.Host, check, timeout.Token).ConfigureAwait(
-                false);
+            var secure = await _tls.AuthenticateAsClientAsync(stream, remoteAddress.Host, check, timeout.Token)
+                .ConfigureAwait(false);
             LogPolicyWarning(remoteAddress.ToString(), $"a TLS connection to {FormatAddress(remoteAddress)}", check);
             return Open(socket, secure, remoteAddress, check, isOutgoing: true);
         }
@@ -250,9 +250,8 @@ public sealed class SocketTransport : Transport
             var detail = failure is null ? "right after the TLS handshake" : ConnectionErrors.InnermostMessage(failure);
             LogWarning(
                 remote.ToString(),
-                $"{FormatAddress(remote)} closed the connection ({detail}): it may have rejected this server's "
-                    + $"certificate; see its log "
-                    + $"for the reason");
+                $"{FormatAddress(remote)} closed the connection ({detail}): it may have rejected this server's certificate; "
+                    + $"see its log for the reason");
         }
         else if (failure is InvalidDataException)
         {

@@ -221,9 +221,10 @@ internal sealed class StorageScrubber(RaftSettings settings, IActorRef store, Sn
         Continue(bytesRead: 0);
     }
 
-    private void LogSkipped(string description, Exception error) => _logger.Warning(
-        "{Server} failed to scrub {File}: {Reason}. The next pass tries again", settings.PersistenceId, description,
-        error.Message);
+    private void LogSkipped(string description, Exception error) =>
+        _logger.Warning(
+            "{Server} failed to scrub {File}: {Reason}. The next pass tries again",
+            settings.PersistenceId, description, error.Message);
 
     private sealed record NextStep
     {

@@ -19,9 +19,10 @@ internal sealed class EventCodec(ExtendedActorSystem system)
         {
             var bytes = raftSerializer.ToPooled(persistent.Payload);
             var writer = persistent.WriterGuid ?? string.Empty;
-            return Body(raftSerializer.Identifier, raftSerializer.Manifest(
-                persistent.Payload), writer, bytes.Memory) with
-            { Pooled = bytes };
+            return Body(raftSerializer.Identifier, raftSerializer.Manifest(persistent.Payload), writer, bytes.Memory) with
+            {
+                Pooled = bytes,
+            };
         }
 
         var payload = Akka.Serialization.Serialization.WithTransport(system, () => serializer.ToBinary(persistent.Payload));

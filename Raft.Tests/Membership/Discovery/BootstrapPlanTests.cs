@@ -38,9 +38,9 @@ public sealed class BootstrapPlanTests
         AssertWaits("exactly 3", View(1, 2, 3, 4), Discovered(1), Discovered(2), Discovered(3), Discovered(4));
         AssertWaits("to identify itself", View(1, 2, 3, 4), Discovered(1), Discovered(2), Discovered(3));
         AssertWaits("has state", View(1, 2, 3), Discovered(1), Discovered(2), Discovered(3) with { IsEmpty = false });
-        AssertWaits("has state", View(1, 2, 3, 4), Discovered(1), Discovered(2), Discovered(3), Discovered(
-            4, 0) with
-        { IsEmpty = false });
+        AssertWaits(
+            "has state", View(1, 2, 3, 4), Discovered(1), Discovered(2), Discovered(3),
+            Discovered(4, 0) with { IsEmpty = false });
         AssertWaits("agreement on the group's size", View(1, 2, 3), Discovered(1), Discovered(2), Discovered(3, expect: 5));
         AssertWaits(
             "duplicate server id", View(1, 2, 3), Discovered(1), Discovered(2), Discovered(3) with { Id = new ServerId("n1") });

@@ -117,9 +117,10 @@ public sealed class DiscoveryPlannerTests
         // healthy quorum, or too few voters would remain.
         Assert.Null(Next(Voters(1, 2, 3, 4, 5), four, LastContacts((1, 0), (2, 0), (3, 0), (4, 0), (5, 59))));
         Assert.Null(Next(Voters(1, 2, 3, 4, 5), [.. four, Discovered(5)], LastContacts((1, 0), (2, 0), (3, 0), (4, 0), (5, 60))));
-        Assert.Null(Next(
-            Voters(1, 2, 3, 4, 5), four, LastContacts((1, 0), (2, 0), (3, 0), (4, 0), (5, 60)),
-            Policy with { RemoveAfter = null }));
+        Assert.Null(
+            Next(
+                Voters(1, 2, 3, 4, 5), four, LastContacts((1, 0), (2, 0), (3, 0), (4, 0), (5, 60)),
+                Policy with { RemoveAfter = null }));
         Assert.Null(
             Next(Voters(1, 2, 3, 4, 5), [Discovered(1), Discovered(2)], LastContacts((1, 0), (2, 0), (3, 70), (4, 70), (5, 70))));
         Assert.Null(Next(Voters(1, 2, 3, 4, 5), four, LastContacts((1, 0), (2, 0), (3, 0), (4, 0))));

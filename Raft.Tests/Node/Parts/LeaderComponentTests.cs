@@ -26,8 +26,7 @@ public sealed class LeaderComponentTests
         _restores = new RestoreRequests(State, Outbox, _fixture.Machine, _transfer);
         _leader = new LeaderRole(
             State, Outbox, _proposals, _transfer, _restores, _fixture.Machine, _fixture.Retained, _fixture.Snapshots,
-            _fixture.Compactor,
-            _fixture.Observations, DateTimeOffset.UnixEpoch);
+            _fixture.Compactor, _fixture.Observations, DateTimeOffset.UnixEpoch);
         _leader.Start([]);
         AcknowledgeHeartbeat(Server2);
         AcknowledgeHeartbeat(Server3);
@@ -260,9 +259,10 @@ public sealed class LeaderComponentTests
         _leader.Handle(new HeartbeatAcknowledged(
             _fixture.HeaderFrom(server), 2, round, _fixture.Now, OwnCapabilities, null, new(2, stoppedAt)));
 
-    private void AcknowledgeEntries(ServerId server) => _leader.Handle(new FollowerProgress(
-        server, 2, ProgressState.Probe, State.Log.LastIndex, State.Log.LastIndex + 1, NodeComponentFixture.JournalOf(server),
-        false));
+    private void AcknowledgeEntries(ServerId server) =>
+        _leader.Handle(new FollowerProgress(
+            server, 2, ProgressState.Probe, State.Log.LastIndex, State.Log.LastIndex + 1,
+            NodeComponentFixture.JournalOf(server), false));
 
     private void CommitAll()
     {

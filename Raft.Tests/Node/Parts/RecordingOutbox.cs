@@ -53,8 +53,8 @@ internal sealed class RecordingOutbox(NodeState state) : Outbox(state), ITimerSc
     /// <summary>Removes and returns the single message of a type, and fails unless there is exactly one.</summary>
     public T TakeSingle<T>(string to = "") => Assert.Single(Take<T>(to));
 
-    public IActorRef Address(string name) => _addresses.GetValueOrDefault(
-        name) ?? (_addresses[name] = new RecordingActorRef(name, _sent));
+    public IActorRef Address(string name) =>
+        _addresses.GetValueOrDefault(name) ?? (_addresses[name] = new RecordingActorRef(name, _sent));
 
     public override IActorRef Resolve(Server server) => Address(server.Id.Value);
 

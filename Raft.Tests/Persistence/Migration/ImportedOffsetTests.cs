@@ -37,8 +37,8 @@ public sealed class ImportedOffsetTests : IAsyncLifetime, IDisposable
             await JournalImport.CopyAsync(source[0], target[0]);
 
             var (application, queries) = (target.Application, target.Application.Queries);
-            var foreign = (await source.Application.ToListAsync(
-                source.Application.Queries.CurrentAllEvents(Offset.NoOffset())))[2];
+            var foreign =
+                (await source.Application.ToListAsync(source.Application.Queries.CurrentAllEvents(Offset.NoOffset())))[2];
             await Assert.AllAsync(
                 [
                     queries.CurrentAllEvents(foreign.Offset), queries.AllEvents(foreign.Offset).Take(1),

@@ -219,8 +219,9 @@ public sealed class PartitionedEntitiesTests(ThreePartitions partitions) : IClas
 
         static async Task AssertRestoreRefusedAsync(EntityProcess target, string[] backupFiles, string expectedMessage) =>
             Assert.Contains(
-            expectedMessage,
-            (await Assert.ThrowsAsync<RaftPersistenceException>(() => EntityBackup.RestoreAsync(target, backupFiles))).Message);
+                expectedMessage,
+                (await Assert.ThrowsAsync<RaftPersistenceException>(() => EntityBackup.RestoreAsync(target, backupFiles)))
+                    .Message);
 
         static async Task<IEnumerable<string>> EventsAsync(Application application) =>
             (await Task.WhenAll(application.Queries.ByPartition().Select(
@@ -276,8 +277,11 @@ public sealed class PartitionedEntitiesTests(ThreePartitions partitions) : IClas
     /// <summary>Starts two new entities in each of three partitions, and writes three tagged events for each.</summary>
     private static async Task<string[]> WriteAsync(Application application, string tag)
     {
-        var ids = Enumerable.Range(0, 3).SelectMany(static position => Enumerable.InfiniteSequence(0, 1)
-            .Select(static _ => Application.NewId()).Where(id => SlotRange.PositionOf(Slots.Of(id), 3) == position).Take(2))
+        var ids = Enumerable.Range(0, 3)
+            .SelectMany(static position => Enumerable.InfiniteSequence(0, 1)
+                .Select(static _ => Application.NewId())
+                .Where(id => SlotRange.PositionOf(Slots.Of(id), 3) == position)
+                .Take(2))
             .ToArray();
         await Task.WhenAll(ids.Select(async id =>
         {

@@ -110,10 +110,9 @@ public sealed class IncarnationTests(EntityGroup group)
         // First, consecutive conflicts, which would open Akka's circuit breaker. Then conflicts batched into the same
         // commands as the unrelated entities' writes.
         await Task.WhenAll(duplicates[1..16].Select(static duplicate => duplicate.ExpectFailedWriteAsync("loses")));
-        await Task.WhenAll(unrelated.Select((entity, number) =>
-            Task.WhenAll(entity.WriteAsync("mine"), number < 15
-                ? duplicates[16 + number].ExpectFailedWriteAsync("loses")
-                : Task.CompletedTask)));
+        await Task.WhenAll(unrelated.Select((entity, number) => Task.WhenAll(
+            entity.WriteAsync("mine"),
+            number < 15 ? duplicates[16 + number].ExpectFailedWriteAsync("loses") : Task.CompletedTask)));
 
         await Assert.AllAsync(
             Enumerable.Range(0, 50), async number => Assert.Equal(["mine"], await _application.RecoverAsync($"{_id}-{number}")));
@@ -245,7 +244,8 @@ public sealed class IncarnationTests(EntityGroup group)
             Enumerable.Range(0, 11).Select(number => proxy.Application.StartAsync($"{_id}{number}")));
         proxy.DropCommands();
 
-        var writes = entities.Select(static entity => entity.RunAsync<object>(actor => actor.Write([new byte[100_000]])))
+        var writes = entities
+            .Select(static entity => entity.RunAsync<object>(actor => actor.Write([new byte[100_000]])))
             .ToList();
 
         Assert.Contains("max-waiting-bytes", Assert.IsType<Failed>(await await Task.WhenAny(writes)).Cause.Message);

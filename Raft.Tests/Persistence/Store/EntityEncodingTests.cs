@@ -90,8 +90,9 @@ public sealed class EntityEncodingTests
             good with { Entity = new string('x', 1025) }, good with { Events = [Event(1, EntityLimits.MaxItemBytes)] }, good,
         ]));
 
-        Assert.Equal([.. Enumerable.Repeat(EntityWriteStatus.Invalid, 5), EntityWriteStatus.Stored], response.Results.Select(
-            one => one.Status));
+        Assert.Equal(
+            [.. Enumerable.Repeat(EntityWriteStatus.Invalid, 5), EntityWriteStatus.Stored],
+            response.Results.Select(one => one.Status));
     }
 
     /// <summary>

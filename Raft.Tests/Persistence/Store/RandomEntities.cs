@@ -79,8 +79,9 @@ internal sealed class RandomEntities(SeededRandom random)
     private void CheckSnapshot(Replica replica, string name)
     {
         var range = random.Pick(SnapshotRange.All, RandomRange());
-        var expected = Model[name].Snapshots.Where(parts => range.Contains(parts[0].Header)).MaxBy(
-            parts => parts[0].Header.Number);
+        var expected = Model[name].Snapshots
+            .Where(parts => range.Contains(parts[0].Header))
+            .MaxBy(parts => parts[0].Header.Number);
         var found = replica.Ask<EntityResult>(new FindSnapshot(name, range)) as SnapshotPart;
         Assert.Equal(expected?[0].Header, found?.Header);
         foreach (var part in expected ?? [])

@@ -23,6 +23,6 @@ public sealed class ClusterTrafficTests
     [InlineData("/system/cluster/heartbeatReceiver", true)]
     [InlineData("/system/cluster/core", false)]
     [InlineData("/system/cluster/core/daemon/x", false)]
-    public void Only_listed_actor_paths_receive_cluster_traffic(string path, bool isClusterActor) => Assert.Equal(
-        isClusterActor, ClusterTraffic.IsClusterPath(path));
+    public void Only_listed_actor_paths_receive_cluster_traffic(string path, bool isClusterActor) =>
+        Assert.Equal(isClusterActor, ClusterTraffic.IsClusterPath(path));
 }

@@ -12,8 +12,8 @@ public sealed class ControlFrameRulesTests
     [InlineData(3)]
     [InlineData(4)]
     [InlineData(5)]
-    public void Heartbeat_and_disassociate_frames_are_well_formed_without_a_body(int command) => Assert.True(
-        IsWellFormed(Varint(1, command)));
+    public void Heartbeat_and_disassociate_frames_are_well_formed_without_a_body(int command) =>
+        Assert.True(IsWellFormed(Varint(1, command)));
 
     [Theory]
     [InlineData(0)]

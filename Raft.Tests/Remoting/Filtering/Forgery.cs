@@ -52,8 +52,8 @@ public sealed class Forger(ExtendedActorSystem system) : SerializerWithStringMan
 
     public override string Manifest(object o) => ((Forgery)o).Manifest;
 
-    public override object FromBinary(byte[] bytes, string manifest) => throw new NotSupportedException(
-        "forged messages are never deserialized");
+    public override object FromBinary(byte[] bytes, string manifest) =>
+        throw new NotSupportedException("forged messages are never deserialized");
 }
 
 /// <summary>Builds Akka.Remote's Protobuf frames by hand, because its own classes for them are not public.</summary>

@@ -342,7 +342,8 @@ public sealed class FrameRulesTests
     [InlineData("serializers = [ 17, \"-5\" ]", true, new[] { -5, 17 })]
     public void Inbound_filter_settings_are_parsed_from_HOCON(string section, bool enabled, int[] serializers)
     {
-        var read = InboundFilterSettings.Create(ConfigurationFactory.ParseString($"raft.inbound-filter {{ {section} }}"), inCluster: false);
+        var read = InboundFilterSettings.Create(
+            ConfigurationFactory.ParseString($"raft.inbound-filter {{ {section} }}"), inCluster: false);
         Assert.Equal(enabled, read.Enabled);
         Assert.Equal(serializers, read.Serializers.Order());
     }
@@ -373,8 +374,8 @@ public sealed class FrameRulesTests
     private static FrameRules Rules(params int[] allowedSerializers) =>
         new(new InboundFilterSettings { Serializers = allowedSerializers.ToFrozenSet() });
 
-    private static FrameRejection? Check(byte[] payload, params int[] allowedSerializers) => Rules(allowedSerializers).Check(
-        Frame(Envelope(payload)));
+    private static FrameRejection? Check(byte[] payload, params int[] allowedSerializers) =>
+        Rules(allowedSerializers).Check(Frame(Envelope(payload)));
 
     private sealed class ManualTime : TimeProvider
     {

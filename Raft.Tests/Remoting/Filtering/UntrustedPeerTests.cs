@@ -119,8 +119,8 @@ public sealed class UntrustedPeerTests() : InboundFilterTestBase(Sizes)
         await AssertServingAsync();
         Assert.Equal(status.Term, (await To("/user/raft-g").Ask<RaftStatus>(new GetStatus(), Timeout)).Term);
         Assert.Contains(
-            LogLines, static line => line.Contains(
-                "rejected a shutdown request from akka.tcp://stranger@", StringComparison.Ordinal));
+            LogLines,
+            static line => line.Contains("rejected a shutdown request from akka.tcp://stranger@", StringComparison.Ordinal));
     }
 
     [Fact]

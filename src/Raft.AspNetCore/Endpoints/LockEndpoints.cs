@@ -185,8 +185,8 @@ internal sealed class LockEndpoints
                         context,
                         $"'{name}' is not free yet, with {waiting.Ahead} waiters ahead of {request.Owner}; "
                             + (request.HasExplicitOwner
-                            ? $"retry with the same owner within {QueuePositionTtlMs / 1000} s to keep the queue position"
-                            : "pass the parameter 'owner' to keep the queue position across retries"));
+                                ? $"retry with the same owner within {QueuePositionTtlMs / 1000} s to keep the queue position"
+                                : "pass the parameter 'owner' to keep the queue position across retries"));
                     return false;
                 case Waiting waiting:
                     await queue.WaitForTurnAsync(name, claim, waiting, waitDeadline.Remaining, aborted);

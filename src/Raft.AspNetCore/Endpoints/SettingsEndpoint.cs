@@ -25,10 +25,17 @@ internal static class SettingsEndpoint
     }
 
     /// <summary>Formats all settings under a path, one per line, with secrets hidden.</summary>
-    private static IEnumerable<string> Lines(string path, HoconValue value) => !value.IsObject()
-        ? [$"{path} = {(Secrets.Any(secret => path.Contains(secret, StringComparison.Ordinal)) ? "(hidden)" : FormatValue(value))}"]
-        : value.GetObject().Items.OrderBy(static item => item.Key, StringComparer.Ordinal)
+    private static IEnumerable<string> Lines(string path, HoconValue value)
+    {
+        if (!value.IsObject())
+        {
+            var isSecret = Secrets.Any(secret => path.Contains(secret, StringComparison.Ordinal));
+            return [$"{path} = {(isSecret ? "(hidden)" : FormatValue(value))}"];
+        }
+
+        return value.GetObject().Items.OrderBy(static item => item.Key, StringComparer.Ordinal)
             .SelectMany(item => Lines($"{path}.{item.Key}", item.Value));
+    }
 
     // Akka's HOCON types cannot print objects inside lists, and an empty list is neither an object, an array nor a string.
     private static string FormatValue(HoconValue value) =>

@@ -101,9 +101,11 @@ internal static class FailureResponse
             context.Response.Headers.RetryAfter = seconds.ToString(CultureInfo.InvariantCulture);
         }
 
-        var body = new ErrorBody(
-            message, JsonResponse.Text(failure.Outcome))
-        { Leader = leader, Permanent = failure.IsPermanent };
+        var body = new ErrorBody(message, JsonResponse.Text(failure.Outcome))
+        {
+            Leader = leader,
+            Permanent = failure.IsPermanent,
+        };
         return JsonResponse.WriteAsync(context, Status(failure), body);
     }
 }

@@ -117,8 +117,8 @@ internal sealed class LeaseClients : IExtension
     {
         if (_resolverLease is { } lease
             && _leaveTracker is { } leaveTracker
-            && await leaveTracker.Ask<bool>(new GracefulLeaveTracker.HasLeftGracefully(), TimeSpan.FromSeconds(1)).ConfigureAwait(
-                false))
+            && await leaveTracker.Ask<bool>(new GracefulLeaveTracker.HasLeftGracefully(), TimeSpan.FromSeconds(1))
+                .ConfigureAwait(false))
         {
             var config = _system.Settings.Config;
             var detectionTime = config.GetTimeSpan("akka.cluster.failure-detector.acceptable-heartbeat-pause");

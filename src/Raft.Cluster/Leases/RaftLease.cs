@@ -177,8 +177,8 @@ public sealed class RaftLease : Lease
         }
 
         _held = null;
-        var resource = await _client().AcquireAsync(Settings.LeaseName, cancellationToken: cancellationToken).ConfigureAwait(
-            false);
+        var resource = await _client().AcquireAsync(Settings.LeaseName, cancellationToken: cancellationToken)
+            .ConfigureAwait(false);
         if (resource is not { IsHeld: true })
         {
             return false;

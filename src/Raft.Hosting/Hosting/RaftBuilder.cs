@@ -298,8 +298,8 @@ public sealed class RaftBuilder
             _groups[group] = existing.Partitions is null || existing.Partitions == partitions
                 ? wanted
                 : throw new ArgumentException(
-                $"Another dictionary already set {existing.Partitions} partitions for group '{group}'; use the same "
-                    + $"number.", nameof(partitions));
+                    $"Another dictionary already set {existing.Partitions} partitions for group '{group}'; use the same number.",
+                    nameof(partitions));
         }
 
         _dictionaryGroups[name] = group;

@@ -11,10 +11,11 @@ internal sealed record RaftHealthCheck(
     ImmutableArray<string> Tags,
     Func<RaftRuntime, CancellationToken, Task<HealthCheckResult>> RunAsync)
 {
-    public static IEnumerable<RaftHealthCheck> AllOf(RaftBuilder builder) => builder.Groups
-        .SelectMany(group => Enum.GetValues<HealthCheckKind>().Select(
-            kind => CreateServerCheck(group.Name, kind, builder.HealthOptions)))
-        .Concat(builder.Features.SelectMany(static feature => feature.HealthChecks));
+    public static IEnumerable<RaftHealthCheck> AllOf(RaftBuilder builder) =>
+        builder.Groups
+            .SelectMany(group =>
+                Enum.GetValues<HealthCheckKind>().Select(kind => CreateServerCheck(group.Name, kind, builder.HealthOptions)))
+            .Concat(builder.Features.SelectMany(static feature => feature.HealthChecks));
 
     public HealthCheckRegistration ToRegistration(Func<RaftRuntime> runtime) =>
         new(Name, new BoundCheck(this, runtime), Failure, Tags);
@@ -27,8 +28,8 @@ internal sealed record RaftHealthCheck(
         return new($"raft-{group}-{tag}", failure, ["raft", tag], async (runtime, cancellationToken) =>
         {
             var problem = !runtime.IsClientOnly
-                ? await new ServerHealth(runtime.ActorSystem, group, limits).FindProblemAsync(
-                    kind, options.Timeout, cancellationToken)
+                ? await new ServerHealth(runtime.ActorSystem, group, limits)
+                    .FindProblemAsync(kind, options.Timeout, cancellationToken)
                 : kind == HealthCheckKind.Ready ? await FindClientProblemAsync(runtime, group, options.Timeout, cancellationToken)
                 : null;
             return problem is null ? HealthCheckResult.Healthy() : new HealthCheckResult(failure, problem);

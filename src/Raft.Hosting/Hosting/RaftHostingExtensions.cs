@@ -72,8 +72,8 @@ public static class RaftHostingExtensions
         foreach (var check in RaftHealthCheck.AllOf(builder))
         {
             akka.WithHealthCheck(
-                check.Name, (_, _, cancellationToken) => check.RunAsync(hosted.Runtime, cancellationToken), check.Failure,
-                check.Tags);
+                check.Name, (_, _, cancellationToken) => check.RunAsync(hosted.Runtime, cancellationToken),
+                check.Failure, check.Tags);
         }
 
         return akka;

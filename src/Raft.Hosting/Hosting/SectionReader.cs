@@ -59,8 +59,8 @@ internal sealed partial class SectionReader(
     private static string Pascal(string key) => string.Concat(
         key.Split('-', StringSplitOptions.RemoveEmptyEntries).Select(static word => char.ToUpperInvariant(word[0]) + word[1..]));
 
-    private static bool HasKey(IConfigurationSection given, string key) => given.Key.Equals(
-        key, StringComparison.OrdinalIgnoreCase);
+    private static bool HasKey(IConfigurationSection given, string key) =>
+        given.Key.Equals(key, StringComparison.OrdinalIgnoreCase);
 
     private static string Block(IEnumerable<string> lines) => $"{{\n{string.Join('\n', lines)}\n}}";
 
@@ -123,8 +123,8 @@ internal sealed partial class SectionReader(
         return $"[{string.Join(", ", elements.Select(element => QuoteValue(element, path)))}]";
     }
 
-    private static string QuoteValue(string text, string path) => Quote(
-        EnumSettings.Contains(path) ? text.ToLowerInvariant() : text);
+    private static string QuoteValue(string text, string path) =>
+        Quote(EnumSettings.Contains(path) ? text.ToLowerInvariant() : text);
 
     private static string Flag(IConfigurationSection given) => Text(given).ToUpperInvariant() switch
     {

@@ -197,6 +197,7 @@ public sealed class PartitionClient
         MapGroup.Actor, $"slot-{slot}", sent => sent is ClientRequest request ? new SlotRequest(slot, request) : sent));
 
     private async Task<PartitionMap> ChangeAsync(MapCommand command, CancellationToken cancellationToken) =>
-        MapOf((await MapGroup.ApplyAsync(PartitionJson.Write(command), cancellationToken: cancellationToken).ConfigureAwait(
-            false)).Result);
+        MapOf(
+            (await MapGroup.ApplyAsync(PartitionJson.Write(command), cancellationToken: cancellationToken).ConfigureAwait(false))
+                .Result);
 }

@@ -33,8 +33,7 @@ internal sealed class EntityClient
     /// <param name="ownServer">This process's server, which is tried first for reads; null sends them to the leader.</param>
     public EntityClient(
         EntitySettings settings, RaftClient client, ImmutableArray<IActorRef> servers, ITimeProvider clock,
-        int partitionIndex = 0,
-        IActorRef? ownServer = null)
+        int partitionIndex = 0, IActorRef? ownServer = null)
     {
         Settings = settings;
         Slots = settings.Partitions > 0 ? SlotRange.Of(partitionIndex, settings.Partitions) : null;

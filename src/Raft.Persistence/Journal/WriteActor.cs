@@ -94,10 +94,12 @@ internal sealed class WriteActor(EntityGroups groups) : UntypedActor
         }
 
         write.After = _incarnations.LastStoredNumberOf(write);
-        var failure = _incarnations.EarlierFailureOf(write) ?? (write.Bytes > 0 && _waiting.ExceedsLimit(write.GroupIndex)
-            ? FailureOf(write,
-                $"{_waiting.Of(write.GroupIndex)} bytes are already queued for it ({EntitySettings.Path}.max-waiting-bytes)")
-            : null);
+        var failure = _incarnations.EarlierFailureOf(write)
+            ?? (write.Bytes > 0 && _waiting.ExceedsLimit(write.GroupIndex)
+                ? FailureOf(
+                    write,
+                    $"{_waiting.Of(write.GroupIndex)} bytes are already queued for it ({EntitySettings.Path}.max-waiting-bytes)")
+                : null);
         if (failure is null && write.NextChunk())
         {
             EnqueueReady(write);
@@ -279,11 +281,12 @@ internal sealed class WriteActor(EntityGroups groups) : UntypedActor
         }
     }
 
-    private RaftPersistenceException FailureOf(PendingEntityWrite write, string reason) => new(
-        $"Group {groups.All[write.GroupIndex].Name} "
-            + $"{(write.Outcome == Outcome.NotDone ? "has not" : "may or may not have")} stored "
-        + $"the events of '{write.Entity}' after {write.After}: {reason}.",
-        write.Outcome);
+    private RaftPersistenceException FailureOf(PendingEntityWrite write, string reason) =>
+        new(
+            $"Group {groups.All[write.GroupIndex].Name} "
+                + $"{(write.Outcome == Outcome.NotDone ? "has not" : "may or may not have")} stored "
+                + $"the events of '{write.Entity}' after {write.After}: {reason}.",
+            write.Outcome);
 
     /// <summary>
     /// The ready writes of one group, and its remaining budget of batches in flight. Each group has its own, so that an

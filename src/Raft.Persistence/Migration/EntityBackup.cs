@@ -270,31 +270,30 @@ public static class EntityBackup
     private static async Task ThrowIfAheadAsync(EntityClient group, Database source, CancellationToken cancellationToken)
     {
         var local = StateMark.Of(StateRow.Read(source).Totals);
-        var statistics = await group.ReadAsync<EntityStatistics>(new ReadStatistics(), null, cancellationToken).ConfigureAwait(
-            false);
+        var statistics = await group.ReadAsync<EntityStatistics>(new ReadStatistics(), null, cancellationToken)
+            .ConfigureAwait(false);
         if (!new StateMark(statistics.LastPosition, statistics.Changes).IsAtLeast(local))
         {
             throw new RaftPersistenceException(
-                $"{source.Path} has changes that the group does not have, at offset {local.Position} of "
-                    + $"{statistics.LastPosition}. It "
-                + $"belongs to another group, or predates a restore. Pass the directory of a running server.");
+                $"{source.Path} has changes that the group does not have, "
+                    + $"at offset {local.Position} of {statistics.LastPosition}. It belongs to another group, "
+                    + $"or predates a restore. Pass the directory of a running server.");
         }
     }
 
     private static async Task AwaitAcknowledgedAsync(EntityClient group, Database source, CancellationToken cancellationToken)
     {
-        var statistics = await group.ReadAsync<EntityStatistics>(new ReadStatistics(), null, cancellationToken).ConfigureAwait(
-            false);
+        var statistics = await group.ReadAsync<EntityStatistics>(new ReadStatistics(), null, cancellationToken)
+            .ConfigureAwait(false);
         var deadline = group.Now + group.Settings.ReadTimeout;
-        while (StateMark.Of(StateRow.Read(source).Totals) is var local && !local.IsAtLeast(
-            new(statistics.LastPosition, statistics.Changes)))
+        while (StateMark.Of(StateRow.Read(source).Totals) is var local
+            && !local.IsAtLeast(new(statistics.LastPosition, statistics.Changes)))
         {
             if (group.Now > deadline)
             {
                 throw new RaftPersistenceException(
-                    $"{source.Path} is lagging behind its group, at offset {local.Position} of "
-                        + $"{statistics.LastPosition}. Take the "
-                    + $"backup from a running server that has caught up.");
+                    $"{source.Path} is lagging behind its group, at offset {local.Position} of {statistics.LastPosition}. "
+                        + $"Take the backup from a running server that has caught up.");
             }
 
             await Task.Delay(PollInterval, cancellationToken).ConfigureAwait(false);

@@ -109,6 +109,6 @@ internal sealed class EntityImport(IEntitySource source, EntityClient group, str
         return new SnapshotsChanged(revision);
     }
 
-    private Task<EntityResult> ApplyAsync(EntityCommand command) => group.ApplyAsync<EntityResult>(
-        command, null, cancellationToken);
+    private Task<EntityResult> ApplyAsync(EntityCommand command) =>
+        group.ApplyAsync<EntityResult>(command, null, cancellationToken);
 }

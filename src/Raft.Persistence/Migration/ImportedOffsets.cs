@@ -13,8 +13,8 @@ internal static class ImportedOffsets
         EntityGroups target, long sourceEpoch, bool allowsOverlap, CancellationToken cancellationToken)
     {
         var empty = new List<EntityClient>();
-        foreach (var (group, statistics) in target.All.Zip(
-            await target.ReadStatisticsAsync(cancellationToken).ConfigureAwait(false)))
+        foreach (var (group, statistics) in
+            target.All.Zip(await target.ReadStatisticsAsync(cancellationToken).ConfigureAwait(false)))
         {
             if (statistics is { Entities: 0, LastPosition: 0, Changes: 0 })
             {
@@ -23,9 +23,9 @@ internal static class ImportedOffsets
             else if (!allowsOverlap && OffsetEpoch.Of(statistics.LastPosition) == sourceEpoch)
             {
                 throw new RaftPersistenceException(
-                    $"Group {group.Name} already has {statistics.Entities} entities and offsets up to "
-                        + $"{statistics.LastPosition}, which a "
-                    + $"query could not distinguish from the source's offsets. Import into new servers. Or, with RunAsync, "
+                    $"Group {group.Name} already has {statistics.Entities} entities "
+                    + $"and offsets up to {statistics.LastPosition}, which a query could not distinguish "
+                    + $"from the source's offsets. Import into new servers. Or, with RunAsync, "
                     + $"set {nameof(ImportOptions.AllowOverlappingOffsets)} and reset the offset of every projection "
                     + $"yourself.");
             }

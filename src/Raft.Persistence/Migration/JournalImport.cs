@@ -48,10 +48,10 @@ public static class JournalImport
         // The lists are processed sequentially, so an entity that appears in both is never imported twice concurrently.
         var lists = new[] { source.Entities(), options.MoreEntities }.Select(list => list.Where(options.Includes));
         var target = RaftPersistence.Get(application).Groups;
-        await ImportedOffsets.StartEpochAsync(target, 0, options.AllowOverlappingOffsets, cancellationToken).ConfigureAwait(
-            false);
-        return await RunAsync(source, lists, target, options.Parallelism, options.OnEntity, cancellationToken).ConfigureAwait(
-            false);
+        await ImportedOffsets.StartEpochAsync(target, 0, options.AllowOverlappingOffsets, cancellationToken)
+            .ConfigureAwait(false);
+        return await RunAsync(source, lists, target, options.Parallelism, options.OnEntity, cancellationToken)
+            .ConfigureAwait(false);
     }
 
     /// <summary>
@@ -83,8 +83,8 @@ public static class JournalImport
         var groups = new SourceGroups(source.Groups);
         var statistics = await source.Groups.ReadStatisticsAsync(cancellationToken).ConfigureAwait(false);
         var epoch = statistics.Max(static one => OffsetEpoch.Of(one.LastPosition));
-        await ImportedOffsets.StartEpochAsync(target.Groups, epoch, allowsOverlap: false, cancellationToken).ConfigureAwait(
-            false);
+        await ImportedOffsets.StartEpochAsync(target.Groups, epoch, allowsOverlap: false, cancellationToken)
+            .ConfigureAwait(false);
         return await RunAsync(
             groups, [groups.Entities()], target.Groups, ImportOptions.DefaultParallelism, onEntity, cancellationToken)
             .ConfigureAwait(false);

@@ -18,8 +18,8 @@ internal sealed class ProjectionCarryOver(
 {
     private readonly string _id = projection.PersistenceId;
     private readonly EntityClient _group = RaftPersistence.Get(application).Groups.For(projection.PersistenceId);
-    private readonly EntityPayloadSerializer _events = new(
-        application, application.Settings.Config.GetConfig(RaftPersistence.JournalPlugin));
+    private readonly EntityPayloadSerializer _events =
+        new(application, application.Settings.Config.GetConfig(RaftPersistence.JournalPlugin));
     private readonly EntityPayloadSerializer _snapshots =
         new(application, application.Settings.Config.GetConfig(RaftPersistence.SnapshotPlugin));
 
@@ -28,9 +28,8 @@ internal sealed class ProjectionCarryOver(
         if (EpochOf(end) == 0)
         {
             throw Failure(
-                $"the group had data before the import, so its offset {FormatOffset(end)} cannot be distinguished from "
-                    + $"an offset of "
-                + $"the source. Set the projection's offset yourself, or import into a new group");
+                $"the group had data before the import, so its offset {FormatOffset(end)} cannot be distinguished "
+                    + $"from an offset of the source. Set the projection's offset yourself, or import into a new group");
         }
 
         var state = await _group.ReadAsync<EntityState>(new ReadEntity(_id), null, cancellationToken).ConfigureAwait(false);
@@ -71,8 +70,8 @@ internal sealed class ProjectionCarryOver(
             from = header.Number + 1;
         }
 
-        var pages = new PageReader(_group, NoLogger.Instance, isLive: false).HistoryAsync(
-            _id, from, long.MaxValue, cancellationToken);
+        var pages = new PageReader(_group, NoLogger.Instance, isLive: false)
+            .HistoryAsync(_id, from, long.MaxValue, cancellationToken);
         await foreach (var stored in pages.SelectMany(static page => page.AsEnumerable()).ConfigureAwait(false))
         {
             Consider(_events.Read(stored).Payload, null);

@@ -72,8 +72,8 @@ internal static class SnapshotRules
 
     private static void Remove(IEventStore store, EntityHead head, SnapshotRange range)
     {
-        foreach (var row in store.Rows.Snapshots(head.Id, range.MinNumber, range.MaxNumber).Where(
-            row => range.Contains(row.Header)))
+        foreach (var row in store.Rows.Snapshots(head.Id, range.MinNumber, range.MaxNumber)
+            .Where(row => range.Contains(row.Header)))
         {
             store.Remove(row);
         }

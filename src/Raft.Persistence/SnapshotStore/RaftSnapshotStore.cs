@@ -96,9 +96,9 @@ internal sealed class RaftSnapshotStore : UntypedActor
             if (_waiting.ExceedsLimit(partition, bytes.Length))
             {
                 throw new RaftPersistenceException(
-                    $"The snapshot of '{entity}' has {bytes.Length} bytes, and {_waiting.Of(partition)} bytes are "
-                        + $"already queued; "
-                    + $"{EntitySettings.Path}.max-waiting-bytes allows {_groups.Settings.MaxWaitingBytes}.");
+                    $"The snapshot of '{entity}' has {bytes.Length} bytes, "
+                        + $"and {_waiting.Of(partition)} bytes are already queued; "
+                        + $"{EntitySettings.Path}.max-waiting-bytes allows {_groups.Settings.MaxWaitingBytes}.");
             }
 
             Enqueue(new Work(entity, Sender, SaveAsync, Failure) { Bytes = bytes.Length });

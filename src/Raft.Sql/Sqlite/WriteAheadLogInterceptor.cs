@@ -26,8 +26,8 @@ internal sealed class WriteAheadLogInterceptor(string? schema) : ConnectionInter
 
     private volatile bool _isFileMissing;
 
-    public override void ConnectionOpening(ConnectionEventData eventData, DbConnection connection) => ThrowIfFileMissing(
-        connection);
+    public override void ConnectionOpening(ConnectionEventData eventData, DbConnection connection) =>
+        ThrowIfFileMissing(connection);
 
     public override Task ConnectionOpeningAsync(
         ConnectionEventData eventData, DbConnection connection, CancellationToken cancellationToken)

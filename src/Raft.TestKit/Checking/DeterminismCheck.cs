@@ -26,8 +26,9 @@ internal sealed class DeterminismCheck(MachineUnderTest subject, Func<object, st
         try
         {
             var first = subject.Start();
-            Reference = ([.. commands.Select((command, place) => first.Apply(place + 1, command))], first.Observe(
-                commands.Count));
+            Reference = (
+                [.. commands.Select((command, place) => first.Apply(place + 1, command))],
+                first.Observe(commands.Count));
             return CheckInForeignEnvironment(commands, names) ?? CheckSnapshots(commands, names)
                 ?? (first.Hash(commands.Count) is null ? null : CompareHashes(commands, names));
         }

@@ -41,9 +41,9 @@ internal sealed class JsonShapes
 
     /// <summary>Returns a sample's shape: its property paths without their values.</summary>
     public static string ShapeOf(string line) =>
-        IsEnumeration(line) ? line : Parse(line) is var (name, json)
-            ? string.Join(' ', PropertyPaths(name, json).Distinct())
-            : line;
+        IsEnumeration(line) ? line
+        : Parse(line) is var (name, json) ? string.Join(' ', PropertyPaths(name, json).Distinct())
+        : line;
 
     /// <summary>
     /// Returns the paths of the properties whose values do not survive a round trip through the current release.
@@ -120,8 +120,8 @@ internal sealed class JsonShapes
 
     private static IEnumerable<string> PropertyPaths(string path, JsonElement json) => json.ValueKind switch
     {
-        JsonValueKind.Object => json.EnumerateObject().SelectMany(
-            property => PropertyPaths($"{path}.{property.Name}", property.Value)),
+        JsonValueKind.Object =>
+            json.EnumerateObject().SelectMany(property => PropertyPaths($"{path}.{property.Name}", property.Value)),
         JsonValueKind.Array => json.EnumerateArray().SelectMany(element => PropertyPaths(path, element)),
         _ => [path],
     };

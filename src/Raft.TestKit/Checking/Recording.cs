@@ -72,7 +72,10 @@ internal sealed class Recording(string file, Func<IStateMachine> factory, IReadO
                 otherFormat ??= new CheckFailure(
                     "its results equal the recording, but its state cannot be compared",
                     $"After {LastCommand}",
-                    [$"the format is {ValueFormatter.Format(replayed.State?.Format)}, but {ValueFormatter.Format(format)} was recorded"],
+                    [
+                        $"the format is {ValueFormatter.Format(replayed.State?.Format)}, "
+                            + $"but {ValueFormatter.Format(format)} was recorded",
+                    ],
                     $"{origins}\nIf the format was changed intentionally, delete the file to record it again.");
             }
         }

@@ -42,14 +42,14 @@ internal sealed class RecordedClients
     /// <summary>Stops sending requests.</summary>
     public void Stop() => _isStopped = true;
 
-    private void ScheduleNextRequest(ServerId leader) => _world.Schedule(
-        _random.Around(TimeSpan.FromMilliseconds(50)), null, () =>
-    {
-        if (!_isStopped)
+    private void ScheduleNextRequest(ServerId leader) =>
+        _world.Schedule(_random.Around(TimeSpan.FromMilliseconds(50)), null, () =>
         {
-            SendRequest(leader);
-        }
-    });
+            if (!_isStopped)
+            {
+                SendRequest(leader);
+            }
+        });
 
     private void SendRequest(ServerId leader)
     {

@@ -60,8 +60,9 @@ internal sealed class SimulatedJournal : WriteJournalBase
         }
         else if (writeOutcome == SimulatedWriteOutcome.Fails)
         {
-            Respond(incarnation, disk.DrawDelay(), write, static () => new SimulatedFaultException(
-                "a write fails"), isRejected: false);
+            Respond(
+                incarnation, disk.DrawDelay(), write, static () => new SimulatedFaultException("a write fails"),
+                isRejected: false);
         }
         else
         {

@@ -188,8 +188,8 @@ internal sealed class SimulatedSnapshotStore : UntypedActor
         if (snapshots.Random.Chance(disk.Faults.CrashRate))
         {
             _world.Schedule(
-                snapshots.Random.Between(TimeSpan.Zero, duration + TimeSpan.FromMilliseconds(1)), incarnation, () => disk.Crash(
-                    incarnation));
+                snapshots.Random.Between(TimeSpan.Zero, duration + TimeSpan.FromMilliseconds(1)),
+                incarnation, () => disk.Crash(incarnation));
         }
 
         _world.Schedule(duration + disk.DrawDelay(), incarnation, () => sender.Tell(success, self));

@@ -76,11 +76,11 @@ internal sealed class SimulatedNetwork(SimulatedWorld world)
     /// <summary>Starts the coalesced heartbeat actor of a server's process, connected to this network.</summary>
     public IActorRef StartCoalescedHeartbeat(SimulatedServer server, Incarnation incarnation) =>
         incarnation.CoalescedHeartbeat = world.Spawn(
-        incarnation,
-        CoalescedHeartbeatActor.Props(
-            process => new Link(this, server, incarnation, _servers[new ServerId(process.Host!)], null, process.ToString()),
-            dispatcher: string.Empty),
-        "pulse");
+            incarnation,
+            CoalescedHeartbeatActor.Props(
+                process => new Link(this, server, incarnation, _servers[new ServerId(process.Host!)], null, process.ToString()),
+                dispatcher: string.Empty),
+            "pulse");
 
     public void Cut(ServerId from, ServerId to) => _cuts[(from, to)] = _cuts.GetValueOrDefault((from, to)) + 1;
 

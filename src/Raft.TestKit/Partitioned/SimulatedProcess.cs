@@ -35,9 +35,10 @@ internal sealed class SimulatedProcess(PartitionedState state, ServerId id, stri
             return;
         }
 
-        Start(Partition.MapId, state.InitialConfiguration.Contains(id)
-            ? state.InitialConfiguration
-            : Configuration.Empty, static () => new MapMachine());
+        Start(
+            Partition.MapId,
+            state.InitialConfiguration.Contains(id) ? state.InitialConfiguration : Configuration.Empty,
+            static () => new MapMachine());
         var environment = new ServerEnvironment(
             id.Value, Address, state.Plan.Partitions, state.Plan.Settings with { Zone = zone }, state.GroupsFrom(id), this,
             state.Plan.ChunkBytes);
@@ -76,9 +77,10 @@ internal sealed class SimulatedProcess(PartitionedState state, ServerId id, stri
         // A simulation has only one map.
     }
 
-    public void Start(PartitionMap map, int partition, Configuration initialConfiguration) => Start(
-        partition, initialConfiguration, () => new PartitionMachine(
-            state.NewSlot, RaftSerialization.CodecOf(state.World.System)));
+    public void Start(PartitionMap map, int partition, Configuration initialConfiguration) =>
+        Start(
+            partition, initialConfiguration,
+            () => new PartitionMachine(state.NewSlot, RaftSerialization.CodecOf(state.World.System)));
 
     public void Discard(PartitionMap map, int partition)
     {
@@ -87,8 +89,8 @@ internal sealed class SimulatedProcess(PartitionedState state, ServerId id, stri
         {
             // A real node would be stopped, and the coalesced heartbeat actor would be notified. Here its actors simply never
             // run again, so send the notification explicitly.
-            var node = ((ExtendedActorSystem)state.World.System).Provider.ResolveActorRef(
-                state.World.Paths.Node(server.Incarnation!));
+            var node = ((ExtendedActorSystem)state.World.System).Provider
+                .ResolveActorRef(state.World.Paths.Node(server.Incarnation!));
             _coalescedHeartbeat!.Tell(UnregisterQuiescence.Instance, node);
             server.Crash(state.World);
         }

@@ -58,8 +58,8 @@ internal sealed class SimulatedWorld
     }
 
     /// <summary>The world that is being constructed or is running on this thread.</summary>
-    public static SimulatedWorld Current => _current ?? throw new InvalidOperationException(
-        "no simulated world is running on this thread");
+    public static SimulatedWorld Current =>
+        _current ?? throw new InvalidOperationException("no simulated world is running on this thread");
 
     public ulong Seed { get; }
 
@@ -151,9 +151,8 @@ internal sealed class SimulatedWorld
             : Outside;
     }
 
-    public Incarnation IncarnationOf(ICanTell? receiver) => receiver is IActorRef actor
-        ? IncarnationOf(actor.Path)
-        : Running ?? Outside;
+    public Incarnation IncarnationOf(ICanTell? receiver) =>
+        receiver is IActorRef actor ? IncarnationOf(actor.Path) : Running ?? Outside;
 
     /// <summary>Adds a mailbox that has pending messages to the ready list.</summary>
     public void MarkReady(Incarnation incarnation, string path, ulong key, IRunnable mailbox)

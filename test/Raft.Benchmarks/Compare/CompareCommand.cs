@@ -70,9 +70,8 @@ internal static class CompareCommand
             $"{nodes} processes on loopback each, clients in the leader's process; ours with journal {journal} and default "
                 + $"timeouts, an fsync per commit on both sides");
         Console.WriteLine(
-            $"{rounds} rounds of {seconds} s after {warmUp} s of warm-up: about {estimatedDuration.TotalMinutes:0} "
-                + $"minutes, done about "
-                + $"{DateTime.Now + estimatedDuration:HH:mm}");
+            $"{rounds} rounds of {seconds} s after {warmUp} s of warm-up: about {estimatedDuration.TotalMinutes:0} minutes, "
+                + $"done about {DateTime.Now + estimatedDuration:HH:mm}");
 
         var comparison = new Comparison(journal, nodes, seconds, [.. sides.Select(static side => side.Name)]);
         var directory = line.Directory("compare");

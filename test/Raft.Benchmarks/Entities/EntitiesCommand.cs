@@ -51,8 +51,9 @@ internal static class EntitiesCommand
         }
 
         var recoveries = await AlternateAsync((side, _) => side.RecoverAsync(maxEntities, events));
-        Print($"recovery of {maxEntities} with {events} events: events/s", recoveries, time =>
-            maxEntities * events / time.TotalSeconds, "N0");
+        Print(
+            $"recovery of {maxEntities} with {events} events: events/s", recoveries,
+            time => maxEntities * events / time.TotalSeconds, "N0");
         if (await ours.LeaderAsync() != leader)
         {
             Console.WriteLine("\nThe leader changed during the benchmark: run it again.");

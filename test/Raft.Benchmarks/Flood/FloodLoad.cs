@@ -52,8 +52,8 @@ internal static class FloodLoad
             var finished = new TaskCompletionSource<Counts>(TaskCreationOptions.RunContinuationsAsynchronously);
             return (Sender: system.ActorOf(Props.Create(() => new ResponseCounter(each, finished))), Finished: finished.Task);
         }).ToArray();
-        await Task.WhenAll(counting.Select(
-            counter => Task.Factory.StartNew(
+        await Task.WhenAll(
+            counting.Select(counter => Task.Factory.StartNew(
                 () => SendCommands(raft, counter.Sender, each, bytes), TaskCreationOptions.LongRunning)));
         var sentIn = clock.Elapsed;
         var counts = await Task.WhenAll(counting.Select(static counter => counter.Finished)).WaitAsync(CompletionTimeout);

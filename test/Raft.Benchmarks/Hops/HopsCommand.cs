@@ -39,7 +39,8 @@ internal static class HopsCommand
 
         Console.WriteLine();
         Console.WriteLine(
-            $"{"end-to-end cost of a command, three processes",-66}{"p50 us",9}{"commands/s",13}{"leader us",11}{"leader B",10}{"follower us",13}{"follower B",12}");
+            $"{"end-to-end cost of a command, three processes",-66}{"p50 us",9}{"commands/s",13}"
+                + $"{"leader us",11}{"leader B",10}{"follower us",13}{"follower B",12}");
         foreach (var clients in (int[])[1, 64])
         {
             await leader.AskAsync($"mixed {clients} {Bytes} 0 0 {seconds}");
@@ -52,14 +53,15 @@ internal static class HopsCommand
                 $"{$"{clients} client(s): processor time and allocation per command",-66}"
                     + $"{result.P50 * 1000,9:0}{result.OperationsPerSecond,13:0}"
                     + $"{leaderUsage.Microseconds / result.Operations,11:0.0}{leaderUsage.Allocated / result.Operations,10:0}"
-                    + $"{followerUsage.Microseconds / result.Operations,13:0.0}{followerUsage.Allocated / result.Operations,12:0}"));
+                    + $"{followerUsage.Microseconds / result.Operations,13:0.0}"
+                    + $"{followerUsage.Allocated / result.Operations,12:0}"));
         }
 
         return 0;
     }
 
-    private static async Task<ProcessResourceUsage> ResourcesAsync(NodeProcess node) => ProcessResourceUsage.Decode(
-        await node.AskAsync("resources"));
+    private static async Task<ProcessResourceUsage> ResourcesAsync(NodeProcess node) =>
+        ProcessResourceUsage.Decode(await node.AskAsync("resources"));
 
     private static void Print(string step, double microseconds, double? allocated) => Console.WriteLine(string.Create(
         CultureInfo.InvariantCulture, $"{step,-66}{microseconds,9:0.00}{allocated,13:0}"));

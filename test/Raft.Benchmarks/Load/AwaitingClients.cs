@@ -32,8 +32,8 @@ internal static class AwaitingClients
 
         async Task<ClientResult> RunAsync(int client)
         {
-            var (mix, command, latencies, failures) = (new ReadWriteMix(
-                client, percentReads), new byte[bytes], new List<double>(), 0L);
+            var (mix, command, latencies, failures) =
+                (new ReadWriteMix(client, percentReads), new byte[bytes], new List<double>(), 0L);
             for (var sentAt = Stopwatch.GetTimestamp(); sentAt < end; sentAt = Stopwatch.GetTimestamp())
             {
                 if (!await (mix.NextIsRead() ? readAsync() : writeAsync(command)))

@@ -33,8 +33,7 @@ internal static class MetricsCommand
 
         Console.WriteLine(
             $"{Servers} processes on loopback, clients in the leader's process, {turns} turns of "
-                + $"{AlternatingMetricsListener.Interval.TotalSeconds} s, "
-                + "every other one with a listener as in Raft.Host");
+                + $"{AlternatingMetricsListener.Interval.TotalSeconds} s, every other one with a listener as in Raft.Host");
         foreach (var clients in (int[])[1, 64, 1024])
         {
             var rates = await MeasureAsync(commandLine.Directory("metrics"), clients, turns);

@@ -42,7 +42,8 @@ internal static class ObjectsCommand
                 double Median(Func<Run, double> figure) => Comparison.Median(runs[name].Select(figure));
                 Console.WriteLine(string.Create(
                     CultureInfo.InvariantCulture,
-                    $"{clients,-9}{name,-10}{GetEncodedLength(format),7}{Median(static run => run.Result.OperationsPerSecond),10:0}"
+                    $"{clients,-9}{name,-10}{GetEncodedLength(format),7}"
+                        + $"{Median(static run => run.Result.OperationsPerSecond),10:0}"
                         + $"{Median(static run => run.Result.P50),9:0.00}{Median(static run => run.Result.P99),9:0.00}"
                         + $"{Median(static run => run.Microseconds),9:0.0}"));
             }

@@ -12,8 +12,8 @@ internal static class SampleEntries
 
     public static EncodedPayload Payload(int bytes) => new(PayloadFormat.Bytes, new byte[bytes]);
 
-    public static LogEntry Entry(long index, EncodedPayload data) => new(
-        index, 1, EntryKind.Command, data, default, SampleTimestamp);
+    public static LogEntry Entry(long index, EncodedPayload data) =>
+        new(index, 1, EntryKind.Command, data, default, SampleTimestamp);
 
     public static ImmutableArray<LogEntry> Of(int count, int bytes)
     {

@@ -50,9 +50,9 @@ internal sealed class PartitionsCommand(CommandOptions commandLine)
     {
         for (var clock = Stopwatch.StartNew(); clock.Elapsed < WaitTimeout; await Task.Delay(mustBeBalanced ? 200 : 20))
         {
-            var led = await Task.WhenAll(group.Running.Select(
-                static async node => (await node.AskAsync("leads", WaitTimeout)).Split(
-                    ' ', StringSplitOptions.RemoveEmptyEntries)));
+            var led = await Task.WhenAll(
+                group.Running.Select(static async node =>
+                    (await node.AskAsync("leads", WaitTimeout)).Split(' ', StringSplitOptions.RemoveEmptyEntries)));
             var counts = Array.ConvertAll(led, static ids => ids.Length);
             if (counts.Sum() == partitions && led.SelectMany(static ids => ids).Distinct().Count() == partitions
                 && (!mustBeBalanced || counts.Max() - counts.Min() <= 1))
@@ -124,8 +124,8 @@ internal sealed class PartitionsCommand(CommandOptions commandLine)
             var time = Comparison.Median(
                 baselineRuns.Zip(otherRuns, static (one, other) => one.Microseconds / other.Microseconds));
             Console.WriteLine(
-                $"{sides[0].Name} / {otherRuns.Key.Name}, {otherRuns.Key.Place}: {throughput:0.00} in ops/s, "
-                    + $"{time:0.00} in cpu us");
+                $"{sides[0].Name} / {otherRuns.Key.Name}, {otherRuns.Key.Place}: "
+                    + $"{throughput:0.00} in ops/s, {time:0.00} in cpu us");
         }
 
         return runs;
@@ -136,9 +136,10 @@ internal sealed class PartitionsCommand(CommandOptions commandLine)
         var led = await LeadersAsync(group, side.Partitions);
         var before = group.ProcessorTime;
         var responses = await Task.WhenAll(
-            group.Running.Select((node, index) => node.AskAsync(placement == ClientPlacement.Anywhere
-            ? $"write {seconds} {(_clients + index) / Servers} {PartitionClients.AnyPartition}"
-            : $"write {seconds} {_clients / side.Partitions} {string.Join(' ', led[index])}".TrimEnd())));
+            group.Running.Select((node, index) => node.AskAsync(
+                placement == ClientPlacement.Anywhere
+                    ? $"write {seconds} {(_clients + index) / Servers} {PartitionClients.AnyPartition}"
+                    : $"write {seconds} {_clients / side.Partitions} {string.Join(' ', led[index])}".TrimEnd())));
         var cpuTime = group.ProcessorTime - before;
         var results = responses.SelectMany(static response => response.Split('|', StringSplitOptions.RemoveEmptyEntries))
             .Select(WorkloadResult.Decode).ToList();
@@ -172,8 +173,8 @@ internal sealed class PartitionsCommand(CommandOptions commandLine)
             group.Start(victim);
             led = await LeadersAsync(group, Count, mustBeBalanced: true);
             Console.WriteLine(
-                $"{Counts(ledAfterKill)}: rebalanced to {Counts(led)} {clock.Elapsed.TotalSeconds:0.0} s after the "
-                    + $"server restarted");
+                $"{Counts(ledAfterKill)}: rebalanced to {Counts(led)} "
+                    + $"{clock.Elapsed.TotalSeconds:0.0} s after the server restarted");
         }
     }
 

@@ -82,8 +82,8 @@ internal static class SnapshotCommand
         var elapsed = clock.Elapsed;
         Write($"installed on an empty follower in {elapsed.TotalSeconds:0.0} s ({size / elapsed.TotalSeconds / 1e6:0} MB/s)");
         Write(
-            $"leader's live memory: {before:0} MiB before, {leaderPeak:0} MiB at peak during the transfer "
-                + $"(+{leaderPeak - before:0})");
+            $"leader's live memory: {before:0} MiB before, "
+                + $"{leaderPeak:0} MiB at peak during the transfer (+{leaderPeak - before:0})");
         var withState = await MemoryAsync(follower);
         Write(
             $"follower's live memory: {followerPeak:0} MiB at peak during the transfer, {withState:0} MiB with the state "

@@ -41,8 +41,8 @@ internal sealed class EntityClient : ISimulatedClient
 
     public void Finish() => _isFinishing = true;
 
-    private void ScheduleAfterThinkTime(Action act) => _world.Schedule(
-        _random.Around(_thinkTime) + TimeSpan.FromTicks(1), null, act);
+    private void ScheduleAfterThinkTime(Action act) =>
+        _world.Schedule(_random.Around(_thinkTime) + TimeSpan.FromTicks(1), null, act);
 
     private void StartIncarnation()
     {
@@ -85,10 +85,10 @@ internal sealed class EntityClient : ISimulatedClient
     private AppendEvents NextWrite()
     {
         var number = _highest;
-        var events = Enumerable.Range(0, _random.Pick(1, 1, 3)).Select(_ => new EventData(
-            number += _random.Pick(1, 1, 1, 2), 0, 0, string.Empty, string.Empty, RandomPayload(), _random.Chance(0.5)
-                ? ["t"]
-                : []));
+        var events = Enumerable.Range(0, _random.Pick(1, 1, 3))
+            .Select(_ => new EventData(
+                number += _random.Pick(1, 1, 1, 2), 0, 0, string.Empty, string.Empty, RandomPayload(),
+                _random.Chance(0.5) ? ["t"] : []));
         return new AppendEvents([new EntityWrite(_entity, $"{_number}.{_incarnation}", _highest, [.. events])]);
     }
 

@@ -109,8 +109,8 @@ internal sealed class History(RaftRules rules, ReadDeadlines reads)
             if (_pending.TryGetValue(id, out var incarnation) && incarnation.IsAlive)
             {
                 Report(
-                    $"{Describe(id)} arrived at {incarnation}, which is still running, but got no response although no "
-                        + $"message was lost");
+                    $"{Describe(id)} arrived at {incarnation}, which is still running, "
+                        + $"but got no response although no message was lost");
                 return;
             }
         }

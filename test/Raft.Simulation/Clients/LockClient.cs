@@ -73,8 +73,8 @@ internal sealed class LockClient : ISimulatedClient
 
         async Task<AcquiredLock?> AcquireAsync(string name, TimeSpan? timeout, CancellationToken cancellationToken)
         {
-            var held = await client.AcquireAsync(name, timeout, LockTable.PermitsOf(name), cancellationToken).ConfigureAwait(
-                false);
+            var held = await client.AcquireAsync(name, timeout, LockTable.PermitsOf(name), cancellationToken)
+                .ConfigureAwait(false);
             return held is null ? null : new AcquiredLock(name, held.Token, () => held.IsHeld, held.DisposeAsync);
         }
     }

@@ -53,8 +53,8 @@ internal sealed class LockGroup(
     public async Task<ResourceInfo> InspectAsync(string name, CancellationToken cancellationToken)
     {
         ReadOnlyMemory<byte> query = CoordinationJson.Write(new Inspect(name));
-        var read = (ReadResult)await AskAsync(() => new Read(query), TimeSpan.FromSeconds(5), cancellationToken).ConfigureAwait(
-            false);
+        var read = (ReadResult)await AskAsync(() => new Read(query), TimeSpan.FromSeconds(5), cancellationToken)
+            .ConfigureAwait(false);
         return CoordinationJson.ReadResource(((ReadOnlyMemory<byte>)read.Result!).Span);
     }
 
@@ -82,8 +82,8 @@ internal sealed class LockGroup(
             if (sinceRenewal + TimeSpan.FromMilliseconds(2) < timeToLive)
             {
                 history.Report(
-                    $"{owner} was reported as expired {sinceRenewal} after its last renewal, but its time to live is "
-                        + $"{timeToLive}");
+                    $"{owner} was reported as expired {sinceRenewal} after its last renewal, "
+                        + $"but its time to live is {timeToLive}");
             }
         }
     }

@@ -28,8 +28,8 @@ internal abstract record Fault
     public sealed override string ToString() =>
         string.Create(CultureInfo.InvariantCulture, $"{Number,4}  {At.TotalSeconds,9:F3} s  {Description}");
 
-    protected static string FormatDuration(TimeSpan time) => string.Create(
-        CultureInfo.InvariantCulture, $"{time.TotalSeconds:0.###} s");
+    protected static string FormatDuration(TimeSpan time) =>
+        string.Create(CultureInfo.InvariantCulture, $"{time.TotalSeconds:0.###} s");
 }
 
 /// <summary>The context for generating a fault: the random stream of its kind, and the seed's parameters.</summary>

@@ -34,9 +34,8 @@ internal sealed record DiskNoise(
 {
     protected override string Description => string.Create(
         CultureInfo.InvariantCulture,
-        $"disks: {SlowWriteRate:P1} up to {FormatDuration(SlowWriteTime)} slower, {FailRate:P1} fail, {RejectRate:P1} "
-            + $"rejected, crash in "
-            + $"{CrashRate:P1}, for {FormatDuration(For)}");
+        $"disks: {SlowWriteRate:P1} up to {FormatDuration(SlowWriteTime)} slower, "
+            + $"{FailRate:P1} fail, {RejectRate:P1} rejected, crash in {CrashRate:P1}, for {FormatDuration(For)}");
 
     public override void Inject(Nemesis nemesis)
     {

@@ -50,9 +50,8 @@ internal sealed record NetworkNoise(
 {
     protected override string Description => string.Create(
         CultureInfo.InvariantCulture,
-        $"network: {LossRate:P0} lost, {DuplicationRate:P0} duplicated, {LongDelayRate:P0} up to "
-            + $"{FormatDuration(LongDelay)} late, for "
-            + $"{FormatDuration(For)}");
+        $"network: {LossRate:P0} lost, {DuplicationRate:P0} duplicated, "
+            + $"{LongDelayRate:P0} up to {FormatDuration(LongDelay)} late, for {FormatDuration(For)}");
 
     public override void Inject(Nemesis nemesis)
     {

@@ -29,7 +29,8 @@ internal sealed record CrashLoop(ServerId Server, ImmutableArray<(TimeSpan Down,
 {
     protected override string Description =>
         $"crash {Server} {Rounds.Length} times: "
-            + $"{string.Join(", ", Rounds.Select(static round => $"down {FormatDuration(round.Down)} up {FormatDuration(round.Up)}"))}";
+            + string.Join(
+                ", ", Rounds.Select(static round => $"down {FormatDuration(round.Down)} up {FormatDuration(round.Up)}"));
 
     public override void Inject(Nemesis nemesis) => Inject(nemesis, 0);
 

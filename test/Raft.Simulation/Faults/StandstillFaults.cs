@@ -38,9 +38,9 @@ internal sealed record Freeze(ServerId Server, TimeSpan For) : Fault
 internal sealed record LeaderFreeze(TimeSpan For, TimeSpan InboundDelay, bool AtHeartbeatResponse) : Fault
 {
     protected override string Description =>
-        $"freeze the leader for "
-            + $"{FormatDuration(For)}{(AtHeartbeatResponse ? " when the next heartbeat is answered" : string.Empty)}, peer "
-            + $"messages arrive {FormatDuration(InboundDelay)} later";
+        $"freeze the leader for {FormatDuration(For)}"
+            + $"{(AtHeartbeatResponse ? " when the next heartbeat is answered" : string.Empty)}, "
+            + $"peer messages arrive {FormatDuration(InboundDelay)} later";
 
     public override void Inject(Nemesis nemesis)
     {

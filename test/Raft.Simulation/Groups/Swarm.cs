@@ -114,9 +114,8 @@ internal sealed record Swarm
             {
                 Sessions = swarm.Settings.Sessions with
                 {
-                    Timeout = TimeSpan.FromMinutes(
-                10)
-                }
+                    Timeout = TimeSpan.FromMinutes(10),
+                },
             },
             HasLeaseReader = false,
             Load = swarm.Load with

@@ -19,7 +19,9 @@ internal sealed class EntityRules(Action<string> report)
 
     public void RecordAcknowledged(string entity, long highest, long deletedTo) =>
         _acknowledged[entity] = new(
-            Math.Max(GetAcknowledged(entity).Highest, highest), Math.Max(GetAcknowledged(entity).DeletedTo, deletedTo), 0);
+            Math.Max(GetAcknowledged(entity).Highest, highest),
+            Math.Max(GetAcknowledged(entity).DeletedTo, deletedTo),
+            0);
 
     /// <summary>
     /// Checks that a server returns the same result as the model: a write is stored once, directly after the events that its

@@ -68,8 +68,8 @@ internal sealed class LockRules(Action<string> report)
         for (var position = 0; position < before.Count; position++)
         {
             CheckOrder(description, LockTable.Names[position], request, before[position], after[position]);
-            if (after[position].Waiting.Count > 0 && after[position].Holders.Count < LockTable.PermitsOf(
-                LockTable.Names[position]))
+            if (after[position].Waiting.Count > 0
+                && after[position].Holders.Count < LockTable.PermitsOf(LockTable.Names[position]))
             {
                 report(
                     $"{description} left {after[position].Waiting[0]} waiting for '{LockTable.Names[position]}', which is free");
@@ -87,8 +87,8 @@ internal sealed class LockRules(Action<string> report)
                 if (!MayEnd(ended, LockTable.Names[position], before[position], request, command.LogTime))
                 {
                     report(
-                        $"{description} revoked '{LockTable.Names[position]}' from {ended}, which has neither expired "
-                            + $"nor released it");
+                        $"{description} revoked '{LockTable.Names[position]}' from {ended}, "
+                            + $"which has neither expired nor released it");
                 }
             }
         }

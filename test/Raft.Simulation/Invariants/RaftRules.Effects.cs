@@ -140,8 +140,8 @@ internal sealed partial class RaftRules
             && state.Log.TermAt(matchIndex) != onDisk)
         {
             Report(
-                $"{server.Id} acknowledged {matchIndex}/{onDisk} to {leader}, which holds "
-                    + $"{DescribeEntry(state.Log, matchIndex)}");
+                $"{server.Id} acknowledged {matchIndex}/{onDisk} to {leader}, "
+                    + $"which holds {DescribeEntry(state.Log, matchIndex)}");
         }
     }
 
@@ -247,9 +247,8 @@ internal sealed partial class RaftRules
         {
             Report(
                 $"staleness: a read that arrived at {new TimeSpan(arrival.Time).TotalSeconds:F6} s was served at index "
-                    + $"{result.Index} with a reported staleness of {staleness.TotalMilliseconds:F3} ms, but entry "
-                    + $"{requiredIndex} "
-                    + $"was committed before that");
+                    + $"{result.Index} with a reported staleness of {staleness.TotalMilliseconds:F3} ms, "
+                    + $"but entry {requiredIndex} was committed before that");
         }
     }
 

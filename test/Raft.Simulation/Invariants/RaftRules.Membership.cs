@@ -85,8 +85,8 @@ internal sealed partial class RaftRules
             _configurations.Add((ConfigurationIndex, Configuration));
         }
 
-        if (_reportedBeforeCommit.TryGetValue(entry.Index, out var reported) && !ConfigurationCommittedAt(entry.Index).Equals(
-            reported))
+        if (_reportedBeforeCommit.TryGetValue(entry.Index, out var reported)
+            && !ConfigurationCommittedAt(entry.Index).Equals(reported))
         {
             ReportNotCommitted(entry.Index, reported);
         }

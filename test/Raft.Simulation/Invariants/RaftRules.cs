@@ -316,9 +316,8 @@ internal sealed partial class RaftRules(SimulatedWorld world, List<SimulatedServ
             if (now.Log.TermAt(now.CommitIndex) != now.Term)
             {
                 Report(
-                    $"{server} leads term {now.Term} and committed {DescribeEntry(now.Log, now.CommitIndex)}, an entry "
-                        + $"of another "
-                        + $"term, by counting replicas");
+                    $"{server} leads term {now.Term} and committed {DescribeEntry(now.Log, now.CommitIndex)}, "
+                        + $"an entry of another term, by counting replicas");
             }
 
             // If a leader promotes a server in the same step in which it commits that server's addition, it has counted the
@@ -375,8 +374,7 @@ internal sealed partial class RaftRules(SimulatedWorld world, List<SimulatedServ
         {
             Report(
                 $"entry {index}/{term} is durable on only {holders} of {_commitConfiguration.Voters.Length} voters "
-                    + $"({_commitConfiguration}), "
-                    + $"but {reason}");
+                    + $"({_commitConfiguration}), but {reason}");
         }
     }
 

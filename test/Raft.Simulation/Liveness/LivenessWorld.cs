@@ -89,8 +89,8 @@ internal sealed class LivenessWorld
         var path = new RootActorPath(server.AkkaAddress);
         var responder = new CallbackActorRef(World, path, static (_, _) => { });
         return new CallbackActorRef(
-            World, path, (request, asker) =>
-                Group.Ask(server, (IRaftRequest)request, response => asker?.Tell(response, responder)));
+            World, path,
+            (request, asker) => Group.Ask(server, (IRaftRequest)request, response => asker?.Tell(response, responder)));
     }
 
     private void OnLogged(Incarnation? incarnation, LogEvent entry)

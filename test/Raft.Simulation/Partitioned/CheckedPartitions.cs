@@ -16,9 +16,10 @@ internal sealed class CheckedPartitions
     public CheckedPartitions(SimulatedWorld world, PartitionPlan plan)
     {
         var rules = Rules = new PartitionRules(world);
-        State = new PartitionedState(
-            world, plan, random => new SlotRegister(random, rules.ReportViolation))
-        { NodeStepped = OnStepped };
+        State = new PartitionedState(world, plan, random => new SlotRegister(random, rules.ReportViolation))
+        {
+            NodeStepped = OnStepped,
+        };
         world.Logged = OnLogged;
     }
 

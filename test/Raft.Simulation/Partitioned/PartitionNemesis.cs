@@ -29,8 +29,8 @@ internal sealed class PartitionNemesis
         var targetLeaderRate = _random.Pick(0, 0.1, 0.3);
         rules.OnMoveChanged = move => ScheduleAfter(0.03, () =>
         {
-            if (_random.Chance(targetLeaderRate) && state.LeaderOf(
-                _random.Pick(Partition.MapId, move.From, move.To)) is { } leader)
+            if (_random.Chance(targetLeaderRate)
+                && state.LeaderOf(_random.Pick(Partition.MapId, move.From, move.To)) is { } leader)
             {
                 InjectFault(state.Processes.Find(process => process.Id == leader.Id)!);
             }

@@ -69,8 +69,8 @@ internal sealed class DurableRegisters(RegisterMachine machine, SimulatedState d
             return Entities.BeginQuery(inner);
         }
 
-        if ((ReadOnlyMemory<byte>)query is not { Length: sizeof(int) } queryBytes || BitConverter.ToInt32(
-            queryBytes.Span) % 2 == 1)
+        if ((ReadOnlyMemory<byte>)query is not { Length: sizeof(int) } queryBytes
+            || BitConverter.ToInt32(queryBytes.Span) % 2 == 1)
         {
             return null;
         }

@@ -138,9 +138,8 @@ internal static class ClientCommands
         var number = tokens.TakeNumber("the command's sequence number");
         return session.Response is SessionRegistered registered
             ? new CommandSession(
-                registered.SessionId, number, tokens.TakeIf("from")
-                    ? tokens.TakeNumber("the lowest pending sequence number")
-                    : number)
+                registered.SessionId, number,
+                tokens.TakeIf("from") ? tokens.TakeNumber("the lowest pending sequence number") : number)
             : throw tokens.Line.Error($"there is no such session: {ScenarioFact.Text(session)}");
     }
 

@@ -112,10 +112,13 @@ internal sealed record ScenarioFact(string Usage, Func<ScenarioWorld, ScenarioTo
     private static Func<string?> StateFact(ScenarioWorld world, ScenarioTokens tokens)
     {
         var server = world.Server(tokens.TakeServer(), tokens.Line);
-        var expected = tokens.TakeRemaining().Select(word => word.Split('=')).Select(parts => parts.Length == 2
-            ? (Register: parts[0], Key: ClientCommands.KeyOf(parts[0], tokens.Line), Value: tokens.ToNumber(
-                parts[1], "the value"))
-            : throw tokens.Line.Error("a register's state must have the form x=5")).ToArray();
+        var expected = tokens.TakeRemaining()
+            .Select(word => word.Split('='))
+            .Select(parts => parts.Length == 2
+                ? (Register: parts[0], Key: ClientCommands.KeyOf(parts[0], tokens.Line),
+                    Value: tokens.ToNumber(parts[1], "the value"))
+                : throw tokens.Line.Error("a register's state must have the form x=5"))
+            .ToArray();
         return () =>
         {
             if (server.StateMachine is not RegisterMachine machine || !server.IsUp)

@@ -77,8 +77,8 @@ internal sealed class ScenarioClient(SimulatedWorld world, CheckedGroup group, H
             if (scenarioRequest.Response is not null && times == 1)
             {
                 history.Report(
-                    $"{scenarioRequest.Text} received two responses: {MessageText.Of(scenarioRequest.Response)} and "
-                        + $"{MessageText.Of(response)}");
+                    $"{scenarioRequest.Text} received two responses: "
+                        + $"{MessageText.Of(scenarioRequest.Response)} and {MessageText.Of(response)}");
             }
 
             scenarioRequest.Response = response;

@@ -185,9 +185,11 @@ internal static class Simulation
             rules.Report(violation);
         }
 
-        var counts = new Dictionary<string, int>(
-            nemesis.InjectedCounts)
-        { ["quiescence"] = group.QuiesceCount, ["consistency check"] = rules.Checks };
+        var counts = new Dictionary<string, int>(nemesis.InjectedCounts)
+        {
+            ["quiescence"] = group.QuiesceCount,
+            ["consistency check"] = rules.Checks,
+        };
         return new SimulationResult(
             seed, trace.Hash, rules.Violations, world.Elapsed, world.Steps, group.Network.Delivered, rules.Elections,
             group.Crashes, nemesis.Partitions, counts, rules.Committed, history.Operations.Count, history.Done, trace.Text);
@@ -211,8 +213,8 @@ internal static class Simulation
         if (Array.Find(clients, static client => !client.IsFinished) is { } waiting)
         {
             rules.Report(
-                $"liveness: there were no faults for {bound.TotalSeconds} s, but {waiting.PendingDescription}; "
-                    + $"{DescribeServers(group)}");
+                $"liveness: there were no faults for {bound.TotalSeconds} s, "
+                    + $"but {waiting.PendingDescription}; {DescribeServers(group)}");
             return;
         }
 

@@ -36,8 +36,8 @@ internal sealed record TlsSettings
     {
         var setup = SetupOf(system);
         var suppressed = setup?.SuppressValidation ?? config.GetBoolean("ssl.suppress-validation", false);
-        var validatesHostname = setup?.ValidateCertificateHostname ?? config.GetBoolean(
-            "ssl.validate-certificate-hostname", false);
+        var validatesHostname = setup?.ValidateCertificateHostname
+            ?? config.GetBoolean("ssl.validate-certificate-hostname", false);
         var mutual = setup?.RequireMutualAuthentication ?? config.GetBoolean("ssl.require-mutual-authentication", true);
         if (suppressed && policy is { AuthorityFiles.IsEmpty: false })
         {

@@ -32,8 +32,8 @@ internal sealed class TrustedAuthorities : IDisposable
         _pem = ReadFiles(setting, files);
         _current = Parse(setting, files, _pem);
         _timer = time.CreateTimer(
-            static own => ((TrustedAuthorities)own!).Refresh(), this, LocalCertificate.PollInterval,
-            LocalCertificate.PollInterval);
+            static own => ((TrustedAuthorities)own!).Refresh(), this,
+            LocalCertificate.PollInterval, LocalCertificate.PollInterval);
     }
 
     /// <summary>

@@ -145,8 +145,8 @@ public sealed class CoordinationClient : IAsyncDisposable
                         case Waiting when remaining <= TimeSpan.Zero:
                             return null;
                         case Waiting waiting:
-                            await queue.WaitForTurnAsync(name, claim, waiting, remaining, cancellationToken).ConfigureAwait(
-                                false);
+                            await queue.WaitForTurnAsync(name, claim, waiting, remaining, cancellationToken)
+                                .ConfigureAwait(false);
                             break;
                         default:
                             throw CoordinationException.From(result);
@@ -360,8 +360,8 @@ public sealed class CoordinationClient : IAsyncDisposable
             await previous.DisposeAsync().ConfigureAwait(false);
         }
 
-        return bucket.Incarnation =
-            await OwnerIncarnation.StartAsync(bucket.Group, _settings, _time, _newName(), cancellationToken).ConfigureAwait(
-                false);
+        return bucket.Incarnation = await OwnerIncarnation
+            .StartAsync(bucket.Group, _settings, _time, _newName(), cancellationToken)
+            .ConfigureAwait(false);
     }
 }

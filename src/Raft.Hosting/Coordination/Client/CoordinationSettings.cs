@@ -54,8 +54,9 @@ public sealed record CoordinationSettings
     {
         Check(TimeToLive >= TimeSpan.FromSeconds(1), nameof(TimeToLive), TimeToLive, "use at least 1 second");
         Check(MaxClockDrift is >= 0 and < 0.5, nameof(MaxClockDrift), MaxClockDrift, "use 0 to 0.5");
-        Check(EffectiveRenewalInterval > TimeSpan.Zero && EffectiveRenewalInterval <= TimeToLive / 2, nameof(
-            RenewalInterval), EffectiveRenewalInterval,
+        Check(
+            EffectiveRenewalInterval > TimeSpan.Zero && EffectiveRenewalInterval <= TimeToLive / 2,
+            nameof(RenewalInterval), EffectiveRenewalInterval,
             $"use more than 0, and at most half of {nameof(TimeToLive)} ({TimeToLive})");
         Check(RequestTimeout > TimeSpan.Zero, nameof(RequestTimeout), RequestTimeout, "use a value greater than 0");
         Check(PollInterval > TimeSpan.Zero, nameof(PollInterval), PollInterval, "use a value greater than 0");

@@ -123,8 +123,8 @@ internal sealed class OwnerIncarnation : IAsyncDisposable
             var sent = _time.GetTimestamp();
             try
             {
-                var result = await _group.ApplyAsync(new KeepAlive(Name, Number), Remaining, _stopped.Token).ConfigureAwait(
-                    false);
+                var result = await _group.ApplyAsync(new KeepAlive(Name, Number), Remaining, _stopped.Token)
+                    .ConfigureAwait(false);
                 if (result is not KeptAlive || IsExpired)
                 {
                     Expire();

@@ -39,8 +39,9 @@ internal static class ClientSurvey
             try
             {
                 var replica = groups.Resolve(partition, address);
-                return (partition, await replica.Ask<object>(new GetStatus(), RoundDuration, cancellationToken).ConfigureAwait(
-                    false));
+                return (
+                    partition,
+                    await replica.Ask<object>(new GetStatus(), RoundDuration, cancellationToken).ConfigureAwait(false));
             }
             catch (AskTimeoutException)
             {

@@ -32,8 +32,9 @@ internal sealed class PartitionedServer
     /// </exception>
     public PartitionedServer(
         Config config, string name, int partitions, Func<ChangeFeed, IStateMachine> stateMachine, bool isWatched)
-        : this(config, name, partitions, GroupKind.Map, (settings, codec) => CreateSlottedReplica(
-            stateMachine, isWatched, settings, codec))
+        : this(
+            config, name, partitions, GroupKind.Map,
+            (settings, codec) => CreateSlottedReplica(stateMachine, isWatched, settings, codec))
     {
     }
 
@@ -47,8 +48,7 @@ internal sealed class PartitionedServer
             $"use 1 to {PartitionMap.MaxPartitions}");
         RaftSettings.Check(
             _settings.Admission.MaxCommandBytes >= 16 * 1024, "raft.admission.max-command-bytes",
-            _settings.Admission.MaxCommandBytes,
-            "partitions need at least 16KiB");
+            _settings.Admission.MaxCommandBytes, "partitions need at least 16KiB");
         (newReplica(_settings, new PayloadCodec([])).StateMachine() as IDisposable)?.Dispose();
         _directories = new ReplicaDirectories(_settings, GroupSections.Read(config, name, RaftStorageSettings.Read));
         _directories.ClaimMap();

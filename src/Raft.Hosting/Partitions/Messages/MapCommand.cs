@@ -84,8 +84,8 @@ internal sealed record ReadMap(long Known)
     public bool Differs(PartitionMap map) => map.Generation != Known || IsOtherIncarnation(map);
 
     /// <summary>Whether a map belongs to another incarnation of the partitioned group.</summary>
-    public bool IsOtherIncarnation(PartitionMap map) => Identity is not null && map.Identity.Length > 0
-        && map.Identity != Identity;
+    public bool IsOtherIncarnation(PartitionMap map) =>
+        Identity is not null && map.Identity.Length > 0 && map.Identity != Identity;
 }
 
 internal sealed record MapResult(PartitionMap? Map, string? Refusal = null);

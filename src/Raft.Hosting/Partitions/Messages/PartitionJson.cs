@@ -19,8 +19,8 @@ internal static class PartitionJson
     /// <exception cref="InvalidDataException">The payload is not a valid value of this type.</exception>
     public static T Read<T>(object? payload)
         where T : class =>
-        TryRead<T>(payload) ?? throw new InvalidDataException(
-            $"the bytes are not a valid {typeof(T).Name} of a partitioned group");
+        TryRead<T>(payload)
+        ?? throw new InvalidDataException($"the bytes are not a valid {typeof(T).Name} of a partitioned group");
 
     /// <summary>
     /// Deserializes a payload, or returns null if it is malformed. Any client can send a command, and a malformed one must

@@ -93,8 +93,9 @@ internal sealed class LeaderPlan
         var chains = new Dictionary<string, ImmutableList<(Leadership, string)>> { [first] = [] };
         for (var open = new Queue<string>([first]); open.TryDequeue(out var server);)
         {
-            foreach (var step in StepsFrom(server).OrderBy(step => _serverLoads[step.To]).Where(
-                step => !chains.ContainsKey(step.To)))
+            foreach (var step in StepsFrom(server)
+                .OrderBy(step => _serverLoads[step.To])
+                .Where(step => !chains.ContainsKey(step.To)))
             {
                 chains[step.To] = chains[server].Add(step);
                 if (_serverLoads[step.To].Count + 2 <= _serverLoads[first].Count)

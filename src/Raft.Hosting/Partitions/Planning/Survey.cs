@@ -33,9 +33,10 @@ internal sealed class Survey(TimeSpan startedAt)
 
     public void EndRound(PartitionMap map, TimeSpan now)
     {
-        _slowRounds = _currentRound.Where(report => _lastRound.TryGetValue(report.Key, out var before)
-            && Lags(report.Value, before))
-            .Select(static report => report.Key.Server).Distinct()
+        _slowRounds = _currentRound
+            .Where(report => _lastRound.TryGetValue(report.Key, out var before) && Lags(report.Value, before))
+            .Select(static report => report.Key.Server)
+            .Distinct()
             .ToDictionary(static server => server, server => _slowRounds.GetValueOrDefault(server) + 1);
         (_lastRound, _currentRound, _now) = (_currentRound, [], now);
         foreach (var server in map.Servers.Where(server => IsUp(server.Id)))
@@ -43,8 +44,10 @@ internal sealed class Survey(TimeSpan startedAt)
             _lastSeen[server.Id] = now;
         }
 
-        _leaders = map.Partitions.Select(TrackLeader).OfType<Leadership>().ToDictionary(
-            static leadership => leadership.Partition);
+        _leaders = map.Partitions
+            .Select(TrackLeader)
+            .OfType<Leadership>()
+            .ToDictionary(static leadership => leadership.Partition);
     }
 
     public bool IsUp(string server) => _lastRound.ContainsKey((Partition.MapId, server));

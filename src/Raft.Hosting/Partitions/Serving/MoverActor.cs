@@ -155,8 +155,9 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
 
     private void Abort(SlotMove move, string reason)
     {
-        Log.Warning("{Group} failed to copy slots from partition {Source} to {Target}; will retry: {Reason}", Name, move.From,
-            move.To, reason);
+        Log.Warning(
+            "{Group} failed to copy slots from partition {Source} to {Target}; will retry: {Reason}",
+            Name, move.From, move.To, reason);
         _pause += 5 * environment.Settings.Interval;
         Change(new DecideMove(move.Id, Commits: false), Step.Continue);
     }

@@ -157,9 +157,8 @@ internal sealed class PlannerActor(ServerEnvironment environment) : MapActor(env
     }
 
     /// <summary>Returns a new job, or null if the same one is in progress.</summary>
-    private Job? TryBegin(string name, int partition) => new Job(name, partition) is var job && _runningJobs.Add(job)
-        ? job
-        : null;
+    private Job? TryBegin(string name, int partition) =>
+        new Job(name, partition) is var job && _runningJobs.Add(job) ? job : null;
 
     private void Fail(Job job, string reason)
     {
@@ -187,8 +186,9 @@ internal sealed class PlannerActor(ServerEnvironment environment) : MapActor(env
     private void ProposePlacement(Placement placement, JobStep next)
     {
         var (partition, servers, reason) = placement;
-        Log.Info("Chose servers for {Partition}: {Servers}, because {Reason}", Partition.GroupOf(Name, partition.Id), string.Join(
-            ", ", servers), reason);
+        Log.Info(
+            "Chose servers for {Partition}: {Servers}, because {Reason}",
+            Partition.GroupOf(Name, partition.Id), string.Join(", ", servers), reason);
         Change(new WantReplicas(partition.Id, partition.Changed, servers), next);
     }
 
@@ -234,8 +234,8 @@ internal sealed class PlannerActor(ServerEnvironment environment) : MapActor(env
         {
             ProposePlacement(placement, new LastStep(job));
         }
-        else if (Map.Partitions.Where(CanProceed).MinBy(
-            one => (!HasCatchingUpReplica(one), one.Id <= _lastChanged, one.Id)) is { } partition)
+        else if (Map.Partitions.Where(CanProceed).MinBy(one => (!HasCatchingUpReplica(one), one.Id <= _lastChanged, one.Id))
+            is { } partition)
         {
             _lastChanged = partition.Id;
             Query(partition.Id, new ReadMembers(), new ReadingMembers(job, survey, partition));
@@ -293,8 +293,9 @@ internal sealed class PlannerActor(ServerEnvironment environment) : MapActor(env
             // The next rounds may still show the old leaders.
             _noTransfersUntil = Now + (2.5 * Settings.Interval);
             survey.RecordTransfer(id);
-            Log.Info("{Partition}: asked {Leader} to transfer leadership to {Target}: {Reason}", Partition.GroupOf(
-                Name, id), from, to, reason);
+            Log.Info(
+                "{Partition}: asked {Leader} to transfer leadership to {Target}: {Reason}",
+                Partition.GroupOf(Name, id), from, to, reason);
             if (TryBegin("a leadership transfer", id) is { } job)
             {
                 Request(id, new TransferLeadership(new ServerId(to)), job);

@@ -55,8 +55,7 @@ internal sealed class FixedPartitionMachine(IDurableStateMachine state, PayloadC
 
         _header = _header with
         {
-            Partition = _header.Partition ?? new(
-            open.Map, new SlotRange(open.Slots[0], open.Slots.Length))
+            Partition = _header.Partition ?? new(open.Map, new SlotRange(open.Slots[0], open.Slots.Length)),
         };
         return PartitionJson.Write(new StepResult(IsDone: true));
     }

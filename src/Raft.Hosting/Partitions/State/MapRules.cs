@@ -38,8 +38,7 @@ internal static class MapRules
                 when map is { Move: null, Reshaping: { } reshaping } && map.Find(reshaping.To)!.IsBootstrapped =>
                 new(map with
                 {
-                    Move = new(
-                    map.Generation, reshaping.From, reshaping.To, [.. reshaping.Slots.Take(begin.Slots)], null)
+                    Move = new(map.Generation, reshaping.From, reshaping.To, [.. reshaping.Slots.Take(begin.Slots)], null),
                 }),
             DecideMove decide when map.Move is { IsCommitted: null } move && move.Id == decide.Move =>
                 new((decide.Commits ? Commit(map, move) : map) with { Move = move with { IsCommitted = decide.Commits } }),
@@ -150,8 +149,8 @@ internal static class MapRules
         WantReplicas { Servers: var wanted } when IsValidPlacement(map, partition, wanted) =>
             new(Replace(map, partition, partition with { Wanted = wanted, Replicas = [.. partition.Replicas.Union(wanted)] })),
         ConfirmReplicas => new(Replace(map, partition, partition with { Replicas = partition.Wanted })),
-        ConfirmBootstrap
-            when !partition.Replicas.IsEmpty => new(Replace(map, partition, partition with { IsBootstrapped = true })),
+        ConfirmBootstrap when !partition.Replicas.IsEmpty =>
+            new(Replace(map, partition, partition with { IsBootstrapped = true })),
         RestartBootstrap when !partition.IsBootstrapped => new(AddPartition(Replace(map, partition, null), out var added) with
         {
             Owners = [.. map.Owners.Select(owner => owner == partition.Id ? added : owner)],

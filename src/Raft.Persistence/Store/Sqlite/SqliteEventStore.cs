@@ -166,7 +166,9 @@ internal sealed class SqliteEventStore(StoreLimits limits) : IEventStore
 
     public void Remove(SnapshotRow row)
     {
-        EnsureTransaction()["DELETE FROM snapshot WHERE entity = ? AND number = ?"].With(row.Entity).With(row.Header.Number)
+        EnsureTransaction()["DELETE FROM snapshot WHERE entity = ? AND number = ?"]
+            .With(row.Entity)
+            .With(row.Header.Number)
             .Run();
         _rows.ChangeHash(removed: RowHash.Of(row));
         RemoveParts(row.Stamp);
