@@ -6,7 +6,7 @@
 #   docker-compose --profile more up
 # The servers authenticate one another with certificates, which the `certificates` service creates on first start.
 # Here all certificates share one volume. On separate machines, give each server only its own directory
-# (docs/protect.md, Certificates).
+# (docs/operations/security.md, Certificates).
 # Requires docker-compose 1.29 or later.
 version: "3.8"
 

@@ -251,7 +251,7 @@ public sealed class RaftExtension : IExtension
                 _system.Log.Warning(
                     "{Transport}.transport-class = '{TransportClass}': Akka.Remote has no inbound filter, so anyone who can "
                     + "reach the port can make this process instantiate any type. Use RaftRemoting.Defaults as a fallback of "
-                    + "the actor system's configuration (docs/protect.md, The door)",
+                    + "the actor system's configuration (docs/operations/security.md, Inbound filter)",
                     transport, type);
             }
         }
@@ -269,7 +269,8 @@ public sealed class RaftExtension : IExtension
             && RaftRemoting.ExposureOf(_system.Settings.Config) is { } exposure)
         {
             _system.Log.Warning(
-                "INSECURE: {Exposure}: anyone who can reach it can read and change all data (docs/protect.md, Certificates; "
+                "INSECURE: {Exposure}: anyone who can reach it can read and change all data "
+                    + "(docs/operations/security.md, Certificates; "
                 + "raft.tls.insecure = on silences this warning)",
                 exposure);
         }

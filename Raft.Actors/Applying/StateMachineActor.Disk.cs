@@ -7,8 +7,8 @@ using Raft.Actors.StateMachine;
 namespace Raft.Actors.Applying;
 
 /// <summary>
-/// Manages on-disk state (docs/durable-state.md): opens it, verifies it against the log, commits it and syncs it. Invariant:
-/// a checkpoint takes effect only after the state has been synced up to it.
+/// Manages on-disk state (docs/guide/state-machines.md): opens it, verifies it against the log, commits it and syncs it.
+/// Invariant: a checkpoint takes effect only after the state has been synced up to it.
 /// </summary>
 internal sealed partial class StateMachineActor
 {
@@ -92,7 +92,8 @@ internal sealed partial class StateMachineActor
             // Akka does not call PostStop on an actor that failed to start.
             disk.Dispose();
             throw new InvalidOperationException(
-                $"{settings.PersistenceId} failed to open its on-disk state (docs/durable-state.md, Failures): {thrown.Message}",
+                $"{settings.PersistenceId} failed to open its on-disk state (docs/guide/state-machines.md, Failures): "
+                    + $"{thrown.Message}",
                 thrown);
         }
 
@@ -181,7 +182,7 @@ internal sealed partial class StateMachineActor
         {
             throw new InvalidOperationException(
                 $"the state in {directory()} belongs to group {_group}, but the journal belongs to group {group}; restore the "
-                + $"state's own journal, or move the state elsewhere (docs/durable-state.md, Failures)");
+                + $"state's own journal, or move the state elsewhere (docs/guide/state-machines.md, Failures)");
         }
 
         _group = group;

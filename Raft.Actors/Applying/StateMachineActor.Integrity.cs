@@ -11,9 +11,9 @@ using Raft.Actors.StateMachine;
 namespace Raft.Actors.Applying;
 
 /// <summary>
-/// Integrity checks (docs/integrity.md): hashes the state at a check entry, scrubs on-disk state, and isolates a state that
-/// is damaged or outvoted. An outvoted state stops before the entry that holds the check's result, and is marked on disk so
-/// that it stays untrusted after a restart.
+/// Integrity checks (docs/operations/troubleshooting.md): hashes the state at a check entry, scrubs on-disk state, and
+/// isolates a state that is damaged or outvoted. An outvoted state stops before the entry that holds the check's result, and
+/// is marked on disk so that it stays untrusted after a restart.
 /// </summary>
 internal sealed partial class StateMachineActor
 {

@@ -7,7 +7,8 @@ public sealed partial class RaftClient
     private static readonly TimeSpan VerifyPollInterval = TimeSpan.FromMilliseconds(100);
 
     /// <summary>
-    /// Starts a consistency check that compares the state of all replicas, and waits for its result (docs/integrity.md).
+    /// Starts a consistency check that compares the state of all replicas, and waits for its result
+    /// (docs/operations/troubleshooting.md).
     /// </summary>
     /// <param name="source">
     /// The server whose state is trusted if no state has a majority; none by default. See

@@ -6,7 +6,9 @@ namespace Raft.Actors.Integrity;
 /// <param name="IsIsolated">Whether the member has isolated its state.</param>
 internal sealed record CheckedMember(ReplicaCheck Check, bool IsVoter, bool IsIsolated);
 
-/// <summary>Decides from the members' hashes which replicas are correct (docs/integrity.md, The rules).</summary>
+/// <summary>
+/// Decides from the members' hashes which replicas are correct (docs/internals/architecture.md, Consistency checks).
+/// </summary>
 internal static class CheckRules
 {
     /// <summary>Compares the members whose hashes have the same format.</summary>

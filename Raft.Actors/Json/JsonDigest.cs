@@ -7,7 +7,7 @@ namespace Raft.Actors.Json;
 
 /// <summary>
 /// Computes a 64-bit digest of JSON that is equal for equal states, incrementally and without copying. The hashes of the
-/// members of sets, dictionaries and records are summed, so their order does not matter. docs/state-machines.md lists what
+/// members of sets, dictionaries and records are summed, so their order does not matter. docs/guide/state-machines.md lists what
 /// else is ignored.
 /// </summary>
 /// <remarks>

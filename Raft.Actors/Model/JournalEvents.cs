@@ -1,7 +1,7 @@
 namespace Raft.Actors.Model;
 
 /// <summary>
-/// An event that a node writes to its journal, which is its only source of truth (docs/architecture.md, Durability).
+/// An event that a node writes to its journal, which is its only source of truth (docs/internals/architecture.md, Durability).
 /// </summary>
 internal interface IJournalEvent;
 

@@ -71,7 +71,7 @@ internal sealed class PeerValidator(NodeState state, Outbox outbox)
         {
             outbox.Logger.Error(
                 "{Server} rejected {MessageType}: {Reason}. Either the message was forged, or the group's safety is broken "
-                + "(docs/repair.md, Broken safety)",
+                + "(docs/operations/troubleshooting.md, Broken safety)",
                 state.Name, message.GetType().Name, broken.Message);
         }
     }

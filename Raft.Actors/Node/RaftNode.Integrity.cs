@@ -5,8 +5,8 @@ using Raft.Actors.Integrity;
 namespace Raft.Actors.Node;
 
 /// <summary>
-/// Handles the state machine's reports on its integrity (docs/integrity.md). An isolated server keeps its log and its vote, and
-/// asks the leader for a snapshot as any server without a state does.
+/// Handles the state machine's reports on its integrity (docs/operations/troubleshooting.md). An isolated server keeps its log
+/// and its vote, and asks the leader for a snapshot as any server without a state does.
 /// </summary>
 internal sealed partial class RaftNode
 {

@@ -3,7 +3,7 @@ using Raft.Actors.Node.Effects;
 
 namespace Raft.Actors.Node;
 
-/// <summary>Journal writes and their failure handling (docs/architecture.md, Durability).</summary>
+/// <summary>Journal writes and their failure handling (docs/internals/architecture.md, Durability).</summary>
 internal sealed partial class RaftNode
 {
     /// <summary>

@@ -128,7 +128,7 @@ internal sealed partial class RaftNode
     private void OnStateRejected(StateInvalidated rejected)
     {
         _logger.Error(
-            "{Server} discarded its on-disk state and waits for the leader's: {Reason} (docs/durable-state.md, Failures)",
+            "{Server} discarded its on-disk state and waits for the leader's: {Reason} (docs/guide/state-machines.md, Failures)",
             PersistenceId, rejected.Reason);
         _machine.MarkStateMissing();
         if (_state.Role != RaftRole.Follower)

@@ -3,8 +3,8 @@ using System.Globalization;
 namespace Raft.Actors.Protocol;
 
 /// <summary>
-/// Starts a consistency check now (docs/integrity.md). The response is <see cref="Applied"/> with the index of the check. The
-/// result follows in <see cref="IntegrityStatus.LastCheck"/> once the replicas have hashed their states.
+/// Starts a consistency check now (docs/operations/troubleshooting.md). The response is <see cref="Applied"/> with the index
+/// of the check. The result follows in <see cref="IntegrityStatus.LastCheck"/> once the replicas have hashed their states.
 /// </summary>
 public sealed record VerifyReplicas : IRaftRequest
 {
@@ -110,7 +110,7 @@ public sealed record ConsistencyCheck(long Index, CheckOutcome Outcome, Immutabl
         CheckOutcome.NoMajority =>
             $"the states of {Names(ReplicaOutcome.Differs)} differed {Range(ReplicaOutcome.Differs)}. No state has a majority, "
             + "so none is repaired: fix the cause, then run raftctl verify --source SERVER "
-            + "(docs/repair.md, Replicas that differ)",
+            + "(docs/operations/troubleshooting.md, Damaged or diverged state)",
         _ => $"too few replicas could be compared at index {Index}",
     };
 
@@ -133,7 +133,7 @@ public sealed record ConsistencyCheck(long Index, CheckOutcome Outcome, Immutabl
 /// <param name="Runtime">The version of .NET, the operating system and the CPU architecture.</param>
 public sealed record ServerBuild(string StateMachine, string Build, string Runtime);
 
-/// <summary>A server's view of its own state's integrity, and of its group's (docs/integrity.md).</summary>
+/// <summary>A server's view of its own state's integrity, and of its group's (docs/operations/troubleshooting.md).</summary>
 public sealed record IntegrityStatus
 {
     /// <summary>The status of a server on which checks are turned off, or whose release does not support them.</summary>

@@ -4,7 +4,7 @@ namespace Raft.Actors.Quiescence;
 
 /// <summary>
 /// Sends coalesced heartbeats for all quiescent groups of a process: one message per remote process, however many groups the
-/// two share (docs/architecture.md, Quiet groups). No read, vote or commit depends on it.
+/// two share (docs/internals/architecture.md, Quiescence). No read, vote or commit depends on it.
 /// </summary>
 /// <param name="resolve">Resolves the corresponding actor of a remote process.</param>
 internal sealed class CoalescedHeartbeatActor(Func<Address, IActorRef> resolve) : UntypedActor, IWithTimers

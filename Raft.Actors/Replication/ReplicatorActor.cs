@@ -221,7 +221,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
                 _logger.Error(
                     "{Follower} lost entries that it had acknowledged as durable: its disk lost them or was rolled back. They "
                     + "will be resent, and it does not count toward any majority until it has the whole log; check its disk "
-                    + "(docs/repair.md)",
+                    + "(docs/operations/troubleshooting.md)",
                     _link.Follower);
                 BackOff();
                 break;

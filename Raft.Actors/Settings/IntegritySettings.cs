@@ -1,6 +1,8 @@
 namespace Raft.Actors.Settings;
 
-/// <summary>Settings for consistency checks, scrubbing and repair (<c>raft.integrity</c>). See docs/integrity.md.</summary>
+/// <summary>
+/// Settings for consistency checks, scrubbing and repair (<c>raft.integrity</c>). See docs/operations/troubleshooting.md.
+/// </summary>
 /// <remarks>Instances are immutable.</remarks>
 public sealed record IntegritySettings
 {

@@ -5,8 +5,8 @@ namespace Raft.Actors.StateMachine;
 /// </summary>
 /// <remarks>
 /// If <see cref="IStateMachine.TakeSnapshot"/> returns this interface, every replica hashes its snapshot at the same log
-/// index, and a replica that differs from the majority is repaired (docs/integrity.md). CockroachDB's consistency checker
-/// works the same way.
+/// index, and a replica that differs from the majority is repaired (docs/operations/troubleshooting.md). CockroachDB's
+/// consistency checker works the same way.
 /// <para>The bytes must not depend on how the state was reached. For example, a <c>Dictionary</c> enumerates differently
 /// after a restore than after a replay. Sort the items, or sum a hash of each item. Different bytes for equal states cause an
 /// unnecessary repair.</para>

@@ -5,8 +5,8 @@ namespace Raft.Actors.StateMachine;
 
 /// <summary>Creates and restores JSON snapshots of a <b>small</b> state that consists of one object.</summary>
 /// <remarks>
-/// The same compatibility rules apply as for commands: a later release may add and remove properties (docs/state-machines.md,
-/// The next release).
+/// The same compatibility rules apply as for commands: a later release may add and remove properties
+/// (docs/guide/state-machines.md, Evolving commands and state).
 /// </remarks>
 /// <example>
 /// In a state machine:

@@ -7,8 +7,8 @@ namespace Raft.Actors.StateMachine;
 /// <param name="innerException">The error that revealed the damage, if any.</param>
 /// <remarks>
 /// Throw it from any member of a state machine, its snapshots or its background work. The server then stops serving, moves
-/// its state aside, and fetches the leader's (docs/integrity.md). Do not throw it for invalid input, a full disk or a
-/// transient I/O error.
+/// its state aside, and fetches the leader's (docs/operations/troubleshooting.md). Do not throw it for invalid input, a full
+/// disk or a transient I/O error.
 /// </remarks>
 public sealed class StateDamagedException(string message, Exception? innerException = null)
     : IOException(message, innerException);

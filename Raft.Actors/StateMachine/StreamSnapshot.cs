@@ -25,7 +25,8 @@ public sealed class StreamSnapshot : IStateMachineSnapshot
     internal ReadOnlyMemory<byte> Bytes => _bytes;
 
     /// <summary>
-    /// Serializes the state into an in-memory buffer, as a snapshot that enables consistency checks (docs/state-machines.md).
+    /// Serializes the state into an in-memory buffer, as a snapshot that enables consistency checks
+    /// (docs/guide/state-machines.md).
     /// </summary>
     /// <param name="write">
     /// A callback that writes the state. Equal states must produce equal bytes, so sort dictionaries and sets, and compare

@@ -1,8 +1,8 @@
 namespace Raft.Actors.Telemetry;
 
 /// <summary>
-/// The names under which the library publishes its metrics and traces. See docs/metrics.md for the list of instruments and
-/// spans.
+/// The names under which the library publishes its metrics and traces. See docs/operations/monitoring.md for the list of
+/// instruments and spans.
 /// </summary>
 /// <example>
 /// Export both with OpenTelemetry:

@@ -91,7 +91,7 @@ internal static class SnapshotCommands
             ? head
             : throw new InvalidDataException(
                 $"the file holds only the partition map of '{head.Group}', without the data, and cannot be imported; "
-                + "export a partitioned state's data by queries (docs/partitions.md, Limits)");
+                + "export a partitioned state's data by queries (docs/guide/partitions.md, Limits)");
     }
 
     /// <summary>

@@ -93,7 +93,7 @@ internal static class VerifyCommand
     private static string? Describe(string? outcome) => outcome switch
     {
         "noHash" => "reported no hash: it is down, behind, isolated, or of a release without checks",
-        "notHashable" => "has no canonical snapshot (docs/state-machines.md), or failed to read it",
+        "notHashable" => "has no canonical snapshot (docs/guide/state-machines.md), or failed to read it",
         "notCompared" => "was not compared: too few replicas reported a hash in its format",
         "outvoted" => "differs, and is being repaired",
         _ => outcome,

@@ -40,7 +40,7 @@ internal static class ExposureCheck
             throw new HostStartException(
                 $"{Text(refused)}: anyone who can reach it can read and change all data. Listen on 127.0.0.1, "
                 + (mode == "on"
-                    ? "give each server a certificate (Raft.Host certificates; docs/protect.md, Certificates), "
+                    ? "give each server a certificate (Raft.Host certificates; docs/operations/security.md, Certificates), "
                     : string.Empty)
                 + $"or, if the network is trusted, set host.insecure = {mode}, RAFT_INSECURE={mode} or --insecure");
         }

@@ -6,7 +6,7 @@ using Raft.Coordination.Client;
 namespace Raft.Tests.Coordination;
 
 /// <summary>
-/// Tests Akka.Cluster's expectations of a lease (see the table in docs/coordination.md), with a fake clock.
+/// Tests Akka.Cluster's expectations of a lease (see the table in docs/guide/locks.md), with a fake clock.
 /// </summary>
 public sealed class RaftLeaseTests : CoordinationTest
 {

@@ -3,7 +3,7 @@ using Raft.TestKit;
 
 namespace Raft.Tests.Documentation;
 
-// docs/state-machines.md: state machine
+// docs/guide/state-machines.md: state machine
 public sealed record Deposit(string Account, long Amount);
 
 public sealed record Withdraw(string Account, long Amount);
@@ -31,12 +31,12 @@ public sealed class Bank : IStateMachine
     private long BalanceOf(string account) => _balances.GetValueOrDefault(account);
 }
 
-// docs/state-machines.md: end
+// docs/guide/state-machines.md: end
 
-/// <summary>The tests shown in docs/state-machines.md.</summary>
+/// <summary>The tests shown in docs/guide/state-machines.md.</summary>
 public sealed class BankExample
 {
-    // docs/state-machines.md: check
+    // docs/guide/state-machines.md: check
     [Fact]
     public void The_bank_is_deterministic_and_its_snapshots_are_whole() =>
         new StateMachineCheck(() => new Bank()) { Queries = ["ann", "bob"] }.Run(AnyCommand);
@@ -47,7 +47,7 @@ public sealed class BankExample
         return random.Next(3) == 0 ? new Withdraw(account, random.Next(100)) : new Deposit(account, random.Next(100));
     }
 
-    // docs/state-machines.md: group
+    // docs/guide/state-machines.md: group
     [Fact]
     public void No_deposit_is_lost_with_a_leader()
     {
@@ -63,7 +63,7 @@ public sealed class BankExample
         Assert.Equal(7L, group.ReadFrom(first, "bob"));
     }
 
-    // docs/state-machines.md: simulation
+    // docs/guide/state-machines.md: simulation
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
@@ -71,5 +71,5 @@ public sealed class BankExample
         new RaftSimulation(() => new Bank()) { Types = [typeof(Deposit), typeof(Withdraw)], Queries = ["ann", "bob"] }
             .Run(seed, AnyCommand);
 
-    // docs/state-machines.md: end
+    // docs/guide/state-machines.md: end
 }

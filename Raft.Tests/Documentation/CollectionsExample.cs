@@ -15,23 +15,23 @@ public static class CollectionsExample
 {
     public static void Add(IHostApplicationBuilder builder)
     {
-        // docs/shared-settings.md: add
+        // docs/guide/collections.md: add
         builder.Services.AddRaft(raft => raft.AddSharedSettings(builder.Configuration));
         builder.Services.Configure<ShopOptions>(builder.Configuration.GetSection("Shop"));
 
-        // docs/shared-settings.md: end
-        // docs/data-protection.md: add
+        // docs/guide/collections.md: end
+        // docs/guide/collections.md: keys
         builder.Services.AddDataProtection().SetApplicationName("shop").PersistKeysToRaft();
 
-        // docs/data-protection.md: end
+        // docs/guide/collections.md: end
     }
 
-    // docs/shared-settings.md: change
+    // docs/guide/collections.md: change
     public static Task BeginSaleAsync([FromKeyedServices("settings")] IReplicatedDictionary<string, string> settings) =>
         settings.TryCommitAsync(change => change.Set("Shop:Discount", "20").Set("Shop:Banner", "Sale"));
 
-    // docs/shared-settings.md: end
-    // docs/collections.md: move
+    // docs/guide/collections.md: end
+    // docs/guide/collections.md: move
     public static async Task<bool> MoveAsync(IReplicatedDictionary<string, int> stock, string from, string to)
     {
         while (await stock.GetAsync(from) is { Value: > 0 } source)
@@ -48,7 +48,7 @@ public static class CollectionsExample
         return false; // The source is out of stock.
     }
 
-    // docs/collections.md: end
+    // docs/guide/collections.md: end
     public sealed class ShopOptions
     {
         public int Discount { get; set; }

@@ -12,7 +12,7 @@ using Raft.Hosting;
 
 namespace Raft.Tests.Documentation;
 
-/// <summary>The example from docs/coordination.md. <c>ReadmeTests</c> checks that it matches the page, and runs it.</summary>
+/// <summary>The example from docs/guide/locks.md. <c>ReadmeTests</c> checks that it matches the page, and runs it.</summary>
 public static class InvoicesExample
 {
     public static IHost Build(string hocon)
@@ -20,17 +20,17 @@ public static class InvoicesExample
         var builder = new HostApplicationBuilder();
         builder.Services.AddRaft(raft => raft.AddHocon(hocon));
 
-        // docs/coordination.md: start
+        // docs/guide/locks.md: start
         builder.Services.AddRaft(raft => raft.AddLocks());
 
-        // docs/coordination.md: package
+        // docs/guide/locks.md: package
         builder.Services.AddSingleton<IDistributedLockProvider, RaftLockProvider>();
 
-        // docs/coordination.md: end
+        // docs/guide/locks.md: end
         return builder.Build();
     }
 
-    // docs/coordination.md: lock
+    // docs/guide/locks.md: lock
     public static async Task<bool> TryWriteInvoicesAsync(CoordinationClient coordination, IInvoices invoices)
     {
         await using var held = await coordination.AcquireAsync("invoices", waitUpTo: TimeSpan.FromSeconds(10));
@@ -44,7 +44,7 @@ public static class InvoicesExample
         return true;
     }
 
-    // docs/coordination.md: leader
+    // docs/guide/locks.md: leader
     public static async Task LeadAsync(CoordinationClient coordination, string address, Func<CancellationToken, Task> work)
     {
         await using var elected = await coordination.AcquireAsync("leader", Timeout.InfiniteTimeSpan);
@@ -52,10 +52,10 @@ public static class InvoicesExample
         await work(elected.Lost);
     }
 
-    // docs/coordination.md: end
+    // docs/guide/locks.md: end
     public static void AddCluster(IServiceCollection services, string ownHost)
     {
-        // docs/coordination.md: cluster
+        // docs/guide/locks.md: cluster
         string[] hosts = ["10.0.0.1", "10.0.0.2", "10.0.0.3"];
         var lease = new RaftLeaseOption();
         services.AddRaft(raft => raft.AddLocks().AddAkkaLease(lease).AddSplitBrainResolver());
@@ -72,7 +72,7 @@ public static class InvoicesExample
                 new AccountMessages(),
                 new ShardOptions { LeaseImplementation = lease }));
 
-        // docs/coordination.md: end
+        // docs/guide/locks.md: end
     }
 
     public interface IInvoices

@@ -6,14 +6,14 @@ using Raft.TestKit;
 
 namespace Raft.Tests.Documentation;
 
-// docs/testing-applications.md: service
+// docs/guide/testing.md: service
 public sealed class Payments(IRaftGroup<object, object> bank)
 {
     public async Task<string> PayAsync(string account, long amount)
     {
         try
         {
-            return await bank.ApplyAsync(new Withdraw(account, amount)) is long rest ? $"paid, {rest} left" : "refused";
+            return await bank.ApplyAsync(new Withdraw(account, amount)) is long balance ? $"paid, {balance} left" : "refused";
         }
         catch (RaftRequestException failure)
         {
@@ -22,12 +22,12 @@ public sealed class Payments(IRaftGroup<object, object> bank)
     }
 }
 
-// docs/testing-applications.md: end
+// docs/guide/testing.md: end
 
-/// <summary>The tests shown in docs/testing-applications.md.</summary>
+/// <summary>The tests shown in docs/guide/testing.md.</summary>
 public sealed class PaymentsExample
 {
-    // docs/testing-applications.md: group
+    // docs/guide/testing.md: group
     [Fact]
     public async Task A_payment_is_called_paid_only_if_the_group_has_it()
     {
@@ -50,11 +50,11 @@ public sealed class PaymentsExample
         Assert.Equal("not paid", await payments.PayAsync("bob", 1));
     }
 
-    // docs/testing-applications.md: end
+    // docs/guide/testing.md: end
     [Fact]
     public async Task The_application_runs_on_a_temporary_server()
     {
-        // docs/testing-applications.md: process
+        // docs/guide/testing.md: process
         var builder = new HostApplicationBuilder();
         builder.Services.AddRaft(raft => raft.AddGroup("bank", () => new Bank(), typeof(Deposit), typeof(Withdraw)));
         builder.Services.AddSingleton<Payments>();
@@ -67,6 +67,6 @@ public sealed class PaymentsExample
         Assert.Equal("refused", await host.Services.GetRequiredService<Payments>().PayAsync("bob", 2));
         await host.StopAsync();
 
-        // docs/testing-applications.md: end
+        // docs/guide/testing.md: end
     }
 }

@@ -21,24 +21,24 @@ public sealed class ReadmeTests
     [InlineData("README.md", "CounterExample.cs", "state machine")]
     [InlineData("README.md", "CounterExample.cs", "start and apply")]
     [InlineData("README.md", "HostedCounterExample.cs", "hosted")]
-    [InlineData("docs/state-machines.md", "BankExample.cs", "state machine")]
-    [InlineData("docs/state-machines.md", "BankExample.cs", "check")]
-    [InlineData("docs/state-machines.md", "BankExample.cs", "group")]
-    [InlineData("docs/state-machines.md", "BankExample.cs", "simulation")]
-    [InlineData("docs/durable-state.md", "VisitsExample.cs", "state machine")]
-    [InlineData("docs/durable-state.md", "VisitsExample.cs", "group")]
-    [InlineData("docs/testing-applications.md", "PaymentsExample.cs", "service")]
-    [InlineData("docs/testing-applications.md", "PaymentsExample.cs", "group")]
-    [InlineData("docs/testing-applications.md", "PaymentsExample.cs", "process")]
-    [InlineData("docs/collections.md", "CollectionsExample.cs", "move")]
-    [InlineData("docs/shared-settings.md", "CollectionsExample.cs", "add")]
-    [InlineData("docs/shared-settings.md", "CollectionsExample.cs", "change")]
-    [InlineData("docs/data-protection.md", "CollectionsExample.cs", "add")]
-    [InlineData("docs/coordination.md", "InvoicesExample.cs", "start")]
-    [InlineData("docs/coordination.md", "InvoicesExample.cs", "package")]
-    [InlineData("docs/coordination.md", "InvoicesExample.cs", "lock")]
-    [InlineData("docs/coordination.md", "InvoicesExample.cs", "leader")]
-    [InlineData("docs/coordination.md", "InvoicesExample.cs", "cluster")]
+    [InlineData("docs/guide/state-machines.md", "BankExample.cs", "state machine")]
+    [InlineData("docs/guide/state-machines.md", "BankExample.cs", "check")]
+    [InlineData("docs/guide/state-machines.md", "BankExample.cs", "group")]
+    [InlineData("docs/guide/state-machines.md", "BankExample.cs", "simulation")]
+    [InlineData("docs/guide/state-machines.md", "VisitsExample.cs", "state machine")]
+    [InlineData("docs/guide/state-machines.md", "VisitsExample.cs", "group")]
+    [InlineData("docs/guide/testing.md", "PaymentsExample.cs", "service")]
+    [InlineData("docs/guide/testing.md", "PaymentsExample.cs", "group")]
+    [InlineData("docs/guide/testing.md", "PaymentsExample.cs", "process")]
+    [InlineData("docs/guide/collections.md", "CollectionsExample.cs", "move")]
+    [InlineData("docs/guide/collections.md", "CollectionsExample.cs", "add")]
+    [InlineData("docs/guide/collections.md", "CollectionsExample.cs", "change")]
+    [InlineData("docs/guide/collections.md", "CollectionsExample.cs", "keys")]
+    [InlineData("docs/guide/locks.md", "InvoicesExample.cs", "start")]
+    [InlineData("docs/guide/locks.md", "InvoicesExample.cs", "package")]
+    [InlineData("docs/guide/locks.md", "InvoicesExample.cs", "lock")]
+    [InlineData("docs/guide/locks.md", "InvoicesExample.cs", "leader")]
+    [InlineData("docs/guide/locks.md", "InvoicesExample.cs", "cluster")]
     public void Document_snippet_matches_the_compiled_example(string document, string file, string part)
     {
         var lines = RepositoryFiles.Lines($"Raft.Tests/Documentation/{file}")
@@ -53,11 +53,12 @@ public sealed class ReadmeTests
     }
 
     [Theory]
-    [InlineData("docs/aspnetcore.md", "service/Program.cs")]
-    [InlineData("docs/aspire.md", "apphost/AppHost.cs")]
-    public void First_snippet_of_the_document_matches_the_stock_sample(string document, string file)
+    [InlineData("## ASP.NET Core", "service/Program.cs")]
+    [InlineData("## Aspire", "apphost/AppHost.cs")]
+    public void First_snippet_of_a_hosting_section_matches_the_stock_sample(string heading, string file)
     {
-        var code = string.Join('\n', RepositoryFiles.Lines(document)
+        var code = string.Join('\n', RepositoryFiles.Lines("docs/guide/hosting.md")
+            .SkipWhile(line => line != heading)
             .SkipWhile(static line => line != "```csharp").Skip(1).TakeWhile(static line => line != "```"));
         Assert.NotEmpty(code);
         Assert.Contains(code, string.Join('\n', RepositoryFiles.Lines($"samples/stock/{file}")), StringComparison.Ordinal);

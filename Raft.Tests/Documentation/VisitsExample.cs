@@ -6,7 +6,7 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Documentation;
 
-/// <summary>The example of an on-disk state machine, from docs/durable-state.md.</summary>
+/// <summary>The example of an on-disk state machine, from docs/guide/state-machines.md.</summary>
 public sealed class VisitsExample
 {
     [Fact]
@@ -14,7 +14,7 @@ public sealed class VisitsExample
     {
         using var directory = new TemporaryDirectory();
 
-        // docs/durable-state.md: group
+        // docs/guide/state-machines.md: group
         var group = new RaftTestGroup(3, () => new Visits()) { StateDirectory = directory.Path };
         group.Apply("/home");
         group.Kill("n3");
@@ -35,11 +35,11 @@ public sealed class VisitsExample
         group.WaitForAgreement();
         Assert.Equal(3L, group.ReadFrom("n1", "/home"));
 
-        // docs/durable-state.md: end
+        // docs/guide/state-machines.md: end
         group.Servers.ToList().ForEach(group.Kill);
     }
 
-    // docs/durable-state.md: state machine
+    // docs/guide/state-machines.md: state machine
     public sealed class Visits : IDurableStateMachine
     {
         private SqliteConnection _database = new();
@@ -85,7 +85,7 @@ public sealed class VisitsExample
         private object? Run(string sql, params object[] values)
         {
             using var command = new SqliteCommand(sql, _database);
-            command.Parameters.AddRange(values.Select((value, place) => new SqliteParameter($"${place + 1}", value)));
+            command.Parameters.AddRange(values.Select((value, index) => new SqliteParameter($"${index + 1}", value)));
             using var rows = command.ExecuteReader();
             var first = rows.Read() ? rows[0] : null;
             while (rows.Read() || rows.NextResult())
@@ -139,5 +139,5 @@ public sealed class VisitsExample
         }
     }
 
-    // docs/durable-state.md: end
+    // docs/guide/state-machines.md: end
 }

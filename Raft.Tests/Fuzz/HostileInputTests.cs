@@ -6,7 +6,7 @@ using Raft.Tests.Processes;
 namespace Raft.Tests.Fuzz;
 
 /// <summary>
-/// Runs a small number of hostile inputs against each Raft.Fuzz target (docs/testing.md, Hostile inputs); <c>.ci/full</c>
+/// Runs a small number of hostile inputs against each Raft.Fuzz target (docs/internals/testing.md, Fuzzing); <c>.ci/full</c>
 /// runs many more. A failure reports its seed, with which Raft.Fuzz can reproduce it.
 /// </summary>
 [Collection(ProcessGroup.Name)]

@@ -27,7 +27,7 @@ public sealed class HttpAccessTests
 
     private static readonly ImmutableArray<string?> Columns = [null, "reader", "writer", "operator"];
 
-    /// <summary>Checks every cell of the permission table in docs/protect.md.</summary>
+    /// <summary>Checks every cell of the permission table in docs/operations/security.md.</summary>
     [Fact]
     [Trait("Category", LongTest.Category)]
     public async Task Permissions_match_the_documented_table()
@@ -51,7 +51,7 @@ public sealed class HttpAccessTests
             ]);
 
         var cells = 0;
-        foreach (var row in RepositoryFiles.Lines("docs/protect.md")
+        foreach (var row in RepositoryFiles.Lines("docs/operations/security.md")
             .SkipWhile(static line => line != "| request | nobody | `read` | `write` | `operate` |").Skip(2)
             .TakeWhile(static line => line.StartsWith('|')))
         {

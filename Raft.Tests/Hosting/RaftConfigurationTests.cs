@@ -36,7 +36,7 @@ public sealed class RaftConfigurationTests
 
         Assert.Equal(RaftSettings.Create(Block("hocon"), "locks"), RaftSettings.Create(config, "locks"));
 
-        static string Block(string language) => string.Join('\n', RepositoryFiles.Lines("docs/settings.md")
+        static string Block(string language) => string.Join('\n', RepositoryFiles.Lines("docs/reference/settings.md")
             .SkipWhile(line => line != "```" + language).Skip(1).TakeWhile(static line => line != "```"));
     }
 

@@ -3,7 +3,8 @@ using Raft.Tests.Infrastructure;
 namespace Raft.Tests.Processes;
 
 /// <summary>
-/// Tests a server whose data directory was backed up and later copied back (docs/repair.md, "What may I do").
+/// Tests a server whose data directory was backed up and later copied back (docs/operations/troubleshooting.md, Corrupt
+/// journal or lost disk).
 /// </summary>
 [Collection(ProcessGroup.RestartCollection)]
 [Trait("Category", ProcessGroup.Category)]

@@ -84,7 +84,9 @@ internal sealed class JournalFile(HostProcess host)
         DirectoryCopy.Create(Directory, directory);
     }
 
-    /// <summary>Restores a copy, and marks it as the latest one by deleting its origin file (docs/repair.md).</summary>
+    /// <summary>
+    /// Restores a copy, and marks it as the latest one by deleting its origin file (docs/operations/troubleshooting.md).
+    /// </summary>
     public void RestoreFrom(string directory)
     {
         System.IO.Directory.Delete(Directory, recursive: true);

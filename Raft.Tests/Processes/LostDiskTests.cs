@@ -2,7 +2,9 @@ using System.Text.RegularExpressions;
 
 namespace Raft.Tests.Processes;
 
-/// <summary>Tests operator mistakes with the disks of real hosts (docs/repair.md, "What may I do").</summary>
+/// <summary>
+/// Tests operator mistakes with the disks of real hosts (docs/operations/troubleshooting.md, Corrupt journal or lost disk).
+/// </summary>
 [Collection(ProcessGroup.RestartCollection)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class LostDiskTests(ITestOutputHelper output)

@@ -5,7 +5,7 @@ using Raft.Tests.Serialization;
 
 namespace Raft.Tests.Processes;
 
-/// <summary>A folder with samples of everything that one release writes (docs/testing.md, Data of releases).</summary>
+/// <summary>A folder with samples of everything that one release writes (docs/internals/testing.md, Recorded releases).</summary>
 internal sealed class RecordedRelease(string folder, ITestOutputHelper output)
 {
     private const string SessionKey = "by-a-session";

@@ -13,7 +13,7 @@ public sealed class SlowConnectionTests(ITestOutputHelper output)
     private const int ClientCount = 10_000;
     private const long MiB = 1024 * 1024;
 
-    /// <summary>The memory limit stated in docs/threat-model.md.</summary>
+    /// <summary>The memory limit stated in docs/internals/threat-model.md.</summary>
     private const long MaxMemory = 768 * MiB;
 
     private static readonly TimeSpan AttackDuration = TimeSpan.FromSeconds(15);

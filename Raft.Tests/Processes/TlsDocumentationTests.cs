@@ -4,7 +4,7 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Processes;
 
-/// <summary>Tests that certificates created with the commands in docs/protect.md work.</summary>
+/// <summary>Tests that certificates created with the commands in docs/operations/security.md work.</summary>
 [Collection(ProcessGroup.OperationsCollection)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class TlsDocumentationTests(ITestOutputHelper output)
@@ -77,10 +77,10 @@ public sealed class TlsDocumentationTests(ITestOutputHelper output)
         await group.ConvergedAsync();
     }
 
-    /// <summary>Returns the shell code blocks in the Certificates section of docs/protect.md.</summary>
+    /// <summary>Returns the shell code blocks in the Certificates section of docs/operations/security.md.</summary>
     private static async Task<string[]> BlocksAsync()
     {
-        var section = (await File.ReadAllTextAsync(RepositoryFile("docs/protect.md")))
+        var section = (await File.ReadAllTextAsync(RepositoryFile("docs/operations/security.md")))
             .Split("\n## Certificates\n")[1].Split("\n## ")[0];
         return [.. section.Split("```sh\n").Skip(1).Select(static block => block.Split("```")[0].Trim())];
     }

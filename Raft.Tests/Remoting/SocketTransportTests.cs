@@ -8,7 +8,7 @@ using Raft.Actors.Remoting.Sockets;
 namespace Raft.Tests.Remoting;
 
 /// <summary>
-/// Tests the contract that Akka.Remote expects of a transport. docs/testing.md maps Akka.NET's own specs to their
+/// Tests the contract that Akka.Remote expects of a transport. docs/internals/testing.md maps Akka.NET's own specs to their
 /// counterparts here.
 /// </summary>
 public sealed class SocketTransportTests : TransportTests

@@ -5,7 +5,7 @@ namespace Raft.Tests.Snapshots;
 
 /// <summary>
 /// Tests how a running group takes snapshots, retains them, restores them at startup and sends them to followers.
-/// docs/testing.md lists the corresponding hashicorp/raft tests.
+/// docs/internals/testing.md lists the corresponding hashicorp/raft tests.
 /// </summary>
 public sealed class SnapshotTests(ITestOutputHelper output) : GroupTest(output)
 {

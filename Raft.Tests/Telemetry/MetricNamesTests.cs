@@ -46,7 +46,7 @@ public sealed class MetricNamesTests
     [Fact]
     public void Documentation_lists_every_metric() => Assert.Equal(
         RepositoryFiles.Lines("Raft.Tests/Telemetry/Golden/metrics.txt").Select(static line => line.Split(' ')[0]),
-        RepositoryFiles.Lines("docs/metrics.md")
+        RepositoryFiles.Lines("docs/operations/monitoring.md")
             .TakeWhile(static line => line != "## Traces")
             .Where(static line => line.StartsWith("| `raft.", StringComparison.Ordinal))
             .Select(static line => line.Split('`')[1])

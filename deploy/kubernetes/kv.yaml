@@ -1,4 +1,4 @@
-# Three Raft.Host servers. docs/kubernetes.md explains each setting, and creates the namespace and the two secrets.
+# Three Raft.Host servers. docs/operations/kubernetes.md explains each setting, and creates the namespace and the two secrets.
 apiVersion: v1
 kind: Service
 metadata: { name: kv-servers, namespace: raft }

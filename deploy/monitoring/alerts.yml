@@ -1,4 +1,4 @@
-# Prometheus alerts for groups whose servers are scraped at /metrics (docs/run.md, Monitoring).
+# Prometheus alerts for groups whose servers are scraped at /metrics (docs/reference/host.md, Metrics and traces).
 # alerts.test.yml tests when they fire: promtool test rules deploy/monitoring/alerts.test.yml
 groups:
   - name: raft
@@ -97,7 +97,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: Server {{ $labels.server }} of group {{ $labels.group }} reports unrepaired corruption or divergence.
-          description: See integrity.problem in its status (docs/repair.md, Replicas that differ).
+          description: See integrity.problem in its status (docs/operations/troubleshooting.md, Damaged or diverged state).
 
       - alert: RaftReplicaRepaired
         expr: increase(raft_integrity_repairs_total[1h]) > 0
@@ -111,4 +111,4 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: The certificate of {{ $labels.instance }} expires in less than 14 days, after which peers will reject it.
-          description: Renew it and replace the certificate file (docs/protect.md, Certificates).
+          description: Renew it and replace the certificate file (docs/operations/security.md, Certificates).

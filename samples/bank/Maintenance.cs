@@ -11,7 +11,7 @@ using Raft.Persistence.Migration;
 
 namespace ShardedBank;
 
-/// <summary>Operator commands. Each runs on the machine of one branch (docs/entities-operations.md).</summary>
+/// <summary>Operator commands. Each runs on the machine of one branch (docs/operations/backup.md).</summary>
 public sealed class Maintenance(Branch here, IReadOnlyList<Branch> all)
 {
     public const string Usage = """

@@ -3,7 +3,7 @@ using ShardedBank;
 // docker-compose.yml gives each branch its own host.
 var hosts = (Environment.GetEnvironmentVariable("BANK_HOSTS") ?? "127.0.0.1,127.0.0.1,127.0.0.1").Split(',');
 Branch[] branches =
-    [.. hosts.Select((host, place) => new Branch($"{place + 1}", host, 4111 + place, 4121 + place, 5111 + place))];
+    [.. hosts.Select((host, index) => new Branch($"{index + 1}", host, 4111 + index, 4121 + index, 5111 + index))];
 
 if (args is [var id, .. var command] && branches.FirstOrDefault(one => one.Id == id) is { } branch)
 {

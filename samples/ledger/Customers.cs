@@ -31,9 +31,9 @@ public static class Customers
 
         // Each customer pays the next one a cent at a time, so the final balances follow from the payment counts.
         var end = DateTime.UtcNow + time;
-        var paid = await Task.WhenAll(names.Select(async (name, place) =>
+        var paid = await Task.WhenAll(names.Select(async (name, index) =>
         {
-            var next = names[(place + 1) % names.Length];
+            var next = names[(index + 1) % names.Length];
             var count = 0;
             while (DateTime.UtcNow < end)
             {
@@ -45,11 +45,11 @@ public static class Customers
         }));
 
         var isRight = true;
-        for (var place = 0; place < names.Length; place++)
+        for (var index = 0; index < names.Length; index++)
         {
-            var expected = Start - paid[place] + paid[(place + names.Length - 1) % names.Length];
-            var balance = await book.ReadAsync<long>(new BalanceOf(names[place]), timeout: TimeSpan.FromMinutes(1));
-            Console.WriteLine($"{names[place]} paid {paid[place]} times and has {balance} cents; its receipts say {expected}");
+            var expected = Start - paid[index] + paid[(index + names.Length - 1) % names.Length];
+            var balance = await book.ReadAsync<long>(new BalanceOf(names[index]), timeout: TimeSpan.FromMinutes(1));
+            Console.WriteLine($"{names[index]} paid {paid[index]} times and has {balance} cents; its receipts say {expected}");
             isRight &= balance == expected;
         }
 

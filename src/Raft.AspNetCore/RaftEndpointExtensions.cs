@@ -7,7 +7,7 @@ using Raft.AspNetCore.Requests;
 namespace Raft.AspNetCore;
 
 /// <summary>
-/// Extension methods that expose the process's Raft groups over HTTP, for operators and <c>raftctl</c> (docs/aspnetcore.md).
+/// Extension methods that expose the process's Raft groups over HTTP, for operators and <c>raftctl</c> (docs/guide/hosting.md).
 /// </summary>
 public static class RaftEndpointExtensions
 {

@@ -5,7 +5,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Raft.Aspire;
 
-/// <summary>Extension methods that run Raft groups in an Aspire app host (docs/aspire.md).</summary>
+/// <summary>Extension methods that run Raft groups in an Aspire app host (docs/guide/hosting.md).</summary>
 public static class RaftResourceExtensions
 {
     /// <summary>

@@ -7,7 +7,7 @@ namespace Raft.Persistence;
 
 /// <summary>
 /// The Akka timeouts that limit how long a feature waits for the journal. Each must exceed the journal's own timeouts;
-/// otherwise a slow election, which the journal survives, breaks the feature (docs/entities.md).
+/// otherwise a slow election, which the journal survives, breaks the feature (docs/guide/entities.md).
 /// </summary>
 internal static class AkkaTimeouts
 {

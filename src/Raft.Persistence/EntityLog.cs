@@ -12,7 +12,7 @@ namespace Raft.Persistence;
 
 /// <summary>
 /// The state machine of a group that stores the events and snapshots of persistent actors. Each server stores them as opaque
-/// bytes in a SQLite file, so it needs none of the application's types (docs/entities-operations.md).
+/// bytes in a SQLite file, so it needs none of the application's types (docs/guide/entities.md).
 /// </summary>
 public sealed class EntityLog : IDurableStateMachine, IRestoreObserver
 {

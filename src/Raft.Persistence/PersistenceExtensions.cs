@@ -5,7 +5,7 @@ using Raft.Hosting;
 
 namespace Raft.Persistence;
 
-/// <summary>Adds Akka.Persistence to a <see cref="RaftBuilder"/> (docs/entities.md).</summary>
+/// <summary>Adds Akka.Persistence to a <see cref="RaftBuilder"/> (docs/guide/entities.md).</summary>
 public static class PersistenceExtensions
 {
     /// <summary>
@@ -18,7 +18,7 @@ public static class PersistenceExtensions
     /// </param>
     /// <param name="partitions">
     /// 0 (the default) stores all entities in one group. A value from 1 to 256 shards them by persistence ID over that many
-    /// groups (docs/entities-partitions.md). The number can never change, and is appended to the group's name:
+    /// groups (docs/guide/entities.md). The number can never change, and is appended to the group's name:
     /// <c>entities-16</c>.
     /// </param>
     /// <param name="group">The group's name.</param>

@@ -5,7 +5,7 @@ using Raft.Persistence.Client;
 
 namespace Raft.Persistence;
 
-/// <summary>Connects an application's actor system to the group that holds its entities (docs/entities.md).</summary>
+/// <summary>Connects an application's actor system to the group that holds its entities (docs/guide/entities.md).</summary>
 public static class RaftPersistence
 {
     /// <summary>The journal's plugin id.</summary>
@@ -14,7 +14,7 @@ public static class RaftPersistence
     /// <summary>The snapshot store's plugin id.</summary>
     public const string SnapshotPlugin = "akka.persistence.snapshot-store.raft";
 
-    /// <summary>The name of the plugins' meter (docs/metrics.md).</summary>
+    /// <summary>The name of the plugins' meter (docs/operations/monitoring.md).</summary>
     public const string MeterName = EntityMetrics.MeterName;
 
     /// <summary>

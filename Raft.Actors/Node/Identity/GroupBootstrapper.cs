@@ -7,10 +7,10 @@ using Raft.Actors.Serialization;
 namespace Raft.Actors.Node.Identity;
 
 /// <summary>
-/// Bootstraps a group (docs/architecture.md, Identity). An empty server cannot tell a new group from an existing one in which
-/// it has lost its disk. The coordinator, which is the initial voter with the lowest id, therefore asks every other voter to
-/// confirm that it is empty too. Each does so with a durable bootstrap vote in term 1, which never has a leader. Once it has
-/// all votes, the coordinator derives the group's identity and writes the first entry.
+/// Bootstraps a group (docs/internals/architecture.md, Identity). An empty server cannot tell a new group from an existing one
+/// in which it has lost its disk. The coordinator, which is the initial voter with the lowest id, therefore asks every other
+/// voter to confirm that it is empty too. Each does so with a durable bootstrap vote in term 1, which never has a leader. Once
+/// it has all votes, the coordinator derives the group's identity and writes the first entry.
 /// </summary>
 internal sealed class GroupBootstrapper(NodeState state, Outbox outbox)
 {
@@ -244,7 +244,7 @@ internal sealed class GroupBootstrapper(NodeState state, Outbox outbox)
         if (response.Refusal is { } refusal)
         {
             _refusal = $"{server} refused: {refusal}. If the group already exists, its leader will catch this server up; if "
-                + $"it has lost its majority, recover a server that still has data (docs/repair.md)";
+                + $"it has lost its majority, recover a server that still has data (docs/operations/troubleshooting.md)";
             CancelBootstrap(refusal);
             return;
         }

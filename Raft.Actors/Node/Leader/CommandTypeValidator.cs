@@ -6,9 +6,9 @@ using Raft.Actors.Serialization;
 namespace Raft.Actors.Node.Leader;
 
 /// <summary>
-/// Protects rolling upgrades (docs/run.md). Servers announce the types that they can deserialize, and the leader rejects a
-/// command with a type that a voter is known not to support. A partly upgraded group therefore commits nothing that would
-/// stop some of its servers.
+/// Protects rolling upgrades (docs/operations/maintenance.md). Servers announce the types that they can deserialize, and the
+/// leader rejects a command with a type that a voter is known not to support. A partly upgraded group therefore commits
+/// nothing that would stop some of its servers.
 /// </summary>
 internal sealed class CommandTypeValidator(NodeState state, StateMachineProxy machine, Followers followers)
 {

@@ -9,9 +9,9 @@ using Raft.Actors.Serialization;
 namespace Raft.Actors.Node.Leader;
 
 /// <summary>
-/// The leader's side of a consistency check (docs/integrity.md). One entry makes all replicas hash their states at its index.
-/// The hashes arrive with heartbeat responses, and a second entry commits the result. Only a committed result isolates a
-/// replica, so two replicas can never each discard their state in favour of the other's.
+/// The leader's side of a consistency check (docs/operations/troubleshooting.md). One entry makes all replicas hash their
+/// states at its index. The hashes arrive with heartbeat responses, and a second entry commits the result. Only a committed
+/// result isolates a replica, so two replicas can never each discard their state in favour of the other's.
 /// </summary>
 internal sealed class ConsistencyChecks(
     NodeState state, Outbox outbox, StateMachineProxy machine, LeaderState leadership, Followers followers,

@@ -7,9 +7,9 @@ using Raft.Actors.Replication;
 namespace Raft.Actors.Node.Leader;
 
 /// <summary>
-/// The leader's side of quiescence (docs/architecture.md, Quiet groups). The leader stops its heartbeats and its timer while
-/// the group is idle and the coalesced heartbeats of its followers' processes cover the group. Quiescence never extends the
-/// leader lease or confirms a read.
+/// The leader's side of quiescence (docs/internals/architecture.md, Quiescence). The leader stops its heartbeats and its timer
+/// while the group is idle and the coalesced heartbeats of its followers' processes cover the group. Quiescence never extends
+/// the leader lease or confirms a read.
 /// </summary>
 internal sealed class LeaderQuiescence(
     NodeState state, Outbox outbox, StateMachineProxy machine, LeaderState leadership, Followers followers,

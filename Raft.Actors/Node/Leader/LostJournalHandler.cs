@@ -6,8 +6,8 @@ using Raft.Actors.Node.State;
 namespace Raft.Actors.Node.Leader;
 
 /// <summary>
-/// Demotes a voter that has lost its journal, and promotes it again once it has caught up (docs/architecture.md, Identity).
-/// It makes one configuration change at a time.
+/// Demotes a voter that has lost its journal, and promotes it again once it has caught up (docs/internals/architecture.md,
+/// Identity). It makes one configuration change at a time.
 /// </summary>
 internal sealed class LostJournalHandler(NodeState state, Outbox outbox, Followers followers, ConfigurationChanges changes)
 {

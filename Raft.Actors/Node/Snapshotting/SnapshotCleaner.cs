@@ -21,7 +21,7 @@ internal sealed class SnapshotCleaner(
     public void SweepIfDue(ImmutableArray<FollowerActors> followers)
     {
         // Until this incarnation has written to the journal, a write that was reported as failed to the previous one may
-        // still succeed (docs/testing.md) and record a snapshot as complete.
+        // still succeed (docs/internals/testing.md) and record a snapshot as complete.
         if (state.Journal.HasWritten && IsDue(followers))
         {
             (_highest, _recorded, _inUse) = (retained.HighestNumber, retained.Recorded, [.. InUse(followers)]);

@@ -5,7 +5,8 @@ using Raft.Actors.Node.State;
 namespace Raft.Actors.Node.StateMachine;
 
 /// <summary>
-/// Tracks whether this replica's state is trusted, and its participation in consistency checks (docs/integrity.md).
+/// Tracks whether this replica's state is trusted, and its participation in consistency checks
+/// (docs/operations/troubleshooting.md).
 /// </summary>
 internal sealed class ReplicaIntegrity(NodeState state, Outbox outbox, IntegrityHistory history)
 {
@@ -63,7 +64,7 @@ internal sealed class ReplicaIntegrity(NodeState state, Outbox outbox, Integrity
     public string? IsolationReason =>
         History.Suspension is { } suspension
             ? $"it stays out of service after {state.Settings.Integrity.MaxRepairs} repairs within an hour: {suspension}. "
-                + "Fix the cause, then restart the server (docs/repair.md, Replicas that differ)"
+                + "Fix the cause, then restart the server (docs/operations/troubleshooting.md, Damaged or diverged state)"
         : Isolation is { } isolation ? $"it waits for the leader's state, because {isolation.Reason}"
         : null;
 
@@ -71,7 +72,7 @@ internal sealed class ReplicaIntegrity(NodeState state, Outbox outbox, Integrity
     {
         LastCheck = LastCheck,
         NotChecked = !state.Settings.AreChecksEnabled ? IntegrityStatus.Unchecked.NotChecked
-            : IsHashable is false ? "the state machine has no canonical snapshot (docs/state-machines.md)"
+            : IsHashable is false ? "the state machine has no canonical snapshot (docs/guide/state-machines.md)"
             : null,
         Problem = IsolationReason
             ?? (Damage is { } damage ? $"its state is damaged, and no other server has taken over: {damage}" : null)

@@ -61,9 +61,9 @@ internal sealed class StateMachineProxy(
     /// </summary>
     public string? FaultDescription => StoppedAt is { } fault
         ? fault.Description + (fault.IsUnreadable
-            ? ". Start this server with the previous release, or with one that can read the entry (docs/state-machines.md, "
-                + "The next release)"
-            : ". Fix the state machine, or skip the entry (docs/repair.md, A command that no state machine can apply)")
+            ? ". Start this server with the previous release, or with one that can read the entry "
+                + "(docs/guide/state-machines.md, Evolving commands and state)"
+            : ". Fix the state machine, or skip the entry (docs/operations/troubleshooting.md, Poison command)")
         : null;
 
     /// <summary>The reason why a leader must reject commands and reads; null if it can accept them.</summary>

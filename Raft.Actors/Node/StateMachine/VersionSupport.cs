@@ -4,7 +4,7 @@ namespace Raft.Actors.Node.StateMachine;
 
 /// <summary>
 /// Holds this server's capabilities and checks them against the group's command version, which is in the configuration
-/// (docs/architecture.md, The version of the commands). A server whose state machine does not support that version keeps its
+/// (docs/internals/architecture.md, Command versions). A server whose state machine does not support that version keeps its
 /// log and its vote, but neither applies such commands nor serves clients.
 /// </summary>
 internal sealed class VersionSupport(NodeState state, Capabilities capabilities)

@@ -80,6 +80,6 @@ internal readonly record struct FrameRejection(FrameRejectionKind Kind, int Seri
     }
 
     private static string AllowHint(int serializer) =>
-        $"if your application needs it, add {serializer} to raft.inbound-filter.serializers (docs/protect.md, The inbound "
-            + $"filter)";
+        $"if your application needs it, add {serializer} to raft.inbound-filter.serializers "
+            + $"(docs/operations/security.md, Inbound filter)";
 }

@@ -83,7 +83,8 @@ internal sealed record IdentitySettings
 
     /// <summary>Returns the reason why a certificate is unacceptable, or null if it is acceptable.</summary>
     public string? GetViolation(CertificateIdentity holder) => ClientsNeedNames && !holder.HasName
-        ? "identifies neither a server nor a client (docs/protect.md, Certificates); set raft.tls.clients = any to accept it "
+        ? "identifies neither a server nor a client (docs/operations/security.md, Certificates); set raft.tls.clients = "
+            + "any to accept it "
             + "as a client certificate"
         : null;
 

@@ -5,7 +5,7 @@ using Raft.Persistence.Client;
 namespace Raft.Tests.Persistence.Plugin;
 
 /// <summary>
-/// Tests the journal protocol message by message. docs/entities-testing.md lists the corresponding Akka specs.
+/// Tests the journal protocol message by message. docs/guide/testing.md lists the corresponding Akka specs.
 /// </summary>
 [Collection(SharedEntityGroup.Name)]
 public sealed class JournalTests(EntityGroup group)

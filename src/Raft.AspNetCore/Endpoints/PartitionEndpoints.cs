@@ -9,7 +9,7 @@ namespace Raft.AspNetCore.Endpoints;
 
 /// <summary>
 /// The endpoints under <c>/partitions</c>: the status of a partitioned group, and operator commands such as split and merge
-/// (docs/partitions.md).
+/// (docs/guide/partitions.md).
 /// </summary>
 internal sealed class PartitionEndpoints(PartitionClient client, EndpointSettings settings)
 {

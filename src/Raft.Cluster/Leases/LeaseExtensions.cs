@@ -2,7 +2,7 @@ using Raft.Hosting;
 
 namespace Raft.Cluster.Leases;
 
-/// <summary>Extension methods that add Akka leases to a <see cref="RaftBuilder"/> (docs/coordination.md).</summary>
+/// <summary>Extension methods that add Akka leases to a <see cref="RaftBuilder"/> (docs/guide/locks.md).</summary>
 public static class LeaseExtensions
 {
     /// <summary>

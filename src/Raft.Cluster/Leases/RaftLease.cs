@@ -12,7 +12,7 @@ namespace Raft.Cluster.Leases;
 /// machine is a <see cref="Coordinator"/>.
 /// </summary>
 /// <remarks>
-/// Specify this type as <c>lease-class</c>; docs/coordination.md describes the settings. Instances are thread-safe.
+/// Specify this type as <c>lease-class</c>; docs/guide/locks.md describes the settings. Instances are thread-safe.
 /// </remarks>
 [SuppressMessage(
     "Design", "CA1001",

@@ -17,7 +17,7 @@ namespace Raft.Hosting;
 
 /// <summary>
 /// Declares what a process replicates. Everything that it adds shares one settings section, one server list, one port and one
-/// data directory (docs/hosting.md). All processes of a deployment make the same calls, in any order. Not thread-safe.
+/// data directory (docs/guide/hosting.md). All processes of a deployment make the same calls, in any order. Not thread-safe.
 /// </summary>
 /// <example><code>
 /// builder.Services.AddRaft(raft => raft
@@ -96,8 +96,8 @@ public sealed class RaftBuilder
     }
 
     /// <summary>
-    /// Adds a state that is divided by key among many groups (docs/partitions.md). Inject <see cref="PartitionClient"/> with the
-    /// name as the service key; the only partitioned group needs no key.
+    /// Adds a state that is divided by key among many groups (docs/guide/partitions.md). Inject <see cref="PartitionClient"/>
+    /// with the name as the service key; the only partitioned group needs no key.
     /// </summary>
     /// <param name="name">The name: 1 to 52 characters out of A-Z a-z 0-9 . _ -</param>
     /// <param name="partitions">The initial number of partitions, 1 to 256. Split or merge them later.</param>
@@ -123,7 +123,7 @@ public sealed class RaftBuilder
     }
 
     /// <summary>
-    /// Adds a dictionary that all processes share (docs/collections.md). Inject
+    /// Adds a dictionary that all processes share (docs/guide/collections.md). Inject
     /// <see cref="IReplicatedDictionary{TKey, TValue}"/>; if several have the same types, use the name as the service key.
     /// </summary>
     /// <param name="name">The dictionary's name: not empty, and without <c>/</c>.</param>
@@ -144,7 +144,7 @@ public sealed class RaftBuilder
     /// <summary>
     /// Overlays the host's configuration with a dictionary of strings, with keys such as <c>Shop:Discount</c>.
     /// <c>IOptionsMonitor</c> sees a change in every process. To write, inject
-    /// <c>IReplicatedDictionary&lt;string, string&gt;</c> with the name as the service key (docs/shared-settings.md).
+    /// <c>IReplicatedDictionary&lt;string, string&gt;</c> with the name as the service key (docs/guide/collections.md).
     /// </summary>
     /// <param name="configuration">The host's configuration. Sources that you add later take precedence.</param>
     /// <param name="name">The dictionary's name.</param>
@@ -174,7 +174,7 @@ public sealed class RaftBuilder
     }
 
     /// <summary>
-    /// Adds locks, elections, semaphores and counters (docs/coordination.md). Inject <see cref="CoordinationClient"/>. When the
+    /// Adds locks, elections, semaphores and counters (docs/guide/locks.md). Inject <see cref="CoordinationClient"/>. When the
     /// host has stopped its services and its actor system, the client releases what the process still holds.
     /// </summary>
     /// <param name="group">The group that holds them. The builder adds that group.</param>
@@ -222,7 +222,9 @@ public sealed class RaftBuilder
         return this;
     }
 
-    /// <summary>Sets the thresholds of the health checks that each group adds to the host (docs/run.md, Health).</summary>
+    /// <summary>
+    /// Sets the thresholds of the health checks that each group adds to the host (docs/reference/host.md, Health checks).
+    /// </summary>
     /// <param name="options">The thresholds, which apply to all groups.</param>
     public RaftBuilder ConfigureHealthChecks(RaftHealthOptions options)
     {

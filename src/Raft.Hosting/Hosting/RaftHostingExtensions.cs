@@ -4,7 +4,7 @@ using Raft.Actors.Settings;
 
 namespace Raft.Hosting;
 
-/// <summary>Runs Raft in a .NET host, such as a worker service or an ASP.NET Core application (docs/hosting.md).</summary>
+/// <summary>Runs Raft in a .NET host, such as a worker service or an ASP.NET Core application (docs/guide/hosting.md).</summary>
 public static class RaftHostingExtensions
 {
     /// <summary>

@@ -3,7 +3,7 @@ using Raft.Actors.Telemetry;
 
 namespace Raft.Persistence.Client;
 
-/// <summary>The metrics of a process's persistence plugins; see docs/metrics.md.</summary>
+/// <summary>The metrics of a process's persistence plugins; see docs/operations/monitoring.md.</summary>
 internal sealed class EntityMetrics(string group)
 {
     public const string MeterName = "Raft.Persistence";

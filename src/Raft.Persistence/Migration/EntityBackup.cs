@@ -20,7 +20,7 @@ public sealed record BackupReport(long Entities, long LastOffset)
 }
 
 /// <summary>
-/// Backs up and restores a group's entities (docs/entities-operations.md). Neither needs the application's types.
+/// Backs up and restores a group's entities (docs/operations/backup.md). Neither needs the application's types.
 /// </summary>
 public static class EntityBackup
 {

@@ -8,7 +8,7 @@ using Raft.Persistence.Messages;
 
 namespace Raft.Persistence.Migration;
 
-/// <summary>Imports the events and snapshots of another journal into a Raft group. See docs/entities-operations.md.</summary>
+/// <summary>Imports the events and snapshots of another journal into a Raft group. See docs/guide/entities.md.</summary>
 /// <remarks>
 /// An import can be interrupted and run again; the next run copies only what is missing. It never modifies the source, or an
 /// entity that has already written to the target group.

@@ -242,7 +242,8 @@ internal sealed class PostgresGroupStorage : GroupStorage
         catch (PostgresException held) when (held.SqlState == PostgresErrorCodes.LockNotAvailable)
         {
             throw new JournalInUseException(
-                $"{DescribeLockHolder(connection, key)} is running server {server} of group {group} on {location}; stop it first, "
+                $"{DescribeLockHolder(connection, key)} is running server {server} of group {group} on {location}; "
+                    + $"stop it first, "
                 + "or give this server an id or a database of its own (raft.server-id, raft.storage.connection-string)",
                 held);
         }

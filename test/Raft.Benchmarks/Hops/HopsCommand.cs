@@ -6,7 +6,7 @@ namespace Raft.Benchmarks.Hops;
 
 /// <summary>
 /// Profiles one Apply: the time and allocations of each step in isolation, and the end-to-end cost of a command on three
-/// processes. This is the source of the numbers in docs/performance.md.
+/// processes. This is the source of the numbers in docs/reference/performance.md.
 /// </summary>
 internal static class HopsCommand
 {

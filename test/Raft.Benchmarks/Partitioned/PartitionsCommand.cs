@@ -8,7 +8,7 @@ namespace Raft.Benchmarks.Partitioned;
 
 /// <summary>
 /// Compares our partitions with Kommander's and with one ordinary group, and measures failover after a kill
-/// (docs/performance.md).
+/// (docs/reference/performance.md).
 /// </summary>
 internal sealed class PartitionsCommand(CommandOptions commandLine)
 {

@@ -42,7 +42,7 @@ internal sealed partial record FaultKind
         Recurring("move", static from => new AddressChange(from.Victim(), from.Downtime())),
         // Never in seeds that bootstrap by voting: a vote for a different coordinator is permanent, so the group would never
         // form.
-        new FaultKind("pledge", static (from, duration) => from.Swarm is { Spares: > 0, IsBootstrapped: false }
+        new FaultKind("pledge", static (from, duration) => from.Swarm is { Spares: > 0, StartsEmpty: false }
             ? Recurring("pledge", static from => new BootstrapVoteFault(from.Victim(), from.Victim())).Draw(from, duration)
             : []),
         Recurring("disk loss", static from => new DiskLoss(from.Victim(), from.Downtime())),

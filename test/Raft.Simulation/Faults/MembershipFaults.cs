@@ -67,7 +67,7 @@ internal sealed record LeadershipTransferFault(ServerId To) : Fault
 /// Restarts a server at a new address, which an operator then writes to the configuration. The fault is skipped while an
 /// earlier move is not in the configuration, while a server with a lost disk has no vote, or if the group needs this server
 /// for a majority. Servers that cannot reach each other cannot elect the leader that would distribute the new address
-/// (docs/run.md).
+/// (docs/operations/maintenance.md).
 /// </summary>
 internal sealed record AddressChange(ServerId Server, TimeSpan Down) : Fault
 {

@@ -141,7 +141,7 @@ internal sealed class CheckedGroup
                 Group = Group,
                 ServerId = server.Id,
                 AcceptRemoteShutdown = true,
-                InitialConfiguration = !_swarm.IsBootstrapped && _configuration.Contains(server.Id)
+                InitialConfiguration = !_swarm.StartsEmpty && _configuration.Contains(server.Id)
                     ? _configuration
                     : Configuration.Empty,
             },
@@ -443,7 +443,7 @@ internal sealed class CheckedGroup
 
     /// <summary>
     /// Returns whether no other server in the initial server list has data, in which case the listed servers would bootstrap
-    /// a new group (docs/repair.md says to keep the lists up to date; seed 731008252).
+    /// a new group (docs/operations/troubleshooting.md says to keep the lists up to date; seed 731008252).
     /// </summary>
     private bool IsLastListedServerWithData(SimulatedServer server) => _configuration.Voters.Contains(server.Id)
         && !_configuration.Voters.Any(listed => listed != server.Id && Server(listed).Disk.Durable.LastIndex > 0);

@@ -60,7 +60,7 @@ internal sealed record Swarm
     /// <summary>
     /// Whether the servers start without a configuration and bootstrap by voting, as they do with discovery.
     /// </summary>
-    public bool IsBootstrapped { get; init; }
+    public bool StartsEmpty { get; init; }
 
     public ClientLoad Load { get; init; } = new();
 
@@ -182,7 +182,7 @@ internal sealed record Swarm
             FaultKindRate = SeededRandom.Stream(seed, "kinds").Pick(0.5, 0.5, 0.15),
             WritesMayComeLate = SeededRandom.Stream(seed, "late writes").Chance(0.5),
             IsUpgraded = SeededRandom.Stream(seed, "upgrades").Chance(0.4),
-            IsBootstrapped = SeededRandom.Stream(seed, "founding").Chance(0.15),
+            StartsEmpty = SeededRandom.Stream(seed, "founding").Chance(0.15),
             ClockDrift = random.Pick(0, 0.01, 0.1),
             QuickRestartRate = random.Pick(0.1, 0.9),
             LongestDowntime = TimeSpan.FromSeconds(random.Pick(1, 5, 20)),
@@ -200,7 +200,7 @@ internal sealed record Swarm
                 MaxClockDrift = GetMaxRateDifference(swarm.ClockDrift),
             },
             // Servers that bootstrap through discovery all start as voters.
-            IsBootstrapped = swarm.IsBootstrapped && swarm.Nonvoters == 0,
+            StartsEmpty = swarm.StartsEmpty && swarm.Nonvoters == 0,
             HasLeaseReader = reads.Lease && SeededRandom.Stream(seed, "lease reader").Chance(0.5),
             Settings = (swarm.Settings with { Reads = reads }).Validate(),
         };

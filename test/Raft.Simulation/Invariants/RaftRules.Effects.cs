@@ -124,7 +124,7 @@ internal sealed partial class RaftRules
         if (server.Disk.HasUnreplayedWrite)
         {
             // The node acknowledges the log that it recovered, as it could have before it received the message behind the
-            // late write (docs/testing.md).
+            // late write (docs/internals/testing.md).
             return;
         }
 

@@ -21,7 +21,7 @@ internal sealed class ReplacingOperator
 
     /// <summary>
     /// Whether the last original server may be replaced. A client needs one refresh while a server that it knows is still a
-    /// connected member (docs/protocol.md, How a client finds the group), and faults may prevent that (seed
+    /// connected member (docs/reference/messages.md, How a client finds the group), and faults may prevent that (seed
     /// 3000000000000313).
     /// </summary>
     public bool MayReplaceLast { get; set; }

@@ -31,7 +31,7 @@ internal static class GroupCommands
             tokens.Expect("=");
             world.SetInitialTerm(server, tokens.TakeNumber("a term"));
         }) { IsSetup = true },
-        new("unbootstrapped", static (world, _) => world.IsBootstrapped = true) { IsSetup = true },
+        new("unbootstrapped", static (world, _) => world.StartsEmpty = true) { IsSetup = true },
         new("durable", static (world, _) => world.IsDurable = true) { IsSetup = true },
         new("late-writes", static (world, _) => world.WritesMayComeLate = true) { IsSetup = true },
         new("advance TIME", static (world, tokens) => world.Advance(tokens.TakeTime())),

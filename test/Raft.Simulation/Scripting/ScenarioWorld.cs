@@ -35,7 +35,7 @@ internal sealed class ScenarioWorld
     /// <summary>
     /// Whether the servers start without a configuration, and wait for bootstrap vote requests or a bootstrap request.
     /// </summary>
-    public bool IsBootstrapped { get; set; }
+    public bool StartsEmpty { get; set; }
 
     /// <summary>
     /// Whether a write that takes over 10 s, and is reported as failed, still completes after the journal has been recovered.
@@ -98,7 +98,7 @@ internal sealed class ScenarioWorld
             Nonvoters = Size.Nonvoters,
             Settings = settings,
             WritesMayComeLate = WritesMayComeLate,
-            IsBootstrapped = IsBootstrapped,
+            StartsEmpty = StartsEmpty,
             IsDurable = IsDurable,
             Network = new NetworkFaults { MinDelay = millisecond, MaxDelay = millisecond },
             Disk = new DiskFaults { WriteTime = millisecond, LosesWritesInACrash = true },

@@ -133,7 +133,7 @@ internal static class Simulation
             group.KeepUpgraded();
         }
 
-        if (swarm.IsBootstrapped)
+        if (swarm.StartsEmpty)
         {
             _ = new BootstrapDriver(world, group);
         }
