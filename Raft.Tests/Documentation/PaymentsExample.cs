@@ -13,7 +13,7 @@ public sealed class Payments(IRaftGroup<object, object> bank)
     {
         try
         {
-            return await bank.ApplyAsync(new Withdraw(account, amount)) is long balance ? $"paid, {balance} left" : "refused";
+            return await bank.ApplyAsync(new Withdraw(account, amount)) is long left ? $"paid, {left} left" : "refused";
         }
         catch (RaftRequestException failure)
         {

@@ -1,7 +1,7 @@
 using Akka.Configuration;
 using Raft.Actors;
 using Raft.Actors.Settings;
-using Raft.Persistence;
+using Raft.Persistence.Client;
 
 namespace Raft.Tests.Settings;
 
@@ -11,7 +11,7 @@ public sealed class RenamedSettingsTests
     [InlineData("raft.rest-after = 0s", "raft.rest-after", "raft.quiesce-after")]
     [InlineData("raft.intake-mailbox { mailbox-type = x }", "raft.intake-mailbox", "raft.node-mailbox")]
     [InlineData("raft.groups.a.intake.max-command-bytes = 1MiB", "raft.groups.a.intake", "raft.groups.a.admission")]
-    public async Task Old_setting_name_stops_a_plain_actor_system_and_names_its_successor(string hocon, string old, string current)
+    public async Task Old_setting_name_is_rejected_with_its_successor(string hocon, string old, string current)
     {
         var system = ActorSystem.Create("renamed", ConfigurationFactory.ParseString(hocon));
         try
@@ -29,7 +29,7 @@ public sealed class RenamedSettingsTests
     [Fact]
     public void Each_new_name_is_a_setting_and_no_old_name_is()
     {
-        var reference = RaftPersistence.Defaults.WithFallback(RaftSettings.DefaultConfig()).GetConfig("raft");
+        var reference = EntitySettings.Reference.WithFallback(RaftSettings.DefaultConfig()).GetConfig("raft");
 
         Assert.All(RenamedSettings.All, setting => Assert.True(reference.HasPath(setting.New), setting.New));
         Assert.All(RenamedSettings.All, setting => Assert.False(reference.HasPath(setting.Old), setting.Old));
