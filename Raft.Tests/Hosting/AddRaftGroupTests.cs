@@ -1,3 +1,4 @@
+using System.Diagnostics.Metrics;
 using System.Net;
 using System.Net.Sockets;
 using Microsoft.Extensions.Configuration;
@@ -5,7 +6,10 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using OpenTelemetry;
+using OpenTelemetry.Metrics;
 using Raft.Actors.Client;
+using Raft.Actors.Remoting.Sockets.Tls;
 using Raft.Actors.Settings;
 using Raft.Actors.StateMachine;
 using Raft.Hosting;
@@ -52,6 +56,19 @@ public sealed class AddRaftGroupTests
 
         string Certificate(string kind) => "Tls:Certificate=" + authority.WriteServer(
             directory[$"{kind}.pfx"], CertificateFault.None, $"raft://north/{kind}/n1", $"raft://south/{kind}/n1");
+    }
+
+    [Fact]
+    public void Certificate_expiry_meter_is_registered_with_OpenTelemetry()
+    {
+        using var reader = new BaseExportingMetricReader(new DiscardingExporter());
+        using var provider = Sdk.CreateMeterProviderBuilder()
+            .ConfigureServices(static services => services.AddRaft(static raft => raft.UseTemporaryServer().AddLocks()))
+            .AddReader(reader)
+            .Build();
+        using var meter = new Meter(CertificateMeter.Name);
+
+        Assert.True(meter.CreateCounter<int>("probe").Enabled);
     }
 
     [Fact]
@@ -109,5 +126,10 @@ public sealed class AddRaftGroupTests
         public IStateMachineSnapshot TakeSnapshot() => JsonSnapshot.Of(name);
 
         public IStateMachineRestore BeginRestore() => JsonSnapshot.Restore<string>(read => name = read);
+    }
+
+    private sealed class DiscardingExporter : BaseExporter<Metric>
+    {
+        public override ExportResult Export(in Batch<Metric> batch) => ExportResult.Success;
     }
 }

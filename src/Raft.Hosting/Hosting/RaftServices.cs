@@ -7,6 +7,7 @@ using Microsoft.Extensions.Options;
 using OpenTelemetry.Metrics;
 using OpenTelemetry.Trace;
 using Raft.Actors.Client;
+using Raft.Actors.Remoting.Sockets.Tls;
 using Raft.Actors.Telemetry;
 using Raft.Collections;
 using Raft.Collections.Client;
@@ -38,7 +39,8 @@ internal static class RaftServices
         services.ConfigureActorSystemBeforeCreation();
 
         // These do nothing unless the application turns OpenTelemetry on.
-        services.ConfigureOpenTelemetryMeterProvider(static metrics => metrics.AddMeter(RaftTelemetry.MeterName));
+        services.ConfigureOpenTelemetryMeterProvider(
+            static metrics => metrics.AddMeter(RaftTelemetry.MeterName, CertificateMeter.Name));
         services.ConfigureOpenTelemetryTracerProvider(static traces => traces.AddSource(RaftTelemetry.ActivitySourceName));
         return builder;
     }
