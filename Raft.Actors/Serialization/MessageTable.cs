@@ -58,7 +58,7 @@ internal static class MessageTable
         PeerWithOptionalFields<HeartbeatResponse>(
             "p.hbr", PeerFormat.Write, PeerFormat.ReadHeartbeatResponse, CapabilitiesFormat.Write,
             CapabilitiesFormat.ReadResponseFields),
-        Peer<Quiesce>("p.r", PeerFormat.Write, PeerFormat.ReadRest),
+        Peer<Quiesce>("p.r", PeerFormat.Write, PeerFormat.ReadQuiesce),
         Peer<CoalescedHeartbeat>("p.p", PeerFormat.Write, PeerFormat.ReadCoalescedHeartbeat),
         Peer<TimeoutNow>("p.tn", static (ref _, _) => { }, static (ref _, header) => new TimeoutNow(header)),
         PeerWithPayload<ForwardedRequest>("p.fw", WriteForwarded, ReadForwarded),

@@ -137,7 +137,7 @@ internal static class PeerFormat
 
     public static void Write(ref WireWriter writer, Quiesce message) => writer.Hash(message.Token);
 
-    public static Quiesce ReadRest(ref WireReader reader, PeerHeader header) => new(header, reader.Hash());
+    public static Quiesce ReadQuiesce(ref WireReader reader, PeerHeader header) => new(header, reader.Hash());
 
     public static void Write(ref WireWriter writer, CoalescedHeartbeat message)
     {

@@ -31,12 +31,12 @@ internal static class ExposureCheck
     public static string? Require(IReadOnlyList<NodeConfiguration> configurations)
     {
         var exposed = configurations
-            .SelectMany(static one => FindExposedListeners(one).Select(listener => (Place: listener, one.Host.Insecure)))
+            .SelectMany(static one => FindExposedListeners(one).Select(listener => (Listener: listener, one.Host.Insecure)))
             .ToArray();
-        var refused = exposed.Where(static one => one.Insecure < one.Place.RequiredMode).ToArray();
+        var refused = exposed.Where(static one => one.Insecure < one.Listener.RequiredMode).ToArray();
         if (refused.Length > 0)
         {
-            var mode = refused.Max(static one => one.Place.RequiredMode) == InsecureMode.On ? "on" : "http";
+            var mode = refused.Max(static one => one.Listener.RequiredMode) == InsecureMode.On ? "on" : "http";
             throw new HostStartException(
                 $"{Text(refused)}: anyone who can reach it can read and change all data. Listen on 127.0.0.1, "
                 + (mode == "on"
@@ -49,8 +49,8 @@ internal static class ExposureCheck
             : $"INSECURE, allowed by host.insecure: {Text(exposed)}. Anyone who can reach it can read and change all data";
     }
 
-    private static string Text((ExposedListener Place, InsecureMode)[] listeners) =>
-        string.Join("; ", listeners.Select(static one => one.Place.Text).Distinct());
+    private static string Text((ExposedListener Listener, InsecureMode)[] listeners) =>
+        string.Join("; ", listeners.Select(static one => one.Listener.Text).Distinct());
 
     private static IEnumerable<ExposedListener> FindExposedListeners(NodeConfiguration configuration)
     {

@@ -31,13 +31,13 @@ public sealed class ClientAskTests() : Akka.TestKit.Xunit2.TestKit("akka.test.si
     private async Task<ActorPath> SenderOf(string? address)
     {
         var response = ClientAsk.AskAsync(
-            Sys, TestActor, "question", address is null ? null : IPAddress.Parse(address), TimeSpan.FromSeconds(10), default);
+            Sys, TestActor, "request", address is null ? null : IPAddress.Parse(address), TimeSpan.FromSeconds(10), default);
         await ExpectMsgAsync<string>();
         var sender = LastSender;
 
         // The sender must also be resolvable by path, which is how a response from another server reaches it.
-        ((ExtendedActorSystem)Sys).Provider.ResolveActorRef(sender.Path.ToString()).Tell("answer");
-        Assert.Equal("answer", await response);
+        ((ExtendedActorSystem)Sys).Provider.ResolveActorRef(sender.Path.ToString()).Tell("response");
+        Assert.Equal("response", await response);
         return ProposalSender.Of(sender);
     }
 }

@@ -52,7 +52,7 @@ public sealed class HttpAccessTests
 
         var cells = 0;
         foreach (var row in RepositoryFiles.Lines("docs/operations/security.md")
-            .SkipWhile(static line => line != "| request | nobody | `read` | `write` | `operate` |").Skip(2)
+            .SkipWhile(static line => line != "| request | anonymous | `read` | `write` | `operate` |").Skip(2)
             .TakeWhile(static line => line.StartsWith('|')))
         {
             var parts = row.Split('|', StringSplitOptions.TrimEntries)[1..^1];

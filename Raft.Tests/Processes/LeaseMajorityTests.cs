@@ -42,7 +42,7 @@ public sealed class LeaseMajorityTests(ITestOutputHelper output)
                 var others = members.Remove(leader).Shuffle().ToArray();
                 HostProcess[] minority = cut % 2 == 1 ? [leader, others[0]] : others[..2];
                 var majority = members.Except(minority).ToArray();
-                var incarnations = members.ToDictionary(static member => member, static member => LastValue(member, "life"));
+                var incarnations = members.ToDictionary(static member => member, static member => LastValue(member, "incarnation"));
                 foreach (var (one, other) in minority.SelectMany(one => majority.Select(other => (Number(one), Number(other)))))
                 {
                     network.Cut(one, other);
@@ -56,8 +56,8 @@ public sealed class LeaseMajorityTests(ITestOutputHelper output)
                 network.Heal();
 
                 bool Survives(HostProcess[] side) => side.All(member =>
-                    LastValue(member, "life") == incarnations[member] && LastValue(member, "members") == $"{side.Length}");
-                bool IsDown(HostProcess[] side) => side.All(member => LastValue(member, "life") != incarnations[member]);
+                    LastValue(member, "incarnation") == incarnations[member] && LastValue(member, "members") == $"{side.Length}");
+                bool IsDown(HostProcess[] side) => side.All(member => LastValue(member, "incarnation") != incarnations[member]);
             }
 
             await UntilAsync(members, () => members.All(static member => LastValue(member, "members") == "5"));

@@ -34,7 +34,7 @@ public sealed class StateMachineCheckTests(ITestOutputHelper output)
         var message = MessageOf(() => new ForgetfulLedger(), "transfers");
 
         Assert.Contains("its snapshot does not contain its whole state", message, StringComparison.Ordinal);
-        Assert.Contains("answer to \"transfers\" is 0, not 1", message, StringComparison.Ordinal);
+        Assert.Contains("result of \"transfers\" is 0, not 1", message, StringComparison.Ordinal);
         Assert.Contains("field Transfers is 0, not 1", message, StringComparison.Ordinal);
         Assert.Contains("  2. Transfer ", message, StringComparison.Ordinal);
         Assert.DoesNotContain("  3. ", message, StringComparison.Ordinal);

@@ -88,7 +88,7 @@ public sealed record Branch(string Id, string Host, int ClusterPort, int RaftPor
             }
             catch (AskTimeoutException)
             {
-                return Results.Text("The account has not answered. Send the same request again.", statusCode: 504);
+                return Results.Text("The account has not responded. Send the same request again.", statusCode: 504);
             }
         }
     }

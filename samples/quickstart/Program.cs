@@ -27,18 +27,18 @@ try
         akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = 0 }
         """).WithFallback(RaftRemoting.Defaults));
     var client = RaftClient.Start(system, new RaftClientSettings { Group = "sum", Contacts = [.. Server.Addresses.Values] });
-    var patience = TimeSpan.FromSeconds(60);
+    var timeout = TimeSpan.FromSeconds(60);
 
-    var written = await client.ApplyAsync(5L, patience);
+    var written = await client.ApplyAsync(5L, timeout);
     var leader = string.Empty;
     while (leader.Length == 0)
     {
         // Any server can respond, but one that does not know the leader yet returns an empty ID.
-        leader = (await client.RequestAsync<LeaderInfo>(new GetLeader(), patience)).LeaderId.Value;
+        leader = (await client.RequestAsync<LeaderInfo>(new GetLeader(), timeout)).LeaderId.Value;
     }
 
     servers[leader].Kill(); // kill -9
-    var read = await client.ReadAsync("sum", timeout: patience);
+    var read = await client.ReadAsync("sum", timeout: timeout);
 
     Console.WriteLine($"Wrote {written.Result}, killed the leader {leader}, and read {read.Result}.");
     return written.Result is 5L && read.Result is 5L ? 0 : 1;

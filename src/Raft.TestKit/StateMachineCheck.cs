@@ -160,7 +160,7 @@ public sealed class StateMachineCheck(Func<IStateMachine> factory)
 
     private static string DigestOf(IEnumerable<string> results, StateObservation end)
     {
-        var queries = end.Values.Where(static fact => fact.What.StartsWith("answer ", StringComparison.Ordinal));
+        var queries = end.Values.Where(static fact => fact.What.StartsWith("result of ", StringComparison.Ordinal));
         var text = string.Join('\n', results.Concat(queries.Select(static fact => fact.Text)));
         byte[] all = [.. Encoding.UTF8.GetBytes(text), .. end.Snapshot.SelectMany(static block => block)];
         return Convert.ToHexStringLower(SHA256.HashData(all).AsSpan(0, 8));

@@ -171,7 +171,7 @@ internal sealed class GroupBootstrapper(NodeState state, Outbox outbox)
             outbox.Resolve(_planned.Find(voter)!).Tell(request, replyTo);
         }
 
-        if (missing.Length > 0 && state.Now - _startedAt >= WarnAfter && outbox.ShouldLog(missing[0], "pledge"))
+        if (missing.Length > 0 && state.Now - _startedAt >= WarnAfter && outbox.ShouldLog(missing[0], "bootstrap vote"))
         {
             outbox.Logger.Warning("{Server} cannot bootstrap the group yet: {Reason}", state.Name, PendingReason);
         }

@@ -34,7 +34,7 @@ internal sealed class ActorCache(Func<string, IActorRef> resolve, Func<int> grou
 
     // A path without a UID can later refer to a different actor, after its group was stopped and restarted.
     private static bool IsTerminated(IActorRef actor) =>
-#pragma warning disable CS0618 // Nobody can watch from here, and the answer may be late: then the message is a dead letter.
+#pragma warning disable CS0618 // DeathWatch needs an actor. A stale value only results in a dead letter.
         actor is IInternalActorRef { IsLocal: true, IsTerminated: true };
 #pragma warning restore CS0618
 

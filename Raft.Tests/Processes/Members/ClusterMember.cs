@@ -27,7 +27,7 @@ internal static class ClusterMember
         _ = PrintLeaderChangesAsync(server.GetClient(RaftBuilder.DefaultLockGroup));
         for (var incarnation = 1; ; incarnation++)
         {
-            Console.WriteLine($"life {incarnation}");
+            Console.WriteLine($"incarnation {incarnation}");
 
             // Only the first incarnation of one member forms the cluster. Otherwise a partitioned member would form a second
             // one.

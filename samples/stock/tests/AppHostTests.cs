@@ -13,7 +13,7 @@ namespace Samples.Stock.Tests;
 public sealed class AppHostTests : IDisposable
 {
     private readonly DirectoryInfo _data = Directory.CreateTempSubdirectory("stock-");
-    private readonly CancellationTokenSource _patience = new(TimeSpan.FromMinutes(4));
+    private readonly CancellationTokenSource _timeout = new(TimeSpan.FromMinutes(4));
 
     [Fact]
     public async Task A_killed_server_comes_back_with_the_stock_and_a_stopped_one_stays_down()
@@ -28,12 +28,12 @@ public sealed class AppHostTests : IDisposable
         }
 
         await using var app = await builder.BuildAsync();
-        await app.StartAsync(_patience.Token);
+        await app.StartAsync(_timeout.Token);
         var healthy = await Task.WhenAll(Enumerable.Range(1, 3).Select(number => UntilAsync(app, $"stock-{number}", IsHealthy)));
         using var first = app.CreateHttpClient("stock-1", "http");
         var delivered = await CountAsync(first, HttpMethod.Post, "/items/bolt/deliveries?count=7");
 
-        await app.ResourceCommands.ExecuteCommandAsync("stock-3", KnownResourceCommands.StopCommand, _patience.Token);
+        await app.ResourceCommands.ExecuteCommandAsync("stock-3", KnownResourceCommands.StopCommand, _timeout.Token);
         using var killed = Process.GetProcessById(ProcessOf(healthy[1].Snapshot));
         killed.Kill(entireProcessTree: true);
         await UntilAsync(app, "stock-2", now => IsHealthy(now) && ProcessOf(now) != killed.Id);
@@ -54,7 +54,7 @@ public sealed class AppHostTests : IDisposable
 
     public void Dispose()
     {
-        _patience.Dispose();
+        _timeout.Dispose();
         _data.Delete(recursive: true);
     }
 
@@ -65,7 +65,7 @@ public sealed class AppHostTests : IDisposable
         Convert.ToInt32(server.Properties.Single(property => property.Name == "executable.pid").Value);
 
     private Task<ResourceEvent> UntilAsync(DistributedApplication app, string name, Func<CustomResourceSnapshot, bool> holds) =>
-        app.ResourceNotifications.WaitForResourceAsync(name, change => holds(change.Snapshot), _patience.Token);
+        app.ResourceNotifications.WaitForResourceAsync(name, change => holds(change.Snapshot), _timeout.Token);
 
     /// <summary>
     /// Retries a request until it returns a count, because it may fail during an election. A duplicate delivery is harmless
@@ -77,12 +77,12 @@ public sealed class AppHostTests : IDisposable
         {
             try
             {
-                using var answer = await server.SendAsync(new HttpRequestMessage(method, path), _patience.Token);
-                return long.Parse(await answer.EnsureSuccessStatusCode().Content.ReadAsStringAsync());
+                using var response = await server.SendAsync(new HttpRequestMessage(method, path), _timeout.Token);
+                return long.Parse(await response.EnsureSuccessStatusCode().Content.ReadAsStringAsync());
             }
             catch (HttpRequestException failure) when (failure.StatusCode is null or >= HttpStatusCode.InternalServerError)
             {
-                await Task.Delay(100, _patience.Token);
+                await Task.Delay(100, _timeout.Token);
             }
         }
     }

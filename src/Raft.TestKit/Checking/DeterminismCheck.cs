@@ -27,7 +27,7 @@ internal sealed class DeterminismCheck(MachineUnderTest subject, Func<object, st
         {
             var first = subject.Start();
             Reference = (
-                [.. commands.Select((command, place) => first.Apply(place + 1, command))],
+                [.. commands.Select((command, index) => first.Apply(index + 1, command))],
                 first.Observe(commands.Count));
             return CheckInForeignEnvironment(commands, names) ?? CheckSnapshots(commands, names)
                 ?? (first.Hash(commands.Count) is null ? null : CompareHashes(commands, names));

@@ -51,7 +51,7 @@ internal sealed class MachineInstance(MachineUnderTest subject, IStateMachine ma
     /// <param name="index">The index of the last applied command.</param>
     public StateObservation Observe(int index)
     {
-        var queryResults = subject.Queries.Select(query => ($"answer to {ValueFormatter.Format(query)}", Query(query)));
+        var queryResults = subject.Queries.Select(query => ($"result of {ValueFormatter.Format(query)}", Query(query)));
         var fields = ValueFormatter.FormatFields(machine, subject.IgnoredFields)
             .Select(static field => ($"field {field.Name}", field.Text));
         return new StateObservation([.. queryResults, .. fields], TakeSnapshot(index, static () => { }));

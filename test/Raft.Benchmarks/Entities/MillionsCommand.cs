@@ -55,7 +55,7 @@ internal static class MillionsCommand
                 throw new InvalidOperationException($"{recovered} events were recovered instead of {sample * events}");
             }
 
-            Console.WriteLine($"\n{title} the follower answers for all events {time.TotalSeconds:F1} s after its process began. "
+            Console.WriteLine($"\n{title} the follower serves all events {time.TotalSeconds:F1} s after its process began. "
                 + $"Memory: {await node.AskAsync("memory")}. Files: {Files()}.");
         }
 

@@ -116,15 +116,15 @@ internal sealed class PartitionsCommand(CommandOptions commandLine)
             }
         }
 
-        foreach (var otherRuns in runs.Where(run => run.Side != sides[0]).GroupBy(static run => (run.Side.Name, run.Place)))
+        foreach (var otherRuns in runs.Where(run => run.Side != sides[0]).GroupBy(static run => (run.Side.Name, run.Placement)))
         {
-            var baselineRuns = runs.FindAll(run => run.Side == sides[0] && run.Place == otherRuns.Key.Place);
+            var baselineRuns = runs.FindAll(run => run.Side == sides[0] && run.Placement == otherRuns.Key.Placement);
             var throughput = Comparison.Median(
                 baselineRuns.Zip(otherRuns, static (one, other) => one.PerSecond / other.PerSecond));
             var time = Comparison.Median(
                 baselineRuns.Zip(otherRuns, static (one, other) => one.Microseconds / other.Microseconds));
             Console.WriteLine(
-                $"{sides[0].Name} / {otherRuns.Key.Name}, {otherRuns.Key.Place}: "
+                $"{sides[0].Name} / {otherRuns.Key.Name}, {otherRuns.Key.Placement}: "
                     + $"{throughput:0.00} in ops/s, {time:0.00} in cpu us");
         }
 
@@ -190,6 +190,6 @@ internal sealed class PartitionsCommand(CommandOptions commandLine)
     private sealed record Contender(string Name, int Partitions, Func<ProcessGroup> Create);
 
     private sealed record Measurement(
-        Contender Side, ClientPlacement Place, string Leaders, double PerSecond, double Microseconds, double Median,
+        Contender Side, ClientPlacement Placement, string Leaders, double PerSecond, double Microseconds, double Median,
         long Failures);
 }

@@ -39,13 +39,13 @@ internal sealed class EntityCaller(
 
     private void Ask(Func<IRaftRequest> next, Action<EntityResult> onResponse)
     {
-        var (isAnswered, attempts) = (false, 0);
+        var (isCompleted, attempts) = (false, 0);
         Attempt(0);
 
         // Both a failure and a timeout trigger the next attempt. Only the first of them takes effect.
         void Attempt(int number)
         {
-            if (isAnswered || number != attempts)
+            if (isCompleted || number != attempts)
             {
                 return;
             }
@@ -58,9 +58,9 @@ internal sealed class EntityCaller(
                 {
                     world.Schedule(PauseAfterFailure, null, () => Attempt(number + 1));
                 }
-                else if (!isAnswered)
+                else if (!isCompleted)
                 {
-                    isAnswered = true;
+                    isCompleted = true;
                     var result = response is Applied applied ? applied.Result : ((ReadResult)response).Result;
                     onResponse(EntityCodec.DecodeResult((ReadOnlyMemory<byte>)result!));
                 }

@@ -66,7 +66,7 @@ internal sealed class Nemesis
                 Group.Network.Heal(from, to);
             }
 
-            World.RecordEvent(World.Outside, "a cut is mended");
+            World.RecordEvent(World.Outside, "a network partition heals");
         });
     }
 

@@ -39,7 +39,7 @@ internal sealed record LeaderFreeze(TimeSpan For, TimeSpan InboundDelay, bool At
 {
     protected override string Description =>
         $"freeze the leader for {FormatDuration(For)}"
-            + $"{(AtHeartbeatResponse ? " when the next heartbeat is answered" : string.Empty)}, "
+            + $"{(AtHeartbeatResponse ? " when the next heartbeat is acknowledged" : string.Empty)}, "
             + $"peer messages arrive {FormatDuration(InboundDelay)} later";
 
     public override void Inject(Nemesis nemesis)

@@ -283,7 +283,7 @@ internal sealed partial class RaftRules(SimulatedWorld world, List<SimulatedServ
         {
             Report(
                 $"election safety: {server} leads term {now.Term}, which {leader.Server} "
-                    + $"{(leader.Server == server ? "led in an earlier life" : "leads")}");
+                    + $"{(leader.Server == server ? "led in an earlier incarnation" : "leads")}");
         }
 
         if (before is { Role: RaftRole.Leader } old

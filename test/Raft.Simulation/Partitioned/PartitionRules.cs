@@ -44,7 +44,7 @@ internal sealed class PartitionRules(SimulatedWorld world)
             if (map.Find(old.Id) is not { } now)
             {
                 _retired.Add(old.Id);
-                Count(old.IsBootstrapped ? "partition retired" : "founding given up");
+                Count(old.IsBootstrapped ? "partition retired" : "bootstrap abandoned");
             }
             else if (now.Replicas.Length < old.Replicas.Length)
             {

@@ -47,11 +47,11 @@ async function send(method, path, timeoutMs = method === 'GET' ? 4000 : 95000) {
 
 // Asks for confirmation, sends an admin request, and shows the error if it fails.
 async function operate(confirmation, method, path) {
-  find('question-text').textContent = confirmation;
-  find('question').returnValue = 'no';
-  find('question').showModal();
-  await new Promise(done => find('question').addEventListener('close', done, { once: true }));
-  if (find('question').returnValue !== 'yes') return;
+  find('confirmation-text').textContent = confirmation;
+  find('confirmation').returnValue = 'no';
+  find('confirmation').showModal();
+  await new Promise(done => find('confirmation').addEventListener('close', done, { once: true }));
+  if (find('confirmation').returnValue !== 'yes') return;
   try {
     const response = await send(method, path);
     const body = await response.json();

@@ -23,7 +23,7 @@ internal static class SurveyReport
         {
             if (map.IsUnused(partition.Id) || !partition.IsBootstrapped)
             {
-                yield return (partition.Id, map.IsUnused(partition.Id) ? "retire" : "begin");
+                yield return (partition.Id, map.IsUnused(partition.Id) ? "retire" : "bootstrap");
             }
             else if (partition.Replicas.RemoveRange(partition.Wanted) is [_, ..] spare)
             {

@@ -209,7 +209,7 @@ internal sealed class PlannerActor(ServerEnvironment environment) : MapActor(env
             else if (survey.LeaderOf(id) is not null)
             {
                 var open = new OpenPartition(Map.SlotsOf(id)) { Map = Map.IsFixed ? Map.Identity : null };
-                if (TryBegin("founding", id) is { } job)
+                if (TryBegin("bootstrapping", id) is { } job)
                 {
                     Command(id, open, new Opening(job, new ConfirmBootstrap(id, changed)));
                 }
@@ -217,7 +217,7 @@ internal sealed class PlannerActor(ServerEnvironment environment) : MapActor(env
             else if (Now - since >= BootstrapTimeoutRounds * Settings.Interval)
             {
                 Log.Warning("{Partition} failed to bootstrap; replacing it with a new partition", Partition.GroupOf(Name, id));
-                if (TryBegin("founding", id) is { } job)
+                if (TryBegin("bootstrapping", id) is { } job)
                 {
                     Change(new RestartBootstrap(id, changed), new LastStep(job));
                 }
