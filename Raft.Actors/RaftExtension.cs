@@ -60,7 +60,10 @@ public sealed class RaftExtension : IExtension
     /// <summary>The election rate limiter that all groups of this actor system share.</summary>
     internal ElectionRateLimiter Elections { get; } = new();
 
-    /// <summary>By group: the evidence that this server was removed without being notified; null if there is none.</summary>
+    /// <summary>
+    /// Maps each group to the evidence that this server was removed from it without being notified; the value is null if
+    /// there is none.
+    /// </summary>
     internal ConcurrentDictionary<string, string?> MissedRemovals { get; } = new();
 
     /// <summary>
@@ -151,9 +154,9 @@ public sealed class RaftExtension : IExtension
         new FastPathResolver(new RemotePeerResolver(_system, group), FastPathConnections.Of(_system, group), _codec);
 
     /// <summary>
-    /// Returns the actor that sends the process's coalesced heartbeats. It runs on the dispatcher of the first group's node.
-    /// A group on another dispatcher gets null and never quiesces, because it may have been moved there to escape starvation
-    /// on the first one.
+    /// Returns the actor that sends this process's coalesced heartbeats, or null if the group cannot use it. The actor runs
+    /// on the node dispatcher of the first group that was started. A group on another dispatcher gets null and never
+    /// quiesces, because it may have been moved there to escape thread starvation on the first dispatcher.
     /// </summary>
     internal IActorRef? GetHeartbeatCoalescer(RaftSettings settings)
     {
@@ -182,7 +185,8 @@ public sealed class RaftExtension : IExtension
             settings.ElectionTimeout + settings.Journal.StallTimeout + settings.HeartbeatTimeout);
 
     /// <summary>
-    /// Replaces this server's address in the initial configuration with the one that Akka.Remote has bound, if its port is 0.
+    /// Returns the initial configuration. If this server's address in it has port 0, that address is replaced with the one
+    /// that Akka.Remote has bound.
     /// </summary>
     private Configuration WithBoundPort(RaftSettings settings) => new(
     [
@@ -258,9 +262,9 @@ public sealed class RaftExtension : IExtension
     }
 
     /// <summary>
-    /// Logs a warning if the remoting port is exposed without protection. The host refuses to start in that case. The library
-    /// only warns, because the network may be secured in a way that it cannot see, and an upgrade must not keep an
-    /// application from starting.
+    /// Logs a warning if the remoting port is exposed without protection. The standalone host (Raft.Host) refuses to start in
+    /// that case. The library only warns, because the network may be secured in a way that it cannot see, and an upgrade must
+    /// not keep an application from starting.
     /// </summary>
     private void WarnIfExposed()
     {
@@ -326,7 +330,7 @@ public sealed class RaftExtension : IExtension
                 + $"grows without limit");
     }
 
-    // This is the only source of randomness: each server gets its own seed.
+    // Each server and client gets its own random seed, from which its election timeouts and backoff jitter are derived.
     internal static int NewSeed() => System.Security.Cryptography.RandomNumberGenerator.GetInt32(int.MaxValue);
 
     private void ShutDownWithSystem(IActorRef supervisor, RaftSettings settings) =>

@@ -36,7 +36,7 @@ internal sealed class CommandBatch
         _count = 0;
     }
 
-    /// <summary>Applies all commands.</summary>
+    /// <summary>Applies the batch's commands to the state machine.</summary>
     /// <param name="stateMachine">The state machine. It must be the same on every call.</param>
     /// <returns>Null on success; otherwise the exception and the range of commands that caused it.</returns>
     public StateMachineFault? ApplyTo(IStateMachine stateMachine)

@@ -21,7 +21,7 @@ internal sealed partial class StateMachineActor
     private bool _isCommitDue;
 
     // The reason why the on-disk state conflicts with the log; null if no conflict is known. It is not persisted, because the
-    // next incarnation detects the conflict again.
+    // conflict is detected again after a restart.
     private string? _invalidReason;
 
     private Bookmark Bookmark => new(_group, _lastApplied, _lastAppliedTerm, _version, _lastSkip);
@@ -81,7 +81,8 @@ internal sealed partial class StateMachineActor
         }
         catch (StateDamagedException damage)
         {
-            // Leave the files in place until a leader offers its state: they may be the only copy.
+            // Leave the damaged files in place until a leader offers its own state, because they may be the only copy of the
+            // data.
             _disk = disk;
             Context.Parent.Tell(new StateOpened(0));
             IsolateDamaged(damage.Message);
@@ -104,7 +105,8 @@ internal sealed partial class StateMachineActor
     }
 
     /// <summary>
-    /// Resumes from the serialized bookmark of the state machine's current state. Empty bytes mean a new state.
+    /// Loads the last applied index and the sessions from the bookmark, the metadata that is stored with the on-disk state.
+    /// Empty bytes mean a new state.
     /// </summary>
     private void ResumeFrom(ReadOnlyMemory<byte> bytes)
     {
@@ -126,8 +128,8 @@ internal sealed partial class StateMachineActor
     }
 
     /// <summary>
-    /// Verifies the on-disk state against the committed log. The state may be ahead of the commit index, so entries are
-    /// reported to the node as applied only once it knows that they are committed.
+    /// Verifies the on-disk state against the committed log. The state may be ahead of the node's commit index, so its
+    /// entries are reported as applied only once the node knows that they are committed.
     /// </summary>
     /// <returns>False if the state contains an entry that the group has discarded or skipped.</returns>
     private bool TryMatchLog(ApplyCommitted committed)
@@ -173,8 +175,8 @@ internal sealed partial class StateMachineActor
     }
 
     /// <summary>
-    /// Binds the state to a group, and throws if it belongs to another one. Such a state is never replaced, because it may be
-    /// the last copy of that group's data.
+    /// Binds the on-disk state to a group, and throws if the state belongs to another group. Such a state is never replaced,
+    /// because it may be the last copy of that group's data.
     /// </summary>
     private void BindToGroup(GroupIdentity group)
     {
@@ -189,7 +191,8 @@ internal sealed partial class StateMachineActor
     }
 
     /// <summary>
-    /// Schedules a commit that covers many commands, because most of a commit's cost is independent of their number.
+    /// Schedules a commit of the on-disk state. One delayed commit covers many commands, because most of its cost is
+    /// independent of their number.
     /// </summary>
     private void ScheduleCommit()
     {
@@ -204,7 +207,8 @@ internal sealed partial class StateMachineActor
     }
 
     /// <summary>
-    /// Commits pending changes. Does nothing after a fault, because the state machine may hold a partially applied command.
+    /// Commits the pending changes to the on-disk state. Does nothing after a fault, because the state machine may hold a
+    /// partially applied command.
     /// </summary>
     private void Commit()
     {
@@ -216,7 +220,8 @@ internal sealed partial class StateMachineActor
     }
 
     /// <summary>
-    /// Syncs a state that is committed up to a checkpoint, and notifies the node once the checkpoint is durable.
+    /// Fsyncs the on-disk state, which is already committed up to the checkpoint, and notifies the node once the checkpoint
+    /// is durable.
     /// </summary>
     private void Sync(StoredSnapshot checkpoint)
     {
@@ -245,9 +250,10 @@ internal sealed partial class StateMachineActor
     }
 
     /// <summary>
-    /// Handles a restore request without reading the snapshot, if the disk already has its state or the snapshot is only a
-    /// checkpoint.
+    /// Handles a restore request without reading the snapshot, if the on-disk state already includes the snapshot's last
+    /// entry, or if the snapshot is a checkpoint, which contains no state.
     /// </summary>
+    /// <returns>False if the snapshot must be read from the snapshot store.</returns>
     private bool TryRestoreFromDisk(StoredSnapshot snapshot)
     {
         var content = snapshot.Content;

@@ -11,9 +11,10 @@ using Raft.Actors.StateMachine;
 namespace Raft.Actors.Applying;
 
 /// <summary>
-/// Integrity checks (docs/operations/troubleshooting.md): hashes the state at a check entry, scrubs on-disk state, and
-/// isolates a state that is damaged or outvoted. An outvoted state stops before the entry that holds the check's result, and
-/// is marked on disk so that it stays untrusted after a restart.
+/// Integrity handling (docs/operations/troubleshooting.md): hashes the state for consistency checks, scrubs on-disk state,
+/// and takes a state out of service (isolates it) if it is damaged or outvoted, meaning that its hash differs from the
+/// majority's. An outvoted state applies nothing from the entry with the check's result onward, and is flagged on disk so
+/// that it stays untrusted after a restart.
 /// </summary>
 internal sealed partial class StateMachineActor
 {
@@ -24,14 +25,15 @@ internal sealed partial class StateMachineActor
     private IActorRef? _scrubber;
     private IActorRef? _quarantineWriter;
 
-    // Null while the state is trusted.
+    // The reason why the state was taken out of service; null while the state is trusted.
     private StateIsolated? _isolation;
     private bool _mustQuarantineState;
     private ReplicaMarks _marks = ReplicaMarks.None;
     private bool _areMarksStored = true;
 
     /// <summary>
-    /// Whether the state corresponds to the applied index. A state machine that persists its own state may be ahead of it.
+    /// Whether the state corresponds exactly to the applied index. A state machine that persists its own state without
+    /// implementing <see cref="IDurableStateMachine"/> may be ahead of that index.
     /// </summary>
     private bool IsAtAppliedIndex => _disk is not null || settings.Snapshots.RestoreOnStart;
 
@@ -46,8 +48,8 @@ internal sealed partial class StateMachineActor
                 SaveMarks(_marks with { IsCopy = marked.IsCopy });
                 return true;
             case ClearOutvotedMark:
-                // The node restarts with a new actor, which must not happen while the mark remains, so a write failure is not
-                // caught.
+                // Stopping this actor restarts the node. That must not happen while the outvoted flag is still on disk, so a
+                // write failure is not caught.
                 files.WriteMarks(_marks with { Outvoted = null });
                 Context.Stop(Self);
                 return true;
@@ -97,17 +99,22 @@ internal sealed partial class StateMachineActor
         }
         catch (Exception unwritable) when (unwritable is IOException or UnauthorizedAccessException)
         {
-            // A server whose journal is in a database may have no writable directory. Each check retries the write.
+            // A server whose journal is in a database may have no writable directory. Each consistency check retries the
+            // write.
             Context.GetLogger().Warning(
                 "{Server} failed to store its integrity marks in raft.storage.directory: {Reason}",
                 settings.PersistenceId, unwritable.Message);
         }
     }
 
-    /// <summary>Handles a consistency check entry. All earlier entries have been applied.</summary>
+    /// <summary>
+    /// Handles a log entry that starts or concludes a consistency check. All earlier entries have been applied.
+    /// </summary>
+    /// <returns>False if the state is out of service, for example because the check has outvoted it.</returns>
     private bool TryCheck(LogEntry entry, ApplyCommitted committed)
     {
-        // Recovering a group from one server makes that server's state authoritative, whatever an earlier check found.
+        // Ignore a check from before a forced recovery: recovering a group from one server makes that server's state
+        // authoritative, whatever the check found.
         if (TermLimits.IsRecoveryBetween(entry.Term, committed.Log.LastTerm))
         {
             return true;
@@ -139,7 +146,8 @@ internal sealed partial class StateMachineActor
                 }
                 else
                 {
-                    // Rebuilding the state from the log also completes a repair.
+                    // This replica was not outvoted, so clear the flag of any unfinished repair: the state may have been
+                    // rebuilt from the log instead.
                     SaveMarks(_marks with { IsQuarantined = false });
                 }
 
@@ -149,7 +157,10 @@ internal sealed partial class StateMachineActor
         return _isolation is null;
     }
 
-    /// <summary>Returns whether a check is already concluded or replaced, as most are when a restart replays the log.</summary>
+    /// <summary>
+    /// Returns whether a later committed entry concludes or replaces the consistency check at an index. That is true of most
+    /// checks when the log is replayed after a restart.
+    /// </summary>
     private static bool IsSuperseded(long index, ApplyCommitted committed)
     {
         for (var later = index + 1; later <= committed.CommitIndex; later++)
@@ -308,7 +319,10 @@ internal sealed partial class StateMachineActor
         }
     }
 
-    /// <summary>Reports damage that a read has found. The node isolates the state once another server can serve.</summary>
+    /// <summary>
+    /// Reports damage that a read has found. The node takes the state out of service once another server can serve the
+    /// clients.
+    /// </summary>
     private void ReportDamage(StateDamagedException damage)
     {
         if (_isolation is null && _disk is not null && _isWaitingForState)
@@ -323,7 +337,8 @@ internal sealed partial class StateMachineActor
     }
 
     /// <summary>
-    /// Isolates a damaged state. An on-disk state fetches the leader's current state, so any checkpoint repairs it.
+    /// Takes a damaged state out of service until it is repaired. Any checkpoint can repair an on-disk state, because the
+    /// repair fetches the leader's current state.
     /// </summary>
     private void IsolateDamaged(string reason) => Isolate(
         new StateIsolated($"its state is damaged: {reason}", Math.Max(_disk is null ? _lastApplied : 0, _isolation?.Index ?? 0)));
@@ -346,8 +361,8 @@ internal sealed partial class StateMachineActor
     }
 
     /// <summary>
-    /// Saves an outvoted in-memory state to the quarantine. An on-disk state is moved there later, just before the leader's
-    /// state arrives.
+    /// Saves an outvoted in-memory state to the quarantine directory. An on-disk state is moved there later, just before the
+    /// leader's state is fetched.
     /// </summary>
     private void SaveToQuarantine()
     {
@@ -360,7 +375,8 @@ internal sealed partial class StateMachineActor
         var content = SnapshotFrames.Write(SessionBlocks.Write(_sessions), [], BlocksOf(snapshot));
         _quarantineWriter = StartReader(files.QuarantineSnapshot(head, content), snapshot, bytesPerSecond: 0);
 
-        // The user's method must run on the reader's thread.
+        // This iterator defers the call to the application's Blocks method, so that it runs on the background reader's
+        // thread.
         static IEnumerable<ReadOnlyMemory<byte>> BlocksOf(IStateMachineSnapshot view)
         {
             foreach (var block in view.Blocks())

@@ -85,8 +85,8 @@ internal sealed partial class StateMachineActor
     {
         try
         {
-            // A leader with in-memory state accepted this restore. A bookmark does not hold the earlier restore steps, so a
-            // server with on-disk state would diverge.
+            // The restore was accepted by a leader with in-memory state. On-disk state does not persist the earlier steps of
+            // a restore, so a server with on-disk state would diverge.
             response = _disk is null
                 ? _replacement.Complete(entry, _stateMachine.BeginRestore)
                 : throw new NotSupportedException(StateReplacement.DurableStateUnsupported);
@@ -158,8 +158,8 @@ internal sealed partial class StateMachineActor
         }
         catch (Exception thrown)
         {
-            // This also runs the application's restore code. After any exception the snapshot is unusable and the state is
-            // unchanged.
+            // AddChunk also runs the application's restore code. After any exception the snapshot is unusable and the state
+            // is unchanged.
             FailRestore(restoration.Snapshot, thrown.Message);
             return;
         }
@@ -242,8 +242,8 @@ internal sealed partial class StateMachineActor
     }
 
     /// <summary>
-    /// Fails the restore and the clients that wait for deferred entries. The node resends those entries after the next
-    /// successful restore.
+    /// Reports a failed restore to the node, and fails the requests that wait for deferred entries. The node resends those
+    /// entries after the next successful restore.
     /// </summary>
     private void FailRestore(StoredSnapshot snapshot, string reason)
     {

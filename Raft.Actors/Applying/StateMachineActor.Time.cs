@@ -20,7 +20,8 @@ internal sealed partial class StateMachineActor
             return;
         }
 
-        // Log time advances only with the next entry, which then accounts for the whole wait.
+        // Log time advances only when an entry is applied, so the wait is measured from the log time of the last applied
+        // entry.
         var wait = IsDueWithinInterval(next)
             ? TimeSpan.FromMilliseconds(Math.Max(1, next.LogTime - _sessions.Time))
             : settings.LogTimeInterval;
@@ -28,9 +29,9 @@ internal sealed partial class StateMachineActor
     }
 
     /// <summary>
-    /// Proposes the timed command if it is due. If it is still far off, proposes a barrier to record the log time, because
-    /// the next leader continues from the last entry's log time. The proposal is repeated until an entry is applied, because
-    /// the leader may be overloaded or absent.
+    /// Proposes the timed command if it is due. If it is not due yet, proposes a barrier entry instead to record the elapsed
+    /// log time, because a new leader continues from the last entry's log time. The proposal is repeated until an entry is
+    /// applied, because the leader may be overloaded or absent.
     /// </summary>
     private void OnCommandDue()
     {

@@ -72,11 +72,13 @@ internal sealed partial class StateMachineActor
     }
 
     /// <summary>
-    /// Brings the state to a commit boundary. After a fault this reopens the state in a new state machine, which still
-    /// applies nothing but can send its state to a follower or receive the leader's. An isolated state is replaced by an
-    /// empty one.
+    /// Ensures that the on-disk state has no uncommitted changes, so that it can be sent or replaced. After a fault, the
+    /// state is reopened in a new state machine, which still applies nothing but can send its state to a follower or receive
+    /// the leader's. A damaged or outvoted state is quarantined and replaced by an empty one.
     /// </summary>
-    /// <returns>False while other threads still use the state machine that must be replaced.</returns>
+    /// <returns>
+    /// False while other threads still use the state machine that must be replaced, or if the state could not be quarantined.
+    /// </returns>
     private bool TryReachCommitBoundary()
     {
         if (!_mustQuarantineState && (_fault is null || _isReopened))
@@ -135,8 +137,8 @@ internal sealed partial class StateMachineActor
     }
 
     /// <summary>
-    /// Starts restoring the leader's state. Throws if its bookmark is of another group, too old, or of an unsupported
-    /// version.
+    /// Starts restoring the state that the leader offers. Throws if that state belongs to another group, is too old, or has
+    /// an unsupported version.
     /// </summary>
     private IStateMachineRestore BeginRestore(Bookmark offered, SnapshotDescriptor checkpoint)
     {
@@ -186,7 +188,7 @@ internal sealed partial class StateMachineActor
         }
         catch (Exception thrown) when (thrown is not StateDamagedException)
         {
-            // This also runs the application's restore code. After any exception the state is unchanged.
+            // Accept also runs the application's restore code. After any exception the state is unchanged.
             FailFetch(thrown.Message);
             return;
         }

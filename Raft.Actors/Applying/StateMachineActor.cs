@@ -23,8 +23,11 @@ namespace Raft.Actors.Applying;
 /// The entries at which a previous state machine threw, or null. They are applied one at a time to identify the faulty one.
 /// </param>
 /// <param name="metrics">Records how long each batch takes.</param>
-/// <param name="files">Stores the replica's integrity marks and quarantined state.</param>
-/// <param name="reportsBuild">Whether the node waits for <see cref="StateMachineCreated"/>.</param>
+/// <param name="files">Stores the replica's persistent integrity flags and its quarantined state.</param>
+/// <param name="reportsBuild">
+/// Whether to send <see cref="StateMachineCreated"/>, which describes the state machine's software version, to the node at
+/// startup.
+/// </param>
 internal sealed partial class StateMachineActor(
     Func<IStateMachine> factory, PayloadCodec codec, RaftSettings settings, SnapshotSource snapshots, Func<string> directory,
     FailedEntries? failed, ServerMetrics metrics, IReplicaFiles files, bool reportsBuild)
@@ -40,7 +43,8 @@ internal sealed partial class StateMachineActor(
     private int _version;
     private StateMachineFault? _fault;
 
-    // The last entry reported to the node as applied. On-disk state may be ahead of it, and of the node's commit index.
+    // The last entry reported to the node as applied. On-disk state may be ahead of this entry, and even of the node's commit
+    // index.
     private (long Index, long Term) _reported;
 
     /// <inheritdoc />
@@ -50,7 +54,8 @@ internal sealed partial class StateMachineActor(
 
     protected override void PreStart()
     {
-        // Read the marks first: the node takes no part in elections until it has the build, so it then has the marks too.
+        // Read the integrity flags first. The node takes no part in elections until it receives StateMachineCreated, so by
+        // then it has received the flags too.
         ReadMarks();
         if (reportsBuild)
         {
@@ -72,7 +77,7 @@ internal sealed partial class StateMachineActor(
         }
         catch (StateDamagedException damage)
         {
-            // Reads handle their own exceptions, so a write failed, and the state can no longer follow the log.
+            // Reads handle their own exceptions, so this one came from a write, and the state can no longer follow the log.
             IsolateDamaged(damage.Message);
         }
     }
@@ -268,8 +273,8 @@ internal sealed partial class StateMachineActor(
     }
 
     /// <summary>
-    /// Skips an entry. A session's command is recorded as completed, because its client would otherwise resend it and halt
-    /// the group again. Returns false if the session's earlier commands must be applied first.
+    /// Skips an entry. A session's command is recorded as completed, because its client would otherwise resend it and crash
+    /// the state machines again. Returns false if the session's earlier commands must be applied first.
     /// </summary>
     private bool TrySkip(LogEntry entry, out IRaftReply? response)
     {
@@ -360,8 +365,8 @@ internal sealed partial class StateMachineActor(
     }
 
     /// <summary>
-    /// Records a fault, after which nothing is applied. The node stops, and its next incarnation rebuilds a new state machine
-    /// from the log.
+    /// Records a state machine fault, after which nothing is applied. The node stops, and rebuilds a new state machine from
+    /// the log when it restarts.
     /// </summary>
     private void Fault(StateMachineFault fault)
     {

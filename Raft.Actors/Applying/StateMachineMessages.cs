@@ -51,7 +51,10 @@ internal readonly record struct ClientQuery(object Query, IActorRef Client, Time
 /// <param name="Restore">The manual snapshot restore in progress at that index; null if there is none.</param>
 internal sealed record AppliedUpTo(long Index, RestoreStatus? Restore)
 {
-    /// <summary>The check of an <see cref="StateMachine.IRemovalGuard"/> at that index; null for other state machines.</summary>
+    /// <summary>
+    /// Returns the reason why the state at this index forbids removing a server, or null if removal is allowed. Set only if
+    /// the state machine implements <see cref="StateMachine.IRemovalGuard"/>.
+    /// </summary>
     public Func<ServerId, string?>? RemovalCheck { get; init; }
 }
 
@@ -81,7 +84,7 @@ internal sealed record StateMachineFault(long Index, long Term, long LastIndex, 
     public string Location => Index == LastIndex ? $"entry {Index} of term {Term}" : $"one of the entries {Index} to {LastIndex}";
 
     /// <summary>
-    /// Whether this release failed to decode the command, in which case the state machine never received it.
+    /// Whether this server failed to decode the command, in which case the state machine never received it.
     /// </summary>
     public bool IsUnreadable => Cause is PayloadException;
 
@@ -95,12 +98,14 @@ internal sealed record StateMachineFault(long Index, long Term, long LastIndex, 
 }
 
 /// <summary>
-/// A range that contains the entry at which the state machine threw. If the state machine implements ApplyBatch, the exact
-/// entry is unknown.
+/// A range of log entries that contains the entry at which the state machine threw. If the state machine implements
+/// ApplyBatch, the exact entry is unknown.
 /// </summary>
 /// <param name="First">The first index of the range.</param>
 /// <param name="Last">The last index of the range.</param>
-/// <param name="Occurrences">The number of consecutive incarnations that failed in this range.</param>
+/// <param name="Occurrences">
+/// The number of consecutive runs of the node in which the state machine failed in this range.
+/// </param>
 internal sealed record FailedEntries(long First, long Last, int Occurrences)
 {
     /// <summary>Returns whether a later fault lies within this range, and so may be the same fault.</summary>

@@ -44,7 +44,9 @@ internal sealed class ClientCall(long number, IRaftRequest request, SendMode mod
     /// <summary>Whether only a leader can respond successfully, so that a success identifies the leader.</summary>
     public bool ProvesLeader => _rules.ServedBy == ServedBy.Log;
 
-    /// <summary>Set if the request belongs to a watch.</summary>
+    /// <summary>
+    /// The poll's number and group identity if the request belongs to a watch or a paged read; otherwise null.
+    /// </summary>
     public WatchPoll? Poll { get; init; }
 
     /// <summary>How long the request allows the server to wait before it responds.</summary>
@@ -75,7 +77,8 @@ internal sealed class ClientCall(long number, IRaftRequest request, SendMode mod
     public int Attempts { get; private set; }
 
     /// <summary>
-    /// Whether the call is waiting for a retry at <see cref="DueAt"/>. Otherwise that is when the current attempt times out.
+    /// Whether the call is waiting to be retried at <see cref="DueAt"/>. If false, <see cref="DueAt"/> is the time at which
+    /// the current attempt times out.
     /// </summary>
     public bool IsBackingOff { get; private set; }
 
@@ -84,7 +87,7 @@ internal sealed class ClientCall(long number, IRaftRequest request, SendMode mod
 
     private bool MayHaveBeenApplied => (_hasUnknownOutcome || _attemptsInFlight > 0) && _rules.Effect != RequestEffect.None;
 
-    /// <summary>Records an attempt.</summary>
+    /// <summary>Records that an attempt was sent to a server.</summary>
     public void OnSent(string address, TimeSpan now)
     {
         (Address, SentAt) = (address, now);

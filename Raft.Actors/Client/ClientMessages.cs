@@ -12,15 +12,21 @@ namespace Raft.Actors.Client;
 public sealed record ClientRequest(IRaftRequest Request, TimeSpan? Timeout = null)
 {
     /// <summary>
-    /// Whether the command is safe to apply twice. It then needs no session and bypasses the queue: a renewal queued behind
-    /// thousands of commands would arrive too late.
+    /// Whether the command is safe to apply twice. It then needs no session and bypasses the client's queue, because a lease
+    /// renewal queued behind thousands of commands would arrive too late.
     /// </summary>
     internal bool IsIdempotent { get; init; }
 
-    /// <summary>Set if the request belongs to a stream: a watch, or a query that reads page by page.</summary>
+    /// <summary>
+    /// The poll's number and group identity if the request belongs to a watch or to a query that reads page by page;
+    /// otherwise null.
+    /// </summary>
     internal WatchPoll? Poll { get; init; }
 
-    /// <summary>Refuses a watch that began in another incarnation of the group, because its index means nothing here.</summary>
+    /// <summary>
+    /// Returns a failure if the request's watch began before the group was bootstrapped again, because its index refers to
+    /// the old group's log. Returns null otherwise.
+    /// </summary>
     /// <param name="identity">The group's current identity; null if it is not known.</param>
     internal ChangesCompacted? CheckGroupIdentity(string? identity) =>
         Poll?.GroupIdentity is { } known && identity is not null && known != identity && Request is ReadChanges read
@@ -28,8 +34,8 @@ public sealed record ClientRequest(IRaftRequest Request, TimeSpan? Timeout = nul
             : null;
 }
 
-/// <summary>One request of a watch.</summary>
-/// <param name="Number">Counts the watch's requests, which go to the servers in turn.</param>
+/// <summary>Identifies one poll of a watch.</summary>
+/// <param name="Number">The poll's sequence number within the watch, which rotates the polls through the servers.</param>
 /// <param name="GroupIdentity">The identity of the group that the watch's index belongs to; null if it is not known.</param>
 internal sealed record WatchPoll(long Number, string? GroupIdentity)
 {

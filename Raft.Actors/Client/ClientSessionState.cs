@@ -25,7 +25,7 @@ internal sealed class ClientSessionState
     /// <summary>The lowest pending sequence number, or the next one to assign if none is pending.</summary>
     public long LowestPendingSequence { get; private set; } = 1;
 
-    /// <summary>Whether the window allows another command.</summary>
+    /// <summary>Whether a session exists and its window of sequence numbers has room for another command.</summary>
     public bool HasCapacity => Id > 0 && _sequence + 1 - LowestPendingSequence < _window;
 
     /// <summary>Starts using a newly registered session.</summary>

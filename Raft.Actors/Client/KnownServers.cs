@@ -6,10 +6,12 @@ namespace Raft.Actors.Client;
 /// <param name="localAddress">The address of the client's own actor system, which may have a server of the group.</param>
 internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int next, Address localAddress)
 {
-    // Each request to an unresponsive server costs an attempt timeout, and a watch polls all servers in turn.
+    // An unresponsive server is avoided for this long. Each request to it would cost an attempt timeout, and a watch polls
+    // all servers in turn.
     private static readonly TimeSpan AvoidancePeriod = TimeSpan.FromSeconds(30);
 
-    // Longer than a deposed leader needs to step down, and longer than a few rounds of probes.
+    // The delay before a leader that contradicts the client's view is accepted. It is longer than a deposed leader needs to
+    // step down, and longer than a few rounds of probes.
     private static readonly TimeSpan TakeoverDelay = TimeSpan.FromSeconds(10);
 
     private readonly Dictionary<string, TimeSpan> _avoidedUntil = [];
@@ -62,7 +64,8 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
             return null;
         }
 
-        // A watch has its own rotation. In a shared one, three watches on three servers would each keep polling the same server.
+        // Each watch rotates through the servers independently. With a shared rotation, three watches on three servers would
+        // each keep polling the same server.
         var position = (int)((call.Poll is { } poll ? poll.Number + call.Attempts : _next) % all.Length);
 
         // Only first attempts skip an unresponsive server, because it may have recovered and be the only one that can
@@ -94,7 +97,10 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
         RecordFailure(address, null);
     }
 
-    /// <summary>Records a server's status. Only a leader's configuration counts: a follower may be replaying old ones.</summary>
+    /// <summary>
+    /// Updates the view from a server's status. Only a leader's configuration is used, because a follower may still be
+    /// replaying old configurations.
+    /// </summary>
     public void RecordStatus(string address, RaftStatus status, TimeSpan now)
     {
         _avoidedUntil.Remove(address);
@@ -111,8 +117,9 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
             return;
         }
 
-        // An older term may come from a deposed leader, and another group may now use a former server's address. Accept such
-        // a leader as this group, restored or bootstrapped again, only if no known member responds within the takeover delay.
+        // A leader with an older term may have been deposed, and a leader with another identity may belong to a different
+        // group that now uses a former server's address. Such a leader is accepted, as this group after a restore or a new
+        // bootstrap, only if no known member responds within the takeover delay.
         var contradicts = identity == Identity ? status.Term < _term && address != Leader : Identity is not null && !isMember;
         if (contradicts && now - (_contradictedSince ??= now) < TakeoverDelay)
         {
@@ -137,8 +144,8 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
     }
 
     /// <summary>
-    /// Records the sender of a response as the leader, if only a leader can produce that response. The request may have been
-    /// forwarded to it.
+    /// Records the sender of a response as the leader, if only a leader can produce that response. The sender may differ from
+    /// the server that was contacted, because requests are forwarded.
     /// </summary>
     public void RecordResponse(ClientCall call, IActorRef sender)
     {
@@ -161,7 +168,7 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
     {
         if (failure is ChangesCompacted)
         {
-            // Any other server may still have the compacted changes.
+            // Stop avoiding servers, because any of them may still have the changes that this one has compacted.
             _avoidedUntil.Clear();
         }
 

@@ -29,7 +29,8 @@ public sealed partial class RaftClient
         {
             while (true)
             {
-                // Status requests rotate through the servers, so an isolated server cannot block this loop.
+                // Status requests rotate through the servers, so one server that never learns the result cannot stall this
+                // loop.
                 await Task.Delay(VerifyPollInterval, deadline.Token).ConfigureAwait(false);
                 var status = await RequestAsync<RaftStatus>(new GetStatus(), null, deadline.Token).ConfigureAwait(false);
                 if (status.Integrity.LastCheck is { } check && check.Index >= started.Index)

@@ -44,8 +44,8 @@ public sealed partial class RaftClient
     }
 
     /// <summary>
-    /// Performs a linearizable read. The result includes the group's identity, so that a paged stream can detect a replaced
-    /// group.
+    /// Reads one page of a paged query, linearizably. The result includes the group's identity, so that the caller can detect
+    /// that the group was bootstrapped again between pages.
     /// </summary>
     internal Task<ReadResult> ReadPageAsync(object query, TimeSpan timeout, CancellationToken cancellationToken) =>
         AskAsync<ReadResult>(new ClientRequest(new Read(query), timeout) { Poll = new WatchPoll(0, null) }, cancellationToken);

@@ -58,7 +58,7 @@ public sealed partial class RaftClient
         _stopped = new(() => CreateStoppedToken(actor));
     }
 
-    /// <summary>Creates a client that shares another one's actor, through a reference that wraps each request.</summary>
+    /// <summary>Creates a client that shares another client's actor, through a reference that wraps each request.</summary>
     internal RaftClient(RaftClient other, IActorRef wrapper) =>
         (Actor, Settings, _stopped, _pendingCount) = (wrapper, other.Settings, other._stopped, other._pendingCount);
 
@@ -224,7 +224,7 @@ public sealed partial class RaftClient
         AskAsync<T>(new ClientRequest(request, timeout ?? Settings.Timeout), cancellationToken);
 
     /// <summary>
-    /// Replicates a command that is safe to apply twice, such as a renewal. It bypasses the client's queue.
+    /// Replicates a command that is safe to apply twice, such as a lease renewal. It bypasses the client's queue.
     /// </summary>
     /// <exception cref="RaftRequestException">The command was not applied, or its outcome is unknown.</exception>
     internal Task<Applied> ApplyIdempotentAsync(object command, TimeSpan timeout, CancellationToken cancellationToken) =>
@@ -292,8 +292,8 @@ public sealed partial class RaftClient
 
     /// <summary>
     /// Sends a request to the client's actor. With a single caller, the resulting work (appending and replicating) runs
-    /// inline on the caller's thread. With concurrent callers that would send one message per request, so their requests are
-    /// left to a pool thread, which batches them.
+    /// inline on the caller's thread. With concurrent callers, running inline would replicate each request in its own
+    /// message, so a pool thread handles their requests in batches instead.
     /// </summary>
     private void Send(ClientRequest request, ResponseTask pending, bool isOnlyCaller)
     {

@@ -4,14 +4,16 @@ using Raft.Actors.Dispatch;
 namespace Raft.Actors.Client;
 
 /// <summary>
-/// Keeps the client's view current by status probes. A probe has its own timeout, so the client notices a dead leader and new
-/// members even if every request times out sooner, is cancelled, or there are no requests at all.
+/// Keeps the client's view of the group (its leader and members) current by probing the servers for their status. A probe has
+/// its own timeout, so the client notices a dead leader and new members even if every request times out sooner, is cancelled,
+/// or there are no requests at all.
 /// </summary>
 internal sealed partial class RaftClientActor
 {
     private static readonly TimeSpan RefreshInterval = TimeSpan.FromSeconds(5);
 
-    // A client next to a server can always query it locally, and its process may host a thousand quiescent groups.
+    // A client in the same process as a member refreshes rarely: it can always query that server locally, and the process may
+    // host a thousand quiescent groups.
     private static readonly TimeSpan RefreshIntervalWithLocalServer = TimeSpan.FromMinutes(1);
 
     private readonly Dictionary<string, Probe> _probes = [];
@@ -41,7 +43,8 @@ internal sealed partial class RaftClientActor
     }
 
     /// <summary>
-    /// Marks the view as possibly stale. Each check then probes all servers, until a leader reports its status.
+    /// Marks the client's view of the group as possibly stale. All servers are then probed at each check interval, until a
+    /// leader reports its status.
     /// </summary>
     private void SuspectView()
     {
@@ -49,7 +52,7 @@ internal sealed partial class RaftClientActor
         ScheduleCheck();
     }
 
-    // One timer serves all calls, and so limits the rate of probes however many calls are late.
+    // A single timer serves all calls, which limits the rate of probes no matter how many calls are overdue.
     private void ScheduleCheck()
     {
         if (!_isCheckScheduled)
@@ -114,7 +117,7 @@ internal sealed partial class RaftClientActor
                 OnStatus(probe.Address, status);
                 break;
             case Overloaded:
-                // Any server's mailbox may be full, so this says nothing about its role.
+                // Any server's mailbox may be full, so an overload says nothing about whether the server is the leader.
                 break;
             case RaftFailure failure:
                 _servers.RecordFailure(probe.Address, failure);

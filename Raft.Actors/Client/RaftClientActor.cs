@@ -11,8 +11,8 @@ namespace Raft.Actors.Client;
 /// </summary>
 internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
 {
-    // The limit for requests without a session. A leader admits this many from each of several clients (raft.admission,
-    // raft.node-mailbox).
+    // The maximum number of in-flight requests without a session. A leader admits this many from each of several clients
+    // (raft.admission, raft.node-mailbox).
     private const int MaxInFlight = 4096;
 
     private static readonly TimeSpan MinTimerDelay = TimeSpan.FromMilliseconds(1);
@@ -166,13 +166,14 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
         var call = new ClientCall(++_lastNumber, request, mode, caller, Now + timeout) { Poll = poll };
         if (call.CommandBytes > _frameBytes)
         {
-            // Akka.Remote would silently drop every attempt, and the outcome would be unknown.
+            // Reject the command here: Akka.Remote would silently drop every oversized attempt, and the outcome would be
+            // unknown.
             caller?.Tell(new TooLarge(call.CommandBytes, _frameBytes), Self);
             return;
         }
 
-        // A watch must learn the group's identity before the group can be replaced, but a client with external contacts
-        // probes only while its view is suspect.
+        // A watch needs the group's identity, to detect later that the group was bootstrapped again. A client with externally
+        // maintained contacts learns it only by probing, so mark the view as stale.
         _isViewSuspect |= poll is not null && _servers.Identity is null;
 
         // The response to a poll must pass through this actor, which adds the group's identity.
@@ -272,7 +273,8 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
         {
             if (now >= call.Deadline)
             {
-                // The call may have timed out before any check could find it late.
+                // The call may have timed out before the periodic check noticed that it was overdue, so mark the view as
+                // stale here.
                 _isViewSuspect |= call.IsAwaitingResponse;
                 Finish(call, call.OnDeadline());
             }
@@ -316,7 +318,7 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
                 OnFailure(call, failure);
                 break;
             case MalformedMessage:
-                // Any sender can cause this, so keep waiting for the real response.
+                // Anyone can send a malformed message, so keep waiting for the real response.
                 Unhandled(response);
                 break;
             default:

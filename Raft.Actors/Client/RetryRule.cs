@@ -8,7 +8,7 @@ internal static class RetryRule
     {
         { IsPermanent: true } => false,
 
-        // These need another restore to end or an operator to act, which a client should not wait for.
+        // These refusals last until another restore ends or an operator acts, and a client should not wait for that.
         RestoreRefused or SkipRefused => false,
         { Outcome: Outcome.NotDone } => true,
         { Outcome: Outcome.Unknown } => isSafeToResend,

@@ -53,7 +53,7 @@ internal static class SnapshotUpload
                     return response;
                 }
 
-                // The group may be further ahead if another client is uploading the same snapshot.
+                // The accepted offset may be beyond this chunk if another client is uploading the same snapshot.
                 if (accepted.Offset < end)
                 {
                     throw new RaftRequestException(new RestoreRefused(

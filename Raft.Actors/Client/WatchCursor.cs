@@ -6,8 +6,8 @@ namespace Raft.Actors.Client;
 /// <param name="settings">The client's settings.</param>
 internal sealed class WatchCursor(long from, ReadOnlyMemory<byte> prefix, RaftClientSettings settings)
 {
-    // A rejection may be specific to one server, which may have installed a snapshot or run a release without a change feed.
-    // Most groups have fewer servers than this.
+    // The number of rejections after which a watch gives up; most groups have fewer servers than this. A rejection may be
+    // specific to one server, which may have installed a snapshot or run a release without a change feed.
     internal const int ServersToTry = 7;
 
     private long _polls;

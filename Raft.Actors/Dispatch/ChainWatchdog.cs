@@ -1,8 +1,9 @@
 namespace Raft.Actors.Dispatch;
 
 /// <summary>
-/// A watchdog for work chains that are running potentially blocking work. A hung disk or a slow command delays the rest of
-/// its chain by 20 to 40 ms; then that work moves to other threads. The watchdog's thread sleeps while no such work runs.
+/// Detects a thread that is blocked in one work item while further items are queued behind it in its <see cref="WorkChain"/>.
+/// A hung disk or a slow command delays those items by 20 to 40 ms; then they move to other threads. The watchdog's thread
+/// sleeps while no potentially blocking work runs.
 /// </summary>
 internal static class ChainWatchdog
 {
@@ -17,7 +18,7 @@ internal static class ChainWatchdog
     static ChainWatchdog() =>
         new Thread(Run) { IsBackground = true, Name = "raft-chain-guard", Priority = ThreadPriority.AboveNormal }.UnsafeStart();
 
-    /// <summary>Starts monitoring a chain that is about to run potentially blocking work.</summary>
+    /// <summary>Starts monitoring a <see cref="WorkChain"/> whose thread is about to run potentially blocking work.</summary>
     public static void Watch(WorkChain chain)
     {
         lock (SyncRoot)
@@ -32,7 +33,7 @@ internal static class ChainWatchdog
         }
     }
 
-    /// <summary>Stops monitoring a chain.</summary>
+    /// <summary>Stops monitoring a <see cref="WorkChain"/> after its potentially blocking work has ended.</summary>
     public static void Unwatch(WorkChain chain)
     {
         lock (SyncRoot)
@@ -45,8 +46,8 @@ internal static class ChainWatchdog
     {
         while (true)
         {
-            // This runs outside the lock: starting a thread can be slow on a busy machine, and other chains must not wait for
-            // it.
+            // This runs outside the lock, because replacing a blocked thread can be slow on a busy machine, and other threads
+            // must not wait for that.
             foreach (var chain in WaitForNextCheck())
             {
                 chain.AbandonIfBlocked(BlockedThreshold);
@@ -58,7 +59,8 @@ internal static class ChainWatchdog
     {
         lock (SyncRoot)
         {
-            // Under load the thread stays awake between writes, so that each write does not have to wake it.
+            // Under load the watchdog's thread stays awake between journal writes, so that each write does not have to wake
+            // it.
             _isAsleep = !_hadRecentWork && Watched.Count == 0;
             while (_isAsleep)
             {

@@ -25,7 +25,8 @@ internal sealed class DedicatedThreadScheduler : SchedulerBase, IDisposable
 
     private static readonly TimeSpan MaxTickDuration = TimeSpan.FromSeconds(1);
 
-    // Alignment moves the start of a periodic timer by at most half of this.
+    // A periodic timer's first due time is rounded to a multiple of its interval or of this value, whichever is smaller, so
+    // it moves by at most 50 ms.
     private static readonly TimeSpan MaxAlignment = TimeSpan.FromMilliseconds(100);
 
     private readonly PriorityQueue<Timer, (TimeSpan Due, long Order)> _timers = new();
@@ -124,8 +125,8 @@ internal sealed class DedicatedThreadScheduler : SchedulerBase, IDisposable
     }
 
     /// <summary>
-    /// Aligns the start of a periodic timer, so that timers with the same interval fire together. The heartbeats of many
-    /// groups then share one packet and wake each process once.
+    /// Rounds the first due time of a periodic timer, so that timers with the same interval fire together. The heartbeats of
+    /// many groups then share one packet and wake each process once.
     /// </summary>
     private static TimeSpan Align(TimeSpan due, TimeSpan interval)
     {
@@ -172,8 +173,8 @@ internal sealed class DedicatedThreadScheduler : SchedulerBase, IDisposable
         {
             try
             {
-                // Run the actor on this thread. A pool thread woken for a few microseconds of work would then spin looking
-                // for more.
+                // Run the receiving actor on this thread. A pool thread woken for a few microseconds of work would then spin
+                // looking for more.
                 WorkChain.Run(static action => action(), timer.Action);
             }
             catch (Exception thrown)

@@ -9,9 +9,10 @@ namespace Raft.Actors.Dispatch;
 /// Raft.Actors"</c>, <c>dedicated-threads.count</c>).
 /// </summary>
 /// <remarks>
-/// With <c>dedicated-threads.chained = on</c>, each work item is part of a <see cref="WorkChain"/>, so the actors that it
-/// sends to run only after it ends. That suits actors with <c>throughput = 1</c>. While items take less than
-/// <c>dedicated-threads.borrow-below</c> on average, they may borrow the thread of the chain that scheduled them.
+/// With <c>dedicated-threads.chained = on</c>, the actors to which a work item sends messages run on the same thread after
+/// that item ends (<see cref="WorkChain"/>). That suits actors with <c>throughput = 1</c>. While items take less than
+/// <c>dedicated-threads.borrow-below</c> on average, they may run on the thread that scheduled them instead of waking a
+/// dedicated one.
 /// <para>Akka.NET's own executors (<c>fork-join-executor</c>, <c>ForkJoinDispatcher</c>) let idle threads spin and yield
 /// before they sleep. A group schedules short work thousands of times per second, so those threads never slept. With more
 /// such threads than cores, the spinning used more CPU time than the work. The threads here sleep immediately, and a wake-up
@@ -49,7 +50,8 @@ internal sealed class DedicatedThreadsExecutor : ExecutorServiceConfigurator
 
     internal sealed class Threads : ExecutorService, IDedicatedThreads
     {
-        // Each sample has a weight of 1/8 in the moving average, so one long work item affects it for dozens of short ones.
+        // Each work item's duration has a weight of 1/8 in the moving average, so one long item raises the average for dozens
+        // of short ones.
         private const int Smoothing = 8;
 
         // Longer work is not chained: a wake-up is negligible in comparison, and actors that it sends to would wait for it to
@@ -95,12 +97,12 @@ internal sealed class DedicatedThreadsExecutor : ExecutorServiceConfigurator
             var elapsed = Stopwatch.GetElapsedTime(startedAt);
             if (elapsed > ChainWatchdog.BlockedThreshold)
             {
-                // Suspend borrowing for a second, because a busy group's samples would quickly erase another group's slow
-                // command from the average.
+                // Keep work items off other dispatchers' threads for a second. The average is not enough, because a busy
+                // group's fast commands would quickly hide another group's slow one.
                 Volatile.Write(ref _noBorrowingUntil, Stopwatch.GetTimestamp() + Stopwatch.Frequency);
             }
 
-            // Concurrent updates may be lost, which is acceptable for an estimate.
+            // Concurrent updates of the average may be lost, which is acceptable for an estimate.
             var average = Average.Ticks;
             Volatile.Write(ref _averageTicks, average + ((elapsed.Ticks - average) / Smoothing));
             return elapsed;

@@ -46,7 +46,7 @@ internal static class EarlyCompilation
         }
     }
 
-    /// <summary>Compiles the methods on the calling thread and returns their number.</summary>
+    /// <summary>JIT-compiles the selected methods on the calling thread, and returns how many were compiled.</summary>
     internal static int Compile(ILoggingAdapter log)
     {
         Type[] oneOfEachAssembly = [typeof(EarlyCompilation), typeof(Akka.Remote.RemoteActorRef), typeof(IActorRef)];

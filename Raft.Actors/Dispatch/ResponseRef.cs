@@ -25,7 +25,9 @@ internal sealed class ResponseRef(IActorRef requester, object request, ActorPath
     /// </summary>
     public ActorPath Client => client;
 
-    /// <summary>The path, which is registered lazily because only remote senders need it.</summary>
+    /// <summary>
+    /// The temporary actor path of this reference. It is registered lazily, because only remote senders need it.
+    /// </summary>
     public override ActorPath Path
     {
         get

@@ -15,16 +15,18 @@ namespace Raft.Actors.Dispatch;
 /// </remarks>
 internal sealed class WorkChain
 {
-    // Further items go to other threads, so that a busy node cannot keep a connection from being read.
+    // The maximum number of queued items that one thread runs in a row. Further items go to other threads, so that a busy
+    // node cannot keep a socket thread from reading its connection.
     private const int MaxItems = 16;
 
-    // Enough for one journal write and a few state machines. The writes of several groups run in parallel.
+    // The time for which a thread may run other dispatchers' potentially blocking work. It allows one journal write and a few
+    // state machine calls, so the journal writes of several groups still run in parallel.
     internal static readonly TimeSpan MaxBorrowTime = TimeSpan.FromMilliseconds(1.5);
 
     [ThreadStatic]
     private static WorkChain? _current;
 
-    // The watchdog accesses a chain only while _blockingSince is set, and only under this lock.
+    // The watchdog accesses this instance only while _blockingSince is set, and only under this lock.
     private readonly Lock _lock = new();
     private readonly Queue<(IRunnable Work, IDedicatedThreads? FallbackThreads)> _short = new();
     private readonly Queue<BlockingWork> _borrowing = new();
@@ -35,15 +37,21 @@ internal sealed class WorkChain
     private Action? _replaceThread;
     private TimeSpan _borrowBudget;
 
-    /// <summary>Adds short work to the current thread's chain. Returns false if the thread is not running a chain.</summary>
+    /// <summary>
+    /// Queues a short work item to run on the current thread after the running item. Returns false if the thread is not
+    /// running a <see cref="WorkChain"/>, or if the watchdog has found it blocked.
+    /// </summary>
     /// <param name="work">The work item.</param>
-    /// <param name="fallbackThreads">The threads that run the item if the chain does not; null for the .NET thread pool.</param>
+    /// <param name="fallbackThreads">
+    /// The threads that run the item if the current thread does not; null for the .NET thread pool.
+    /// </param>
     public static bool TryAddShort(IRunnable work, IDedicatedThreads? fallbackThreads = null) =>
         _current is { _isRunning: true } chain && chain.TryEnqueue(chain._short, (work, fallbackThreads));
 
     /// <summary>
-    /// Adds potentially blocking work to the end of the current thread's chain. Returns false if the thread is not running a
-    /// chain.
+    /// Queues a potentially blocking work item behind the current thread's short items. It then runs on this thread if
+    /// <see cref="Lend"/> allows that, or else on its dedicated threads. Returns false if the thread is not running a
+    /// <see cref="WorkChain"/>, or if the watchdog has found it blocked.
     /// </summary>
     public static bool TryAdd(IRunnable work, IDedicatedThreads owner)
     {
@@ -61,9 +69,12 @@ internal sealed class WorkChain
         return chain.TryEnqueue(chain._forDedicatedThreads, new BlockingWork(work, owner));
     }
 
-    /// <summary>Allows the current thread to run potentially blocking work for the rest of its chain.</summary>
+    /// <summary>
+    /// Allows the current thread to run potentially blocking work items itself, until it has finished its current sequence of
+    /// items.
+    /// </summary>
     /// <param name="replaceThread">
-    /// Starts another thread to take over this thread's job. The watchdog calls it at most once.
+    /// Starts another thread to take over this thread's job if it blocks. The watchdog calls it at most once.
     /// </param>
     public static void Lend(Action replaceThread)
     {
@@ -73,8 +84,10 @@ internal sealed class WorkChain
         }
     }
 
-    /// <summary>Runs short work, followed by the work that it schedules.</summary>
-    /// <returns>False if the thread blocked while it was lent, and another thread has replaced it.</returns>
+    /// <summary>Runs short work on the current thread, followed by the work items that it schedules.</summary>
+    /// <returns>
+    /// False if the thread blocked after a call to <see cref="Lend"/>, and another thread has taken over its job.
+    /// </returns>
     public static bool Run<TState>(Action<TState> work, TState state)
     {
         var chain = _current ??= new WorkChain();
@@ -105,7 +118,10 @@ internal sealed class WorkChain
     public static void RunOnDedicatedThread(IRunnable work, IDedicatedThreads owner) =>
         Run(static first => _current!.RunGuarded(first), new BlockingWork(work, owner));
 
-    /// <summary>Starts a new chain on one of the given dedicated threads, or else on the .NET thread pool.</summary>
+    /// <summary>
+    /// Runs a work item, and the items that it schedules, on one of the given dedicated threads, or else on the .NET thread
+    /// pool.
+    /// </summary>
     public static void StartOnAnotherThread(IRunnable work, IDedicatedThreads? fallbackThreads = null)
     {
         if (fallbackThreads is null)
@@ -229,7 +245,8 @@ internal sealed class WorkChain
 internal interface IDedicatedThreads
 {
     /// <summary>
-    /// The time for which a work item would borrow another thread; null if recent items took too long to allow borrowing.
+    /// The time to reserve when one of this dispatcher's work items runs on the thread that scheduled it; null if recent
+    /// items took too long to run there.
     /// </summary>
     TimeSpan? BorrowTime { get; }
 

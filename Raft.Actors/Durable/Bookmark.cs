@@ -5,7 +5,8 @@ using Raft.Actors.Serialization;
 namespace Raft.Actors.Durable;
 
 /// <summary>
-/// The library's metadata in an on-disk state. It is committed atomically with the state, so the two always match.
+/// The library's metadata that is stored with an on-disk state, such as the last applied entry. It is committed atomically
+/// with the state, so the two always match.
 /// </summary>
 /// <param name="Group">The group whose log produced the state.</param>
 /// <param name="Index">The index of the last entry in the state.</param>
@@ -19,7 +20,9 @@ internal sealed record Bookmark(GroupIdentity Group, long Index, long Term, int 
     /// <inheritdoc cref="Protocol.Lineage" />
     public Lineage Lineage => new(Term >> TermLimits.ElectionBits, LastSkip);
 
-    /// <summary>Deserializes a bookmark and returns the bytes of its session table separately.</summary>
+    /// <summary>
+    /// Deserializes the metadata of an on-disk state, and returns the bytes of its session table separately.
+    /// </summary>
     /// <exception cref="MalformedMessageException">The bytes are damaged or were written by a later release.</exception>
     public static Bookmark Read(ReadOnlyMemory<byte> bytes, out ReadOnlyMemory<byte> sessions)
     {
@@ -32,7 +35,9 @@ internal sealed record Bookmark(GroupIdentity Group, long Index, long Term, int 
         return bookmark;
     }
 
-    /// <summary>Serializes the bookmark together with the sessions and the log time at its entry.</summary>
+    /// <summary>
+    /// Serializes this metadata together with the session table, which includes the log time of the last applied entry.
+    /// </summary>
     public byte[] Write(Sessions.SessionTable sessions)
     {
         var writer = new WireWriter(1024);
@@ -50,11 +55,11 @@ internal sealed record Bookmark(GroupIdentity Group, long Index, long Term, int 
     }
 
     /// <summary>
-    /// Returns whether the state conflicts with a committed entry. This happens after the group was recovered from a shorter
-    /// log, whose next term is above all earlier terms.
+    /// Returns whether the on-disk state conflicts with a committed entry. This can happen after a forced recovery from a
+    /// server with a shorter log, because the group then reuses indexes in a higher term.
     /// </summary>
     public bool Contradicts(long index, long term) => index == Index ? term != Term : index < Index && term > Term;
 
-    /// <summary>Returns whether the state includes an entry that a committed skip excludes.</summary>
+    /// <summary>Returns whether the state has applied an entry that the group later decided to skip.</summary>
     public bool ViolatesSkip(SkippedEntry skip) => skip.At > LastSkip && skip.Index <= Index && Index < skip.At;
 }

@@ -17,7 +17,7 @@ internal sealed record WorkDone(int Worker);
 /// </summary>
 internal sealed class DiskWorkers(IActorContext context)
 {
-    /// <summary>The dispatcher for all background reads and syncs of a state.</summary>
+    /// <summary>The dispatcher for all background reads and fsyncs of the state machine's data.</summary>
     public const string Dispatcher = "raft.disk-dispatcher";
 
     private const int Readers = 4;

@@ -20,7 +20,8 @@ internal sealed record StateInvalidated(string Reason);
 internal sealed record ReachCheckpoint(StoredSnapshot Checkpoint, PeerHeader Header, IActorRef Leader);
 
 /// <summary>
-/// From the node to the state machine's actor: sync the state, which is committed up to this server's own checkpoint.
+/// From the node to the state machine's actor: fsync the on-disk state, so that a checkpoint that this server has taken
+/// becomes durable.
 /// </summary>
 internal sealed record SyncCheckpoint(StoredSnapshot Checkpoint);
 

@@ -9,7 +9,9 @@ namespace Raft.Actors.Durable;
 /// Reassembles the leader's state from chunks and restores it into the state machine. Chunks may be delayed, duplicated,
 /// reordered or lost. The state machine receives a block only after its checksum has been verified.
 /// </summary>
-/// <param name="begin">Validates the bookmark and begins the restore. It throws to reject the state.</param>
+/// <param name="begin">
+/// Validates the state's metadata (<see cref="Bookmark"/>) and begins the restore. It throws to reject the state.
+/// </param>
 internal sealed class IncomingState(Func<ReadOnlyMemory<byte>, IStateMachineRestore> begin) : IDisposable
 {
     /// <summary>The maximum number of out-of-order chunks that are buffered.</summary>
@@ -27,7 +29,7 @@ internal sealed class IncomingState(Func<ReadOnlyMemory<byte>, IStateMachineRest
     /// <summary>Whether the last chunk has been consumed and the restore has completed.</summary>
     public bool IsComplete { get; private set; }
 
-    /// <summary>The serialized bookmark of the state.</summary>
+    /// <summary>The serialized metadata of the incoming state: its last applied entry and its sessions.</summary>
     public ReadOnlyMemory<byte> Bookmark => _bookmark.WrittenMemory;
 
     private IStateMachineRestore Restore => _restore ??= begin(Bookmark);

@@ -5,12 +5,12 @@ using Raft.Actors.StateMachine;
 namespace Raft.Actors.Durable;
 
 /// <summary>
-/// Splits a snapshot of on-disk state into chunks: first the bookmark, then the blocks. The snapshot can be read only once,
-/// so chunks are kept until the follower acknowledges them.
+/// Splits a snapshot of on-disk state into chunks: first the library's metadata (<see cref="Bookmark"/>), then the state
+/// machine's blocks. The snapshot can be read only once, so chunks are kept until the follower acknowledges them.
 /// </summary>
 /// <param name="header">The header of each chunk.</param>
 /// <param name="stream">The stream id that the follower chose.</param>
-/// <param name="bookmark">The bookmark of the commit that the snapshot reflects.</param>
+/// <param name="bookmark">The serialized metadata of the commit that the snapshot reflects.</param>
 /// <param name="view">The snapshot, which is disposed with this object.</param>
 /// <param name="chunkBytes">The maximum size of a chunk, in bytes.</param>
 /// <param name="window">The maximum number of unacknowledged chunks.</param>

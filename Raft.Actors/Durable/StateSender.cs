@@ -49,7 +49,8 @@ internal sealed class StateSender(SendState firstRequest, OutgoingState state, R
         }
         catch (Exception thrown)
         {
-            // This reads the application's snapshot. An exception fails only this attempt, and the follower retries.
+            // Producing chunks runs the application's snapshot code. An exception fails only this attempt, and the follower
+            // retries.
             Context.GetLogger().Warning(
                 "{Server} failed to read its state for follower {Follower}: {Reason}",
                 settings.PersistenceId, firstRequest.Link.Follower, thrown.Message);

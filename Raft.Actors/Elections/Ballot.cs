@@ -8,7 +8,10 @@ internal sealed class Ballot(ImmutableArray<ServerId> voters)
     /// <summary>Whether a majority of the voters has granted its vote.</summary>
     public bool IsWon => Quorum.IsReached(_votes.Values.Count(static vote => vote), voters.Length);
 
-    /// <summary>Records a voter's response. Only the first one counts, because a server has one vote per term.</summary>
+    /// <summary>
+    /// Records a voter's response, and returns whether the election is won. Only a voter's first response counts, because a
+    /// server has one vote per term.
+    /// </summary>
     public bool Record(ServerId voter, bool granted)
     {
         if (voters.Contains(voter))

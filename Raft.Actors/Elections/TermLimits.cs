@@ -1,9 +1,9 @@
 namespace Raft.Actors.Elections;
 
 /// <summary>
-/// Bounds on plausible terms. An election raises the term by one (figure 2), and a recovery by a few million at most. A
-/// message with a far higher term is invalid: adopting it could exhaust the range of terms, and no leader could be elected
-/// again.
+/// Bounds on plausible terms. An election raises the term by one (Raft paper, figure 2), and a forced recovery by a few
+/// million at most. A message with a far higher term is invalid: adopting it could exhaust the range of terms, and no leader
+/// could be elected again.
 /// </summary>
 internal static class TermLimits
 {
@@ -19,12 +19,12 @@ internal static class TermLimits
     public const long MaxIncrease = 1L << 32;
 
     /// <summary>
-    /// The number of low bits of a term that count elections. A recovery increments the bits above them, on the assumption
-    /// that the recovered server has missed fewer than a million elections.
+    /// The number of low bits of a term that count elections. A forced recovery increments the bits above them, on the
+    /// assumption that the recovered server has missed fewer than a million elections.
     /// </summary>
     public const int ElectionBits = 20;
 
-    /// <summary>Returns whether a recovery from one server lies between two terms.</summary>
+    /// <summary>Returns whether the group was forcibly recovered from a single server between two terms.</summary>
     public static bool IsRecoveryBetween(long one, long other) => one >> ElectionBits != other >> ElectionBits;
 
     /// <summary>Returns the reason why a message's term is implausible, or null if it is valid.</summary>

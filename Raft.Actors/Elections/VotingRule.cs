@@ -11,8 +11,8 @@ internal static class VotingRule
         candidateLastTerm > lastTerm || (candidateLastTerm == lastTerm && candidateLastIndex >= lastIndex);
 
     /// <summary>
-    /// Returns whether the server has not voted in this term, or has voted for this candidate, whose request may arrive
-    /// twice.
+    /// Returns whether the server may vote for a candidate: it has not voted in this term, or has already voted for this
+    /// candidate, whose request may arrive twice.
     /// </summary>
     public static bool CanVoteFor(ServerId votedFor, ServerId candidate) => votedFor.IsNone || votedFor == candidate;
 

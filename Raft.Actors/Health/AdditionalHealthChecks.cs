@@ -6,7 +6,8 @@ namespace Raft.Actors.Health;
 internal delegate Task<string?> AdditionalHealthCheck(TimeSpan timeout, CancellationToken cancellationToken);
 
 /// <summary>
-/// An actor system's registry of health checks for problems that a group's own node cannot see, such as those of partitions.
+/// An actor system's registry of health checks for problems that a group's own node cannot see, such as an unhealthy
+/// partition of a partitioned group.
 /// </summary>
 internal sealed class AdditionalHealthChecks : IExtension
 {

@@ -45,10 +45,16 @@ internal sealed class ServerHealth(ActorSystem system, string group, HealthLimit
     /// <summary>Returns the reason why the node with this status is not ready, or null.</summary>
     public string? FindReadinessProblem(RaftStatus status) => MissedRemoval(status) ?? HealthRules.FindReadinessProblem(status);
 
-    /// <summary>Returns whether the server's own configuration lists it, and the other servers do not contradict that.</summary>
+    /// <summary>
+    /// Returns whether the server is a member: its own configuration lists it, and no other server has reported that it was
+    /// removed.
+    /// </summary>
     public bool IsMember(RaftStatus status) => status.Configuration.Contains(status.ServerId) && MissedRemoval(status) is null;
 
-    /// <summary>Returns a problem that the group's own node cannot see, such as one of a partition's replica, or null.</summary>
+    /// <summary>
+    /// Runs the registered check for problems that the group's own node cannot see, such as an unhealthy partition replica.
+    /// Returns a description of the problem, or null.
+    /// </summary>
     public async Task<string?> FindAdditionalProblemAsync(
         HealthCheckKind kind, TimeSpan timeout, CancellationToken cancellationToken) =>
         AdditionalHealthChecks.Of(system).All.TryGetValue((group, kind), out var check)
@@ -83,7 +89,7 @@ internal sealed class ServerHealth(ActorSystem system, string group, HealthLimit
         (HealthCheckKind.Ready, RaftFailure failure) => failure.Message,
         (HealthCheckKind.Ready, _) => $"the node responded with {response.GetType().Name} instead of a status",
 
-        // A server without a status is reported by the readiness check alone.
+        // If the server returns no status, only the readiness check fails.
         _ => null,
     };
 

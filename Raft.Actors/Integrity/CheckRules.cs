@@ -2,8 +2,12 @@ namespace Raft.Actors.Integrity;
 
 /// <summary>A member's input to a consistency check.</summary>
 /// <param name="Check">The member's hash or the reason why it has none, and the findings of earlier checks.</param>
-/// <param name="IsVoter">Whether the member is a voter with its current journal.</param>
-/// <param name="IsIsolated">Whether the member has isolated its state.</param>
+/// <param name="IsVoter">
+/// Whether the member is a voter and still has the journal that the configuration records for it.
+/// </param>
+/// <param name="IsIsolated">
+/// Whether the member has taken its state out of service, because it is damaged or has diverged.
+/// </param>
 internal sealed record CheckedMember(ReplicaCheck Check, bool IsVoter, bool IsIsolated);
 
 /// <summary>
@@ -11,7 +15,7 @@ internal sealed record CheckedMember(ReplicaCheck Check, bool IsVoter, bool IsIs
 /// </summary>
 internal static class CheckRules
 {
-    /// <summary>Compares the members whose hashes have the same format.</summary>
+    /// <summary>Decides the result of a consistency check. Hashes are compared only with others of the same format.</summary>
     /// <param name="index">The log index of the check.</param>
     /// <param name="members">All members of the configuration.</param>
     /// <param name="voters">The number of voters in the configuration.</param>
@@ -20,8 +24,8 @@ internal static class CheckRules
     {
         var quorum = Quorum.SizeOf(voters);
 
-        // Use the source only if all voters took part. An absent voter could be elected with yet another state and send that
-        // as the repair.
+        // Trust the operator's chosen server only if all voters took part. Otherwise an absent voter with yet another state
+        // could be elected, and would repair the others with that state.
         var mayUseSource = members.Count(static member => member.IsVoter && (member.Check.Hash is not null || member.IsIsolated))
             == voters;
         var results = members.ToDictionary(static member => member.Check.ServerId, static member => member.Check);
@@ -67,7 +71,10 @@ internal static class CheckRules
 
     private static ulong FormatOf(CheckedMember member) => member.Check.Hash!.Value.Format;
 
-    /// <summary>Counts the voters that computed a state themselves, or whose copy a check has confirmed.</summary>
+    /// <summary>
+    /// Counts the voters that independently support a state: they computed it from the log, or copied it from another replica
+    /// and a later consistency check confirmed it.
+    /// </summary>
     private static int CountWitnesses(IEnumerable<CheckedMember> state) =>
         state.Count(static member => member.IsVoter && !member.Check.IsCopy);
 }

@@ -5,32 +5,34 @@ namespace Raft.Actors.Integrity;
 /// <summary>The integrity flags of a replica that must survive a process restart.</summary>
 /// <param name="IsCopy">See <see cref="ReplicaCheck.IsCopy"/>.</param>
 /// <param name="Outvoted">
-/// The check result that isolated the state; null if there is none or the state has been repaired.
+/// The consistency check result that took the state out of service; null if there is none or the state has been repaired.
 /// </param>
-/// <param name="IsQuarantined">Whether an unfinished repair has moved the on-disk state to the quarantine.</param>
+/// <param name="IsQuarantined">Whether an unfinished repair has moved the on-disk state to the quarantine directory.</param>
 internal sealed record ReplicaMarks(bool IsCopy, StateIsolated? Outvoted, bool IsQuarantined)
 {
     public static readonly ReplicaMarks None = new(false, null, false);
 }
 
 /// <summary>
-/// Stores a replica's marks, and the state that its latest repair has replaced. The marks are not in the journal, because
-/// release 0.1.0 refuses a journal with an unknown event, and an upgrade could not be rolled back.
+/// Stores a replica's integrity flags (<see cref="ReplicaMarks"/>), and the state that its latest repair has replaced. The
+/// flags are not in the journal, because release 0.1.0 refuses a journal with an unknown event, so an upgrade could not be
+/// rolled back.
 /// </summary>
 internal interface IReplicaFiles
 {
     /// <summary>
-    /// Reads the marks. If they are damaged, the state is treated as a copy, which cannot outvote other replicas.
+    /// Reads the integrity flags. If they are damaged, the state is treated as a copy of another replica's, so it cannot
+    /// outvote other replicas.
     /// </summary>
     ReplicaMarks ReadMarks();
 
-    /// <summary>Replaces the marks durably.</summary>
+    /// <summary>Replaces the stored integrity flags durably.</summary>
     void WriteMarks(ReplicaMarks marks);
 
     /// <summary>
-    /// Moves a closed on-disk state to the quarantine, replacing an earlier one, and stores the marks with
-    /// <see cref="ReplicaMarks.IsQuarantined"/> set. If that flag is already set, the state is left over from a failed repair
-    /// and is deleted instead.
+    /// Moves a closed on-disk state to the quarantine directory, replacing an earlier one, and stores the integrity flags
+    /// with <see cref="ReplicaMarks.IsQuarantined"/> set. If that flag is already set, the state is left over from a failed
+    /// repair and is deleted instead.
     /// </summary>
     /// <returns>The path of the quarantined state.</returns>
     /// <exception cref="IOException">The state could not be moved and is still in its directory.</exception>
@@ -44,7 +46,7 @@ internal interface IReplicaFiles
     IEnumerable<long> QuarantineSnapshot(SnapshotFileHead head, IEnumerable<ReadOnlyMemory<byte>> content);
 }
 
-/// <summary>Keeps the marks in memory and discards replaced states, for tests and simulations.</summary>
+/// <summary>Keeps the integrity flags in memory and discards replaced states, for tests and simulations.</summary>
 /// <param name="deleteState">Deletes the state on disk.</param>
 internal sealed class TransientReplicaFiles(Action deleteState) : IReplicaFiles
 {

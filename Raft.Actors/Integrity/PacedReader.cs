@@ -11,10 +11,10 @@ internal sealed record ReadEnded(Exception? Failure);
 /// <param name="bytesPerSecond">The rate limit; 0 for unlimited.</param>
 internal sealed class PacedReader(IEnumerable<long> steps, IDisposable? resource, long bytesPerSecond) : UntypedActor, IWithTimers
 {
-    // A turn is short, so that a stop takes effect soon and queries can share the thread.
+    // Read only this much per actor message, so that a stop takes effect soon and queries can share the thread.
     private const long BytesPerTurn = 256 * 1024;
 
-    // A step without bytes still takes CPU time.
+    // Each step counts as at least this many bytes, because even a step that reads nothing takes CPU time.
     private const long MinBytesPerStep = 64;
 
     private readonly ByteRateLimiter _budget = new(bytesPerSecond);

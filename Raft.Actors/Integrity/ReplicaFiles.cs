@@ -4,7 +4,10 @@ using Raft.Actors.Storage.Files;
 
 namespace Raft.Actors.Integrity;
 
-/// <summary>Manages the <c>marks</c> file and the <c>quarantine</c> directory, next to the <c>state</c> directory.</summary>
+/// <summary>
+/// Manages a replica's <c>marks</c> file, which holds its integrity flags, and its <c>quarantine</c> directory. Both are next
+/// to the <c>state</c> directory.
+/// </summary>
 /// <param name="directory">The server's directory for the group. It is created on the first write.</param>
 internal sealed class ReplicaFiles(string directory) : IReplicaFiles
 {
@@ -37,7 +40,8 @@ internal sealed class ReplicaFiles(string directory) : IReplicaFiles
         }
         catch (MalformedMessageException)
         {
-            // An outvoted state is isolated again when it replays the result, and the next check replaces the file.
+            // The flags are unreadable. An outvoted state is taken out of service again when it replays the consistency
+            // check's result, and the next check rewrites the file.
             return ReplicaMarks.None with { IsCopy = true };
         }
     }
@@ -78,8 +82,8 @@ internal sealed class ReplicaFiles(string directory) : IReplicaFiles
             return target;
         }
 
-        // With this order of steps, a crash can neither let an empty state replace the original nor make the original look
-        // like a leftover.
+        // The order of these steps matters. After a crash between any two, an empty state cannot replace the quarantined
+        // original, and the original cannot be mistaken for the leftover of a failed repair.
         if (Directory.Exists(target))
         {
             Directory.Delete(target, recursive: true);

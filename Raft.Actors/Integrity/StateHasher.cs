@@ -10,13 +10,14 @@ namespace Raft.Actors.Integrity;
 /// <param name="snapshot">The snapshot; the caller disposes it.</param>
 internal sealed class StateHasher(byte[] sessions, ICanonicalSnapshot snapshot)
 {
-    // Change it whenever the library's own part of the hash changes, so that two releases are not compared.
+    // Change this value whenever the library's own part of the hash changes, so that hashes from incompatible releases are
+    // not compared.
     private const string LibraryFormat = "sha256/1 ";
 
     /// <summary>The hash; null until <see cref="Steps"/> has ended.</summary>
     public StateHash? Hash { get; private set; }
 
-    /// <summary>Computes the hash lazily, and returns the number of bytes of each step.</summary>
+    /// <summary>Computes the hash lazily, one block per step, and yields the size of each block in bytes.</summary>
     public IEnumerable<long> Steps()
     {
         using var sha256 = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);

@@ -42,7 +42,7 @@ internal sealed class JsonContract
         NumberHandling = JsonNumberHandling.AllowReadingFromString | JsonNumberHandling.AllowNamedFloatingPointLiterals,
         Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
 
-        // The limit is fixed, because all replicas must reject the same objects.
+        // The depth limit is not configurable, because all replicas must reject the same objects.
         MaxDepth = 64,
     };
 
@@ -51,7 +51,7 @@ internal sealed class JsonContract
 
     public JsonContract() => _options.MakeReadOnly();
 
-    /// <summary>The types that are allowed without being listed.</summary>
+    /// <summary>The types that are allowed without being listed in <c>raft.types</c>.</summary>
     public static ImmutableArray<Type> SimpleTypes { get; } =
     [
         typeof(string), typeof(bool), typeof(char), typeof(byte), typeof(sbyte), typeof(short), typeof(ushort), typeof(int),

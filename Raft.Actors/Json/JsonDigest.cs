@@ -18,7 +18,8 @@ internal sealed class JsonDigest
     private const int Version = 1;
     private const int StepBytes = 32 * 1024;
 
-    // JsonContract restores a null string or collection as an empty one. As a property, all of these count as absent.
+    // The hash of null and of an empty string or collection. JsonContract deserializes a null string or collection as an
+    // empty one, so a property with any of these values counts as absent.
     private const ulong Absent = 0;
 
     private static readonly byte[] Padding = new byte[StepBytes];
@@ -34,12 +35,14 @@ internal sealed class JsonDigest
     private JsonDigest(ReadOnlyMemory<byte> json, JsonShape shape) =>
         (_json, _current) = (json, new Container(JsonShape.Opaque, isObject: false) { Next = shape });
 
-    /// <summary>Returns the name of the encoding for a type: it changes with the type's shape.</summary>
+    /// <summary>
+    /// Returns the name of the digest format for a type. The name changes whenever the type's JSON structure does.
+    /// </summary>
     public static string FormatOf<T>() => $"json/{Version}/{JsonShape.Fingerprint<T>()}";
 
     /// <summary>
-    /// Yields one zero byte for each value byte hashed, followed by the digest. The reader throttles by the bytes that it
-    /// receives, so the zeros make it pause between steps.
+    /// Computes the digest in steps. Yields one zero byte for each byte of values hashed, followed by the digest. The zeros
+    /// let the consumer, which throttles by the bytes that it receives, pause between steps.
     /// </summary>
     public static IEnumerable<ReadOnlyMemory<byte>> BlocksOf<T>(ReadOnlyMemory<byte> json)
     {
@@ -61,7 +64,10 @@ internal sealed class JsonDigest
         yield return result;
     }
 
-    /// <summary>The finalizer of SplitMix64, a bijection. Faults are accidents, so no cryptographic hash is needed.</summary>
+    /// <summary>
+    /// Mixes the bits of a value with the SplitMix64 finalizer, a bijection. No cryptographic hash is needed, because the
+    /// digest detects accidental divergence, not attacks.
+    /// </summary>
     private static ulong Mix(ulong value)
     {
         value += 0x9E3779B97F4A7C15;
@@ -207,11 +213,14 @@ internal sealed class JsonDigest
         _unreportedBytes += text.Length;
         return Hash(text);
 
-        // The sign of NaN depends on the processor.
+        // All NaNs hash alike, because the sign of NaN depends on the CPU.
         static long BitsOf(double number) => double.IsNaN(number) ? -1 : number == 0 ? 0 : BitConverter.DoubleToInt64Bits(number);
     }
 
-    /// <summary>Returns the unescaped token: the characters that are escaped follow the runtime's Unicode data.</summary>
+    /// <summary>
+    /// Returns the unescaped text of the current token. Escaped text cannot be hashed, because the set of escaped characters
+    /// depends on the runtime's Unicode data.
+    /// </summary>
     private ReadOnlySpan<byte> TextOf(scoped ref Utf8JsonReader reader)
     {
         if (!reader.ValueIsEscaped)
@@ -228,7 +237,7 @@ internal sealed class JsonDigest
         return _unescaped.AsSpan(0, reader.CopyString(_unescaped));
     }
 
-    /// <summary>An open object or array.</summary>
+    /// <summary>A JSON object or array that is being hashed and has not been closed yet.</summary>
     private struct Container
     {
         public JsonShape Shape;
@@ -240,7 +249,10 @@ internal sealed class JsonDigest
         public ulong Name;
         public ulong Hash;
 
-        /// <summary>JSON that does not fit its shape, such as the envelope of a polymorphic collection, is opaque.</summary>
+        /// <summary>
+        /// Creates a container. JSON that does not match its expected shape, such as the envelope of a polymorphic
+        /// collection, is treated as <see cref="JsonShape.Opaque"/>.
+        /// </summary>
         public Container(JsonShape shape, bool isObject)
         {
             Shape = isObject == (shape.Kind is JsonShapeKind.Record or JsonShapeKind.Dictionary) ? shape : JsonShape.Opaque;

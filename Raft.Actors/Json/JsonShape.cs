@@ -8,7 +8,10 @@ using System.Text.Json.Serialization.Metadata;
 
 namespace Raft.Actors.Json;
 
-/// <summary>How <see cref="JsonDigest"/> compares a value. The names are part of <see cref="JsonShape.Fingerprint"/>.</summary>
+/// <summary>
+/// The kind of a JSON value, which determines how <see cref="JsonDigest"/> hashes it. The members' names are hashed into
+/// <see cref="JsonShape.Fingerprint"/>.
+/// </summary>
 internal enum JsonShapeKind
 {
     /// <summary>A value written by an unknown converter. Any array in it may be a set.</summary>
@@ -49,7 +52,8 @@ internal sealed class JsonShape
         typeof(Version), typeof(byte[]), typeof(Memory<byte>), typeof(ReadOnlyMemory<byte>),
     ];
 
-    // A property that is omitted at its default value gives other JSON for the same state, so it is part of the fingerprint.
+    // The properties that may be omitted at their default value. Omitting one yields different JSON for the same state, so
+    // this set is part of the fingerprint.
     private readonly HashSet<string> _omittable = [];
 
     private JsonShape(JsonShapeKind kind) => (Kind, Key, Element) = (kind, Opaque ?? this, Opaque ?? this);
@@ -76,7 +80,7 @@ internal sealed class JsonShape
         .Concat([("key", Key), ("element", Element)])
         .OrderBy(static child => child.Item1, StringComparer.Ordinal);
 
-    /// <summary>Returns the shape of a type under <see cref="JsonContract"/>.</summary>
+    /// <summary>Returns the structure of the JSON that <see cref="JsonContract"/> writes for a type.</summary>
     /// <exception cref="NotSupportedException">The contract refuses the type.</exception>
     public static JsonShape Of<T>() => OfType<T>.Shape.Value;
 
@@ -142,8 +146,9 @@ internal sealed class JsonShape
     };
 
     /// <summary>
-    /// ImmutableSortedSet is a list too, but sorts strings by the server's culture. A list of KeyValuePair is how a dictionary
-    /// with composite keys is stored, so it has the dictionary's enumeration order.
+    /// Returns whether the order of a collection's elements is significant. It is not for ImmutableSortedSet, which
+    /// implements IList but sorts strings by the server's culture. Nor is it for a list of KeyValuePair, which is how a
+    /// dictionary with composite keys is stored, in arbitrary order.
     /// </summary>
     private static bool IsOrdered(JsonTypeInfo info)
     {

@@ -44,13 +44,15 @@ internal sealed class JournalQueue(int maxEntriesPerEvent, long maxBytesPerEvent
     /// <summary>Whether any write has become durable.</summary>
     public bool HasWritten => _writesStarted > (IsWriting ? 1 : 0);
 
-    /// <summary>Whether everything is durable.</summary>
+    /// <summary>Whether no events are queued or in flight, so that all events are durable.</summary>
     public bool IsEmpty => !IsWriting && !HasQueuedEvents;
 
     /// <summary>The index of the last durable entry. It decreases when the log is truncated.</summary>
     public long DurableIndex { get; private set; }
 
-    /// <summary>The number of the write that makes all queued events durable; 0 if they already are.</summary>
+    /// <summary>
+    /// The sequence number of the write after which all events added so far are durable; 0 if they already are.
+    /// </summary>
     public long AwaitedWrite => HasQueuedEvents ? _writesStarted + 1 : IsWriting ? _writesStarted : 0;
 
     /// <summary>The amount of pending work, including the write in flight.</summary>

@@ -56,7 +56,7 @@ internal static class LogMatching
             }
         }
 
-        // Whatever the hint says, each mismatch moves the next index back, but never below 1.
+        // Regardless of the follower's hint, each mismatch moves the next index back, but never below 1.
         return Math.Clamp(Math.Min(next, rejectedIndex), 1, log.LastIndex + 1);
     }
 }

@@ -1,12 +1,13 @@
 namespace Raft.Actors.Log;
 
 /// <summary>
-/// Tracks the skip entries in the log. A skip takes effect when it is committed. Until then its target may or may not be
-/// applied, so applying pauses before the target. It is consulted on every commit and optimized for logs without skips.
+/// Tracks the log's skip entries, each of which excludes an earlier entry from being applied. A skip takes effect when it is
+/// committed. Until then it is undecided whether its target will be applied, so applying pauses before the target. This class
+/// is consulted on every commit, and is optimized for logs without skips.
 /// </summary>
 internal sealed class SkippedEntries
 {
-    /// <summary>All skips, in log order.</summary>
+    /// <summary>All skip entries in the log, in log order.</summary>
     public ImmutableArray<SkippedEntry> All { get; private set; } = [];
 
     /// <summary>Records an appended entry if it is a skip.</summary>
@@ -21,15 +22,17 @@ internal sealed class SkippedEntries
     /// <summary>Removes the skips at or after an index when the log is truncated.</summary>
     public void TruncateFrom(long index) => All = All.RemoveAll(skip => skip.At >= index);
 
-    /// <summary>Removes the skips up to an index, whose effect is already part of a snapshot.</summary>
+    /// <summary>
+    /// Removes the skip entries up to an index when the log is compacted. Their effect is already part of a snapshot.
+    /// </summary>
     public void CompactTo(long index) => All = All.RemoveAll(skip => skip.At <= index);
 
     /// <summary>Returns the highest index that may be applied at a given commit index.</summary>
     public long GetApplyLimit(long commitIndex) => GetApplyLimit(All, commitIndex, commitIndex);
 
     /// <summary>
-    /// Returns the highest index that may be applied, given a log's last index and commit index. It stops before any entry
-    /// whose skip is uncommitted or not in that log yet.
+    /// Returns the highest index that may be applied, given a log's last index and commit index. The limit lies before any
+    /// entry that is targeted by a skip entry that is uncommitted or not in that log yet.
     /// </summary>
     public static long GetApplyLimit(ImmutableArray<SkippedEntry> skips, long lastIndex, long commitIndex)
     {
@@ -67,8 +70,9 @@ internal sealed class SkippedEntries
     }
 
     /// <summary>
-    /// Returns whether an index lies between a skipped entry and its skip. A snapshot at such an index may include the
-    /// skipped entry and cannot be trusted, because a server that knows the skip never takes one there.
+    /// Returns whether an index lies between a skipped entry and the skip entry that excludes it. A snapshot at such an index
+    /// may include the skipped entry and cannot be trusted, because a server that has the skip entry never takes a snapshot
+    /// there.
     /// </summary>
     public bool SpansIndex(long lastIndex)
     {

@@ -1,11 +1,12 @@
 namespace Raft.Actors.Logging;
 
 /// <summary>
-/// Rate-limits log messages that peers can trigger to one per minute for each kind (<see cref="LogRateLimiter"/>). Thread-safe.
+/// Rate-limits log messages that peers can trigger to one per minute for each kind (<see cref="LogRateLimiter"/>).
+/// Thread-safe.
 /// </summary>
 /// <typeparam name="TKind">
-/// The key that identifies a kind of message. All keys are cleared at a thousand, because unknown senders can create any
-/// number.
+/// The key that identifies a kind of message. All keys are cleared once there are a thousand, because unknown senders can
+/// create any number.
 /// </typeparam>
 /// <param name="time">The clock.</param>
 internal sealed class KeyedLogRateLimiter<TKind>(TimeProvider time)
@@ -41,7 +42,10 @@ internal sealed class KeyedLogRateLimiter<TKind>(TimeProvider time)
         }
     }
 
-    /// <summary>Resets the kinds whose cause has ended, so that their next message is logged immediately.</summary>
+    /// <summary>
+    /// Resets the rate limit for the kinds of message whose cause has ended, so that their next message is logged
+    /// immediately. Returns whether any was reset.
+    /// </summary>
     public bool Reset(Func<TKind, bool> hasEnded)
     {
         lock (_lock)

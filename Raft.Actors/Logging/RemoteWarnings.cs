@@ -9,8 +9,8 @@ namespace Raft.Actors.Logging;
 internal sealed class RemoteWarnings
 {
     /// <summary>
-    /// The maximum number of distinct messages per template in 30 seconds. It allows one for each peer if a server loses all
-    /// of them.
+    /// The maximum number of distinct messages per template in 30 seconds. It allows one message for each peer if a server
+    /// loses its connections to all of them.
     /// </summary>
     public const int MaxMessagesPerTemplate = 10;
 
@@ -85,7 +85,7 @@ internal sealed class RemoteWarnings
     {
         if (!_kinds.TryGetValue(template, out var kind))
         {
-            // A library has few templates. The limit is reached only if its messages are preformatted.
+            // Akka.Remote has few message templates, so this limit is reached only if messages arrive already formatted.
             if (_kinds.Count >= MaxKinds)
             {
                 _kinds.Clear();

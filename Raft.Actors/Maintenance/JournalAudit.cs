@@ -161,7 +161,8 @@ internal sealed class JournalAudit
     }
 
     /// <summary>
-    /// A compacted journal begins in the middle of the log; the missing entries are in a snapshot whose event follows.
+    /// Moves the log's base index to just before the appended entries if the journal was compacted. Such a journal begins in
+    /// the middle of the log; the missing entries are in a snapshot whose event comes later.
     /// </summary>
     private void RebaseIfCompacted(long firstIndex)
     {

@@ -92,7 +92,9 @@ public sealed record RecoveryPlan
                 + $"server's log becomes the group's");
     }
 
-    /// <summary>Returns the events to append, in order and in one atomic write.</summary>
+    /// <summary>
+    /// Returns the journal events that perform the recovery. They must be appended in order, in one atomic write.
+    /// </summary>
     /// <param name="timestamp">The entry's timestamp, in milliseconds since the Unix epoch.</param>
     internal IJournalEvent[] Events(long timestamp) =>
     [

@@ -47,8 +47,8 @@ internal sealed class ConfigurationHistory
     public bool TruncateFrom(long index) => _appended.RemoveAll(appended => appended.Index >= index) > 0;
 
     /// <summary>
-    /// Returns the configuration in effect at an index, with its own index. Returns an empty configuration and 0 if it has
-    /// been discarded.
+    /// Returns the configuration in effect at a log index, and the index of its entry. Returns an empty configuration and 0
+    /// if that configuration has been discarded.
     /// </summary>
     public (long Index, Configuration Configuration) At(long index)
     {
@@ -79,8 +79,8 @@ internal sealed class ConfigurationHistory
     }
 
     /// <summary>
-    /// Discards the configurations that precede the one in effect at the applied index. The commit index would be too early,
-    /// because a snapshot needs the configuration at its own index.
+    /// Discards the configurations that precede the one in effect at the applied index. Discarding up to the commit index
+    /// would lose the configuration that a snapshot at the applied index needs.
     /// </summary>
     public void CompactTo(long index)
     {

@@ -56,7 +56,9 @@ internal static class ConfigurationRules
             ? current.With(server with { Suffrage = Suffrage.Nonvoter, Journal = default, RegainsVote = true })
             : null;
 
-    /// <summary>Returns the start of the refusal to demote or remove a non-member. Tools match on this text.</summary>
+    /// <summary>
+    /// Returns the prefix of the error message for an attempt to demote or remove a non-member. Tools match on this text.
+    /// </summary>
     public static string NotAMemberMessage(string id) => $"server {id} is not a member";
 
     private static ConfigurationStep AddOrUpdate(Configuration current, ServerId id, string address, bool asVoter)

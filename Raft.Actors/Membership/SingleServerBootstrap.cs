@@ -8,7 +8,9 @@ namespace Raft.Actors.Membership;
 /// </summary>
 internal static class SingleServerBootstrap
 {
-    /// <summary>Returns a description of the setting that causes this, or null if there is none.</summary>
+    /// <summary>
+    /// Returns a description of the setting that lets this server bootstrap a group alone, or null if there is none.
+    /// </summary>
     public static string? FindCause(RaftSettings settings) =>
         settings.InitialConfiguration.Voters is [var alone] && alone == settings.ServerId ? "raft.servers lists only this server"
         : settings.Discovery.BootstrapExpect == 1 ? "raft.discovery.bootstrap-expect is 1"

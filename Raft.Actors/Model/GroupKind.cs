@@ -1,19 +1,19 @@
 namespace Raft.Actors.Model;
 
 /// <summary>
-/// The kind of state that a group replicates. A partition map's group has the partitioned state's name, so the name alone
-/// does not distinguish it from an ordinary group. Servers of different kinds must not form one group, because each would
-/// acknowledge commands that only the other can apply. The numeric values are part of the wire format.
+/// The kind of state that a group replicates. The group that holds a partition map is named after the partitioned state, so
+/// the name alone does not distinguish it from an ordinary group. Servers of different kinds must not form one group, because
+/// each would acknowledge commands that only the other can apply. The numeric values are part of the wire format.
 /// </summary>
 internal enum GroupKind : byte
 {
-    /// <summary>An application's state machine, or a partition.</summary>
+    /// <summary>A group that replicates an application's state machine, or one partition of a partitioned state.</summary>
     Ordinary = 0,
 
-    /// <summary>The map of partitions that split and merge.</summary>
+    /// <summary>A group that replicates the partition map of a state whose partitions can split and merge.</summary>
     Map = 1,
 
-    /// <summary>The map of fixed partitions.</summary>
+    /// <summary>A group that replicates the partition map of a state with fixed partitions.</summary>
     FixedMap = 2,
 }
 

@@ -1,11 +1,12 @@
 namespace Raft.Actors.Model;
 
 /// <summary>
-/// An event that a node writes to its journal, which is its only source of truth (docs/internals/architecture.md, Durability).
+/// An event that a node writes to its journal. The journal is the node's only source of truth
+/// (docs/internals/architecture.md, Durability).
 /// </summary>
 internal interface IJournalEvent;
 
-/// <summary>Records a new term or a vote (the persistent state of figure 3.1, apart from the log).</summary>
+/// <summary>Records a new term or a vote: Raft's persistent state apart from the log (dissertation, figure 3.1).</summary>
 /// <param name="Term">The node's current term.</param>
 /// <param name="VotedFor">The candidate that the node voted for in that term; none if it has not voted.</param>
 internal sealed record HardStateChanged(long Term, ServerId VotedFor) : IJournalEvent;
@@ -41,6 +42,7 @@ internal sealed record EntriesAppended(ImmutableArray<LogEntry> Entries) : IJour
 public sealed record SafetyBroken(long CommitIndex, string Reason) : IJournalEvent;
 
 /// <summary>
-/// Records that an operator has readmitted the server, regardless of the entries that it knew to be committed.
+/// Records that an operator has readmitted the server after a safety violation, even if its group has lost entries that the
+/// server knew to be committed.
 /// </summary>
 internal sealed record SafetyRestored : IJournalEvent;

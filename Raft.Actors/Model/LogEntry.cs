@@ -48,7 +48,7 @@ public enum EntryKind : byte
 /// <param name="Index">The entry's log index, starting at 1.</param>
 /// <param name="Term">The term of the leader that appended the entry.</param>
 /// <param name="Kind">The kind of entry.</param>
-/// <param name="Data">The encoded command, configuration, restore step or skip; empty for the other kinds.</param>
+/// <param name="Data">The encoded payload, such as a command or a configuration; empty if the entry needs none.</param>
 /// <param name="Extensions">
 /// Opaque metadata that is replicated with a command (hashicorp/raft's <c>Log.Extensions</c>).
 /// </param>

@@ -14,7 +14,7 @@ internal sealed class Campaign(NodeState state, Outbox outbox)
     private readonly ElectionTimer _timer = new(state.Random);
     private Ballot _ballot = new([]);
 
-    /// <summary>Whether this incarnation of the node has ever started an election or a pre-vote.</summary>
+    /// <summary>Whether the node has started an election or a pre-vote since it was last started.</summary>
     public bool HasStarted { get; private set; }
 
     /// <summary>Starts a new vote tally for the given voters.</summary>
@@ -34,7 +34,7 @@ internal sealed class Campaign(NodeState state, Outbox outbox)
     }
 
     /// <summary>
-    /// Opens connections to the other followers by sending them a pre-vote request with an empty log, which they reject.
+    /// Opens connections to the other voters by sending them a pre-vote request with an empty log, which they reject.
     /// Followers otherwise talk only to the leader, so an election after the leader's failure would have to wait for these
     /// connections.
     /// </summary>

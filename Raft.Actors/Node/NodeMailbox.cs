@@ -264,6 +264,7 @@ internal sealed class NodeMessageQueue : IMessageQueue, IUnboundedDequeBasedMess
         }
     }
 
+    /// <summary>A queued message and its charge against the mailbox limits.</summary>
     /// <param name="Envelope">The message.</param>
     /// <param name="Cost">The packed count and size charged against the limits; 0 for an exempt message.</param>
     /// <param name="Sender">The sender that is charged; null if per-sender accounting did not apply.</param>

@@ -9,8 +9,8 @@ internal sealed record NodeRecovered
 }
 
 /// <summary>
-/// Notifies the supervisor that the node has excluded itself after a safety violation. Later incarnations must stay excluded
-/// too.
+/// Notifies the supervisor that the node has excluded itself from its group after a safety violation. The node must stay
+/// excluded after a restart too.
 /// </summary>
 internal sealed record NodeExcluded(string Reason);
 
@@ -18,7 +18,7 @@ internal sealed record NodeExcluded(string Reason);
 internal sealed record SettingsChanged(RaftSettings Settings);
 
 /// <summary>
-/// Asks a supervisor that was shut down, but kept alive, to start a new node. A new supervisor might never receive peer
-/// messages, because Akka.Remote caches the actor for each path.
+/// Asks a supervisor that was shut down, but kept alive, to start a new node. Replacing the supervisor would not work:
+/// Akka.Remote caches the actor for each path, so a new one might never receive peer messages.
 /// </summary>
 internal sealed record RestartNode(RaftEnvironment Environment);

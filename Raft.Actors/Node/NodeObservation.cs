@@ -2,7 +2,9 @@ using Raft.Actors.Log;
 
 namespace Raft.Actors.Node;
 
-/// <summary>A view of a node's state between two messages.</summary>
+/// <summary>
+/// A read-only view of a node's state between two messages, which the simulation checks against Raft's invariants.
+/// </summary>
 internal readonly record struct NodeObservation(
     RaftRole Role,
     long Term,

@@ -69,8 +69,8 @@ internal sealed class PeerFilter(string group, ServerId self, GroupKind groupKin
 
         if (message is RequestBootstrapVote)
         {
-            // Always respond, with a rejection reason if there is one: the sender has no other way to learn that the group
-            // already exists.
+            // Accept a bootstrap vote request even from a non-member, so that it gets a response. A rejection is the sender's
+            // only way to learn that the group already exists.
             return null;
         }
 
@@ -93,8 +93,8 @@ internal sealed class PeerFilter(string group, ServerId self, GroupKind groupKin
     }
 
     /// <summary>
-    /// Returns whether the peer runs a different kind of group. A partition map server of version 0.1.0 sends no kind, so in
-    /// a bootstrapped group a matching identity is enough.
+    /// Returns whether the peer runs a different kind of group (<see cref="GroupKind"/>). A partition map server of release
+    /// 0.1.0 does not send its kind, so once the group is bootstrapped a matching group identity is enough.
     /// </summary>
     private bool IsDifferentGroupKind(PeerIdentity peer, GroupIdentity own) =>
         peer.Kind != groupKind && (peer.Kind != GroupKind.Ordinary || own.IsNone || peer.Group != own);
@@ -138,7 +138,7 @@ internal enum PeerRefusalKind
     /// <summary>The message claims to come from this server.</summary>
     Sender,
 
-    /// <summary>The term is not one that elections could have reached.</summary>
+    /// <summary>The message's term is negative, or higher than elections could have reached.</summary>
     Term,
 
     /// <summary>The message belongs to another group of the same name, or its sender has no group identity.</summary>

@@ -35,7 +35,8 @@ internal sealed class PeerValidator(NodeState state, Outbox outbox)
 
         if (message is ForwardedRequest)
         {
-            // The sender is a client, whose server has not yet learned of its own removal.
+            // The sender of a forwarded request is a client. It used a server that has not yet learned of its own removal, so
+            // redirect it to the leader.
             outbox.Reply(new NotLeader(state.Leader.Id, state.LeaderAddress));
         }
 
@@ -57,8 +58,8 @@ internal sealed class PeerValidator(NodeState state, Outbox outbox)
 
     /// <summary>
     /// Rejects a message from an unauthenticated peer that contradicts local state. The node does not exclude itself, because
-    /// anyone could then force it out of the group with a forged message. While the current leader contradicts committed
-    /// entries, this server stops serving clients; the leader's next entries resolve the doubt.
+    /// anyone could then force it out of the group with a forged message. If the message contradicts committed entries, this
+    /// server stops serving clients until the leader sends entries that match them.
     /// </summary>
     public void RejectContradiction(IPeerMessage message, SafetyBrokenException broken)
     {

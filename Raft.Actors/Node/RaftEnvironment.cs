@@ -40,17 +40,17 @@ internal sealed record RaftEnvironment(
     public Func<string> StateDirectory { get; init; } =
         static () => throw new InvalidOperationException("this server has no directory for an on-disk state");
 
-    /// <summary>Stores the replica's marker files, and preserves a state that a repair replaces.</summary>
+    /// <summary>Stores the replica's persistent integrity flags, and preserves a state that a repair replaces.</summary>
     public IReplicaFiles Files { get; init; } =
         new TransientReplicaFiles(static () => throw new InvalidOperationException("this server has no on-disk state"));
 
     /// <summary>
-    /// Whether the node announces its state machine, build and runtime. A simulation does not, because its traces must not
-    /// depend on the build.
+    /// Whether the node announces its state machine's name, assembly version and .NET runtime. A simulation does not, because
+    /// its traces must not depend on how the code was compiled.
     /// </summary>
     public bool AnnouncesBuild { get; init; }
 
-    /// <summary>What earlier incarnations of the node have recorded about the integrity of its state.</summary>
+    /// <summary>The replica's faults and repairs, as recorded before the node's last restart.</summary>
     public IntegrityHistory IntegrityHistory { get; init; } = IntegrityHistory.Empty;
 
     /// <summary>
@@ -70,8 +70,8 @@ internal sealed record RaftEnvironment(
     internal ServerMetrics Metrics { get; init; } = new(Settings.Group, Settings.ServerId);
 
     /// <summary>
-    /// Whether the server is registered with the metric gauges. They hold on to it until it shuts down gracefully, which a
-    /// simulated server never does.
+    /// Whether the server is registered with the metric gauges. The gauges keep a reference to the server until it shuts down
+    /// gracefully, which a simulated server never does.
     /// </summary>
     internal bool HasGauges { get; init; }
 

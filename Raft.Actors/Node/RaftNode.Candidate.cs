@@ -14,7 +14,7 @@ internal sealed partial class RaftNode
         _campaign.StartElectionTimer(_state.Settings.ElectionTimeout);
         BecomeRole(RaftRole.Candidate, Candidate);
 
-        // The term and the vote must be durable before the server counts its own vote or requests others.
+        // The term and the vote must be durable before the server counts its own vote or requests the other servers' votes.
         var term = _state.Term;
         _state.Journal.WhenDurable(() =>
         {

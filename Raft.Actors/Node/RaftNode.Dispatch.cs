@@ -16,8 +16,8 @@ namespace Raft.Actors.Node;
 internal sealed partial class RaftNode
 {
     /// <summary>
-    /// Whether the state machine is still being created. Until then the node cannot compare its name with a peer's, and drops
-    /// peer messages, which their senders retry.
+    /// Whether the state machine is still being created. Until it exists, the node cannot compare the state machine's name
+    /// with a peer's, so it drops peer messages, which their senders retry.
     /// </summary>
     private bool IsAwaitingStateMachine => _environment.AnnouncesBuild && _state.Identity.Build is null;
 

@@ -34,8 +34,8 @@ internal sealed partial class RaftNode
         _campaign.End();
         _bootstrapper.Stop();
 
-        // If the journal fails before the event is durable, the next incarnation still learns of the exclusion from the
-        // supervisor.
+        // If the journal fails before the SafetyBroken event is durable, the restarted node still learns of the exclusion
+        // from the supervisor.
         Context.Parent.Tell(new NodeExcluded(_state.Safety.Violation!), Self);
         BecomeInactive(Excluded);
     }

@@ -48,16 +48,17 @@ internal sealed partial class RaftNode
     }
 
     /// <summary>
-    /// Whether this server may start an election. It needs a working disk and a state; otherwise it could not win, or could
-    /// not serve.
+    /// Whether this server may start an election. It needs a working journal and a usable state machine; otherwise it could
+    /// not win, or could not serve clients.
     /// </summary>
     private bool IsEligibleToLead =>
         (_machine.HasState || MayLeadToTransfer) && !_machine.Version.IsUnsupported && !_state.IsJournalStalled
         && !IsAwaitingStateMachine;
 
     /// <summary>
-    /// An isolated server may have the longest log among the live voters, and then no other can win. It leads only to bring
-    /// another voter up to date and transfer leadership.
+    /// Whether this server may become leader although its state is out of service (damaged or diverged). It may have the
+    /// longest log among the live voters, in which case no other server can win. It then leads only to bring another voter up
+    /// to date and transfer leadership.
     /// </summary>
     private bool MayLeadToTransfer =>
         _machine is { Integrity.Isolation: not null, Loading: null } && _snapshots.Pending is not { IsStored: true };
@@ -91,7 +92,7 @@ internal sealed partial class RaftNode
             || _faults.TryDeferElection()
             || (!hadLeader && IsElectionThrottled()))
         {
-            // This also ends any earlier campaign, even if responses to it are still arriving.
+            // Becoming a follower also ends any earlier campaign, even if responses to it are still arriving.
             BecomeFollower(default);
         }
         else if (_state.Settings.PreVote)
@@ -105,8 +106,9 @@ internal sealed partial class RaftNode
     }
 
     /// <summary>
-    /// Rate-limits elections across the process's groups, at startup and on retries. The first attempt after losing a leader
-    /// is never delayed, and neither is a sole voter, whose election puts no load on other processes.
+    /// Returns whether an election must wait for the rate limit that the process's groups share, which applies at startup and
+    /// on retries. The first attempt after losing a leader is never delayed, and neither is a sole voter, whose election puts
+    /// no load on other processes.
     /// </summary>
     private bool IsElectionThrottled() =>
         _state.Configuration.Voters.Length > 1 && _environment.Elections?.TryAcquire(_state.Now) == false;
@@ -119,7 +121,8 @@ internal sealed partial class RaftNode
         }
         else
         {
-            // Rule 1 of figure 3.1: the term in the response tells the sender that its own term is stale.
+            // Rule 1 of AppendEntries (figure 3.1): reject a stale term. The response carries this server's term, which makes
+            // the sender step down.
             _appendHandler.Reject(append, LogMatch.Mismatch(0, 0));
         }
     }
@@ -185,7 +188,8 @@ internal sealed partial class RaftNode
 
         _state.Leader.CheckElectionSafety(leader.Term, leader.From);
         _state.Leader.RecordTermLeader(leader.Term, leader.From);
-        // The previous term's leader may lead this term too, but from a new address (seed 440000809).
+        // Do this in every new term: the previous term's leader may lead this term too, but from a new address (simulation
+        // seed 440000809).
         if (isLaterTerm || _state.Role != RaftRole.Follower || _state.Leader.Id != leader.From)
         {
             _logger.Info("{Server} became a follower of {Leader} in term {Term}", PersistenceId, leader.From, leader.Term);

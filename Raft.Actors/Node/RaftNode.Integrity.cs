@@ -5,8 +5,9 @@ using Raft.Actors.Integrity;
 namespace Raft.Actors.Node;
 
 /// <summary>
-/// Handles the state machine's reports on its integrity (docs/operations/troubleshooting.md). An isolated server keeps its log
-/// and its vote, and asks the leader for a snapshot as any server without a state does.
+/// Handles the state machine's reports on its integrity (docs/operations/troubleshooting.md). A server whose state is damaged
+/// or has diverged takes that state out of service (isolates it). It keeps its log and its vote, and asks the leader for a
+/// snapshot as any server without a state does.
 /// </summary>
 internal sealed partial class RaftNode
 {
@@ -76,8 +77,8 @@ internal sealed partial class RaftNode
         _leader?.Checks.OnProbed(new HashingProbed(null));
         RefuseWaiting(new Unavailable(reason));
 
-        // A marker left by an earlier process no longer applies if the journal has since been replaced or the group
-        // recovered.
+        // A stored flag that says the state was outvoted in a consistency check no longer applies if the journal has since
+        // been replaced, or the group was forcibly recovered.
         if (isolated.Term > 0
             && (isolated.Journal != _state.Identity.Journal || TermLimits.IsRecoveryBetween(isolated.Term, _state.Log.LastTerm)))
         {
@@ -86,8 +87,8 @@ internal sealed partial class RaftNode
     }
 
     /// <summary>
-    /// Isolates a damaged state, but only once a leader can repair it. Until then a damaged state with verified reads is
-    /// better than none.
+    /// Takes a damaged state out of service, but only once a leader with a trusted state can repair it. Until then, a damaged
+    /// state whose reads are verified is better than none.
     /// </summary>
     private void IsolateIfDamaged()
     {

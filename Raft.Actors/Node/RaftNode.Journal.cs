@@ -82,9 +82,9 @@ internal sealed partial class RaftNode
     }
 
     /// <summary>
-    /// Fails all pending requests. A request that is in the log may still be applied; any other request never will be. The
-    /// state machine has already responded to committed commands, and the supervisor responds to messages left in the state
-    /// machine's or the node's mailbox.
+    /// Fails all pending requests. A request that is in the log may still be applied; any other request never will be.
+    /// Committed commands are left to the state machine's actor, and the supervisor responds to messages left in that actor's
+    /// or the node's mailbox.
     /// </summary>
     private void FailAllPending()
     {

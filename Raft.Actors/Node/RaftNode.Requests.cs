@@ -109,8 +109,8 @@ internal sealed partial class RaftNode
     }
 
     /// <summary>
-    /// Handles a state machine fault. If the node stays up without a state, it rejects the waiting requests, because the
-    /// outage has no time bound.
+    /// Handles a state machine fault. If the node keeps running without a usable state, it rejects the waiting requests,
+    /// because the outage may last indefinitely.
     /// </summary>
     private void OnFault(StateMachineFault fault)
     {

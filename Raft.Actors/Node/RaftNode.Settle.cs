@@ -15,8 +15,8 @@ internal sealed partial class RaftNode
     /// <inheritdoc />
     protected override bool AroundReceive(Receive receive, object message)
     {
-        // A read that joins a pending batch triggers nothing that the first read did not. Settle would add about 5% to its
-        // cost.
+        // Skip the follow-up steps for a read that joins a pending batch: it triggers nothing that the batch's first read did
+        // not, and the steps would add about 5% to its cost.
         var joinsReadBatch = message is Read && _leader is { Reads.IsBatching: true };
         var handled = base.AroundReceive(receive, message);
         if (joinsReadBatch)

@@ -38,8 +38,9 @@ internal sealed partial class RaftNode
             || ((_state.HasLiveLeader || MayHaveLeaseFromBeforeRestart) && !request.LeadershipTransfer)
             || _state.IsJournalStalled || !MayVoteFor(request.Header, request.LastLogTerm, request.LastLogIndex))
         {
-            // Do not adopt the term if the request is rejected because a leader is alive, or comes from a nonvoter. With a
-            // stalled journal, every candidate's term would queue up for writing, and the vote could not be granted anyway.
+            // Do not adopt the candidate's term if the request is rejected because a leader is alive or the candidate is not
+            // a voter. The same goes for a stalled journal: every candidate's term would queue up for writing, and the vote
+            // could not be granted anyway.
             SendVoteResponse(candidate, granted: false);
             return;
         }

@@ -171,7 +171,7 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
     };
 
     /// <summary>
-    /// Applies reloaded settings. The supervisor has validated them, and also passes them to later incarnations.
+    /// Applies reloaded settings. The supervisor has validated them, and also passes them to the node after a restart.
     /// </summary>
     private void OnSettingsChanged(RaftSettings settings)
     {

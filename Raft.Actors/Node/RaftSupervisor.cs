@@ -37,7 +37,7 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
     private bool _staysUntilSystemStops;
     private bool _isShutDown;
 
-    // Why the state machine's changes must not be served; null while its state is trusted.
+    // The reason why the state is out of service, in which case watches must not be served; null while the state is trusted.
     private string? _isolation;
     private readonly LogRateLimiter _refusalLogLimiter = new(LogInterval);
 
@@ -164,7 +164,7 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
                 _environment.Metrics.Begin(Context.System.Scheduler, _environment.HasGauges);
                 StartNode();
 
-                // When it terminates, a new changes actor is started for the new feed.
+                // Stop the old changes actor. When it terminates, a new one is started for the new change feed.
                 _changes?.Tell(PoisonPill.Instance);
                 break;
             case ForwardedRequest when _isStopping || _node is null || !_health.HasRecovered:
@@ -286,7 +286,7 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
         }
         catch (Exception unusable)
         {
-            // The node needs the journal too, and reports the problem on every start.
+            // The node needs the journal too, and reports the problem on every start, so a debug message is enough here.
             _logger.Debug("{Server} failed to watch its journal: {Reason}", Settings.PersistenceId, unusable.Message);
         }
     }

@@ -10,13 +10,14 @@ internal sealed class ObserverList(string group, ServerId server, int limit, Ser
 {
     private readonly List<(IActorRef Observer, ObservationKinds Kinds)> _observers = [];
 
-    /// <summary>The state after all published events.</summary>
+    /// <summary>The server's observable state, which reflects all events published so far.</summary>
     public ObservedState State { get; private set; } = ObservedState.Unknown(group, server);
 
     public int Count => _observers.Count;
 
     /// <summary>
-    /// Subscribes an observer, or replaces the kinds that it is subscribed to. Returns the reason if it is rejected, or null.
+    /// Subscribes an observer, or replaces the event kinds that it is subscribed to. Returns the reason for a rejection, or
+    /// null on success.
     /// </summary>
     public string? Add(Observe request)
     {

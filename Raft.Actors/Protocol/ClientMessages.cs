@@ -130,7 +130,7 @@ public sealed record Read(object Query, ReadConsistency Consistency = ReadConsis
 
     /// <summary>
     /// How long the read may wait for confirmation, measured from its arrival at the node, before it fails with
-    /// <see cref="ReadTimedOut"/>. Null uses <c>raft.reads.timeout</c>.
+    /// <see cref="ReadTimedOut"/>. Null uses <c>raft.reads.timeout</c>, which is also the maximum: a longer value is capped.
     /// </summary>
     public TimeSpan? Timeout { get; init; }
 
@@ -308,7 +308,7 @@ public sealed record RaftStatus(
     /// <summary>The server's state machine, build and runtime; null if it does not report them.</summary>
     public ServerBuild? Build { get; init; }
 
-    /// <summary>The last consistency check, and any damage or divergence.</summary>
+    /// <summary>The result of the last replica consistency check, and any known damage or divergence of the state.</summary>
     public IntegrityStatus Integrity { get; init; } = IntegrityStatus.Unchecked;
 }
 

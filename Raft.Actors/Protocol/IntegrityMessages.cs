@@ -3,15 +3,16 @@ using System.Globalization;
 namespace Raft.Actors.Protocol;
 
 /// <summary>
-/// Starts a consistency check now (docs/operations/troubleshooting.md). The response is <see cref="Applied"/> with the index
-/// of the check. The result follows in <see cref="IntegrityStatus.LastCheck"/> once the replicas have hashed their states.
+/// Starts a consistency check, which compares the hashes of all replicas' states (docs/operations/troubleshooting.md). The
+/// response is <see cref="Applied"/> with the log index at which the states are hashed. The result follows in
+/// <see cref="IntegrityStatus.LastCheck"/> once the replicas have reported their hashes.
 /// </summary>
 public sealed record VerifyReplicas : IRaftRequest
 {
     /// <summary>
-    /// The voter whose state replaces all states that differ from it; none by default. The leader rejects a source unless the
-    /// last check found no majority. It takes effect only if this check finds no majority either, and every voter that has a
-    /// state participates.
+    /// The repair source: the voter whose state replaces all states that differ from it; none by default. The leader rejects
+    /// a source unless the last consistency check found no majority. The source takes effect only if this check finds no
+    /// majority either, and every voter that has a state participates.
     /// </summary>
     public ServerId Source { get; init; }
 }
@@ -30,25 +31,35 @@ public readonly record struct StateHash(ulong Format, UInt128 Value)
 /// <summary>The result of a consistency check for the group. The numbers are part of the log's format.</summary>
 public enum CheckOutcome : byte
 {
-    /// <summary>No difference was found, but fewer than a majority of the voters could be compared.</summary>
+    /// <summary>
+    /// No difference between replicas was found, but fewer than a majority of the voters could be compared.
+    /// </summary>
     Inconclusive = 0,
 
-    /// <summary>No difference was found, and a majority of the voters was compared.</summary>
+    /// <summary>No difference between replicas was found, and a majority of the voters was compared.</summary>
     Consistent = 1,
 
-    /// <summary>Some replicas differ from the majority, or from the operator's source. They are isolated and repaired.</summary>
+    /// <summary>
+    /// The states of some replicas differ from that of the majority, or of the repair source that the operator chose. Those
+    /// replicas stop serving clients and are repaired.
+    /// </summary>
     Outvoted = 2,
 
-    /// <summary>Replicas differ, and no state has a majority. Nothing is repaired until an operator chooses a source.</summary>
+    /// <summary>
+    /// The replicas' states differ, and no state has a majority. Nothing is repaired until an operator chooses a repair
+    /// source (<see cref="VerifyReplicas.Source"/>).
+    /// </summary>
     NoMajority = 3,
 }
 
-/// <summary>The result of a consistency check for one replica. The numbers are part of the log's format.</summary>
+/// <summary>
+/// How one replica's state compared with the others in a consistency check. The numbers are part of the log's format.
+/// </summary>
 public enum ReplicaOutcome : byte
 {
     /// <summary>
-    /// The replica reported no hash: it was down, lagging or without a state, or its release or settings do not support
-    /// checks.
+    /// The replica reported no state hash: it was down, lagging or without a state, or its release or settings do not support
+    /// consistency checks.
     /// </summary>
     NoHash = 0,
 
@@ -63,7 +74,10 @@ public enum ReplicaOutcome : byte
     /// <summary>The replica's state equals that of the majority, or of all replicas with which it was compared.</summary>
     Agrees = 3,
 
-    /// <summary>The replica's state differs from that of the majority or the source, and is replaced.</summary>
+    /// <summary>
+    /// The replica's state differs from that of the majority, or of the repair source that the operator chose, and is
+    /// replaced.
+    /// </summary>
     Outvoted = 4,
 
     /// <summary>The replica's state differs from another replica's, and no state has a majority.</summary>
@@ -76,17 +90,20 @@ public enum ReplicaOutcome : byte
 /// <param name="Hash">The hash of its state; null if it reported none.</param>
 public sealed record ReplicaCheck(ServerId ServerId, ReplicaOutcome Outcome, StateHash? Hash)
 {
-    /// <summary>The index of the last check in which the replica agreed with the others; 0 if none is known.</summary>
+    /// <summary>
+    /// The log index of the last consistency check in which the replica agreed with the others; 0 if none is known.
+    /// </summary>
     public long LastAgreedIndex { get; init; }
 
     /// <summary>
-    /// Whether the replica's state was copied from another replica, and no check has confirmed it since. A copy cannot
-    /// outvote other replicas; otherwise a diverged leader could gain a majority by sending its snapshot.
+    /// Whether the replica's state was copied from another replica, and no consistency check has confirmed it since. A copy
+    /// cannot outvote other replicas; otherwise a diverged leader could gain a majority by sending its snapshot.
     /// </summary>
     public bool IsCopy { get; init; }
 
     /// <summary>
-    /// The server's journal at the time of the check. The result does not apply to the same server with a new disk.
+    /// The identity of the server's journal at the time of the consistency check. The result does not apply to the same
+    /// server with a new disk.
     /// </summary>
     internal JournalIdentity Journal { get; init; }
 }
@@ -97,7 +114,10 @@ public sealed record ReplicaCheck(ServerId ServerId, ReplicaOutcome Outcome, Sta
 /// <param name="Replicas">The result for each member.</param>
 public sealed record ConsistencyCheck(long Index, CheckOutcome Outcome, ImmutableArray<ReplicaCheck> Replicas)
 {
-    /// <summary>The source chosen by the operator, if it decided this check; otherwise none.</summary>
+    /// <summary>
+    /// The repair source that the operator chose (<see cref="VerifyReplicas.Source"/>), if it decided this consistency check;
+    /// otherwise none.
+    /// </summary>
     public ServerId Source { get; init; }
 
     /// <summary>A description of the result, including the range of entries whose results may have been wrong.</summary>
@@ -136,11 +156,15 @@ public sealed record ServerBuild(string StateMachine, string Build, string Runti
 /// <summary>A server's view of its own state's integrity, and of its group's (docs/operations/troubleshooting.md).</summary>
 public sealed record IntegrityStatus
 {
-    /// <summary>The status of a server on which checks are turned off, or whose release does not support them.</summary>
+    /// <summary>
+    /// The status of a server on which consistency checks are turned off, or whose release does not support them.
+    /// </summary>
     public static IntegrityStatus Unchecked { get; } =
         new() { NotChecked = "raft.integrity.check-interval or snapshots are off, or the server's release has no checks" };
 
-    /// <summary>The last check that the server has applied since its start; null if there is none.</summary>
+    /// <summary>
+    /// The result of the last consistency check that the server has applied since it started; null if there is none.
+    /// </summary>
     public ConsistencyCheck? LastCheck { get; init; }
 
     /// <summary>
@@ -153,7 +177,8 @@ public sealed record IntegrityStatus
     public string? Problem { get; init; }
 
     /// <summary>
-    /// Whether the server has stopped serving clients because its state is not trusted. It still votes and replicates.
+    /// Whether the server has stopped serving clients because its state is damaged or has diverged. It still votes and
+    /// replicates the log.
     /// </summary>
     public bool IsIsolated { get; init; }
 
@@ -161,30 +186,42 @@ public sealed record IntegrityStatus
     public int Repairs { get; init; }
 }
 
-/// <summary>A replica's report to its leader. A heartbeat response carries it until the leader has this revision.</summary>
-/// <param name="Revision">Changes with every change of the report; never 0.</param>
+/// <summary>
+/// A replica's report to its leader on the integrity of its state. Heartbeat responses carry the report until the leader has
+/// this revision.
+/// </summary>
+/// <param name="Revision">A number that changes whenever the report does; never 0.</param>
 /// <param name="Incarnation">A random number that changes when the node restarts or installs a snapshot.</param>
 internal sealed record ReplicaReport(ulong Revision, ulong Incarnation)
 {
     public ServerBuild? Build { get; init; }
 
-    /// <summary>The last check entry that this incarnation has applied; 0 if there is none.</summary>
+    /// <summary>
+    /// The index of the last entry that started a consistency check and that this incarnation has applied; 0 if there is
+    /// none.
+    /// </summary>
     public long CheckIndex { get; init; }
 
     public bool IsHashing { get; init; }
 
-    /// <summary>The hash at <see cref="CheckIndex"/>; null while it is computed, or if the state has none.</summary>
+    /// <summary>
+    /// The hash of the replica's state at <see cref="CheckIndex"/>; null while it is being computed, or if the state cannot
+    /// be hashed.
+    /// </summary>
     public StateHash? Hash { get; init; }
 
-    /// <summary>Whether this incarnation has not taken part in a check yet, although it could.</summary>
+    /// <summary>Whether this incarnation is able to take part in a consistency check, but has not done so yet.</summary>
     public bool NeedsCheck { get; init; }
 
     /// <inheritdoc cref="ReplicaCheck.IsCopy" />
     public bool IsCopy { get; init; }
 
-    /// <summary>Whether a read has found damage in its state.</summary>
+    /// <summary>Whether a read has found damage in the replica's state.</summary>
     public bool IsDamaged { get; init; }
 
-    /// <summary>The lowest index of a snapshot that repairs the replica; null if it is not isolated.</summary>
+    /// <summary>
+    /// For a replica that is out of service until it is repaired, the lowest index of a snapshot that can repair it;
+    /// otherwise null.
+    /// </summary>
     public long? IsolatedAt { get; init; }
 }

@@ -12,7 +12,8 @@ namespace Raft.Actors.Protocol;
 internal sealed record PeerHeader(byte Version, string Group, ServerId From, ServerId To, long Term)
 {
     /// <summary>
-    /// The identities of the group and of both servers' journals. Only responses are accepted without them.
+    /// The identities of the group and of both servers' journals. A message without them is accepted only if it is a
+    /// response.
     /// </summary>
     public PeerIdentity? Identity { get; init; }
 
@@ -31,7 +32,10 @@ internal sealed record PeerHeader(byte Version, string Group, ServerId From, Ser
 /// </param>
 internal sealed record PeerIdentity(GroupIdentity Group, JournalIdentity Sender, JournalIdentity Receiver)
 {
-    /// <summary>The kind of the sender's group. Version 0.1.0 does not send it and is treated as an ordinary group.</summary>
+    /// <summary>
+    /// The kind of the sender's group, such as ordinary or partitioned. Version 0.1.0 does not send the kind, so its groups
+    /// are treated as ordinary.
+    /// </summary>
     public GroupKind Kind { get; init; }
 
     /// <summary>The hash of the sender's state machine name; 0 if it was not sent, as by version 0.1.0.</summary>
@@ -195,7 +199,10 @@ internal sealed record Heartbeat(PeerHeader Header, long Sequence) : IPeerMessag
     /// </summary>
     public ulong? KnownReport { get; init; }
 
-    /// <summary>Whether the leader's own state is damaged or isolated. Sent only with <see cref="KnownReport"/>.</summary>
+    /// <summary>
+    /// Whether the leader's own state is damaged or has diverged, so that it cannot repair other replicas. Sent only with
+    /// <see cref="KnownReport"/>.
+    /// </summary>
     public bool IsLeaderUntrusted { get; init; }
 
     /// <inheritdoc />

@@ -24,8 +24,8 @@ internal sealed record Quiesce(PeerHeader Header, ulong Token) : IPeerMessage
 internal sealed record CoalescedHeartbeat(PeerHeader Header, ulong Digest, ImmutableArray<ulong> Tokens) : IPeerMessage
 {
     /// <summary>
-    /// The token limit, which fills half of Akka.Remote's default frame. Additional groups shared by two processes stay
-    /// awake.
+    /// The maximum number of quiescence tokens in one message, which fill half of Akka.Remote's default frame. If two
+    /// processes share more groups, the additional groups stay awake.
     /// </summary>
     public const int MaxTokens = 8000;
 

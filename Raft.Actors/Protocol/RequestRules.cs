@@ -44,7 +44,8 @@ internal readonly record struct RequestRules(
         GetLeader or GetStatus or ReadChanges => new(ServedBy.AnyServer, RequestEffect.None),
         GetConfiguration => new(ServedBy.AddressedServer, RequestEffect.None),
 
-        // A retry may reach a different server, where it would have a different effect.
+        // These requests act on the server that receives them. A retry may reach a different server, so they count as
+        // non-idempotent.
         TakeSnapshot or ReadSnapshot or ReloadSettings or Shutdown or Bootstrap or DiscoveryVoteRequest or DescribeServer
             or UnreadableRequest => new(ServedBy.AddressedServer, RequestEffect.NonIdempotent),
         _ => new(ServedBy.Unknown, RequestEffect.NonIdempotent),
@@ -67,16 +68,16 @@ internal enum ServedBy
     /// <summary>No server: the request type is not one of the library's.</summary>
     Unknown,
 
-    /// <summary>Any server; a client may pick any.</summary>
+    /// <summary>Any server can handle the request, so the client may pick one freely.</summary>
     AnyServer,
 
-    /// <summary>The addressed server, on its own behalf; a client tries the leader first.</summary>
+    /// <summary>The server that receives the request handles it on its own behalf. A client tries the leader first.</summary>
     AddressedServer,
 
-    /// <summary>The leader.</summary>
+    /// <summary>The leader handles the request without appending it to the log as a proposal.</summary>
     Leader,
 
-    /// <summary>The leader, after the request has passed admission control and gone through the log.</summary>
+    /// <summary>The leader handles the request by passing it through admission control and appending it to the log.</summary>
     Log,
 }
 

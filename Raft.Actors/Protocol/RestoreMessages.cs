@@ -44,8 +44,8 @@ public sealed record RestoreBlock(long RestoreId, long Offset, ReadOnlyMemory<by
 public sealed record CompleteRestore(long RestoreId) : RestoreRequest
 {
     /// <summary>
-    /// Whether the leader has verified that its state machine can read the content. Only the leader sets it, in the log
-    /// entry.
+    /// Whether the leader has verified that its state machine can read the uploaded snapshot. Only the leader sets this flag,
+    /// in the log entry.
     /// </summary>
     internal bool IsChecked { get; init; }
 }

@@ -23,7 +23,10 @@ public sealed record SnapshotNotTaken(string Reason) : RaftFailure(Outcome.NotDo
     internal const string InProgress = "one is under way";
     internal const string UpToDate = "nothing is new since the last one";
 
-    /// <summary>Whether another snapshot, in progress or complete, made this one unnecessary. Otherwise it failed.</summary>
+    /// <summary>
+    /// Whether the request was unnecessary because another snapshot is in progress or up to date. False if the attempt
+    /// failed.
+    /// </summary>
     internal bool IsRedundant => Reason is Receiving or InProgress or UpToDate;
 
     /// <inheritdoc />

@@ -1,16 +1,20 @@
 namespace Raft.Actors.Protocol;
 
 /// <summary>
-/// Requests the leader's on-disk state. A follower sends it in response to a checkpoint that is ahead of its own on-disk
-/// state. It also sends one to acknowledge each chunk, and retransmits it after a timeout.
+/// Requests the leader's on-disk state. A follower sends it on receiving a checkpoint (a snapshot without state) that is
+/// ahead of its own on-disk state. It also sends one to acknowledge each chunk, and retransmits it after a timeout.
 /// </summary>
 /// <param name="Header">The header, with the follower's term.</param>
 /// <param name="Stream">The follower's ID for this transfer attempt.</param>
 /// <param name="Offset">The number of bytes of the stream that the follower has received.</param>
 /// <param name="IsRepeated">Whether this is a retransmission, because the chunks after the offset appear to be lost.</param>
-/// <param name="Lineage">The lineage of the follower's state.</param>
+/// <param name="Lineage">
+/// The recoveries and skipped entries that the follower's state reflects. An incremental transfer requires the same ones on
+/// the leader.
+/// </param>
 /// <param name="Mark">
-/// The state machine's description of the state that it already has; empty to request the full state.
+/// The state machine's description of the state that it already has, for an incremental transfer; empty to request the full
+/// state.
 /// </param>
 internal sealed record StateTransferRequest(
     PeerHeader Header, long Stream, long Offset, bool IsRepeated, Lineage Lineage, ReadOnlyMemory<byte> Mark) : IPeerResponse
@@ -39,8 +43,8 @@ internal sealed record StateChunk(
 }
 
 /// <summary>
-/// Identifies the operator interventions that a state reflects. Each one may roll back applied entries, so an earlier state
-/// is an ancestor of a later one only if both have the same lineage.
+/// Identifies the operator interventions (recoveries and skipped entries) that a state reflects. Each one may roll back
+/// applied entries, so an earlier state can be updated incrementally to a later one only if both have the same lineage.
 /// </summary>
 /// <param name="Recovery">Increases each time the group is recovered from a single server.</param>
 /// <param name="LastSkip">The index of the last skip entry; 0 if there is none.</param>

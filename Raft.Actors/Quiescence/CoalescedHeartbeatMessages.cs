@@ -1,8 +1,8 @@
 namespace Raft.Actors.Quiescence;
 
 /// <summary>
-/// Registers a quiescence token with the process's coalesced heartbeat actor, which renews it and notifies the node when the
-/// remote process stops doing so.
+/// Registers a quiescence token with the process's coalesced heartbeat actor. The actor includes the token in its heartbeats,
+/// and notifies the node when the remote process stops renewing it.
 /// </summary>
 /// <param name="Token">The token that identifies this quiescent period.</param>
 /// <param name="Process">The address of the peer's process.</param>

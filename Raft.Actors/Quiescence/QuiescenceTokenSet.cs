@@ -10,7 +10,7 @@ internal sealed class QuiescenceTokenSet
     private readonly SortedDictionary<ulong, Entry> _entries = [];
     private ulong _digest;
 
-    // Whether the remote process's last coalesced heartbeat had the same digest.
+    // Whether the remote process's last coalesced heartbeat had the same digest as this token set.
     private bool _isInSync;
 
     /// <summary>The number of tokens.</summary>

@@ -128,8 +128,9 @@ internal sealed class RaftTransport : Transport
         }
     }
 
-    // The class is not public, so it is instantiated by name, as Akka.Remote does. Address reuse is disabled because it lets
-    // several processes listen on one port; .NET lets a restarted server rebind its port immediately anyway.
+    // Akka's DotNetty transport class is not public, so it is instantiated by name, as Akka.Remote does. Address reuse is
+    // disabled because it lets several processes listen on one port; .NET lets a restarted server rebind its port immediately
+    // anyway.
     private static Transport CreateDotNettyTransport(ActorSystem system, Config config) =>
         (Transport)Activator.CreateInstance(
             Type.GetType(AkkaTransport, throwOnError: true)!,

@@ -37,7 +37,7 @@ internal sealed class Commitment
 
     /// <summary>
     /// Switches to the voters of a new configuration, and returns whether the commit index advanced. Remaining voters keep
-    /// their match index. A removed voter's is discarded, because it may rejoin with an empty disk.
+    /// their match index. A removed voter's match index is discarded, because the server may rejoin with an empty disk.
     /// </summary>
     public bool SetVoters(ImmutableArray<ServerId> voters)
     {

@@ -14,7 +14,7 @@ internal sealed class FollowerActors(Server server, IActorRef replicator, IActor
 
     /// <summary>
     /// The index from which the follower catches up after a snapshot transfer, using entries that would otherwise be
-    /// compacted. Null once it has them.
+    /// compacted. Null once it has those entries.
     /// </summary>
     public long? CatchUpFrom { get; set; }
 
@@ -41,7 +41,9 @@ internal sealed class FollowerActors(Server server, IActorRef replicator, IActor
     /// </summary>
     public string? NotServing { get; private set; }
 
-    /// <summary>The send time of the last acknowledged heartbeat. The follower's report is at least this recent.</summary>
+    /// <summary>
+    /// The send time of the last acknowledged heartbeat. The status that the follower reported is at least this recent.
+    /// </summary>
     public TimeSpan? AcknowledgedSentAt { get; private set; }
 
     /// <summary>
@@ -64,8 +66,8 @@ internal sealed class FollowerActors(Server server, IActorRef replicator, IActor
     public ulong? QuiescenceToken { get; set; }
 
     /// <summary>
-    /// The last time that a coalesced heartbeat renewed the follower's most recent quiescence; null if it has not quiesced in
-    /// this term.
+    /// The end of the follower's most recent quiescence: when the leader woke or, if the token expired, when a coalesced
+    /// heartbeat last renewed it. Null if no quiescence has ended in this term.
     /// </summary>
     public TimeSpan? QuiescentUntil { get; set; }
 

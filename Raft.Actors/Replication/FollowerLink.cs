@@ -12,7 +12,8 @@ internal sealed record FollowerLink(string Group, ServerId Leader, ServerId Foll
     public PeerHeader Header { get; private init; } = new(ProtocolVersion.Current, Group, Leader, Follower, Term);
 
     /// <summary>
-    /// The rate limit for the entries that the follower was missing when the link was created; 0 for unlimited.
+    /// The rate limit, in bytes per second, for the entries that the follower was missing when the link was created; 0 for
+    /// unlimited.
     /// </summary>
     public long CatchUpBytesPerSecond { get; init; }
 
@@ -25,8 +26,8 @@ internal sealed record FollowerLink(string Group, ServerId Leader, ServerId Foll
 
     /// <summary>
     /// Returns whether a message is a response from this follower to this leader. A follower that is catching up may not have
-    /// the group's identity yet. A map's server that version 0.1.0 admitted to an ordinary group still replicates, but must
-    /// not be counted.
+    /// the group's identity yet. Responses from a different kind of group or state machine are rejected: version 0.1.0 could
+    /// admit a partition map's server to an ordinary group, and such a server still replicates but must not be counted.
     /// </summary>
     public bool IsResponseFromFollower(PeerHeader header) =>
         ProtocolVersion.IsSupported(header.Version) && header.Group == Group && header.From == Follower && header.To == Leader

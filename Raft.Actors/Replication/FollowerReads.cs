@@ -16,8 +16,8 @@ internal sealed class FollowerReads<T>(long firstSequence)
     // Only this many recent requests are tracked. Responses to older ones are ignored.
     private const int HistorySize = 16;
 
-    // The maximum number of read indexes waiting to be committed locally. Beyond it, a new one replaces the last, which only
-    // overestimates staleness.
+    // The maximum number of read indexes that wait for the local commit index to reach them. Beyond this limit, a new read
+    // index replaces the newest one, which only overestimates staleness.
     private const int MaxConfirmed = 64;
 
     private readonly Queue<(long Sequence, T Read)> _awaitingReadIndex = new();
@@ -32,13 +32,15 @@ internal sealed class FollowerReads<T>(long firstSequence)
     /// <summary>The number of pending reads.</summary>
     public int Count => _awaitingReadIndex.Count + _awaitingCommit.Count;
 
-    /// <summary>Whether no request is needed and no read index is waiting to be committed.</summary>
+    /// <summary>
+    /// Whether no read index request is needed, and no read index is waiting for the local commit index to reach it.
+    /// </summary>
     public bool IsIdle => _neededSequence <= _acknowledgedSequence && _confirmed.Count == 0;
 
     /// <summary>The latest time as of which this server has every committed entry; null if unknown.</summary>
     public TimeSpan? FreshAsOf { get; private set; }
 
-    /// <summary>Adds a read and assigns it to the next request.</summary>
+    /// <summary>Adds a read and assigns it to the next read index request.</summary>
     public void Add(T read)
     {
         ScheduleRequest();
@@ -49,8 +51,8 @@ internal sealed class FollowerReads<T>(long firstSequence)
     public void ScheduleRequest() => _neededSequence = _sentSequence + 1;
 
     /// <summary>
-    /// Returns whether to send a request now: one is needed, and none is outstanding or the outstanding one is lost or has
-    /// timed out.
+    /// Returns whether to send a read index request now: one is needed, and none is outstanding or the outstanding one is
+    /// lost or has timed out.
     /// </summary>
     public bool IsDue(TimeSpan now, TimeSpan timeout) =>
         _neededSequence > _acknowledgedSequence

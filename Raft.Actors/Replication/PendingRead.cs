@@ -27,7 +27,9 @@ internal sealed record PendingRead(object? Query, IActorRef Client, TimeSpan Sin
     /// <param name="read">The read request.</param>
     /// <param name="client">The actor that receives the response.</param>
     /// <param name="now">The current time.</param>
-    /// <param name="settings">The timeout and staleness bound to use if the request specifies none.</param>
+    /// <param name="settings">
+    /// The default timeout and staleness bound. The default timeout is also the maximum that a request may ask for.
+    /// </param>
     public static PendingRead Of(Read read, IActorRef client, TimeSpan now, ReadSettings settings)
     {
         var timeout = read.Timeout is { } requested && requested < settings.Timeout ? requested : settings.Timeout;

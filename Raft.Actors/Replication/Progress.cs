@@ -36,7 +36,9 @@ internal sealed class Progress
     /// <summary>The highest index at which the follower's log is durable and matches the leader's.</summary>
     public long MatchIndex { get; private set; }
 
-    /// <summary>Whether the window has room for another message. While probing, only one may be in flight.</summary>
+    /// <summary>
+    /// Whether the limit on in-flight messages allows another message to be sent. While probing, only one may be in flight.
+    /// </summary>
     public bool CanSend => State != ProgressState.Snapshot && _inFlight.Count < (State == ProgressState.Probe ? 1 : _maxInFlight);
 
     /// <summary>The send time of the oldest in-flight message; null if there is none.</summary>
@@ -210,7 +212,7 @@ internal enum Rejection : byte
     /// <summary>The response refers to a message that is no longer tracked.</summary>
     Stale = 0,
 
-    /// <summary>The logs conflict at that index, so the leader probes an earlier one.</summary>
+    /// <summary>The logs conflict at the message's previous index, so the leader probes an earlier index.</summary>
     Conflict = 1,
 
     /// <summary>

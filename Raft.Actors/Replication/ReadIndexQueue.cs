@@ -19,20 +19,20 @@ internal sealed class ReadIndexQueue<T>(ServerId self)
     /// <summary>The number of pending requests.</summary>
     public int Count => _waiting.Count;
 
-    /// <summary>The most recently started round.</summary>
+    /// <summary>The number of the most recently started heartbeat round.</summary>
     public long Round { get; private set; }
 
-    /// <summary>Whether a request is waiting for a round that has not started.</summary>
+    /// <summary>Whether a request is waiting for a heartbeat round that has not started.</summary>
     public bool NeedsRound => _requested > Round;
 
-    /// <summary>Adds a request and assigns it to the next round.</summary>
+    /// <summary>Adds a request and assigns it to the next heartbeat round.</summary>
     public void Add(T request)
     {
         _requested = Round + 1;
         _waiting.Enqueue((_requested, request));
     }
 
-    /// <summary>Starts a round and returns its number, which is attached to its heartbeats.</summary>
+    /// <summary>Starts a heartbeat round and returns its number, which is attached to the round's heartbeats.</summary>
     public long StartRound() => ++Round;
 
     /// <summary>Records that a server acknowledged a round, and therefore all earlier rounds.</summary>

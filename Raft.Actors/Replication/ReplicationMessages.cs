@@ -90,12 +90,12 @@ internal sealed record FollowerFinished(ServerId Follower, long Term) : IFollowe
 internal sealed record ServerProbed(long Term, bool HasResponded) : IFollowerReport;
 
 /// <summary>
-/// Requests that the on-disk state be streamed to a follower. A checkpoint's sender sends it to the node, which forwards it
-/// to the state machine.
+/// Requests that the leader's on-disk state be streamed to a follower. The snapshot sender that is transferring a checkpoint
+/// sends this message to the node, which forwards it to the state machine.
 /// </summary>
 /// <param name="Link">The link to the follower.</param>
 /// <param name="Request">The follower's request.</param>
-/// <param name="Transfer">The actor that sends the checkpoint. The stream ends when it stops.</param>
+/// <param name="Transfer">The snapshot sender. The stream ends when that actor stops.</param>
 internal sealed record SendState(FollowerLink Link, StateTransferRequest Request, IActorRef Transfer) : IFollowerReport
 {
     /// <inheritdoc />

@@ -171,7 +171,8 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
     }
 
     /// <summary>
-    /// Resets the progress if the follower's journal identity has changed, because it described the lost journal.
+    /// Resets the replication progress if the follower's journal identity has changed, because that progress described the
+    /// lost journal.
     /// </summary>
     private void CheckJournalIdentity(JournalIdentity journal)
     {

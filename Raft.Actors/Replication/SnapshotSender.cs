@@ -135,7 +135,8 @@ internal sealed class SnapshotSender : UntypedActor, IWithTimers
     }
 
     /// <summary>
-    /// Handles a follower's request for the on-disk state, which it needs before it can install a checkpoint.
+    /// Handles a follower's request for the on-disk state. The follower needs that state to install a checkpoint, which is a
+    /// snapshot that does not contain it.
     /// </summary>
     private void OnStateTransferRequest(StateTransferRequest request)
     {

@@ -23,7 +23,7 @@ internal static class ConfigurationCodec
     private const long Identified = long.MaxValue;
     private const long Versioned = long.MaxValue - 1;
 
-    // A one-character ID, an empty address and the suffrage.
+    // The smallest encoded server, in bytes: a one-character ID, an empty address and the suffrage.
     private const int MinimumServerSize = 4;
 
     /// <summary>Writes a configuration as the data of a log entry.</summary>

@@ -11,7 +11,8 @@ internal static class EntryFormat
 {
     private const byte WithSession = 0x80;
 
-    // One byte each for the term, kind, timestamp, data format, data length and extensions length.
+    // The smallest encoded entry: one byte each for the term, kind, timestamp, data format, data length and extensions
+    // length.
     private const int MinimumEntrySize = 6;
 
     /// <summary>Estimates the serialized size of the entries, for sizing the initial buffer.</summary>

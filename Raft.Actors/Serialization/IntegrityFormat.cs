@@ -11,7 +11,7 @@ internal static class IntegrityFormat
     private const byte StartEntry = 1;
     private const byte ResultEntry = 2;
 
-    // An id, a journal, an outcome, two flags and an index.
+    // The smallest encoded replica result, in bytes: a server ID, a journal identity, an outcome, two flags and an index.
     private const int MinimumReplicaSize = 13;
 
     public static EncodedPayload Encode(VerifyReplicas start)

@@ -7,7 +7,8 @@ namespace Raft.Actors.Serialization;
 /// </summary>
 internal static class MembershipFormat
 {
-    // An ID, two absent strings, an entry kind, a version and two counts.
+    // The smallest encoded member status, in bytes. It covers the server ID, the absent strings, the entry kind, the version
+    // and two counts.
     private const int MinimumMemberSize = 8;
 
     public static AddVoter AddVoter(ref Fields f, AddVoter? m)

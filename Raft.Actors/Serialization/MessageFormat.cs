@@ -51,7 +51,8 @@ internal sealed class MessageFormat
             sizeHint);
 
     /// <summary>
-    /// Creates the format of a peer message with optional fields after the identities. Unset fields take no space.
+    /// Creates the format of a peer message with optional fields after the group and journal identities. Unset fields take no
+    /// space.
     /// </summary>
     public static MessageFormat PeerWithOptionalFields<T>(
         string manifest,
@@ -193,7 +194,8 @@ internal sealed class MessageFormat
 }
 
 /// <summary>
-/// Reads the optional fields that follow a message's identities, and returns the message with those fields set.
+/// Reads the optional fields that follow a peer message's group and journal identities, and returns the message with those
+/// fields set.
 /// </summary>
 internal delegate IPeerMessage ReadOptionalFields(ref WireReader reader, IPeerMessage message);
 

@@ -25,8 +25,8 @@ internal static class MessageTable
     public const string RequestPrefix = "q.";
 
     /// <summary>
-    /// Returns whether a manifest, of any version, denotes a network message. Journal events and snapshot store rows use the
-    /// same serializer, but must never be accepted from the network.
+    /// Returns whether a manifest denotes a network message, including types added by later versions. Journal events and
+    /// snapshot store rows use the same serializer, but must never be accepted from the network.
     /// </summary>
     public static bool IsWireManifest(ReadOnlySpan<char> manifest) => manifest is ['p' or 'q' or 'r' or 'f', '.', ..];
 
@@ -34,7 +34,7 @@ internal static class MessageTable
     public static bool IsWireManifest(ReadOnlySpan<byte> manifest) =>
         manifest is [(byte)'p' or (byte)'q' or (byte)'r' or (byte)'f', (byte)'.', ..];
 
-    /// <summary>Returns whether a manifest, of any version, denotes a peer message.</summary>
+    /// <summary>Returns whether a manifest denotes a peer message, including types added by later versions.</summary>
     public static bool IsPeerManifest(ReadOnlySpan<byte> manifest) => manifest is [(byte)'p', (byte)'.', ..];
 
     public static readonly IReadOnlyList<MessageFormat> All =

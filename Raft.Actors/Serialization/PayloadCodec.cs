@@ -4,12 +4,13 @@ using Raft.Actors.Settings;
 namespace Raft.Actors.Serialization;
 
 /// <summary>
-/// Serializes and deserializes commands, queries and results. Byte payloads pass through unchanged; objects must be of a
-/// listed type. Thread-safe.
+/// Serializes and deserializes commands, queries and results. Byte payloads pass through unchanged; objects must be of a type
+/// listed in <c>raft.types</c>. Thread-safe.
 /// </summary>
 /// <remarks>
-/// <see cref="PlainValues"/> are always allowed. Objects are serialized as JSON or by the Raft.Hyperion package. References
-/// are not preserved: an object that is referenced twice is duplicated, and cycles are not supported.
+/// Numbers, strings and booleans (<see cref="PlainValues"/>) are always allowed. Objects are serialized as JSON or by the
+/// Raft.Hyperion package. References are not preserved: an object that is referenced twice is duplicated, and cycles are not
+/// supported.
 /// </remarks>
 internal sealed class PayloadCodec
 {
@@ -69,8 +70,8 @@ internal sealed class PayloadCodec
         software, (byte)Enum.GetValues<EntryKind>().Max(), [.. Types.Select(static type => type.Hash).Distinct().Order()]);
 
     /// <summary>
-    /// Returns the types needed to deserialize a payload, including those not listed here; empty if the payload is not an
-    /// object.
+    /// Returns the types needed to deserialize a payload, including types that this codec does not allow; empty if the
+    /// payload is not an object.
     /// </summary>
     internal IReadOnlyList<CarriedType> TypesIn(EncodedPayload payload) =>
         !payload.IsObject ? []
@@ -121,9 +122,9 @@ internal sealed class PayloadCodec
     };
 
     /// <summary>
-    /// Encodes a local command or query and verifies that it can be decoded, as is done for remote ones. A constructor may
-    /// reject values that were set by a <c>with</c> expression, and such a command would halt every server. <inheritdoc
-    /// cref="Encode" path="/param" />
+    /// Encodes a locally submitted command or query and verifies that it can be decoded again. A constructor may reject
+    /// values that were set by a <c>with</c> expression, and a committed command that cannot be decoded would halt every
+    /// server. <inheritdoc cref="Encode" path="/param" />
     /// </summary>
     /// <exception cref="PayloadException">The value cannot be encoded or decoded.</exception>
     public EncodedPayload EncodeReadable(object? value)

@@ -12,7 +12,7 @@ internal static class PayloadText
     /// <exception cref="PayloadException">A string or number payload is malformed.</exception>
     public static string? Of(EncodedPayload payload, int maxCharacters)
     {
-        // A UTF-8 character has at most four bytes.
+        // Decode only enough bytes for the preview: a UTF-8 character has at most four bytes.
         var bytes = payload.Bytes.Span;
         var text = payload.Format switch
         {

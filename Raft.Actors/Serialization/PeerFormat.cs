@@ -2,8 +2,9 @@ namespace Raft.Actors.Serialization;
 
 /// <summary>
 /// Serializes peer messages. Each starts with a header whose layout never changes: version (a byte), group, sender and
-/// receiver (strings), and term (a varint). The version-specific fields follow, and then the identities. Readers ignore
-/// trailing bytes, so a field may be appended within a version if older readers can safely ignore it.
+/// receiver (strings), and term (a varint). The version-specific fields follow, and then the group and journal identities
+/// (<see cref="PeerIdentity"/>). Readers ignore trailing bytes, so a field may be appended within a version if older readers
+/// can safely ignore it.
 /// </summary>
 internal static class PeerFormat
 {
@@ -22,8 +23,8 @@ internal static class PeerFormat
         new(reader.Byte(), reader.Name(), reader.Server(), reader.Server(), reader.Index());
 
     /// <summary>
-    /// Writes the identities that follow a message's fields: their length, the group, the sender's and receiver's journals,
-    /// and then the group kind and state machine hash unless they have default values.
+    /// Writes the <see cref="PeerIdentity"/> that follows a message's fields: its length, the group identity, the sender's
+    /// and receiver's journal identities, and then the group kind and state machine hash unless they have default values.
     /// </summary>
     public static void Write(ref WireWriter writer, PeerIdentity? identity)
     {
@@ -47,7 +48,10 @@ internal static class PeerFormat
         }
     }
 
-    /// <summary>Reads the identities; returns null if the message was written by a version without them.</summary>
+    /// <summary>
+    /// Reads the group and journal identities that follow a message's fields; returns null if the sender's version does not
+    /// write them.
+    /// </summary>
     public static PeerIdentity? ReadIdentity(ref WireReader reader)
     {
         if (reader.Remaining == 0)

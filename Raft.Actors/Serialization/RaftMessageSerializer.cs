@@ -19,7 +19,8 @@ internal sealed class RaftMessageSerializer : SerializerWithStringManifest
     public const int FixedIdentifier = 0x5241;
 
     /// <summary>
-    /// Creates the serializer. Akka calls this for reference.conf, and again whenever an extension adds configuration.
+    /// Creates the serializer. Akka calls this constructor when it loads reference.conf, and again whenever an extension adds
+    /// configuration.
     /// </summary>
     /// <exception cref="Settings.RaftConfigurationException">
     /// <c>raft.types</c> lists a type that does not exist or cannot be serialized.

@@ -18,7 +18,8 @@ internal static class ReplyFormat
     private const byte WithPayload = 0;
     private const byte WithoutPayload = 1;
 
-    // An ID, a state, two indexes, and the flags for an absent last contact and transfer.
+    // One byte each for the server ID, the progress state, the match index, the next index, and the presence flags of the
+    // last contact and the snapshot transfer.
     private const int MinimumFollowerSize = 6;
 
     public static void Write(ref WireWriter writer, Applied message, PayloadCodec codec)
@@ -99,7 +100,8 @@ internal static class ReplyFormat
             writer.Index(restore.Bytes);
         }
 
-        // A length-prefixed block, because its trailing fields are optional and other fields follow it.
+        // The status details form a length-prefixed block, because their trailing fields are optional and other fields follow
+        // them.
         var details = writer.BeginBlock();
         writer.Group(message.Identity);
         writer.Journal(message.Journal);

@@ -16,8 +16,8 @@ internal static class RequestFormat
     private const byte WithPayload = 0;
     private const byte WithoutPayload = 1;
 
-    // Precedes one of the two markers above. Older versions reject the unknown marker, so a command cannot bypass its minimum
-    // version.
+    // Marks a command that requires a minimum state machine version, and precedes the payload marker. Older servers reject
+    // this unknown marker instead of ignoring the requirement.
     private const byte WithMinimumVersion = 2;
 
     public static void Write(ref WireWriter writer, Apply message, PayloadCodec codec)

@@ -59,7 +59,10 @@ internal static class RestoreFormat
         return new EncodedPayload(PayloadFormat.Bytes, writer.ToArray());
     }
 
-    /// <summary>Decodes the output of <see cref="Encode"/>. A chunk is a slice of the input data.</summary>
+    /// <summary>
+    /// Decodes a restore step from log entry data. The bytes of a <see cref="RestoreBlock"/> are a slice of the input, not a
+    /// copy.
+    /// </summary>
     /// <exception cref="MalformedMessageException">The data is malformed or was written by a later version.</exception>
     public static RestoreRequest Decode(Model.EntryKind kind, EncodedPayload data)
     {

@@ -3,18 +3,18 @@ namespace Raft.Actors.Serialization;
 /// <summary>The peers that are authorized to send a message type.</summary>
 internal enum AllowedSender
 {
-    /// <summary>Only the server named in the message's header.</summary>
+    /// <summary>Only the server named as the sender in the message's header may send it.</summary>
     ServerInHeader,
 
     /// <summary>
-    /// Only the server whose ID is the message's first field. Used for messages between servers before bootstrap.
+    /// Only the server whose ID is the message's first field may send it. Used for messages between servers before bootstrap.
     /// </summary>
     ServerInFirstField,
 
-    /// <summary>Any server, but no client. Used for responses.</summary>
+    /// <summary>Any server may send the message, but no client. Used for responses.</summary>
     AnyServer,
 
-    /// <summary>Any peer that may connect to the group, including clients.</summary>
+    /// <summary>Any peer that may connect to the group, including a client, may send the message.</summary>
     Anyone,
 }
 

@@ -4,8 +4,8 @@ namespace Raft.Actors.Serialization;
 internal static class SessionFormat
 {
     /// <summary>
-    /// Writes the session ID, the sequence number and the lowest pending sequence number. The last is written as a delta,
-    /// which is shorter.
+    /// Writes the session ID, the sequence number and the lowest pending sequence number, which is encoded as a difference
+    /// from the sequence number to save space.
     /// </summary>
     public static void Write(ref WireWriter writer, CommandSession session)
     {

@@ -10,8 +10,8 @@ internal static class SnapshotFormat
 {
     private const byte Version = 1;
 
-    // The format versions of the snapshot completion event. The later one is used if a configuration in it has a state
-    // machine version.
+    // The format versions of the snapshot completion event. Version 3 is written only if a snapshot's configuration specifies
+    // a state machine version.
     private const byte CompletedVersion = 2;
     private const byte CompletedWithStateMachineVersion = 3;
 

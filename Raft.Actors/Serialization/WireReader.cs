@@ -157,22 +157,22 @@ internal ref struct WireReader
     public string? OptionalText() => Bool() ? Text() : null;
 
     /// <summary>
-    /// Reads an optional trailing W3C <c>traceparent</c>. A string of the wrong length is discarded, because its memory does
-    /// not count toward any size limit.
+    /// Reads an optional trailing W3C <c>traceparent</c>. A string of the wrong length is discarded, because no size limit
+    /// would otherwise bound the memory that it retains.
     /// </summary>
     public string? TraceParent() => Remaining > 0 && OptionalText() is { Length: Traces.TraceParentLength } cause ? cause : null;
 
-    /// <summary>Reads a server ID, which may be none.</summary>
+    /// <summary>Reads a server ID; the empty string yields the default value, which means no server.</summary>
     public ServerId Server()
     {
         var text = Name();
         return text.Length == 0 ? default : new ServerId(text);
     }
 
-    /// <summary>Reads a 16-byte group identity, which may be none.</summary>
+    /// <summary>Reads a 16-byte group identity, which may be unset.</summary>
     public GroupIdentity Group() => new(new UInt128(Fixed(), Fixed()));
 
-    /// <summary>Reads an 8-byte journal identity, which may be none.</summary>
+    /// <summary>Reads an 8-byte journal identity, which may be unset.</summary>
     public JournalIdentity Journal() => new(Fixed());
 
     /// <summary>Reads an 8-byte hash.</summary>
@@ -208,7 +208,7 @@ internal ref struct WireReader
         return false;
     }
 
-    /// <summary>Reads a group name or server ID; empty if the ID is none.</summary>
+    /// <summary>Reads and validates a group name or server ID; returns the empty string for an unset ID.</summary>
     public string Name()
     {
         var text = Encoding.Latin1.GetString(NameBytes());
@@ -217,7 +217,7 @@ internal ref struct WireReader
             : throw new MalformedMessageException("a name contains invalid characters");
     }
 
-    /// <summary>Reads the raw bytes of a <see cref="Name"/> for comparison, without validating its characters.</summary>
+    /// <summary>Reads the raw bytes of a group name or server ID for comparison, without validating its characters.</summary>
     public ReadOnlySpan<byte> NameBytes()
     {
         var length = Length();

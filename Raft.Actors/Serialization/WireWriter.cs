@@ -125,14 +125,14 @@ internal ref struct WireWriter
         }
     }
 
-    /// <summary>Writes a 16-byte group identity, which may be none.</summary>
+    /// <summary>Writes a 16-byte group identity, which may be unset.</summary>
     public void Group(GroupIdentity identity)
     {
         Fixed((ulong)(identity.Value >> 64));
         Fixed((ulong)identity.Value);
     }
 
-    /// <summary>Writes an 8-byte journal identity, which may be none.</summary>
+    /// <summary>Writes an 8-byte journal identity, which may be unset.</summary>
     public void Journal(JournalIdentity identity) => Fixed(identity.Value);
 
     /// <summary>Writes an 8-byte hash.</summary>
@@ -147,7 +147,7 @@ internal ref struct WireWriter
         }
     }
 
-    /// <summary>Writes a server ID; none is written as the empty string.</summary>
+    /// <summary>Writes a server ID; an unset ID is written as the empty string.</summary>
     public void Server(ServerId id) => Text(id.Value);
 
     public void Payload(EncodedPayload payload)

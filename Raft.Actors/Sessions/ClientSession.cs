@@ -49,14 +49,16 @@ internal sealed class ClientSession(long id, long timeout)
 
     public bool TryGet(long sequence, out RetainedResult? result) => _results.TryGetValue(sequence, out result);
 
-    /// <summary>Records that a command is about to be applied.</summary>
+    /// <summary>Records that the command with this sequence number is about to be applied.</summary>
     public void Begin(long sequence)
     {
         _results.Add(sequence, null);
         _sequences.Enqueue(sequence, sequence);
     }
 
-    /// <summary>Retains an applied command's result, unless the client has already released its sequence number.</summary>
+    /// <summary>
+    /// Retains an applied command's result, unless the client has already acknowledged that sequence number.
+    /// </summary>
     public void Complete(long sequence, RetainedResult result)
     {
         if (_results.TryGetValue(sequence, out var known) && known is null)

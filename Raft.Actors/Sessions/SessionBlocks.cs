@@ -5,14 +5,16 @@ using Raft.Actors.StateMachine;
 namespace Raft.Actors.Sessions;
 
 /// <summary>
-/// Stores the session table as the library's part of a snapshot. The table is captured at the same index as the application's
-/// state and restored with it, so a command applied before the snapshot is not applied again after it.
+/// Stores the session table in the library's section of a snapshot. The table is captured at the same index as the
+/// application's state and restored with it, so a command applied before the snapshot is not applied again after it.
 /// </summary>
 internal static class SessionBlocks
 {
     private const int BlockBytes = 1024 * 1024;
 
-    /// <summary>Serializes the table into blocks that later commands do not affect.</summary>
+    /// <summary>
+    /// Serializes the session table into snapshot blocks. The blocks are a copy, so later commands do not change them.
+    /// </summary>
     public static ImmutableArray<ReadOnlyMemory<byte>> Write(SessionTable table)
     {
         var writer = new WireWriter(1024);
@@ -27,7 +29,9 @@ internal static class SessionBlocks
         return blocks.ToImmutable();
     }
 
-    /// <summary>Starts restoring a table, which takes effect only on completion.</summary>
+    /// <summary>
+    /// Starts restoring a session table from snapshot blocks. The table takes effect only when the restore completes.
+    /// </summary>
     /// <param name="codec">The codec for the retained results.</param>
     /// <param name="complete">Receives the restored table.</param>
     public static IStateMachineRestore BeginRestore(PayloadCodec codec, Action<SessionTable> complete) =>

@@ -25,7 +25,8 @@ internal enum SessionVerdictKind
     Response,
 
     /// <summary>
-    /// The table is unchanged. Call <see cref="SessionTable.Decide"/> again after the pending commands have completed.
+    /// The entry cannot be decided yet, and the table is unchanged. Call <see cref="SessionTable.Decide"/> again after the
+    /// pending commands have completed.
     /// </summary>
     Wait,
 }
@@ -64,11 +65,14 @@ internal sealed class SessionTable(PayloadCodec codec)
     /// <summary>The total size of all retained results, in bytes.</summary>
     public long RetainedBytes { get; private set; }
 
-    /// <summary>The current log time, in milliseconds.</summary>
+    /// <summary>
+    /// The current log time in milliseconds: a replicated clock that is derived from the timestamps of log entries.
+    /// </summary>
     public long Time => _time;
 
     /// <summary>
-    /// Advances log time to an entry and removes expired sessions. Call it for every entry, in log order. Idempotent.
+    /// Advances log time to an entry's timestamp and removes expired sessions. Call it for every entry, in log order.
+    /// Idempotent.
     /// </summary>
     public void Advance(LogEntry entry)
     {
@@ -141,8 +145,8 @@ internal sealed class SessionTable(PayloadCodec codec)
     }
 
     /// <summary>
-    /// Serializes the table for a consistency check. Retained results are omitted: two releases may encode an equal result
-    /// differently, and so may two replicas if the result contains a dictionary.
+    /// Serializes the table for a replica consistency check. Retained results are omitted: two releases may encode an equal
+    /// result differently, and so may two replicas if the result contains a dictionary.
     /// </summary>
     public byte[] CanonicalBytes()
     {

@@ -16,7 +16,10 @@ internal sealed record UnknownKey(string Key, string Nearest)
         : $"{Key} is not a known setting; the closest match is {Nearest}";
 }
 
-/// <summary>Marks an actor system whose keys below <c>raft</c> were validated before it was created.</summary>
+/// <summary>
+/// An Akka <c>Setup</c> that records that the keys under <c>raft</c> were already validated before the actor system was
+/// created.
+/// </summary>
 internal sealed class ValidatedKeys : Akka.Actor.Setup.Setup;
 
 /// <summary>Finds misspelled settings: keys that reference.conf does not define.</summary>
@@ -50,7 +53,9 @@ internal static class ConfigurationKeys
     /// </summary>
     /// <param name="config">The configuration to check.</param>
     /// <param name="extensions">The default configuration of other packages, whose keys are also valid.</param>
-    /// <exception cref="RaftConfigurationException">A setting has its name from version 0.1.</exception>
+    /// <exception cref="RaftConfigurationException">
+    /// A setting that version 0.2 renamed is specified under its old name.
+    /// </exception>
     public static ImmutableArray<UnknownKey> FindUnknown(Config config, Config? extensions = null)
     {
         RenamedSettings.Reject(config);

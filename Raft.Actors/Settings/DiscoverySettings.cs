@@ -1,6 +1,6 @@
 namespace Raft.Actors.Settings;
 
-/// <summary>Specifies how the leader adds an empty server that discovery finds.</summary>
+/// <summary>Specifies how the leader adds a newly discovered server that has no Raft state yet.</summary>
 public enum JoinPolicy : byte
 {
     /// <summary>Add the server as a nonvoter, and promote it to voter once it has caught up.</summary>
@@ -47,7 +47,8 @@ public sealed record DiscoverySettings
     public int BootstrapExpect { get; init; }
 
     /// <summary>
-    /// How the leader adds a discovered empty server (<c>join-as</c>). The default is <see cref="JoinPolicy.Voter"/>.
+    /// How the leader adds a discovered server that has no Raft state yet (<c>join-as</c>). The default is
+    /// <see cref="JoinPolicy.Voter"/>.
     /// </summary>
     public JoinPolicy JoinAs { get; init; }
 

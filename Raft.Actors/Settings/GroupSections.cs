@@ -11,10 +11,11 @@ namespace Raft.Actors.Settings;
 /// </summary>
 internal static partial class GroupSections
 {
-    /// <summary>The configuration path of the section.</summary>
+    /// <summary>The configuration path of the section that defines the groups.</summary>
     public const string Path = "raft.groups";
 
-    // Cached because each group reads the same configuration several times, and a process may host a thousand groups.
+    // The parsed sections are cached because each group reads the same configuration several times, and a process may host a
+    // thousand groups.
     private static readonly ConditionalWeakTable<Config, ImmutableDictionary<string, HoconValue>> Cache = [];
 
     /// <summary>

@@ -16,8 +16,9 @@ public sealed record IntegritySettings
     public TimeSpan CheckInterval { get; init; } = TimeSpan.FromMinutes(1);
 
     /// <summary>
-    /// The delay between an event that triggers a check, such as a server restart, and the check (<c>check-delay</c>). The
-    /// delay keeps checks from coinciding with elections. Must be positive and at most 7 days. The default is 2 seconds.
+    /// The delay between an event that triggers a replica consistency check, such as a server restart, and that check
+    /// (<c>check-delay</c>). The delay keeps checks from coinciding with elections. Must be positive and at most 7 days. The
+    /// default is 2 seconds.
     /// </summary>
     public TimeSpan CheckDelay { get; init; } = TimeSpan.FromSeconds(2);
 
@@ -34,8 +35,8 @@ public sealed record IntegritySettings
     public TimeSpan ScrubInterval { get; init; } = TimeSpan.FromHours(6);
 
     /// <summary>
-    /// The rate at which a scrubber reads, in bytes per second (<c>scrub-bytes-per-second</c>). Must be positive. The default
-    /// is 8 MiB.
+    /// The rate at which a scrub pass reads stored data to verify it, in bytes per second (<c>scrub-bytes-per-second</c>).
+    /// Must be positive. The default is 8 MiB.
     /// </summary>
     public long ScrubBytesPerSecond { get; init; } = 8L * 1024 * 1024;
 

@@ -244,8 +244,8 @@ public sealed record RaftSettings
     /// pending (<c>raft.log-time-interval</c>). Must be between 10 ms and one day. The default is 2 seconds.
     /// </summary>
     /// <remarks>
-    /// The leader appends these entries to advance log time. A leader change delays the command by at most this interval plus
-    /// the time without a leader.
+    /// An idle leader appends entries at this interval to advance log time, the replicated clock that is derived from entry
+    /// timestamps. A leader change delays the timed command by at most this interval plus the time without a leader.
     /// </remarks>
     public TimeSpan LogTimeInterval { get; init; } = TimeSpan.FromSeconds(2);
 

@@ -8,8 +8,8 @@ namespace Raft.Actors.Settings;
 public sealed record SessionSettings
 {
     /// <summary>
-    /// How long a session may be idle before it expires, measured in log time (<c>timeout</c>). Must be at least 1 second.
-    /// The default is 10 minutes.
+    /// How long a session may be idle before it expires, measured by the timestamps of log entries (<c>timeout</c>). Must be
+    /// at least 1 second. The default is 10 minutes.
     /// </summary>
     /// <remarks>
     /// If the value is too low, a paused client loses its session and cannot find out whether its last command was applied.

@@ -57,8 +57,8 @@ public sealed record SnapshotSettings
     public long TrailingEntries { get; init; } = 10240;
 
     /// <summary>
-    /// The maximum total size of the trailing entries, which are held in memory, in bytes (<c>trailing-bytes</c>). Must not
-    /// be negative. The default is 64 MiB.
+    /// The maximum total size, in bytes, of the entries that stay in the in-memory log although a snapshot covers them
+    /// (<c>trailing-bytes</c>). Must not be negative. The default is 64 MiB.
     /// </summary>
     public long TrailingBytes { get; init; } = 64L * 1024 * 1024;
 

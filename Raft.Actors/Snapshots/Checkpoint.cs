@@ -18,10 +18,10 @@ internal static class Checkpoint
     private static readonly uint Checksum = Crc32C.Continue(0, Bytes);
 
     /// <summary>
-    /// The content of every checkpoint. A regular snapshot is always longer, because it includes the library section.
+    /// The content of every checkpoint. A regular snapshot is always longer, because it includes the session table.
     /// </summary>
     public static ReadOnlyMemory<byte> Content => Bytes;
 
-    /// <summary>Returns whether a snapshot is a checkpoint.</summary>
+    /// <summary>Returns whether a snapshot is a checkpoint, that is, a placeholder that contains no state.</summary>
     public static bool Is(SnapshotDescriptor content) => content.Bytes == Bytes.Length && content.Checksum == Checksum;
 }

@@ -12,7 +12,7 @@ internal sealed class ChunkPacker(long number, int chunkBytes)
     /// <summary>The number of bytes added so far.</summary>
     public long Bytes { get; private set; }
 
-    /// <summary>The number of chunks taken so far.</summary>
+    /// <summary>The number of chunks that <see cref="TakeChunk"/> has returned so far.</summary>
     public int Chunks { get; private set; }
 
     public long Number => number;

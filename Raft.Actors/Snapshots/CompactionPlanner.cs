@@ -9,7 +9,7 @@ internal sealed class CompactionPlanner(int maxEventsPerDelete)
 {
     private const int MaxSlices = 4096;
 
-    // When more than this many slices are deletable, each request deletes a sixteenth of them.
+    // One delete request covers a sixteenth of the deletable slices of journal events, rounded up.
     private const int BacklogDivisor = 16;
 
     private readonly List<Slice> _slices = [];
@@ -68,24 +68,26 @@ internal sealed class CompactionPlanner(int maxEventsPerDelete)
             }
         }
 
-        // Give the event its own slice, so that all earlier events can be deleted.
+        // Give the snapshot completion event its own slice, so that all earlier events can be deleted.
         _slices.Add(new Slice(sequenceNr, index, _eventsPerSlice));
     }
 
     /// <summary>
-    /// Returns the sequence number up to which to delete next, or null if no event is deletable. Only events whose entries
-    /// all lie below <paramref name="belowIndex"/> are deleted, so the remaining journal starts at or before that index.
+    /// Returns the sequence number up to which to delete journal events next, or null if no event is deletable. Only events
+    /// whose entries all lie below <paramref name="belowIndex"/> are deleted, so the remaining journal starts at or before
+    /// that index.
     /// </summary>
     /// <remarks>
-    /// Normally one slice is deleted per request. If deletion falls behind, the number of slices grows with the backlog;
-    /// otherwise the journal could grow without bound (seed 330003659).
+    /// Normally one slice is deleted per request. If deletion falls behind, the number of slices per request grows with the
+    /// backlog; otherwise the journal could grow without bound (found by a randomized test, seed 330003659).
     /// </remarks>
     public long? NextDeleteTo(long belowIndex) =>
         CountDeletableSlices(belowIndex) is > 0 and var due ? _slices[(due - 1) / BacklogDivisor].LastSequenceNr : null;
 
     /// <summary>
-    /// Returns the highest sequence number up to which one request may delete, keeping no trailing entries; 0 if there is none.
-    /// If the latest snapshot covered the whole log, the journal may begin with its event, as after an installed snapshot.
+    /// Returns the highest journal sequence number up to which events can be deleted if no trailing entries are kept, or 0 if
+    /// no event is deletable. If the latest snapshot covered the whole log, every event before its completion event is
+    /// deletable.
     /// </summary>
     public long MaxDeletable() =>
         _isLogCovered ? CompletedSequenceNr - 1

@@ -10,13 +10,16 @@ internal enum SnapshotSection : byte
     /// <summary>The first block, which contains the format version.</summary>
     Header = 0,
 
-    /// <summary>The library's own replicated state. Precedes the state machine's blocks.</summary>
+    /// <summary>The library's own replicated state (the session table). Precedes the state machine's blocks.</summary>
     Library = 1,
 
-    /// <summary>The application's state machine.</summary>
+    /// <summary>The state of the application's state machine.</summary>
     StateMachine = 2,
 
-    /// <summary>The state of the current or last manual restore. Precedes the state machine's blocks.</summary>
+    /// <summary>
+    /// The progress of the current manual snapshot restore and the result of the last one. Precedes the state machine's
+    /// blocks.
+    /// </summary>
     Replacement = 3,
 
     /// <summary>

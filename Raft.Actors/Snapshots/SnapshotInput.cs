@@ -24,7 +24,10 @@ internal abstract class SnapshotInput(long number, int chunkBytes) : IDisposable
     }
 }
 
-/// <summary>Reads a snapshot from the local state machine's view, at the pace of the snapshot store.</summary>
+/// <summary>
+/// Produces snapshot chunks from a point-in-time view of the local state machine, only as fast as the snapshot store writes
+/// them.
+/// </summary>
 internal sealed class LocalSnapshotInput : SnapshotInput
 {
     private readonly WriteSnapshot _write;
@@ -100,7 +103,8 @@ internal sealed class ReceivedSnapshotInput(
     public override bool IsAtEnd => Packer.Bytes == content.Bytes && !Packer.HasBufferedBytes;
 
     /// <summary>
-    /// Accepts a message if it continues the snapshot. Otherwise responds with the offset that was reached so far.
+    /// Accepts an InstallSnapshot message if it starts at the next expected offset. Otherwise responds with the offset
+    /// reached so far.
     /// </summary>
     public void Accept(InstallSnapshot message, IActorRef sender)
     {

@@ -14,7 +14,7 @@ internal sealed class SnapshotPolicy(SnapshotSettings settings, TimeSpan minBack
     private TimeSpan _notBefore;
     private int _failures;
 
-    /// <summary>The thresholds, which may be replaced at any time.</summary>
+    /// <summary>The snapshot settings, which may be reloaded at any time.</summary>
     public SnapshotSettings Settings { get; set; } = settings;
 
     /// <summary>

@@ -4,7 +4,7 @@ using Raft.Actors.Serialization;
 namespace Raft.Actors.Snapshots;
 
 /// <summary>
-/// Reports the result of reading back a stored snapshot to the snapshotter. <c>Problem</c> is null on success.
+/// Reports to the snapshotter whether a stored snapshot could be read back. <c>Problem</c> is null on success.
 /// </summary>
 internal sealed record ReadBackEnded(StoredSnapshot Snapshot, string? Problem);
 

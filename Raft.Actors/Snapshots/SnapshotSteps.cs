@@ -2,12 +2,14 @@ using Raft.Actors.StateMachine;
 
 namespace Raft.Actors.Snapshots;
 
-/// <summary>Asks the state machine actor for a point-in-time view for the snapshot with this number.</summary>
+/// <summary>
+/// Asks the state machine actor for a point-in-time view of its state, from which the snapshot with this number is written.
+/// </summary>
 internal sealed record TakeView(long Number);
 
 /// <summary>
-/// Delivers to the node a view of the state at an index, together with the library's own blocks. Both are absent for a
-/// <see cref="Checkpoint"/>.
+/// Delivers to the node a point-in-time view of the state machine at a log index, together with the serialized session table.
+/// Both are absent for a <see cref="Checkpoint"/>, which contains no state.
 /// </summary>
 internal sealed record ViewTaken(
     long Number,
@@ -29,8 +31,8 @@ internal sealed record ReplacementChecked(long RestoreId, RaftFailure? Response,
 /// <summary>Instructs the state machine actor to replace its state with a stored snapshot.</summary>
 /// <param name="Snapshot">The snapshot to restore.</param>
 /// <param name="LibraryOnly">
-/// Whether to restore only the library's blocks, because the state machine persists its own state
-/// (<c>raft.snapshots.restore-on-start = off</c>).
+/// Whether to restore only the library's own state, such as the session table, because the state machine persists its state
+/// itself (<c>raft.snapshots.restore-on-start = off</c>).
 /// </param>
 internal sealed record RestoreState(StoredSnapshot Snapshot, bool LibraryOnly);
 
@@ -40,13 +42,13 @@ internal sealed record StateRestored(StoredSnapshot Snapshot);
 /// <summary>Notifies the node that the snapshot could not be restored.</summary>
 internal sealed record RestoreFailed(StoredSnapshot Snapshot, string Reason);
 
-/// <summary>Instructs the snapshotter to write a view to the snapshot store.</summary>
+/// <summary>Instructs the snapshotter to write a point-in-time view of the state machine to the snapshot store.</summary>
 internal sealed record WriteSnapshot(ViewTaken View, Configuration Configuration, long ConfigurationIndex);
 
 /// <summary>Instructs the snapshotter to start receiving a snapshot from the leader, and carries the first chunk.</summary>
 internal sealed record BeginReceive(long Number, InstallSnapshot First, IActorRef Sender);
 
-/// <summary>Forwards a further chunk of the snapshot that is being received to the snapshotter.</summary>
+/// <summary>Passes the next chunk of an incoming snapshot from the node to the snapshotter.</summary>
 internal sealed record ReceiveChunk(long Number, InstallSnapshot Chunk, IActorRef Sender);
 
 /// <summary>Instructs the snapshotter to abandon the snapshot that it is writing or receiving.</summary>
@@ -83,7 +85,9 @@ internal sealed record TransferEnded(ServerId Follower, long Term, StoredSnapsho
     public JournalIdentity Journal { get; init; }
 }
 
-/// <summary>Notifies a replicator that the follower has installed a snapshot in the given journal.</summary>
+/// <summary>
+/// Notifies a replicator that its follower has installed a snapshot, and identifies the follower's journal.
+/// </summary>
 internal sealed record SnapshotInstalled(long Index, JournalIdentity Journal);
 
 /// <summary>

@@ -12,7 +12,7 @@ internal sealed class SnapshotSweep(SnapshotKeys keys, Action<object> sendToStor
     private (long Number, int Chunk)? _deleting;
     private bool _isRunning;
 
-    /// <summary>Starts a sweep, or queues it if one is in progress.</summary>
+    /// <summary>Starts deleting obsolete snapshot chunks, or queues the request if a sweep is already in progress.</summary>
     public void Begin(SweepSnapshots request)
     {
         if (_isRunning)
@@ -26,7 +26,10 @@ internal sealed class SnapshotSweep(SnapshotKeys keys, Action<object> sendToStor
         LoadAtOrBelow(SnapshotKeys.SequenceNr(request.Highest, int.MaxValue));
     }
 
-    /// <summary>Handles the result of a lookup: the highest remaining row, or null if there is none.</summary>
+    /// <summary>
+    /// Handles the result of a snapshot store lookup: the sequence number of the highest remaining row, or null if there is
+    /// none.
+    /// </summary>
     public void OnLoaded(long? sequenceNr)
     {
         if (sequenceNr is not { } found || found > _below)

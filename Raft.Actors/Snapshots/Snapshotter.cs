@@ -150,7 +150,8 @@ internal sealed class Snapshotter : UntypedActor
         }
         catch (Exception thrown)
         {
-            // The application's view is read here. An exception from it fails only this snapshot.
+            // This code enumerates the application's snapshot blocks. An exception from the application fails only this
+            // snapshot.
             Fail(thrown.Message);
         }
     }

@@ -134,8 +134,8 @@ internal sealed class StateReplacement
     }
 
     /// <summary>
-    /// Serializes this state as snapshot blocks that later steps do not modify. Returns no blocks if there has been no
-    /// restore.
+    /// Serializes the progress of the manual restore as snapshot blocks, which later log entries do not modify. Returns no
+    /// blocks if no restore is in progress and none has completed.
     /// </summary>
     public ImmutableArray<ReadOnlyMemory<byte>> Write()
     {
@@ -261,8 +261,8 @@ internal sealed class StateReplacement
         new($"restore {id} is not in progress", id < _completedId ? Outcome.Unknown : Outcome.NotDone);
 
     /// <summary>
-    /// Passes the state machine's blocks to a callback. The library's blocks are skipped, because they belong to the group
-    /// that took the snapshot.
+    /// Passes the state machine's blocks of the uploaded snapshot to a callback. The library's blocks, such as the session
+    /// table, are skipped, because they belong to the group that took the snapshot.
     /// </summary>
     private void Read(Action<ReadOnlyMemory<byte>> add, bool releaseChunks = false)
     {

@@ -21,10 +21,13 @@ internal sealed class StateRestoration(
 
     public StoredSnapshot Snapshot => request.Snapshot;
 
-    /// <summary>Whether only the library's blocks are restored, because the state machine persists its own state.</summary>
+    /// <summary>
+    /// Whether only the library's own state, such as the session table, is restored, because the state machine persists its
+    /// state itself.
+    /// </summary>
     public bool IsLibraryOnly => request.LibraryOnly;
 
-    /// <summary>The manual restore state that the snapshot contains.</summary>
+    /// <summary>The progress of a manual restore, as recorded in the snapshot.</summary>
     public StateReplacement Replacement { get; } = new();
 
     /// <summary>The number of the next chunk to load from the store.</summary>

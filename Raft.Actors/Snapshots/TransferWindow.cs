@@ -20,7 +20,7 @@ internal sealed class TransferWindow(long total, int maxChunkBytes, int maxInFli
     /// <summary>The offset of the next chunk to send.</summary>
     public long Next { get; private set; }
 
-    /// <summary>Whether all bytes were sent. Further messages only poll the follower.</summary>
+    /// <summary>Whether the whole snapshot was sent. Any further messages only poll the follower for its status.</summary>
     public bool IsAllSent => Next == total;
 
     /// <summary>Whether any message is awaiting a response.</summary>

@@ -5,8 +5,8 @@ internal interface ICommandFilter
 {
     /// <summary>
     /// Returns the reason why a command is a no-op in any state, or null if the command is meant for this state machine. The
-    /// client of a rejected command receives <see cref="Protocol.InvalidRequest"/>. The command is still applied, so that
-    /// sessions advance as they do on a server of version 0.1.0.
+    /// client of a rejected command receives <see cref="Protocol.InvalidRequest"/>. The command is still applied, so that the
+    /// session table stays identical to that of servers running version 0.1.0.
     /// </summary>
     string? GetRejectionReason(EncodedPayload command);
 }

@@ -19,10 +19,16 @@ public interface IDurableStateMachine : IStateMachine, IDisposable
 {
     /// <summary>Opens the state at its last commit, or creates an empty state. Called before any other member.</summary>
     /// <param name="directory">An existing directory that is reserved for this server's state.</param>
-    /// <returns>The bookmark stored by the last commit, or an empty buffer for a new state.</returns>
+    /// <returns>
+    /// The bookmark (the library's opaque recovery data) that was passed to the last <see cref="Commit"/>, or an empty buffer
+    /// for a new state.
+    /// </returns>
     ReadOnlyMemory<byte> Open(string directory);
 
-    /// <summary>Atomically stores all changes since the last commit, together with a bookmark.</summary>
+    /// <summary>
+    /// Atomically stores all changes since the last commit, together with a bookmark from which the library resumes after a
+    /// restart.
+    /// </summary>
     /// <param name="bookmark">
     /// The library's own state: the last applied entry, log time and client sessions. Store it unmodified. The library never
     /// changes the buffer.

@@ -55,7 +55,10 @@ internal sealed class DataOrigin(string directory, string journalFile)
         }
     }
 
-    /// <summary>Records the current files as the originals.</summary>
+    /// <summary>
+    /// Writes the current creation times to the <c>origin</c> file, which marks this directory as the original rather than a
+    /// copy.
+    /// </summary>
     public void Record() => Record(CreationTimeOf(JournalPath));
 
     /// <summary>
@@ -76,8 +79,9 @@ internal sealed class DataOrigin(string directory, string journalFile)
     }
 
     /// <summary>
-    /// Records the creation time that the file has under its final name. Until that is known, the file records the lock file's
-    /// creation time instead, so that after a crash at any step the original is accepted and a copy is refused.
+    /// Records the creation time that the <c>origin</c> file has after it is renamed into place. Until that time is known,
+    /// the file records the lock file's creation time instead, so that after a crash at any step the original directory is
+    /// accepted and a copy is refused.
     /// </summary>
     private void RecordAfterRename(string? journal)
     {
@@ -86,7 +90,8 @@ internal sealed class DataOrigin(string directory, string journalFile)
             + new string('\n', FileName.Length);
         AtomicFile.Replace(Path, _ => Encoding.UTF8.GetBytes(provisional), isDurable: true);
 
-        // An inherited time would also match the `origin` of an older backup that is restored into this directory.
+        // Reset the creation time: one inherited through NTFS tunnelling would also match the `origin` file of an older
+        // backup that is restored into this directory.
         File.SetCreationTimeUtc(Path, File.GetLastWriteTimeUtc(Path));
         var content = Content(FileName, Path, journal);
         using var file = File.OpenHandle(Path, FileMode.Open, FileAccess.Write);

@@ -22,7 +22,7 @@ internal sealed class DirectoryLock : IDisposable
 
     private DirectoryLock(FileStream file) => _file = file;
 
-    /// <summary>Acquires the exclusive lock.</summary>
+    /// <summary>Acquires the exclusive lock on a server's directory.</summary>
     /// <exception cref="JournalInUseException">Another process or actor system holds the lock.</exception>
     /// <exception cref="RaftConfigurationException">The directory cannot be locked.</exception>
     public static DirectoryLock Acquire(string directory, string group, ServerId server)

@@ -5,7 +5,7 @@ namespace Raft.Actors.Storage;
 /// <summary>An empty marker file that identifies a server's directory as holding a partition map.</summary>
 internal static class GroupKindMarker
 {
-    /// <summary>Returns the name of the marker file for a kind of map. An ordinary group has no marker.</summary>
+    /// <summary>Returns the name of the marker file for a kind of partition map. An ordinary group has no marker.</summary>
     public static string NameOf(GroupKind map) => map == GroupKind.FixedMap ? "map-of-fixed-partitions" : "map-of-partitions";
 
     /// <summary>Returns the kind of group stored in a directory, or null if it has neither a journal nor a marker.</summary>

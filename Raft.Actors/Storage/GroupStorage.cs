@@ -56,14 +56,15 @@ internal abstract class GroupStorage(string group, ServerId server) : IDisposabl
     public virtual IEnumerable<string> GetStartupErrors() => [];
 
     /// <summary>
-    /// Marks the data as the original even if it is a copy, because an operator has made it the group's data.
+    /// Accepts a copied data directory as the original, so that startup no longer refuses it. Called when an operator has
+    /// deliberately made the copy the group's data.
     /// </summary>
     public virtual void AcceptCopy()
     {
     }
 
-    /// <summary>Converts the journal to another kind, preserving every event.</summary>
-    /// <returns><see langword="false"/> if the journal was already of that kind.</returns>
+    /// <summary>Converts the journal to another format (segment files or SQLite), preserving every event.</summary>
+    /// <returns><see langword="false"/> if the journal already had that format.</returns>
     /// <exception cref="RaftConfigurationException">
     /// The storage does not support conversion, or an I/O error occurred.
     /// </exception>

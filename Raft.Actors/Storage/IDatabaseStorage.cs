@@ -10,7 +10,7 @@ namespace Raft.Actors.Storage;
 /// </summary>
 internal interface IDatabaseStorage
 {
-    /// <summary>The Akka setup with which the plugins connect to their databases.</summary>
+    /// <summary>The Akka <c>Setup</c> with which the persistence plugins connect to their databases.</summary>
     Setup Setup { get; }
 
     /// <summary>
@@ -35,7 +35,7 @@ internal interface IDatabaseStorage
     GroupStorage OpenPostgres(RaftStorageSettings settings, string group, ServerId server, bool mustExist);
 }
 
-/// <summary>Loads Raft.Sql when the first group needs it.</summary>
+/// <summary>Loads the optional package Raft.Sql when the first group needs it.</summary>
 internal sealed class Databases
 {
     private IDatabaseStorage? _loaded;

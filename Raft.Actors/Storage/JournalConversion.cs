@@ -3,8 +3,8 @@ using Raft.Actors.Storage.Files;
 namespace Raft.Actors.Storage;
 
 /// <summary>
-/// Converts the journal in a server's directory to another kind. Events keep their sequence numbers, bytes and writer ids, so
-/// the server keeps its term, vote, log and identity. Other files are not affected.
+/// Converts the journal in a server's directory between segment files and SQLite. Events keep their sequence numbers, bytes
+/// and writer ids, so the server keeps its term, vote, log and identity. Other files are not affected.
 /// </summary>
 /// <remarks>
 /// The new journal is written to the subdirectory <c>converting</c>, synced, and compared with the old one. Renaming that
@@ -53,7 +53,8 @@ internal static class JournalConversion
             Compare(next, old.Read(), written.Read());
         }
 
-        // The new database file will not have the creation time that `origin` records.
+        // Clear the journal's creation time in the `origin` file. Otherwise the new database file would be mistaken for a
+        // copy.
         new DataOrigin(directory, JournalDirectory.DatabaseFileName).RecordWithoutJournal();
         Directory.Move(next, PathOf(directory, kind));
         DurableDirectory.Sync(directory);

@@ -4,7 +4,9 @@ using Raft.Actors.Storage.Segments;
 
 namespace Raft.Actors.Storage;
 
-/// <summary>Detects the kind of journal in a server's directory, and selects the kind to use.</summary>
+/// <summary>
+/// Detects the kind of journal (segment files or SQLite) in a server's directory, and selects the kind to use.
+/// </summary>
 internal static class JournalDirectory
 {
     /// <summary>The file name of a SQLite journal.</summary>
@@ -58,7 +60,7 @@ internal static class JournalDirectory
             .Select(FileOwner.Of).First();
 
 #pragma warning disable CA1308 // The settings write these names in small letters.
-    /// <summary>Returns the name of a kind as it is written in <c>raft.storage.journal</c>.</summary>
+    /// <summary>Returns the name of a journal kind as it is written in <c>raft.storage.journal</c>.</summary>
     public static string NameOf(JournalKind kind) => kind.ToString().ToLowerInvariant();
 #pragma warning restore CA1308
 }

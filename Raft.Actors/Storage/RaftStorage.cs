@@ -27,7 +27,8 @@ public sealed class RaftStorage : IDisposable
 {
     private const string Postgres = "raft.storage.provider = 'postgres'";
 
-    // With two dedicated threads, a group never waits for another group's I/O. That does not scale to a thousand groups.
+    // With two dedicated threads, a group never waits for another group's I/O. That does not scale to a thousand groups, so
+    // above this count the groups share threads.
     private const int MaxGroupsWithDedicatedThreads = 16;
 
     private static readonly ConditionalWeakTable<ActorSystem, ConcurrentQueue<RaftStorage>> BySystem = [];
@@ -50,7 +51,8 @@ public sealed class RaftStorage : IDisposable
     public Config Config { get; }
 
     /// <summary>
-    /// The Akka setup with which the plugins connect to their databases. The actor system must be created with it.
+    /// The Akka <c>Setup</c> with which the persistence plugins connect to their databases. The actor system must be created
+    /// with it.
     /// </summary>
     public Setup Setup { get; }
 
@@ -205,7 +207,8 @@ public sealed class RaftStorage : IDisposable
             return;
         }
 
-        // WhenTerminated waits only for the callback that was registered last, which runs first. So register again at the end.
+        // WhenTerminated waits only for the termination callback that was registered last, which runs first. Register the
+        // callback again just before termination, so that it is the last one.
         CoordinatedShutdown.Get(system).AddTask(CoordinatedShutdown.PhaseBeforeActorSystemTerminate, "release-raft-storage", () =>
         {
             system.RegisterOnTermination(ReleaseAll);
@@ -253,7 +256,10 @@ public sealed class RaftStorage : IDisposable
             ?? GroupSections.Read(system, group, RaftStorageSettings.Read).Directory),
         group);
 
-    /// <summary>Verifies that the stored group of this name is of the kind that the server runs.</summary>
+    /// <summary>
+    /// Verifies that the data stored under the group's name belongs to the kind of group (ordinary or partition map) that the
+    /// server runs.
+    /// </summary>
     /// <exception cref="RaftConfigurationException">The storage holds another kind of group under that name.</exception>
     internal static void RequireKind(Config system, RaftSettings server)
     {

@@ -54,7 +54,7 @@ internal sealed class ServerMetrics(string group, ServerId server)
     /// <summary>The size and time of the newest snapshot, or null if there is none.</summary>
     public SnapshotSample? Snapshot { get; private set; }
 
-    /// <summary>The last consistency check, and any damage or divergence.</summary>
+    /// <summary>The result of the last replica consistency check, and any unrepaired damage or divergence.</summary>
     public IntegrityStatus Integrity { get; private set; } = new();
 
     /// <summary>The followers' replication progress. Empty unless this server is the leader.</summary>
@@ -133,7 +133,7 @@ internal sealed class ServerMetrics(string group, ServerId server)
     /// <summary>Counts a restart of the node after a failure.</summary>
     public void RecordRestart() => Instruments.NodeRestarts.Add(1, _tags);
 
-    /// <summary>Counts a repair of the state.</summary>
+    /// <summary>Counts a repair of a damaged or diverged state, snapshot or journal segment.</summary>
     public void RecordRepair() => Instruments.Repairs.Add(1, _tags);
 
     /// <summary>Sets the integrity status that the gauges report.</summary>

@@ -12,8 +12,7 @@ internal sealed class ChangesActor(ChangeFeed feed, WatchSettings settings) : Un
     /// <summary>The actor's name under the group's supervisor.</summary>
     public const string Name = "changes";
 
-    // The same limit as for other messages that must not block the connection, and far below Akka.Remote's
-    // maximum-frame-size.
+    // Small enough not to delay other messages on the connection, and far below Akka.Remote's maximum-frame-size.
     private const int MaxBytesPerResponse = 64 * 1024;
 
     private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(1);
@@ -90,7 +89,8 @@ internal sealed class ChangesActor(ChangeFeed feed, WatchSettings settings) : Un
         }
         else if (!hasLeader)
         {
-            // An empty response would keep the watch silent for as long as this server is cut off or removed.
+            // Fail the read: an empty response would hide from the client that this server is partitioned or removed and
+            // receives no changes.
             Sender.Tell(new Unavailable("it has no leader, so it may be missing changes"), Self);
         }
         else if (_pendingReads.Count >= settings.MaxWaiting)
@@ -111,8 +111,8 @@ internal sealed class ChangesActor(ChangeFeed feed, WatchSettings settings) : Un
     }
 
     /// <summary>
-    /// Requests the end of the group's log. The response applies only to reads that are already pending, because the log may
-    /// have grown before a later read arrives.
+    /// Asks the group for the index at which its log ends. The response applies only to reads that are already pending,
+    /// because the log may have grown before a later read arrives.
     /// </summary>
     private void RequestLogEnd()
     {

@@ -20,7 +20,7 @@ internal sealed class UserList(ImmutableArray<User> users)
     private const string HashPrefix = "sha256:";
     private const int MinTokenLength = 16;
 
-    // Caches the lookup, because a connection presents one certificate for many requests.
+    // Caches each certificate's user, because a connection presents one certificate for many requests.
     private readonly ConditionalWeakTable<X509Certificate2, StrongBox<User?>> _usersByCertificate = [];
 
     /// <summary>Whether authentication is disabled because no users are configured.</summary>

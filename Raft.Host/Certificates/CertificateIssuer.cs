@@ -41,7 +41,8 @@ internal static class CertificateIssuer
         request.CertificateExtensions.Add(X509AuthorityKeyIdentifierExtension.CreateFromCertificate(
             authority, includeKeyIdentifier: true, includeIssuerAndSerial: false));
 
-        // Akka.Remote connects in both directions, even to clients, so every certificate needs both usages.
+        // Akka.Remote connects in both directions, even to clients, so every certificate must allow both server and client
+        // authentication.
         request.CertificateExtensions.Add(
             new X509EnhancedKeyUsageExtension([ServerAuthentication, ClientAuthentication], critical: false));
         request.CertificateExtensions.Add(

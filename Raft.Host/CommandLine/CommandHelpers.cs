@@ -3,7 +3,7 @@ using System.Globalization;
 
 namespace Raft.Host.CommandLine;
 
-/// <summary>The command line is invalid; the message describes the problem.</summary>
+/// <summary>The exception that is thrown when the command line is invalid. The message describes the problem.</summary>
 internal sealed class UsageException(string message, Exception? cause = null) : Exception(message, cause);
 
 /// <summary>Options and helpers shared by several commands.</summary>

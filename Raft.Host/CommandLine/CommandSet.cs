@@ -120,8 +120,8 @@ internal sealed class CommandSet
         var invocation = new InvocationConfiguration { EnableDefaultExceptionHandler = false, Output = output, Error = error };
         if (_local.Contains(command) || command.Name == LockCommand.Name)
         {
-            // By default the parser ends the process two seconds after a signal. Servers and commands run under a lock need
-            // longer to shut down.
+            // By default the parser ends the process two seconds after a signal. Servers, and the child process of the lock
+            // command, need longer to shut down.
             invocation.ProcessTerminationTimeout = null;
         }
 

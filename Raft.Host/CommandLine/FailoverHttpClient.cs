@@ -90,8 +90,9 @@ internal sealed class FailoverHttpClient(ImmutableArray<Uri> urls, TimeSpan? tim
     public void Dispose() => _client.Dispose();
 
     /// <summary>
-    /// Resolves a path against a base URL. A path with a leading slash addresses the process rather than a group. It stays
-    /// under the application's prefix, because the same path at the root may belong to the application.
+    /// Resolves a path against a base URL. A path with a leading slash addresses the process rather than a group. The result
+    /// stays under the prefix at which the Raft endpoints are mapped, because the same path at the root may belong to the
+    /// hosting application.
     /// </summary>
     private static Uri Resolve(Uri url, string path) =>
         new(url, !path.StartsWith('/') ? path : (url.Segments is [.., "groups/", _] ? "../.." : ".") + path);

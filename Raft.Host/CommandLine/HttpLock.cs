@@ -113,8 +113,8 @@ internal sealed class HttpLock(HttpClient client, ImmutableArray<Uri> urls, stri
             var (status, _) = await SendAsync(
                 HttpMethod.Delete, Token > 0 ? TokenQuery : string.Empty, _settings.EffectiveRenewalInterval);
 
-            // The lock was granted, but the response was lost. Releasing requires a token, which the holder gets by acquiring
-            // again.
+            // The lock was granted, but the response was lost. Releasing requires the fencing token, so acquire the lock
+            // again to obtain it.
             if (status == HttpStatusCode.BadRequest && Token == 0
                 && await SendAsync(HttpMethod.Post, string.Empty, _settings.EffectiveRenewalInterval)
                     is (HttpStatusCode.OK, var body))

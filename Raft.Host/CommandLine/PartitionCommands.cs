@@ -11,7 +11,7 @@ internal static class PartitionCommands
     public static Command Create(ServerOptions options)
     {
         var id = new Argument<int>("id") { Description = "A partition's id, such as 7" };
-        var target = new Argument<int>("into") { Description = "The partition that receives the slots" };
+        var target = new Argument<int>("into") { Description = "The partition that receives the key slots" };
         var server = new Argument<string>("server") { Description = "A server's id, such as n2" };
         var use = new Argument<string>("use") { Description = "What the server may host" };
         use.AcceptOnlyFromAmong(PartitionEndpoints.Uses);

@@ -26,7 +26,7 @@ internal static class ProcessTree
             return;
         }
 
-        // Suspend each process first, so that it cannot start children during the traversal.
+        // Suspend each process before looking for its children, so that it cannot start new ones during the traversal.
         var members = new Dictionary<int, Member>();
         for (var found = Read().Where(member => member.Id == root).ToList(); found.Count > 0;)
         {

@@ -11,7 +11,8 @@ namespace Raft.Host.CommandLine;
 /// <summary>The <c>snapshot</c> command, which takes, exports, imports and verifies snapshots.</summary>
 internal static class SnapshotCommands
 {
-    // A partition map's snapshot has only client sessions before the map, and their cached results contain the map too.
+    // How much of a snapshot is searched for a partition map. Only the session table precedes the map, and its retained
+    // results also contain the map.
     private const int MapSearchBytes = 4 << 20;
 
     public static Command Create(ServerOptions options)
@@ -72,8 +73,9 @@ internal static class SnapshotCommands
     }
 
     /// <summary>
-    /// Verifies a file's checksums, and rejects the partition maps that version 0.1.0 exported. The header does not name the kind
-    /// of group, so a map is recognized by its JSON, which begins with the group's identity.
+    /// Verifies a snapshot file's checksums, and rejects a file that holds only a partition map, which version 0.1.0 could
+    /// export. The header does not name the kind of group, so a map is recognized by its JSON, which begins with the group's
+    /// identity.
     /// </summary>
     private static async Task<SnapshotFileHead> VerifyBackupAsync(FileStream file)
     {
@@ -95,7 +97,8 @@ internal static class SnapshotCommands
     }
 
     /// <summary>
-    /// Runs a transfer against the first reachable server, with a progress bar if the output is a terminal.
+    /// Runs a snapshot upload or download against the first reachable server, with a progress bar if the output is a
+    /// terminal.
     /// </summary>
     private static async Task<int> CopyAsync(
         ServerOptions options, ParseResult parsed, Func<HttpClient, Action<long, long?>?, Task<int>> copy)
@@ -195,7 +198,9 @@ internal static class SnapshotCommands
             + "upgrade it, or add --stale and use the server's own address");
     }
 
-    /// <summary>Requests a new snapshot, and then the latest one, even if the server declined to take a new one.</summary>
+    /// <summary>
+    /// Asks the server to take a snapshot, and then downloads its latest one, even if it declined to take a new one.
+    /// </summary>
     private static async Task<HttpResponseMessage> RequestLatestAsync(HttpClient client)
     {
         var taken = await client.PostAsync("snapshots", null);

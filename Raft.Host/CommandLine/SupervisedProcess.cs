@@ -15,8 +15,9 @@ internal sealed class SupervisedProcess : IDisposable
     private const string MarkerVariable = "RAFT_LOCK_WRAPPER";
 
     /// <summary>
-    /// The watchdog script. It suspends each process before listing its children, so that no new ones can be started. If this
-    /// process is killed before it has sent the child's id, the script finds the child by a marker in its environment.
+    /// The watchdog's shell script. It suspends each process before listing its children, so that no new ones can be started.
+    /// If this process is killed before it has sent the child's id, the script finds the child by a marker in its
+    /// environment.
     /// </summary>
     private const string WatchdogScript = """
         trap '' HUP INT QUIT TERM

@@ -7,7 +7,8 @@ namespace Raft.Host.CommandLine;
 /// <summary>The diagnostic and repair commands: <c>log</c>, <c>settings</c>, <c>bundle</c> and <c>entry</c>.</summary>
 internal static class SupportCommands
 {
-    // A load balancer that picks one of three servers at random passes this many probes once in 2,187 times.
+    // The number of status requests used to detect a load balancer. One that picks among three servers at random goes
+    // undetected once in 2,187 times.
     private const int IdentityProbes = 8;
 
     private static readonly (string Name, string Path)[] Parts =
@@ -82,7 +83,10 @@ internal static class SupportCommands
         return ExitCode.Success;
     }
 
-    /// <summary>Rejects a URL that leads to several servers: the bundle would show their parts as one server's.</summary>
+    /// <summary>
+    /// Rejects the URL of a load balancer, because the bundle would attribute the logs and settings of several servers to
+    /// one.
+    /// </summary>
     private static async Task RequireSingleServerAsync(Uri url, CancellationToken cancellationToken)
     {
         using var server = new FailoverHttpClient([url]);
@@ -112,7 +116,7 @@ internal static class SupportCommands
         }
         catch (HttpRequestException)
         {
-            // The bundle repeats this request, and records the failure.
+            // The bundle requests the status again later, and records the failure then.
             return null;
         }
     }

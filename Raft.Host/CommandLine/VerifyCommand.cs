@@ -47,7 +47,9 @@ internal static class VerifyCommand
         return command;
     }
 
-    /// <summary>Returns the reason why a check counts as failed, or null if it succeeded.</summary>
+    /// <summary>
+    /// Returns the reason why a consistency check of the replicas counts as failed, or null if it succeeded.
+    /// </summary>
     private static string? FailureOf(JsonObject result, string? source)
     {
         if (result["replicas"] is not JsonArray replicas)
@@ -62,8 +64,8 @@ internal static class VerifyCommand
 
         var others = replicas.Where(static replica => (string?)replica!["outcome"] != "agrees").ToList();
         return source is not null
-                ? $"{source} was not used as the source: that needs a check without a majority, in which all voters take part, "
-                    + "and a source that has caught up"
+                ? $"{source} was not used as the source: that requires a consistency check in which all voters take part and "
+                    + $"no majority agrees, and a source that has caught up"
             : others.Count > 0 ? $"not verified: {string.Join(", ", others.Select(static replica => replica!["id"]))}"
             : (string?)result["outcome"] == "consistent" ? null
             : (string?)result["summary"];
@@ -92,7 +94,7 @@ internal static class VerifyCommand
 
     private static string? Describe(string? outcome) => outcome switch
     {
-        "noHash" => "reported no hash: it is down, behind, isolated, or of a release without checks",
+        "noHash" => "reported no hash: it is down, behind, out of service, or runs a release without consistency checks",
         "notHashable" => "has no canonical snapshot (docs/guide/state-machines.md), or failed to read it",
         "notCompared" => "was not compared: too few replicas reported a hash in its format",
         "outvoted" => "differs, and is being repaired",

@@ -14,11 +14,12 @@ namespace Raft.Host.Hosting;
 internal static class EnvironmentOverrides
 {
     /// <summary>
-    /// The variable with the bearer token that commands authenticate with (<c>host.http.users</c>). Servers ignore it.
+    /// The environment variable with the bearer token that CLI commands authenticate with (<c>host.http.users</c>). Servers
+    /// ignore it.
     /// </summary>
     public const string TokenVariable = "RAFT_HTTP_TOKEN";
 
-    /// <summary>The variable with the URLs that commands contact. Servers ignore it.</summary>
+    /// <summary>The environment variable with the server URLs that CLI commands contact. Servers ignore it.</summary>
     public const string UrlVariable = "RAFT_URL";
 
     private const string Prefix = "RAFT_";

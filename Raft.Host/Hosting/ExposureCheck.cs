@@ -12,7 +12,7 @@ internal enum InsecureMode
     /// <summary>HTTP may be served without TLS or without authentication.</summary>
     Http,
 
-    /// <summary>As <see cref="Http"/>, and peer traffic may also run without mutual TLS.</summary>
+    /// <summary>HTTP may be served without TLS or authentication, and peer traffic may run without mutual TLS.</summary>
     On,
 }
 

@@ -13,41 +13,45 @@ internal sealed record HostSettings
 {
     private const string Tcp = "akka.remote.dot-netty.tcp";
 
-    /// <summary><c>host.system-name</c>.</summary>
+    /// <summary>The name of the actor system (<c>host.system-name</c>).</summary>
     public required string SystemName { get; init; }
 
-    /// <summary><c>host.http-url</c>.</summary>
+    /// <summary>The address and port that the HTTP API listens on (<c>host.http-url</c>).</summary>
     public required HttpEndpoint Http { get; init; }
 
-    /// <summary><c>host.request-timeout</c>.</summary>
+    /// <summary>The timeout of an HTTP request (<c>host.request-timeout</c>).</summary>
     public required TimeSpan RequestTimeout { get; init; }
 
-    /// <summary><c>host.writes-on-follower</c>.</summary>
+    /// <summary>
+    /// Whether a follower forwards writes to the leader or redirects the client (<c>host.writes-on-follower</c>).
+    /// </summary>
     public required WritesOnFollower WritesOnFollower { get; init; }
 
-    /// <summary><c>host.http-addresses</c>, by server id.</summary>
+    /// <summary>The HTTP URL of each server, by server id (<c>host.http-addresses</c>).</summary>
     public required ImmutableDictionary<string, Uri> HttpAddresses { get; init; }
 
-    /// <summary><c>host.http.allowed-hosts</c>.</summary>
+    /// <summary>The host names that are accepted in the Host header (<c>host.http.allowed-hosts</c>).</summary>
     public required ImmutableArray<string> AllowedHosts { get; init; }
 
-    /// <summary><c>host.http.users</c>.</summary>
+    /// <summary>The users of the HTTP API and their roles (<c>host.http.users</c>).</summary>
     public required UserList Users { get; init; }
 
-    /// <summary>The other settings of <c>host.http</c>.</summary>
+    /// <summary>The resource limits for HTTP clients (section <c>host.http</c>).</summary>
     public required HttpLimits HttpLimits { get; init; }
 
-    /// <summary><c>host.lock-groups</c>.</summary>
+    /// <summary>The groups that serve locks instead of a key-value store (<c>host.lock-groups</c>).</summary>
     public required ImmutableArray<string> LockGroups { get; init; }
 
-    /// <summary><c>host.insecure</c>.</summary>
+    /// <summary>The unprotected traffic that is allowed on non-loopback addresses (<c>host.insecure</c>).</summary>
     public required InsecureMode Insecure { get; init; }
 
-    /// <summary><c>host.shutdown-timeout</c>.</summary>
+    /// <summary>
+    /// The time limit for a graceful shutdown, after which in-flight requests are aborted (<c>host.shutdown-timeout</c>).
+    /// </summary>
     public required TimeSpan ShutdownTimeout { get; init; }
 
     /// <summary>
-    /// Reads the section from a configuration to which <see cref="NodeConfiguration"/> has added the defaults.
+    /// Reads the <c>host</c> section from a configuration to which <see cref="NodeConfiguration"/> has added the defaults.
     /// </summary>
     /// <exception cref="RaftConfigurationException">A setting is malformed; the message names it.</exception>
     public static HostSettings Create(Config config)

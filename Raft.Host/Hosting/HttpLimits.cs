@@ -8,19 +8,22 @@ internal sealed record HttpLimits
 {
     private const long MinMemory = 32 * 1024 * 1024;
 
-    /// <summary><c>host.http.max-connections</c>.</summary>
+    /// <summary>The maximum number of concurrent HTTP connections (<c>host.http.max-connections</c>).</summary>
     public int MaxConnections { get; init; } = 1000;
 
-    /// <summary><c>host.http.max-watchers</c>.</summary>
+    /// <summary>The maximum number of concurrent <c>/watch</c> streams (<c>host.http.max-watchers</c>).</summary>
     public int MaxWatchers { get; init; } = 500;
 
-    /// <summary><c>host.http.max-sessions-per-client</c>.</summary>
+    /// <summary>
+    /// The maximum number of sessions that one client address may have on this server
+    /// (<c>host.http.max-sessions-per-client</c>).
+    /// </summary>
     public int MaxSessionsPerClient { get; init; } = 1000;
 
-    /// <summary><c>host.http.max-memory</c>, in bytes.</summary>
+    /// <summary>The memory budget for all large requests and responses, in bytes (<c>host.http.max-memory</c>).</summary>
     public long MaxMemory { get; init; } = 256 * 1024 * 1024;
 
-    /// <summary>Reads the section.</summary>
+    /// <summary>Reads the limits from the section <c>host.http</c>.</summary>
     /// <exception cref="RaftConfigurationException">A setting is malformed; the message names it.</exception>
     public static HttpLimits Create(Config config) => new()
     {

@@ -116,8 +116,8 @@ internal sealed record NodeConfiguration(
             $"akka.coordinated-shutdown.default-phase-timeout = {(long)host.ShutdownTimeout.TotalMilliseconds + 1000}ms")
             .WithFallback(config);
 
-        // The library adds its defaults only when it starts, but Akka.Remote listens earlier. Without the serializer it would
-        // drop the first messages from peers and log a misleading warning.
+        // The library adds its default settings only when it starts, but Akka.Remote listens earlier. Without the library's
+        // serializer, Akka.Remote would drop the first messages from peers and log a misleading warning.
         return new NodeConfiguration(config.WithFallback(RaftSettings.DefaultConfig()), groups, host, bindHost, port);
     }
 

@@ -16,8 +16,8 @@ internal sealed class ClusterMembers
     private ClusterMembers(AkkaCluster cluster) => _cluster = cluster;
 
     /// <summary>
-    /// Creates the view and starts logging membership changes, or returns null if the actor system is not clustered. Call it
-    /// only once: all groups of a host share the instance.
+    /// Creates the view of the Akka.Cluster membership and starts logging its changes, or returns null if the actor system is
+    /// not clustered. Call it only once: all groups of a host share the instance.
     /// </summary>
     public static ClusterMembers? Of(ActorSystem system)
     {

@@ -87,7 +87,8 @@ internal static class HttpApi
                 ? KeyEndpoints(group, feed, gateway, settings, application)
                 : [routes => LockEndpoints.Map(routes, _ => new LockEndpoints(gateway, settings))];
 
-            // Routes that exist for only one kind of group are mapped at the root for the first group of that kind.
+            // Key-value routes are mapped at the root for the first key-value group, and lock routes for the first lock
+            // group.
             foreach (var builderForGroup in
                 RouteBuilders(group == groups.First(other => other.Feed is null == group.Feed is null)))
             {

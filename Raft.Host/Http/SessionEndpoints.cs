@@ -49,7 +49,10 @@ internal sealed class SessionEndpoints(RaftGateway gateway, HttpApiSettings sett
         };
     }
 
-    /// <summary>Rejects the header's name from version 0.1. Ignoring it would discard results that the client awaits.</summary>
+    /// <summary>
+    /// Parses the lowest pending sequence number. The header's old name from version 0.1 is rejected, because ignoring it
+    /// would discard results that the client awaits.
+    /// </summary>
     private static long? LowestPending(IHeaderDictionary headers) => headers.ContainsKey(OldLowestPendingHeader)
         ? throw Refused($"{OldLowestPendingHeader} was renamed in version 0.2; use {LowestPendingHeader}")
         : Number(headers, LowestPendingHeader);

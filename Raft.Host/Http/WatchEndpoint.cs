@@ -90,7 +90,7 @@ internal sealed class WatchEndpoint(
             return;
         }
 
-        // An index beyond the end of the log refers to a previous log: the group was lost and bootstrapped again.
+        // A start index beyond the end of the log comes from a previous log: the group was lost and bootstrapped again.
         var isBeyond = false;
         if (from > feed.Last + 1)
         {
@@ -161,7 +161,8 @@ internal sealed class WatchEndpoint(
                 case FillResult.NoChanges:
                     end.ThrowIfCancellationRequested();
 
-                    // Require two failed checks in a row, so that an ordinary election does not end the stream.
+                    // End the stream only if this server has no leader at two keep-alives in a row, so that an ordinary
+                    // election does not end it.
                     var hasLeader = await HasLeaderAsync(end);
                     if (!hasLeader && !hadLeader)
                     {

@@ -102,8 +102,8 @@ internal sealed class RunningNode
     }
 
     /// <summary>
-    /// Shuts down gracefully, so that no client is left waiting: the node responds to its in-flight requests (the library
-    /// does this in an earlier phase), HTTP delivers those responses, and then the actor system terminates.
+    /// Shuts down gracefully, so that no client is left waiting: the node responds to its in-flight requests (in an earlier
+    /// phase of Akka's coordinated shutdown), the HTTP server delivers those responses, and then the actor system terminates.
     /// </summary>
     public Task StopAsync() => _shutdown.Run(CoordinatedShutdown.ClrExitReason.Instance);
 

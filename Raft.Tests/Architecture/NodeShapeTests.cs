@@ -39,8 +39,8 @@ public sealed class NodeShapeTests
         FieldsOf("Raft.Actors.Node.State"), static field => $"{field.FieldType}".Contains("Akka", StringComparison.Ordinal));
 
     /// <summary>
-    /// A component that holds the node or a callback could re-enter its caller. Follow-up actions belong in the node's
-    /// <c>Settle</c>.
+    /// A component of <c>RaftNode</c> that holds the node or a callback could re-enter its caller. Follow-up actions belong
+    /// in <c>RaftNode.Settle</c>.
     /// </summary>
     [Fact]
     public void No_component_holds_the_node_or_a_callback() => Assert.DoesNotContain(

@@ -78,7 +78,8 @@ public sealed class ClientLivenessTests
     }
 
     /// <summary>
-    /// The new log is longer than the old one, so no server can detect that the watch's index belongs to another log.
+    /// The log of the re-created group is longer than the old one, so no server can detect that the watch's index belongs to
+    /// another log.
     /// </summary>
     [Theory]
     [InlineData(false)]
@@ -151,7 +152,8 @@ public sealed class ClientLivenessTests
         return machine;
     }
 
-    // A simulated world is bound to the thread that creates it, and xUnit may run the constructor on a different thread.
+    // A simulation is bound to the thread that creates it, and xUnit may run the test class's constructor on a different
+    // thread.
     private void StartGroup()
     {
         _clock = new SimulatedWorld(1, new Trace(keepsText: false));

@@ -71,7 +71,9 @@ public sealed class RaftClientTests : Akka.TestKit.Xunit2.TestKit
         await _servers.ExpectNoMsgAsync(TimeSpan.FromMilliseconds(100));
     }
 
-    /// <summary>Only the last step of a restore replaces the state.</summary>
+    /// <summary>
+    /// Only <c>CompleteRestore</c> replaces the state, so only its timeout leaves the outcome of a snapshot restore unknown.
+    /// </summary>
     [Fact]
     public async Task Timed_out_restore_step_is_NotDone_unless_it_is_CompleteRestore()
     {
@@ -189,7 +191,10 @@ public sealed class RaftClientTests : Akka.TestKit.Xunit2.TestKit
         Assert.Equal(Outcome.Unknown, (await _caller.ExpectMsgAsync<SessionExpired>()).Outcome);
     }
 
-    /// <summary>The next leader may run a different release or have different limits.</summary>
+    /// <summary>
+    /// A retry can be rejected although the first attempt was accepted, because the next leader may run a different release
+    /// or have different limits.
+    /// </summary>
     [Theory]
     [InlineData("refused", Outcome.NotDone)]
     [InlineData("unknown", Outcome.Unknown)]
@@ -219,7 +224,7 @@ public sealed class RaftClientTests : Akka.TestKit.Xunit2.TestKit
         Assert.Equal(new KeepSessionAlive(40, 2), (await NextRequestAsync()).Request);
     }
 
-    /// <summary>The next command registers a new session instead.</summary>
+    /// <summary>After a session has expired, the client registers a new one only for its next command.</summary>
     [Fact]
     public async Task Keep_alives_stop_when_the_session_has_expired()
     {
@@ -260,7 +265,8 @@ public sealed class RaftClientTests : Akka.TestKit.Xunit2.TestKit
     }
 
     /// <summary>
-    /// The group's settings may have changed since the session was registered, and an older server does not report them.
+    /// The client's limit on commands in flight can be too high: the group's session settings may have changed since the
+    /// registration, and an older server does not report them.
     /// </summary>
     [Fact]
     public async Task Client_shrinks_its_window_on_SessionLimitReached_without_failing_commands()
@@ -289,7 +295,7 @@ public sealed class RaftClientTests : Akka.TestKit.Xunit2.TestKit
         Assert.Equal("4", Text(await NextRequestAsync()));
     }
 
-    /// <summary>For example, a lock renewal must not be delayed by a backlog of other commands.</summary>
+    /// <summary>An idempotent command, such as a lock renewal, must not be delayed by a backlog of other commands.</summary>
     [Fact]
     public async Task Idempotent_command_bypasses_the_commands_waiting_for_a_session()
     {
@@ -378,7 +384,9 @@ public sealed class RaftClientTests : Akka.TestKit.Xunit2.TestKit
         Assert.Equal("a", (await reading).Result);
     }
 
-    /// <summary>Regression test: such requests used to hang for 15 seconds when the actor system terminated.</summary>
+    /// <summary>
+    /// Regression test: the requests of a stopped client used to hang for 15 seconds when the actor system terminated.
+    /// </summary>
     [Fact]
     public async Task Stopped_client_promptly_fails_pending_and_later_requests()
     {

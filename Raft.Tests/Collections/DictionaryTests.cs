@@ -133,7 +133,7 @@ public sealed class DictionaryTests : IDisposable
         {
             if (request is Read)
             {
-                // The feed holds 1 MiB, which is the changes made while about ten pages are read.
+                // The change feed retains 1 MiB, so it overflows after about ten page reads.
                 Commit(("busy", $"{++writes}:{large}{large}"));
             }
 

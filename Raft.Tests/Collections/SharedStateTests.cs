@@ -143,7 +143,7 @@ public sealed class SharedStateTests(CollectionsGroup group) : IClassFixture<Col
 
         await oldProcess.GetRequiredService<RefreshingKeyManager>().RefreshAsync(protector, CancellationToken.None);
 
-        // The refresh continues in the background. An unknown key id makes Unprotect wait for it.
+        // The key ring refresh continues in the background. Unprotecting data with an unknown key id waits for the refresh.
         var unknownKey = new EphemeralDataProtectionProvider().CreateProtector("cookies").Protect("ann");
         Assert.Throws<CryptographicException>(() => protector.Unprotect(unknownKey));
         Assert.Equal(2, (await keys.GetAllAsync()).Value.Count);

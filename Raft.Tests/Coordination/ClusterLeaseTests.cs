@@ -142,7 +142,10 @@ public sealed class ClusterLeaseTests : IAsyncLifetime, IDisposable
         Assert.All(report.Entries, static entry => Assert.Equal("Acquired and released a lease", entry.Value.Description));
     }
 
-    /// <summary>A paused process may resume after the split brain resolver's lease has become free again.</summary>
+    /// <summary>
+    /// A quarantined member must stop by itself, because a paused process may resume after the split brain resolver's lease
+    /// has become free again.
+    /// </summary>
     [Fact]
     public async Task Member_that_is_quarantined_by_the_cluster_terminates_itself()
     {
@@ -151,7 +154,8 @@ public sealed class ClusterLeaseTests : IAsyncLifetime, IDisposable
 
         system.EventStream.Publish(new ThisActorSystemQuarantinedEvent(member, Address.Parse("akka.tcp://raft@127.0.0.1:1")));
 
-        // The listener responds only after it has handled the earlier event, which must not have terminated the system.
+        // The quarantine listener responds only after it has handled the event for another address, which must not have
+        // terminated the system.
         await system.ActorSelection("/user/raft-quarantine-listener").ResolveOne(Timeout);
 
         system.EventStream.Publish(new ThisActorSystemQuarantinedEvent(member, member));
@@ -159,8 +163,8 @@ public sealed class ClusterLeaseTests : IAsyncLifetime, IDisposable
     }
 
     /// <summary>
-    /// After a graceful leave, the other members need the lease for the next failure. After a member is downed, they rely on
-    /// its lease staying held.
+    /// After a graceful leave, the other members need the split brain resolver's lease for the next failure. After a member
+    /// is downed, they rely on its lease staying held.
     /// </summary>
     [Theory]
     [InlineData(false)]
@@ -203,7 +207,9 @@ public sealed class ClusterLeaseTests : IAsyncLifetime, IDisposable
 
     private async Task<Holder> HolderAsync(string name) => Assert.Single((await Coordination.InspectAsync(name)).Holders);
 
-    /// <summary>Ends the holder's incarnation in the group, as if the holder had been unreachable for too long.</summary>
+    /// <summary>
+    /// Ends a lease holder's registration in the lock group, as if the holder had been unreachable for too long.
+    /// </summary>
     private async Task ExpireHolderAsync(Holder holder) =>
         await _host.Services.GetRequiredService<RaftClient>().ApplyAsync(CoordinationJson.Write(new Leave(holder.Claim.Owner)));
 

@@ -59,7 +59,10 @@ public sealed class CoordinationClientTests : CoordinationTest
         Assert.True(held!.IsHeld);
     }
 
-    /// <summary>The process keeps running and renews its claims, so this claim would otherwise never expire.</summary>
+    /// <summary>
+    /// The release must be retried: the process keeps running and renewing its locks, so the released lock would otherwise
+    /// never expire.
+    /// </summary>
     [Fact]
     public async Task Lock_released_while_the_group_is_unreachable_is_freed_after_reconnecting()
     {
@@ -118,7 +121,7 @@ public sealed class CoordinationClientTests : CoordinationTest
         Assert.Null(await AdvanceUntil(first.AcquireAsync("door")));
     }
 
-    /// <summary>For example, a service may start before its group does.</summary>
+    /// <summary>A service may start, and request a lock, before its Raft group is running.</summary>
     [Fact]
     [Trait("Category", LongTest.Category)]
     public async Task Acquire_with_an_infinite_timeout_waits_for_an_unreachable_group()
@@ -137,7 +140,8 @@ public sealed class CoordinationClientTests : CoordinationTest
     }
 
     /// <summary>
-    /// With two waiters, one may already have started a new incarnation when the other learns that the old one has ended.
+    /// With two tasks waiting for locks, one may already have registered a new owner incarnation when the other learns that
+    /// the old one has ended.
     /// </summary>
     [Fact]
     public async Task Ending_an_owner_incarnation_is_idempotent()
@@ -148,7 +152,10 @@ public sealed class CoordinationClientTests : CoordinationTest
         Assert.True(incarnation.IsExpired);
     }
 
-    /// <summary>Synchronous code does this, and blocks the thread that runs the callback.</summary>
+    /// <summary>
+    /// Synchronous application code may reacquire a lock inside its <c>Lost</c> callback, which blocks the thread that runs
+    /// the callback.
+    /// </summary>
     [Fact]
     public async Task Lost_callback_can_reacquire_the_lock_synchronously()
     {
@@ -165,7 +172,9 @@ public sealed class CoordinationClientTests : CoordinationTest
         Assert.NotNull(await client.AcquireAsync("window"));
     }
 
-    /// <summary>The host's shutdown timeout has expired, and code that runs under the lock may not have noticed.</summary>
+    /// <summary>
+    /// A stop is forced when the host's shutdown timeout has expired. Code that runs under a lock may still be running then.
+    /// </summary>
     [Fact]
     public async Task Forced_stop_keeps_locks_held_until_their_time_to_live_expires()
     {
@@ -212,7 +221,9 @@ public sealed class CoordinationClientTests : CoordinationTest
         Assert.Empty((await client.InspectAsync("door")).Waiting);
     }
 
-    /// <summary>The dead waiter may even be granted the lock.</summary>
+    /// <summary>
+    /// A waiter whose process has died may even be granted the lock, and then holds it until its time to live expires.
+    /// </summary>
     [Fact]
     public async Task Dead_waiter_blocks_later_waiters_until_its_time_to_live_expires()
     {

@@ -33,7 +33,10 @@ public sealed class CoordinatorTests
         Assert.Equal(new Waiting(0, TimeToLive), Send(new Acquire("door", "c", 1)));
     }
 
-    /// <summary>The group was lost, along with the grants made after its backup, and was bootstrapped again.</summary>
+    /// <summary>
+    /// Simulates a group that was lost, along with the locks granted after its last backup, and was bootstrapped again from
+    /// that backup.
+    /// </summary>
     [Fact]
     public void Fencing_tokens_keep_increasing_after_a_backup_is_imported()
     {
@@ -50,8 +53,8 @@ public sealed class CoordinatorTests
     }
 
     /// <summary>
-    /// An owner is retained for a minute after each release, but a lock that it acquires in that period still expires on
-    /// time.
+    /// The coordinator retains a lock owner for a minute after each release, but a lock that the owner acquires in that
+    /// period still expires on time.
     /// </summary>
     [Fact]
     public void Reacquired_lock_expires_after_the_most_recently_requested_time_to_live()
@@ -70,7 +73,9 @@ public sealed class CoordinatorTests
         Assert.IsType<Refused>(Send(new Release("door", "worker", 0)));
     }
 
-    /// <summary>Over HTTP, each acquisition may have its own owner, so there can be hundreds per second.</summary>
+    /// <summary>
+    /// Over HTTP, each lock acquisition may register its own owner, so there can be hundreds of new owners per second.
+    /// </summary>
     [Fact]
     public void Owners_retained_only_after_a_release_are_evicted_for_new_owners()
     {
@@ -87,7 +92,7 @@ public sealed class CoordinatorTests
         Assert.IsType<KeptAlive>(Send(new KeepAlive("holder", Token: held)));
     }
 
-    /// <summary>The holder is unaware of the import and keeps working under the lock.</summary>
+    /// <summary>A lock holder is unaware that a backup was imported, and keeps working under the lock.</summary>
     [Fact]
     public void Lock_stays_with_its_holder_when_an_older_state_is_imported()
     {
@@ -108,7 +113,7 @@ public sealed class CoordinatorTests
     }
 
     /// <summary>
-    /// Akka's shards release in the background, so the command may arrive after the owner has reacquired the lock.
+    /// Akka's shards release their leases in the background, so a release may arrive after the owner has reacquired the lock.
     /// </summary>
     [Fact]
     public void Delayed_release_does_not_end_a_later_grant()
@@ -123,7 +128,8 @@ public sealed class CoordinatorTests
     }
 
     /// <summary>
-    /// HTTP clients have no tickets, so without a token the coordinator cannot determine which grant a release refers to.
+    /// HTTP clients do not number their lock requests with tickets, so without a fencing token the coordinator cannot
+    /// determine which grant a release refers to.
     /// </summary>
     [Fact]
     public void Release_without_a_token_never_ends_a_later_grant_even_after_expiry_and_a_restore()
@@ -143,8 +149,8 @@ public sealed class CoordinatorTests
     }
 
     /// <summary>
-    /// The network may deliver an acquire after the command that ended its claim. The resulting grant would never be
-    /// released.
+    /// The network may deliver an acquire command after the release or rejection of the same request. A lock granted then
+    /// would never be released.
     /// </summary>
     [Fact]
     public void Delayed_acquire_of_an_ended_claim_is_rejected_as_outdated()
@@ -198,7 +204,7 @@ public sealed class CoordinatorTests
         Assert.Equal(held, Token(new Acquire("door", "a2", 1, Incarnation: incarnation)));
     }
 
-    /// <summary>For example, two tasks in one process.</summary>
+    /// <summary>Two claims of one owner occur when, for example, two tasks in one process request the same lock.</summary>
     [Fact]
     public void Two_claims_of_the_same_owner_are_mutually_exclusive()
     {
@@ -263,7 +269,7 @@ public sealed class CoordinatorTests
         Assert.IsType<Refused>(Send(new Acquire("seats", "c", 2, Permits: 3)));
     }
 
-    /// <summary>A process may hold several permits, which are all freed when it leaves.</summary>
+    /// <summary>A process may hold several permits of a semaphore, which are all freed when it deregisters.</summary>
     [Fact]
     public void Each_freed_permit_is_granted_to_one_waiter()
     {
@@ -277,7 +283,7 @@ public sealed class CoordinatorTests
         Assert.Equal("d", Assert.Single(Inspect("seats").Waiting).Owner);
     }
 
-    /// <summary>The waiter polls again at that time, because it may then have been granted a permit.</summary>
+    /// <summary>A waiter polls again when the first holder expires, because it may then have been granted a permit.</summary>
     [Fact]
     public void Waiting_result_reports_the_time_until_the_first_holder_expires()
     {
@@ -302,7 +308,9 @@ public sealed class CoordinatorTests
         Assert.Null(Assert.Single(Inspect("leader").Holders).Value);
     }
 
-    /// <summary>HTTP clients have no tickets, and receive a new token each time they acquire.</summary>
+    /// <summary>
+    /// HTTP clients do not number their requests with tickets, so each repeated acquire gives them a new fencing token.
+    /// </summary>
     [Fact]
     public void Proclaimed_value_belongs_to_one_holder_and_survives_its_reacquisition()
     {

@@ -134,7 +134,9 @@ public sealed class RaftLeaseTests : CoordinationTest
         Assert.False(await AdvanceUntil(lease.Acquire()));
     }
 
-    /// <summary>The singleton manager does this when its node is no longer the oldest.</summary>
+    /// <summary>
+    /// Akka's cluster singleton manager releases a lease that it is still acquiring when its node is no longer the oldest.
+    /// </summary>
     [Fact]
     public async Task Release_cancels_a_pending_acquire()
     {
@@ -152,8 +154,8 @@ public sealed class RaftLeaseTests : CoordinationTest
     }
 
     /// <summary>
-    /// Applies to the split brain resolver's lease after its member has left: the other side of a network partition may still
-    /// be about to request it.
+    /// The split brain resolver's lease stays held for a delay after its member has left, because the other side of a network
+    /// partition may still be about to request it.
     /// </summary>
     [Fact]
     public async Task Resolver_lease_is_freed_after_the_delay_measured_from_its_last_use()
@@ -200,8 +202,8 @@ public sealed class RaftLeaseTests : CoordinationTest
     }
 
     /// <summary>
-    /// An actor system has one client per set of settings. If two shared an address, the second would treat the first as dead
-    /// and take over its leases.
+    /// An actor system has one coordination client per set of lease settings. If two clients shared an owner address, the
+    /// second would treat the first as dead and take over its leases.
     /// </summary>
     [Fact]
     public void Leases_with_different_settings_use_different_owner_addresses()

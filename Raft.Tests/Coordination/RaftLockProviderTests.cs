@@ -134,7 +134,7 @@ public sealed class RaftLockProviderTests : CoordinationTest
         var job = new RaftLockProvider(client).CreateLock("job");
         var lost = Abandon(job);
 
-        // The thread that acquired it may still reference the handle for a moment.
+        // The thread that acquired the lock may still reference the handle for a moment.
         using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(30));
         while (!lost.IsCancellationRequested)
         {

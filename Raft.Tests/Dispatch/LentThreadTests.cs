@@ -4,7 +4,10 @@ using Raft.Actors.Dispatch;
 
 namespace Raft.Tests.Dispatch;
 
-/// <summary>Tests which potentially blocking work may borrow its chain's thread, and what happens if it does block.</summary>
+/// <summary>
+/// Tests when potentially blocking work may run on a borrowed thread at the end of a work chain (the work items that one
+/// thread runs in a row), and what happens if it does block.
+/// </summary>
 public sealed class LentThreadTests
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
@@ -26,7 +29,9 @@ public sealed class LentThreadTests
         Assert.Equal(["short", "slow disk is woken", "second is woken", "first borrows"], _steps);
     }
 
-    /// <summary>The watchdog would detect none of these items, because each is shorter than its timeout.</summary>
+    /// <summary>
+    /// Many slow work items could occupy a borrowed thread unnoticed, because each is shorter than the watchdog's timeout.
+    /// </summary>
     [Fact]
     public void Work_that_exceeds_its_estimate_ends_borrowing_for_the_chain()
     {
@@ -67,7 +72,7 @@ public sealed class LentThreadTests
             var followUp = Work(() => others.Signal());
             if (!WorkChain.TryAddShort(followUp))
             {
-                // On a busy machine, the watchdog may already have taken over the chain.
+                // On a busy machine, the watchdog may already have moved this thread's remaining work items to other threads.
                 WorkChain.StartOnAnotherThread(followUp);
             }
 

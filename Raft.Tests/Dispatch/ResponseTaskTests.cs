@@ -5,7 +5,8 @@ namespace Raft.Tests.Dispatch;
 public sealed class ResponseTaskTests : Akka.TestKit.Xunit2.TestKit
 {
     /// <summary>
-    /// A message may be serialized after its request has ended. A path registered at that point would never be unregistered.
+    /// A message that contains a <c>ResponseRef</c> may be serialized after its request has ended. An actor path registered
+    /// at that point would never be unregistered.
     /// </summary>
     [Fact]
     public void Response_ref_is_resolvable_by_path_only_while_it_is_open()

@@ -45,7 +45,10 @@ public sealed class WorkChainTests : IAsyncLifetime
         Assert.True(isSame, "each message woke another thread");
     }
 
-    /// <summary>For example, a state machine reports its progress and then continues with a long command.</summary>
+    /// <summary>
+    /// A sender may keep running after a send: for example, a state machine reports its progress and then continues with a
+    /// long command.
+    /// </summary>
     [Theory]
     [InlineData("one-thread")]
     [InlineData("one-chained-thread")]
@@ -67,7 +70,7 @@ public sealed class WorkChainTests : IAsyncLifetime
     }
 
     /// <summary>
-    /// For example, the leader's journal: waking its thread takes longer than sending to the followers first.
+    /// Waking the leader's journal thread takes longer than sending to the followers, so the sends run first.
     /// </summary>
     [Fact]
     public async Task Disk_thread_is_woken_after_the_rest_of_the_chain_has_run()

@@ -12,7 +12,8 @@ using static Raft.Tests.Infrastructure.LogBuilder;
 namespace Raft.Tests.Durable;
 
 /// <summary>
-/// Tests one server with real files under operator actions and upgrades. The simulation covers the remaining cases.
+/// Tests one server with an on-disk state machine and real files, under operator actions and upgrades. The simulation covers
+/// the remaining cases.
 /// </summary>
 public sealed class StateOnDiskTests : IDisposable
 {
@@ -81,7 +82,8 @@ public sealed class StateOnDiskTests : IDisposable
     }
 
     /// <summary>
-    /// Otherwise the state machine would skip the next entries as already applied, and acknowledged writes would be lost.
+    /// If an on-disk state that is ahead of the log were served, the state machine would skip the next entries as already
+    /// applied, and acknowledged writes would be lost.
     /// </summary>
     [Fact]
     public async Task On_disk_state_that_is_ahead_of_a_recovered_log_is_not_served()
@@ -152,7 +154,8 @@ public sealed class StateOnDiskTests : IDisposable
     }
 
     /// <summary>
-    /// The previous release's state machine. It would interpret a snapshot without blocks as a state without visits.
+    /// The in-memory state machine of the application's previous release. It would interpret a snapshot without blocks as a
+    /// state without visits.
     /// </summary>
     private sealed class VisitsInMemory : IStateMachine
     {

@@ -30,7 +30,10 @@ public sealed class QuorumTests
     public void Value_reached_by_a_quorum_is_the_lower_median(long[] values, long reached) =>
         Assert.Equal(reached, Quorum.ReachedBy<long>(values));
 
-    /// <summary>For any values, a majority has reached the result, and no majority has exceeded it.</summary>
+    /// <summary>
+    /// For any values of the voters, a majority is at or above the value that <c>ReachedBy</c> returns, and no majority is
+    /// above it.
+    /// </summary>
     [Fact]
     [Trait("Category", TestSeed.Category)]
     public void ReachedBy_returns_the_highest_value_that_a_majority_has_reached() =>

@@ -125,7 +125,9 @@ public sealed class TransferTests(ITestOutputHelper output) : MembershipTest(out
         Assert.Equal(RaftRole.Leader, (await StatusOf(leader)).Role);
     }
 
-    /// <summary>No follower has to wait for its election timeout, so none requests a pre-vote.</summary>
+    /// <summary>
+    /// When a leader shuts down gracefully, no follower has to wait for its election timeout, so none requests a pre-vote.
+    /// </summary>
     [Fact]
     public async Task Leader_transfers_leadership_before_it_shuts_down()
     {

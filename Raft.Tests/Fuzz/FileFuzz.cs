@@ -137,7 +137,8 @@ internal sealed class FileFuzz(Action<string> report)
     }
 
     /// <summary>
-    /// Reads the journal as a node then would. Returns the first problem, or <see langword="null"/> if there is none.
+    /// Reads the journal as a node would after opening its storage. Returns the first problem, or <see langword="null"/> if
+    /// there is none.
     /// </summary>
     private static string? ReadRows(StoredFiles kind, string root, out ImmutableArray<JournalRow> rows)
     {
@@ -166,7 +167,7 @@ internal sealed class FileFuzz(Action<string> report)
             }
         }
 
-        // If the mark is damaged too, lost events cannot be detected.
+        // If the "confirmed" file, which records the last acknowledged event, is damaged too, lost events cannot be detected.
         var isKnown = !hit.Contains(ConfirmedMark.FileName, StringComparison.Ordinal);
         return rows.Length < kind.Confirmed
             && isKnown ? $"WRONG: read {rows.Length} events, but {kind.Confirmed} are known to be acknowledged"

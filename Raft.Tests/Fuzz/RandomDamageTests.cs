@@ -31,7 +31,8 @@ public sealed class RandomDamageTests(ITestOutputHelper output)
         Harmless,
 
         /// <summary>
-        /// The state and its bookmark are exactly those of an earlier commit, so the log is replayed from there.
+        /// The on-disk state and its recorded log position are exactly those of an earlier commit, so the log is replayed
+        /// from there.
         /// </summary>
         Earlier,
         Detected,
@@ -78,7 +79,7 @@ public sealed class RandomDamageTests(ITestOutputHelper output)
 
     private static (byte[] Bytes, string Description) Damage(SeededRandom random, byte[] original)
     {
-        // Segments end in preallocated zeros, where damage tests little.
+        // Segment files end in preallocated zeros, so prefer to damage the bytes that hold data.
         var used = original.AsSpan().LastIndexOfAnyExcept((byte)0) + 1;
         var (bytes, offset) = (original.ToArray(), random.Next(used > 0 && random.Chance(0.9) ? used : original.Length));
         switch (random.Next(5))
@@ -98,7 +99,8 @@ public sealed class RandomDamageTests(ITestOutputHelper output)
     }
 
     /// <summary>
-    /// Creates entity states after crashes before, during and after a checkpoint, after a graceful stop, and as a backup.
+    /// Creates the on-disk files of an entity log after crashes before, during and after a SQLite checkpoint, after a
+    /// graceful stop, and as a backup.
     /// </summary>
     private static async Task<List<FileSet>> EntitySubjectsAsync()
     {
@@ -211,7 +213,10 @@ public sealed class RandomDamageTests(ITestOutputHelper output)
         }
     }
 
-    /// <summary>Creates journals of both kinds, snapshots of real hosts in both stores, and an exported snapshot.</summary>
+    /// <summary>
+    /// Creates the file sets to damage: segmented and SQL journals, snapshots of real hosts in both snapshot stores, and an
+    /// exported snapshot.
+    /// </summary>
     private static async Task<List<FileSet>> ServerSubjectsAsync()
     {
         var subjects = new List<FileSet>();

@@ -175,7 +175,8 @@ public sealed class HttpLockTests : IAsyncLifetime
         {
         }
 
-        // A named waiter keeps its position for a grace period, and does not block others beyond it.
+        // A waiter with an owner name keeps its position in the queue for a grace period, and does not block others after
+        // that.
         var named = await SendAsync(HttpMethod.Post, "/locks/l?owner=b&wait-ms=1&ttl-ms=600000");
         Assert.Equal(HttpStatusCode.Conflict, named.Status);
         Assert.Equal(1, await WaitingAsync());
@@ -205,7 +206,9 @@ public sealed class HttpLockTests : IAsyncLifetime
         Assert.StartsWith(error, response.Text("error"), StringComparison.Ordinal);
     }
 
-    /// <summary>The client receives the outcome <c>notDone</c>, so it would not know that it holds the lock.</summary>
+    /// <summary>
+    /// A rejected request has the outcome <c>notDone</c>, so its client would never learn that it holds the lock.
+    /// </summary>
     [Fact]
     public async Task Request_with_an_oversized_value_does_not_acquire_the_lock()
     {
@@ -264,7 +267,7 @@ public sealed class HttpLockTests : IAsyncLifetime
 
     private async Task<(int Exit, string Error)> RunAsync(params string[] arguments)
     {
-        // The first server is down.
+        // The first URL is unreachable, so the command must fail over to the second.
         string[] all = [arguments[0], "--url", "http://127.0.0.1:1", $"--url={_host.Client.BaseAddress}", .. arguments[1..]];
         var (exit, _, error) = await HostCommands.RunAsync(all);
         return (exit, error);

@@ -40,7 +40,9 @@ public sealed class HttpSessionTests
         Assert.Equal([new RegisterSession(), new KeepSessionAlive(7, 5), new CloseSession(7)], received);
     }
 
-    /// <summary>Otherwise a client that retries until a leader is elected would exhaust its session quota.</summary>
+    /// <summary>
+    /// If failed registrations counted, a client that retries until a leader is elected would exhaust its session quota.
+    /// </summary>
     [Fact]
     public async Task Failed_session_registration_does_not_count_toward_the_quota()
     {

@@ -114,8 +114,8 @@ public sealed class HttpWatchTests
     }
 
     /// <summary>
-    /// The group was lost and bootstrapped again, while the client still has an index from the old log. On a server that
-    /// merely lags, the watch waits instead.
+    /// A start index beyond the leader's log means that the group was lost and bootstrapped again, while the client still has
+    /// an index from the old log. On a server that merely lags, the watch waits instead.
     /// </summary>
     [Fact]
     public async Task Watch_from_beyond_the_end_of_the_log_returns_410_Gone()

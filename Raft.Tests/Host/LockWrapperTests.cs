@@ -81,8 +81,8 @@ public sealed class LockWrapperTests : IAsyncLifetime
     }
 
     /// <summary>
-    /// Sends SIGTERM and then SIGKILL, as systemd and Docker do. By the second signal, the parent of the remaining processes
-    /// has already exited.
+    /// Sends SIGTERM and then SIGKILL to the lock wrapper, as systemd and Docker do. By the second signal, the parent of the
+    /// remaining processes has already exited.
     /// </summary>
     [LinuxFact(SkipReason.ProcessTree)]
     public async Task Killing_the_wrapper_during_command_cleanup_kills_the_command()
@@ -99,7 +99,8 @@ public sealed class LockWrapperTests : IAsyncLifetime
     }
 
     /// <summary>
-    /// The waiter might retry through another server, so it keeps its position in the queue for the usual grace period.
+    /// A disconnected waiter might retry through another server, so it keeps its position in the lock's queue for the usual
+    /// grace period.
     /// </summary>
     [UnixFact(SkipReason.Shell)]
     public async Task Wrapper_killed_while_waiting_leaves_the_queue_after_ten_seconds()

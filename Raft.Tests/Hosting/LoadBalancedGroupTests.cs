@@ -117,7 +117,7 @@ public sealed class LoadBalancedGroupTests(LoadBalancedGroupTests.Deployment dep
         await deployment.StopAsync(2);
         await RetryAsync("member", "remove", "n2");
 
-        // Only the leader that removed a server tries to notify it.
+        // Only the leader that removed a server tries to notify it, so transfer leadership to prevent that notification.
         await RetryAsync("transfer");
         await deployment.StartAsync(2);
         await deployment.AwaitReadyAsync();
@@ -233,7 +233,7 @@ public sealed class LoadBalancedGroupTests(LoadBalancedGroupTests.Deployment dep
             await Task.WhenAll(Enumerable.Range(0, _servers.Length).Select(StartAsync).Append(_proxy.StartAsync()));
             await AwaitReadyAsync();
 
-            // The removal test needs a last server that has the group's configuration.
+            // The test that removes n2 requires that n2 has already received the configuration of the "counter" group.
             await AwaitAsync(2, "counter", "health/ready", static ready => (bool?)ready["ready"] == true);
         }
 

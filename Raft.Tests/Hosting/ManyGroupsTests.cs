@@ -35,7 +35,7 @@ public sealed class ManyGroupsTests(ITestOutputHelper output) : IAsyncLifetime, 
         var client = _applications[1].Services.GetRequiredKeyedService<RaftClient>(Groups[^1]);
         await client.ApplyAsync(new Note("wakes"), Timeout);
 
-        // One group already has the change, as it would after an interrupted command.
+        // Remove n3 from one group beforehand, as an interrupted --all-groups command would have.
         await RetryAsync($"{Url}/groups/g7", "remove", "n3");
         var removed = await RetryAsync(Url, "remove", "n3", "--all-groups");
         Assert.Contains("g7: wasNoMember\n", removed, StringComparison.Ordinal);

@@ -51,7 +51,8 @@ public sealed class OwnSystemTests
                 """,
                 HoconAddMode.Prepend);
 
-            // To bootstrap, a server repeatedly asks its peer whether the peer is empty.
+            // To bootstrap, a server repeatedly asks its peer whether the peer has no state yet, which opens connections to
+            // the peer.
             akka.WithRaft(provider, raft => raft
                 .UseApplicationActorSystem("raft")
                 .AddGroup("g", static () => new RecordingStateMachine([]))

@@ -166,7 +166,8 @@ public sealed class RaftBuilderTests : IDisposable
     }
 
     /// <summary>
-    /// Without the builder's settings, the actor system would acknowledge events but keep them only in memory.
+    /// Without the Raft builder's settings, the application's actor system would acknowledge persistent events but keep them
+    /// only in memory.
     /// </summary>
     [Theory]
     [InlineData(false)]
@@ -237,7 +238,8 @@ public sealed class RaftBuilderTests : IDisposable
     }
 
     /// <summary>
-    /// Regression test: both systems have the address akka://app, so each mistook the other for its own previous incarnation.
+    /// Regression test: two actor systems without remoting both have the address akka://app, so each mistook the other for
+    /// its own previous incarnation.
     /// </summary>
     [Fact]
     public async Task Akka_lease_has_one_holder_among_actor_systems_without_remoting()

@@ -38,8 +38,8 @@ public sealed class StopOrderTests
             Assert.Equal(1, host.Services.GetRequiredService<WriteOnStopService>().Count);
         }
 
-        // In the application's actor system, the servers stop before the application's actors, so locks expire instead of
-        // being released.
+        // When Raft shares the application's actor system, the servers stop before the application's actors, so locks expire
+        // instead of being released. Only a dedicated actor system frees them at once.
         if (order == Order.OwnSystem)
         {
             using var next = Build(order, stopsConcurrently, directory.Path, port);

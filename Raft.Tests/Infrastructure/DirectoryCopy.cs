@@ -19,7 +19,9 @@ internal static class DirectoryCopy
         }
     }
 
-    /// <summary>Gives a copy its own creation time. An APFS clone and NTFS tunnelling preserve the original's.</summary>
+    /// <summary>
+    /// Gives a copied file a new creation time, because an APFS clone and NTFS tunnelling would preserve the original's.
+    /// </summary>
     public static void ResetCreationTime(string copy)
     {
         if (!OperatingSystem.IsLinux())

@@ -57,6 +57,7 @@ public sealed class PostgresFixture : IDisposable
     {
     }
 
+    /// <summary>Starts a temporary PostgreSQL server, or uses an external one.</summary>
     /// <param name="allowExternalServer">Whether the external server in RAFT_TEST_POSTGRES may be used.</param>
     internal PostgresFixture(bool allowExternalServer)
     {

@@ -7,7 +7,7 @@ namespace Raft.Tests.Infrastructure;
 /// <summary>The events that a <see cref="RecordingLogger"/> has received. Add it to the actor system's setups.</summary>
 internal sealed class RecordedLog : Setup
 {
-    /// <summary>Makes the <see cref="RecordingLogger"/> an actor system's only logger.</summary>
+    /// <summary>The HOCON that makes the <see cref="RecordingLogger"/> an actor system's only logger.</summary>
     public static readonly string Hocon = $"""
         akka.loglevel = INFO
         akka.stdout-loglevel = OFF
@@ -17,7 +17,9 @@ internal sealed class RecordedLog : Setup
     public ConcurrentQueue<LogEvent> Events { get; } = new();
 }
 
-/// <summary>An application's own Akka logger.</summary>
+/// <summary>
+/// An Akka logger that stands in for an application's own logger and stores each event in a <see cref="RecordedLog"/>.
+/// </summary>
 internal sealed class RecordingLogger : ReceiveActor
 {
     public RecordingLogger()

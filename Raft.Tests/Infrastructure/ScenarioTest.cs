@@ -104,7 +104,7 @@ public abstract class ScenarioTest(ITestOutputHelper output) : GroupTest(output)
     protected static Task<T> Next<T>(Probe probe, Func<T, bool>? predicate = null) =>
         probe.FishForMessageAsync(predicate ?? (static _ => true));
 
-    /// <summary>Responds to the last message that a probe received.</summary>
+    /// <summary>Sends the response to the last request that a probe received.</summary>
     private protected static void Grant(Probe probe, RequestPreVote request) =>
         probe.Reply(new PreVoteResponse(ResponseHeader(request), request.Header.Term, Granted: true));
 

@@ -3,7 +3,10 @@ using Raft.Actors.StateMachine;
 
 namespace Raft.Tests.Integrity;
 
-/// <summary>The behaviour of one server's build, which a test may change while the server runs.</summary>
+/// <summary>
+/// The behaviour of the <see cref="BalanceMachine"/> on one server, which stands for that server's software version. A test
+/// may change it while the server runs.
+/// </summary>
 internal sealed class BalanceMachineBuild
 {
     public long Fee { get; set; }
@@ -30,7 +33,9 @@ internal sealed class BalanceMachineBuild
     public int FailingSnapshots { get; set; }
 }
 
-/// <summary>A state machine that adds 100, minus the build's fee, to a balance for each command.</summary>
+/// <summary>
+/// A state machine that adds 100, minus a fee that is configurable per server, to a balance for each command.
+/// </summary>
 internal class BalanceMachine(BalanceMachineBuild build) : IStateMachine
 {
     protected long Balance { get; set; }

@@ -114,8 +114,8 @@ public sealed class CanonicalJsonTests
     }
 
     /// <summary>
-    /// The format and hash are compared across builds and runtimes. If the hash changes, raise the version in
-    /// <c>JsonDigest</c>.
+    /// Replicas that run different releases or .NET runtimes compare the format and hash of their JSON snapshots. If the hash
+    /// changes, raise the version in <c>JsonDigest</c>.
     /// </summary>
     [Fact]
     public void Format_and_hash_are_pinned() => Assert.Equal(

@@ -5,9 +5,10 @@ namespace Raft.Tests.Integrity;
 public sealed class CheckRulesTests
 {
     /// <summary>
-    /// Each word of <c>members</c> describes one member. It starts with the state (a letter, upper case for another format,
-    /// or '-' for no hash), followed by 'c' for a copy, 'n' for a nonvoter or 'i' for an isolated replica. <c>replicas</c>
-    /// has the first letter of each replica's outcome, or '.' if it was not compared.
+    /// Each word of <c>members</c> describes one member in a consistency check. It starts with the state hash (a letter,
+    /// upper case for another snapshot format, or '-' for no hash), followed by 'c' for a state copied from another replica,
+    /// 'n' for a nonvoter or 'i' for a replica that is out of service. <c>replicas</c> has the first letter of each replica's
+    /// outcome, or '.' if it was not compared.
     /// </summary>
     [Theory]
     [InlineData("a", 0, CheckOutcome.Consistent, "A")]

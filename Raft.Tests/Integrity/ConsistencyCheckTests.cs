@@ -207,7 +207,7 @@ public sealed class ConsistencyCheckTests(ITestOutputHelper output) : IntegrityT
         await AwaitConsistent(100);
         await AssertLogDoesNotGrow(leader);
 
-        // The new build produces a different state when it replays the log.
+        // Simulate an upgrade to a state machine that produces a different state when it replays the log.
         await StopAsync(follower);
         BuildOf(follower.Id).Fee = 1;
         follower = StartServer(follower.Settings);

@@ -52,7 +52,7 @@ public sealed class DurabilityTests(ITestOutputHelper output) : ScenarioTest(out
             Send(leader, new AppendEntries(Header(2, 1, term: 5), sequence, 1, 1, Entries(2, 5), LeaderCommit: 2));
         }
 
-        // A message that needs another write gets a separate acknowledgement.
+        // An AppendEntries request that needs another journal write gets a separate acknowledgement.
         Send(leader, new AppendEntries(Header(2, 1, term: 5), 51, 3, 5, Entries(4, 5), LeaderCommit: 2));
         follower.Journal.Heal();
         Assert.Equal((50, true, 3), Parts(await leader.ExpectMsgAsync<AppendEntriesResponse>()));

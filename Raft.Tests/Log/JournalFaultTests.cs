@@ -26,7 +26,7 @@ public sealed class JournalFaultTests(ITestOutputHelper output) : GroupTest(outp
         var leader = await Leader();
         await Apply(leader, "before");
 
-        // The entry does not reach any follower either, so its outcome is unknown.
+        // Keep the entry from the followers, so that it cannot be committed and the failed write leaves its outcome unknown.
         Network.Drop(static message => message is AppendEntries { Entries.IsEmpty: false });
         leader.Journal.Break(fault);
         var pending = Send(leader, "open");

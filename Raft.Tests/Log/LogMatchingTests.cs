@@ -37,7 +37,10 @@ public sealed class LogMatchingTests
         Assert.Equal(LogMatch.Matches(5, 0), LogMatching.Check(log, 4, 2, Entries(5, 2)));
     }
 
-    /// <summary>A delayed message may end before the log does, and proves nothing about the entries after it (3.5).</summary>
+    /// <summary>
+    /// A delayed AppendEntries message may end before the follower's log does, and proves nothing about the later entries
+    /// (dissertation 3.5).
+    /// </summary>
     [Fact]
     public void Match_index_is_the_end_of_the_message_when_the_log_is_longer() =>
         Assert.Equal(LogMatch.Matches(2, 1), LogMatching.Check(LogOf(1, 1, 1, 1).View, 1, 1, Entries(2, 1)));
@@ -58,8 +61,8 @@ public sealed class LogMatchingTests
     // The leader has no term 3: resume at the follower's first entry of that term.
     [InlineData(new long[] { 1, 1, 4, 4, 4 }, 5, 3, 2, 2)]
     [InlineData(new long[] { 1, 1, 4, 4, 4 }, 4, 0, 3, 3)] // The follower's log ends at index 2.
-    [InlineData(new long[] { 1, 1, 4, 4, 4 }, 4, 0, 9, 4)] // A hint that points forward is ignored.
-    [InlineData(new long[] { 1, 1, 4, 4, 4 }, 4, 0, -3, 1)] // A hint below the first entry is clamped.
+    [InlineData(new long[] { 1, 1, 4, 4, 4 }, 4, 0, 9, 4)] // A conflict hint beyond the rejected index is ignored.
+    [InlineData(new long[] { 1, 1, 4, 4, 4 }, 4, 0, -3, 1)] // A conflict hint below the first log index is clamped.
     [InlineData(new long[] { 4 }, 1, 3, 1, 1)]
     public void Leader_backtracks_a_whole_term_after_a_conflict(
         long[] leader, long rejected, long conflictTerm, long conflictIndex, long next) =>

@@ -36,8 +36,8 @@ public sealed class SkippedEntriesTests
         Assert.Equal(limit, _log.Skips.GetApplyLimit(committed));
 
     /// <summary>
-    /// The log is committed up to entry 7. The limit is the highest index that a follower with the given last index may be
-    /// told to apply.
+    /// The log is committed up to entry 7, and entry 6 skips entry 3. The limit is the highest index that a follower with the
+    /// given last index may be told to apply.
     /// </summary>
     [Theory]
     [InlineData(2, 2)]

@@ -11,8 +11,8 @@ using Raft.Tests.Infrastructure;
 namespace Raft.Tests.Maintenance;
 
 /// <summary>
-/// Tests that <c>inspect</c> reports, with exit code 1, any damage that prevents a start, and that neither modifies the
-/// damaged journal.
+/// Tests that <c>inspect</c> reports, with exit code 1, any damage that prevents a start, and that neither <c>inspect</c> nor
+/// the failed start modifies the damaged journal.
 /// </summary>
 public sealed class DamagedStorageTests : IDisposable
 {
@@ -276,7 +276,7 @@ public sealed class DamagedStorageTests : IDisposable
             using var storage = RaftStorage.Open(stored.Settings(Root), StoredFiles.Server, StoredFiles.Group);
             if (stored.Journal == JournalKind.Segments)
             {
-                // The journal plugin does this when the node recovers.
+                // The journal plugin opens the segment files in the same way when the node recovers.
                 SegmentedLog.Open(
                     StoredFiles.Folder(Root),
                     "raft/kv/n1",

@@ -80,7 +80,7 @@ public sealed class SqliteStoppedServerTests : IDisposable
         var (code, output, error) = await RunAsync(Settings, "kv", "recover", "--servers", "n1@127.0.0.1:4053", "--yes");
 
         Assert.Equal((0, string.Empty), (code, error));
-        Assert.DoesNotContain("term -", output, StringComparison.Ordinal);
+        Assert.DoesNotContain("then -", output, StringComparison.Ordinal);
         using var server = StoppedServer.Open(Settings, new ServerId("n1"), "kv");
         var report = server.Read();
         Assert.Empty(report.Problems);

@@ -152,7 +152,8 @@ public sealed class ConfigurationRulesTests
     }
 
     /// <summary>
-    /// The server is demoted first and then promoted with its new journal. A single step would allow disjoint majorities.
+    /// A server that lost its journal is demoted first and then promoted with its new journal. A single step would allow
+    /// disjoint majorities.
     /// </summary>
     [Fact]
     public void Server_that_lost_its_journal_is_demoted_before_it_votes_with_a_new_one()

@@ -5,7 +5,7 @@ using Raft.Tests.Infrastructure;
 namespace Raft.Tests.Membership;
 
 /// <summary>
-/// Tests servers that restart with an empty journal, and groups that were bootstrapped alongside another (issue: identities).
+/// Tests servers that restart with an empty or truncated journal, or with the data of another group of the same name.
 /// </summary>
 public sealed class LostDiskTests(ITestOutputHelper output) : MembershipTest(output)
 {
@@ -18,8 +18,9 @@ public sealed class LostDiskTests(ITestOutputHelper output) : MembershipTest(out
     }
 
     /// <summary>
-    /// The journal keeps its identity and shows no sign that its tail is missing. Only the leader knows what the server had
-    /// acknowledged. Until it has caught up, its vote must not count, or it could elect a leader that lacks those entries.
+    /// A journal that lost its tail keeps its identity and shows no sign of the loss. Only the leader knows what the server
+    /// had acknowledged. Until the server has caught up, its vote must not count, or it could elect a leader that lacks those
+    /// entries.
     /// </summary>
     [Fact]
     public async Task Voter_that_lost_the_tail_of_its_journal_is_demoted_until_it_has_caught_up()
@@ -45,7 +46,7 @@ public sealed class LostDiskTests(ITestOutputHelper output) : MembershipTest(out
             var known = now.Configuration.Find(truncated.Id)!;
             Assert.Equal((Suffrage.Voter, journal), (known.Suffrage, known.Journal));
 
-            // One entry demoted it, and another promoted it again.
+            // One configuration entry demoted the server, and another promoted it again.
             Assert.True(now.Index >= before.Index + 2, $"{now.Index}");
         });
         await AwaitAllApplied("a", "b");
@@ -68,7 +69,7 @@ public sealed class LostDiskTests(ITestOutputHelper output) : MembershipTest(out
     }
 
     /// <summary>
-    /// The remaining server cannot know that no other leader has been elected since. An operator can, and runs
+    /// The surviving server cannot know that no other leader has been elected in the meantime. An operator can, and runs
     /// <c>recover</c>.
     /// </summary>
     [Fact]
@@ -87,8 +88,8 @@ public sealed class LostDiskTests(ITestOutputHelper output) : MembershipTest(out
     }
 
     /// <summary>
-    /// If its vote and acknowledgements counted, a lagging server could become the leader, and acknowledged commands would be
-    /// lost.
+    /// If the vote and acknowledgements of a server that lost its disk counted, a lagging server could become the leader, and
+    /// acknowledged commands would be lost.
     /// </summary>
     [Fact]
     public async Task Voter_that_lost_its_disk_does_not_count_toward_a_quorum_until_it_is_replaced()
@@ -108,7 +109,7 @@ public sealed class LostDiskTests(ITestOutputHelper output) : MembershipTest(out
                 async () => Assert.Equal((await StatusOf(leader)).LastLogIndex, (await StatusOf(lost)).LastLogIndex));
         });
 
-        // It acknowledges the whole log, but that commits nothing.
+        // The server that lost its disk acknowledges the whole log, but that commits nothing.
         var pending = Send(leader, "not committed");
         await Eventually(async () => Assert.Equal((await StatusOf(leader)).LastLogIndex, (await StatusOf(lost)).DurableIndex));
         var committed = (await StatusOf(leader)).CommitIndex;
@@ -116,7 +117,7 @@ public sealed class LostDiskTests(ITestOutputHelper output) : MembershipTest(out
         await Eventually(async () => Assert.Equal(term, (await StatusOf(behind)).Term));
         Assert.Equal(((await StatusOf(leader)).LastLogIndex - 1, false), (committed, pending.Response.IsCompleted));
 
-        // Its vote does not elect a leader either.
+        // The vote of the server that lost its disk does not elect a leader either.
         await StopAsync(leader);
         Assert.Equal(Outcome.Unknown, Assert.IsAssignableFrom<RaftFailure>(await ResponseTo(pending)).Outcome);
         await Eventually(
@@ -190,14 +191,14 @@ public sealed class LostDiskTests(ITestOutputHelper output) : MembershipTest(out
             ReasonOf(await Ask<object>(this[1], new AddVoter(Id(2), AddressOf(2)))),
             StringComparison.Ordinal);
 
-        // After a restart with the other server listed, it keeps its data and can add voters.
+        // After a restart with n2 listed in raft.servers, n1 keeps its data and can add voters.
         await StopAsync(this[1]);
         StartServer(SettingsOf(1, 2));
         await LeaderAmong(this[1]);
         await Change(new AddVoter(Id(2), AddressOf(2)));
         await AwaitCommittedMembers("n1 n2");
 
-        // If the list is changed back, the server logs a warning while it still has its journal. (Groups that grew under
+        // If raft.servers lists only n1 again, n1 logs a warning while it still has its journal. (Groups that grew under
         // older versions have such lists.)
         await StopAsync(this[1]);
         await ExpectLogLines<Warning>(
@@ -205,7 +206,7 @@ public sealed class LostDiskTests(ITestOutputHelper output) : MembershipTest(out
             "if it lost its disk, it would bootstrap a second group by itself",
             () => Task.FromResult(StartServer(SettingsOf(1, 1))));
 
-        // After losing its disk, it requests a bootstrap vote from the other server, which already has the group's state.
+        // After losing its disk, n1 requests a bootstrap vote from n2, which already has the group's state.
         await StopAsync(this[1]);
         StartServer(WithEmptyDisk(SettingsOf(1, 2)));
         await Eventually(
@@ -224,7 +225,7 @@ public sealed class LostDiskTests(ITestOutputHelper output) : MembershipTest(out
             await Change(new AddVoter(Id(number), AddressOf(number)));
         }
 
-        // Logged by n1 and n2, which have this list; the other servers have none.
+        // Only n1 and n2 log the warning, because the other servers have no raft.servers list.
         await ExpectLogLines<Warning>(2, "raft.servers lists the voters n1, n2, but the group's voters are n3, n4", async () =>
         {
             await Change(new DemoteVoter(Id(1)));

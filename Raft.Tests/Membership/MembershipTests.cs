@@ -22,7 +22,7 @@ public sealed class MembershipTests(ITestOutputHelper output) : MembershipTest(o
         StartEmpty(3);
         await Change(new AddVoter(Id(3), AddressOf(3)));
 
-        // Its vote counts: the two added servers elect a leader without the first.
+        // The added servers' votes count: the two of them elect a leader without the first server.
         await StopAsync(this[1]);
         await Apply(await LeaderAmong(this[2], this[3]), "b");
     }
@@ -44,7 +44,7 @@ public sealed class MembershipTests(ITestOutputHelper output) : MembershipTest(o
         Assert.Equal((RaftRole.Leader, term), ((await StatusOf(leader)).Role, (await StatusOf(leader)).Term));
         Assert.Equal((RaftRole.Follower, term), ((await StatusOf(removed)).Role, (await StatusOf(removed)).Term));
 
-        // A client receives the reason, and can try another server.
+        // The removed server rejects a client's command with the reason, so the client can try another server.
         var response = Assert.IsType<Unavailable>(await Ask<object>(removed, new Apply(Bytes("a"))));
         Assert.Contains($"server {removed.Id} is not in the group's configuration", response.Message, StringComparison.Ordinal);
     }
@@ -69,8 +69,8 @@ public sealed class MembershipTests(ITestOutputHelper output) : MembershipTest(o
     }
 
     /// <summary>
-    /// The only server that has the configuration entry is the one that it removes, so that server must still lead until the
-    /// other has the entry (dissertation 4.2.2).
+    /// Only the leader has the configuration entry that removes it, so it must be able to lead again until the other server
+    /// has that entry too (dissertation 4.2.2).
     /// </summary>
     [Fact]
     public async Task Leader_that_crashes_while_removing_itself_completes_the_removal_after_a_restart()
@@ -196,7 +196,7 @@ public sealed class MembershipTests(ITestOutputHelper output) : MembershipTest(o
         await AwaitCommittedMembers("n1 n2?");
         await Apply(leader, "b");
 
-        // Removing the server abandons its catch-up.
+        // Removing a server that is still catching up fails the pending AddVoter request.
         var again = Send(leader, string.Empty, new AddVoter(Id(2), AddressOf(2)));
         await Change(new RemoveServer(Id(2)));
         Assert.Contains("removed before", ReasonOf(await ResponseTo(again)), StringComparison.Ordinal);
@@ -218,7 +218,7 @@ public sealed class MembershipTests(ITestOutputHelper output) : MembershipTest(o
         await Change(new AddVoter(moved.Id, "akka.test://raft@elsewhere:2"));
         await AwaitConvergence();
 
-        // The other follower reaches it too: with the leader isolated, the remaining two need each other for a quorum.
+        // The other follower also reaches the moved server: with the leader isolated, the two need each other for a quorum.
         Network.Isolate(leader.Id);
         await Apply(await LeaderAmong([.. Servers.Where(server => server.Id != leader.Id)]), "b");
     }
@@ -241,8 +241,8 @@ public sealed class MembershipTests(ITestOutputHelper output) : MembershipTest(o
     }
 
     /// <summary>
-    /// All servers but one are replaced while that one is isolated. When one of the new servers dies, the other needs the
-    /// vote of the server that knows neither of them.
+    /// All servers but one are replaced while that one is cut off by a network partition. When one of the two new servers
+    /// dies, the other needs the vote of the old server, whose configuration contains neither of them.
     /// </summary>
     [Fact]
     public async Task Server_that_missed_many_changes_votes_for_a_candidate_outside_its_configuration()
@@ -295,7 +295,8 @@ public sealed class MembershipTests(ITestOutputHelper output) : MembershipTest(o
             await AwaitCommittedMembers("n1");
         }
 
-        // Only one change runs at a time. This one is still probing the server, and a removal abandons it.
+        // Only one membership change runs at a time. This AddVoter is still probing the server, and a request to remove that
+        // server cancels it.
         var addVoter = Send(first, string.Empty, new AddVoter(Id(2), AddressOf(2)));
         Assert.Contains(
             "is waiting for a response from n2",

@@ -37,7 +37,7 @@ public sealed class BrokenSafetyTests(ITestOutputHelper output) : GroupTest(outp
         Assert.Equal("a", Assert.Single(server.Applied));
         await Apply(await LeaderAmong([.. Servers.Where(other => other != server)]), "b");
 
-        // The restart loses the commit index, but the exclusion is durable.
+        // The restart loses the commit index, but the server's exclusion from the group is durable.
         await StopAsync(server);
         server = StartServer(server.Settings);
         await AssertExcluded(server, reason);

@@ -36,7 +36,7 @@ public sealed class ForgedMessagesTests(ITestOutputHelper output) : ScenarioTest
     }
 
     /// <summary>
-    /// Whatever the message contains, the group keeps working, no server stops or restarts, and committed entries are
+    /// Whatever a forged message contains, the group keeps working, no server stops or restarts, and committed entries are
     /// unchanged.
     /// </summary>
     [Theory]
@@ -83,8 +83,8 @@ public sealed class ForgedMessagesTests(ITestOutputHelper output) : ScenarioTest
     }
 
     /// <summary>
-    /// Before response endpoints had secret names, a forged pre-vote made the server a candidate, and a forged vote made it
-    /// the second leader of a term.
+    /// Regression test: before the actors that receive responses had secret names, a forged pre-vote made the server a
+    /// candidate, and a forged vote made it the second leader of a term.
     /// </summary>
     [Fact]
     public async Task Forged_votes_do_not_elect_a_leader()
@@ -129,7 +129,7 @@ public sealed class ForgedMessagesTests(ITestOutputHelper output) : ScenarioTest
 
         Assert.Equal(0, (await StatusOf(coordinator)).LastLogIndex);
 
-        // Votes sent to the response endpoint count: one is not enough, but two are.
+        // Bootstrap votes sent to the actor that receives responses do count: one is not enough, but two are.
         peer.Reply(new BootstrapVoteResponse(Header(2, 1, 1), Refusal: null));
         Assert.Equal(0, (await StatusOf(coordinator)).LastLogIndex);
         peer.Reply(new BootstrapVoteResponse(Header(3, 1, 1), Refusal: null));
@@ -138,8 +138,8 @@ public sealed class ForgedMessagesTests(ITestOutputHelper output) : ScenarioTest
     }
 
     /// <summary>
-    /// Even an attacker that has learned an actor's name cannot acknowledge entries that were not sent, or depose the leader
-    /// with an unsolicited response.
+    /// Even an attacker that has learned the name of an actor that receives responses cannot acknowledge entries that were
+    /// not sent, or depose the leader with an unsolicited response.
     /// </summary>
     [Fact]
     public async Task Responses_to_unsent_requests_neither_crash_nor_depose_the_leader_and_commit_nothing()

@@ -82,8 +82,8 @@ public sealed class PeerFilterTests
     }
 
     /// <summary>
-    /// Otherwise a group could never elect a leader while most of its servers have an outdated configuration (dissertation
-    /// 4.1).
+    /// If it rejected these too, a group could never elect a leader while most of its servers have an outdated configuration
+    /// (dissertation 4.1).
     /// </summary>
     [Fact]
     public void Leaderless_server_accepts_only_AppendEntries_and_vote_requests_from_a_nonmember()
@@ -192,7 +192,7 @@ public sealed class PeerFilterTests
         }
     }
 
-    /// <summary>Entries without a group identity would produce a journal that the next start rejects.</summary>
+    /// <summary>Entries without a group identity would produce a journal that the server rejects at its next start.</summary>
     [Fact]
     public void Empty_server_accepts_entries_only_from_a_leader_with_a_group_identity()
     {
@@ -231,7 +231,9 @@ public sealed class PeerFilterTests
                 .Count(number => _deduplicator.ShouldLog(new ServerId($"x{number}"), "stranger", Milliseconds(10_000))));
     }
 
-    /// <summary>Reasons include values chosen by the sender, so every message could have a different one.</summary>
+    /// <summary>
+    /// A rejection reason includes values chosen by the sender, so every message could produce a different reason.
+    /// </summary>
     [Fact]
     public void Rejections_are_deduplicated_by_kind_regardless_of_message_content()
     {

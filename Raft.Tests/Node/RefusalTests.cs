@@ -153,8 +153,8 @@ public sealed class RefusalTests(ITestOutputHelper output) : GroupTest(output)
     }
 
     /// <summary>
-    /// Regression test: such a command can be constructed and serialized, and used to stop every server that read it from the
-    /// log.
+    /// Regression test: a command that can be constructed and serialized, but not deserialized, used to stop every server
+    /// that read it from the log.
     /// </summary>
     [Theory]
     [InlineData(ApplyOnFollower.Forward)]

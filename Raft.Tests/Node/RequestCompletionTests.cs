@@ -53,7 +53,7 @@ public sealed class RequestCompletionTests(ITestOutputHelper output) : ScenarioT
     }
 
     /// <summary>
-    /// Elects n1 with the vote of a probe that plays n2, and lets the probe acknowledge the leader's first entry.
+    /// Elects n1 with the vote of a test probe that acts as n2, which then acknowledges the leader's first entry.
     /// </summary>
     private async Task<Probe> StartLeaderWith(AdmissionSettings admission)
     {

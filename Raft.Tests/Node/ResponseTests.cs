@@ -53,8 +53,8 @@ public sealed class ResponseTests(ITestOutputHelper output) : GroupTest(output, 
             leader, () => Send(leader, "throw", new Apply(Bytes("throw")) { EnqueueTimeout = WaitTimeout }));
         await WaitForAllResponses(requests);
 
-        // Once the node's next incarnation has voted for itself (it then throws again), the previous one has sent all its
-        // responses.
+        // Wait until the restarted node has written its vote for itself (its state machine then throws again). By then, the
+        // previous incarnation has sent all its responses.
         var writes = leader.Journal.Writes;
         await Eventually(() =>
         {

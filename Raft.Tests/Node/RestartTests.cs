@@ -22,7 +22,7 @@ public sealed class RestartTests(ITestOutputHelper output) : ScenarioTest(output
             Reject(follower, await Next<AppendEntries>(follower), lastLogIndex: 0);
         }
 
-        // The delays are 50, 100, 200, 200 and 200 ms, each shortened by up to 20% of jitter.
+        // The retry delays are 50, 100, 200, 200 and 200 ms, and jitter shortens each by up to 20%.
         Assert.True(Now - started > TimeSpan.FromMilliseconds(600), $"six rejections within {Now - started}");
         Accept(follower, await Next<AppendEntries>(follower));
         await Eventually(() =>

@@ -50,7 +50,8 @@ public sealed class RestartedNodeTests(ITestOutputHelper output) : Akka.TestKit.
                 },
                 Timeout);
 
-            // Akka.Remote caches resolved actor paths per thread. Send enough traffic that every thread has cached the node.
+            // Akka.Remote caches resolved actor paths per thread. Send enough traffic that every thread caches a reference to
+            // the node's current incarnation.
             var leader = rafts[
                 Array.FindIndex(await Task.WhenAll(rafts.Select(StatusOf)), static view => view.Role == RaftRole.Leader)];
             for (var i = 0; i < 500; i++)

@@ -6,7 +6,8 @@ namespace Raft.Tests.Packages;
 public sealed class ChangelogTests
 {
     /// <summary>
-    /// A version counts as released unless its heading says otherwise, so the check does not depend on a date format.
+    /// A version counts as released unless its changelog heading says otherwise, so this test does not depend on a date
+    /// format.
     /// </summary>
     [Fact]
     public void Each_release_has_recorded_data()

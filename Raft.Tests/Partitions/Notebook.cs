@@ -9,7 +9,10 @@ namespace Raft.Tests.Partitions;
 /// <param name="beforeChange">A callback that runs before each command and each restore.</param>
 internal sealed class Notebook(Action? beforeChange = null) : IStateMachine
 {
-    /// <summary>The key that is stored as <see cref="Signature"/>, so that replicas with different signatures diverge.</summary>
+    /// <summary>
+    /// A note with this key is stored as the replica's <see cref="Signature"/> instead, so replicas with different signatures
+    /// diverge.
+    /// </summary>
     public const string SignedKey = "signed";
 
     public static readonly Type[] Types = [typeof(Note), typeof(ReadNotes), typeof(Notes)];

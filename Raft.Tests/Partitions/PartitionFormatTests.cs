@@ -9,8 +9,9 @@ using Raft.Partitions.State;
 namespace Raft.Tests.Partitions;
 
 /// <summary>
-/// Golden bytes of release 0.1.0, which must never change. They are derived from property names, and an unreadable command is
-/// ignored, so after a rename a replica would silently skip its own log.
+/// Tests that partition commands, queries and snapshots keep the serialized format of release 0.1.0. The format is derived
+/// from property names, and an unreadable command is ignored, so after a property rename a replica would silently skip its
+/// own log entries.
 /// </summary>
 public sealed class PartitionFormatTests
 {

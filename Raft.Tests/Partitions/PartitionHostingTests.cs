@@ -113,7 +113,8 @@ public sealed class PartitionHostingTests : IAsyncLifetime, IDisposable
     }
 
     /// <summary>
-    /// Otherwise the map's servers would acknowledge the ordinary group's commands, but omit them from their snapshots.
+    /// If they formed one group, the servers that run the partition map would acknowledge the ordinary group's commands, but
+    /// omit them from their snapshots.
     /// </summary>
     [Theory]
     [InlineData(0)]
@@ -192,7 +193,7 @@ public sealed class PartitionHostingTests : IAsyncLifetime, IDisposable
         var prices = _hosts[0].Services.GetRequiredService<IReplicatedDictionary<string, int>>();
         await using var watcher = prices.WatchAsync(deadline.Token).GetAsyncEnumerator();
 
-        // Advance the slot's indexes far beyond those of the partition that it will move to.
+        // Advance the log indexes of the dictionary's key slot far beyond those of the partition that the slot will move to.
         var before = (await Task.WhenAll(Enumerable.Range(0, 100).Select(_ => prices.SetAsync("tea", 1)))).Max();
         Assert.Equal(("tea", 1), await NextAsync(watcher));
         await MoveAllAwayFromAsync("prices");
@@ -244,7 +245,7 @@ public sealed class PartitionHostingTests : IAsyncLifetime, IDisposable
         await Task.WhenAll(Enumerable.Range(0, 100).Select(_ => Client.For("lane-25").ApplyAsync(new byte[1], WaitTimeout)));
         var held = await holder.AcquireAsync("invoices", WaitTimeout);
 
-        // All software versions must map this lock name to this slot.
+        // All software versions must map the lock name "invoices" to the key slot of "lane-25".
         await using var slotClient = new CoordinationClient(Client.For("lane-25"), settings);
         Assert.Equal(held!.Token, Assert.Single((await slotClient.InspectAsync("invoices")).Holders).Token);
         await MoveAllAwayFromAsync("lane-25");

@@ -14,7 +14,8 @@ using Raft.Tests.Processes;
 namespace Raft.Tests.Partitions;
 
 /// <summary>
-/// Tests sixteen partitions in five processes. <c>RAFT_TEST_PARTITION_ROUNDS</c> sets how often the faults are repeated.
+/// Tests a group of sixteen partitions in five processes that are killed during splits and merges.
+/// <c>RAFT_TEST_PARTITION_ROUNDS</c> sets how often the faults are repeated.
 /// </summary>
 [Collection(ProcessGroup.Name)]
 [Trait("Category", ProcessGroup.Category)]
@@ -31,12 +32,12 @@ public sealed class PartitionKillTests(ITestOutputHelper output) : IDisposable
             options with { ProgramDirectory = AppContext.BaseDirectory, Assembly = "Raft.Tests.dll", Command = Name },
         size: 5);
 
-    // Each key is written once. An acknowledged key maps to its position among the notes of its slot.
+    // Each key is written once. Maps each acknowledged key to its position among the notes stored in its key slot.
     private readonly ConcurrentDictionary<string, int> _acknowledged = new();
     private readonly ConcurrentDictionary<string, Outcome> _failed = new();
     private PartitionClient _client = null!;
 
-    // Half of the writers target the slots that are moving or will move next.
+    // Half of the writers target the key slots that are moving to another partition or will move next.
     private volatile int[] _hotSlots = [];
     private volatile bool _isStopping;
     private long _lastKey;
@@ -122,8 +123,8 @@ public sealed class PartitionKillTests(ITestOutputHelper output) : IDisposable
         var replicas = before.Partitions.Where(one => one.Replicas.Contains(drained) && before.Owners.Contains(one.Id)).ToList();
         await _client.SetUseAsync(drained, ServerUse.None);
 
-        // Killing the map's leader also kills the mover and the planner. If no leader is known at the moment, any server will
-        // do.
+        // Killing the leader of the partition map also kills the actors that plan and carry out slot moves. If no leader is
+        // known at the moment, any server will do.
         var mover = (await _client.MapGroup.RequestAsync<RaftStatus>(new GetStatus())).LeaderId;
         var split = await KillDuringAsync(await _client.SplitAsync(source), mover.IsNone ? drained : mover.Value);
         Assert.Equal(17, split.Owners.Distinct().Count());
@@ -148,7 +149,8 @@ public sealed class PartitionKillTests(ITestOutputHelper output) : IDisposable
     }
 
     /// <summary>
-    /// Kills and restarts a server once the first slots of a split or merge have moved, and waits for the remaining slots.
+    /// Kills and restarts a server once the first key slots of a split or merge have moved, and waits until the remaining
+    /// slots have moved too.
     /// </summary>
     private async Task<PartitionMap> KillDuringAsync(PartitionMap ordered, string server)
     {
@@ -158,7 +160,7 @@ public sealed class PartitionKillTests(ITestOutputHelper output) : IDisposable
         _group[server].Start();
         var done = await AwaitAsync("all slots have moved", static map => map is { Reshaping: null, Move: null });
 
-        // Ensures that some writes reach the slots in their new partition, however slow the machine is.
+        // Ensures that some writes reach the moved key slots in their new partition, however slow the machine is.
         await Task.WhenAll(slots.Select(slot => WriteNoteAsync(NextKeyIn([slot]))));
         return done;
     }
@@ -179,7 +181,7 @@ public sealed class PartitionKillTests(ITestOutputHelper output) : IDisposable
         return map;
     }
 
-    /// <summary>Returns a new key in one of the given slots, or in any slot if none is given.</summary>
+    /// <summary>Returns a new key that hashes to one of the given key slots, or to any slot if none is given.</summary>
     private string NextKeyIn(int[] slots) => Enumerable.Range(0, int.MaxValue)
         .Select(_ => $"{Interlocked.Increment(ref _lastKey)}").First(key => slots is [] || slots.Contains(Slots.Of(key)));
 

@@ -140,7 +140,10 @@ public sealed class PartitionOperatorTests(ITestOutputHelper output) : IAsyncLif
         return text + error;
     }
 
-    /// <summary>Waits until the partitions have settled with the given slot counts, and returns their ids.</summary>
+    /// <summary>
+    /// Waits until no split or merge is in progress and the partitions own the given numbers of key slots, and returns the
+    /// partitions' ids.
+    /// </summary>
     private async Task<string[]> AwaitSlotsAsync(params int[] slots)
     {
         var status = await AwaitAsync("readers/partitions", response => (bool?)response["isReshaping"] == false

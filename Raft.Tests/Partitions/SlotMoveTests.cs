@@ -9,8 +9,8 @@ using Raft.Partitions.State;
 namespace Raft.Tests.Partitions;
 
 /// <summary>
-/// Tests slot moves between the state machines of two partitions, without actors. Each is restored from its snapshot before
-/// every command.
+/// Tests moving key slots between the state machines of two partitions, without actors. Each state machine is restored from
+/// its own snapshot before every command.
 /// </summary>
 public sealed class SlotMoveTests
 {
@@ -41,7 +41,7 @@ public sealed class SlotMoveTests
         Assert.True(SlotEnvelope.IsRefusal(_target.Write(1, "too early")));
         Assert.True(_target.Step(new ConcludeMove(7, true)).IsDone);
 
-        // One of the timer's 100 ms elapsed before the freeze.
+        // The timer was set for 100 ms, and 1 ms of log time elapsed before the key slot was frozen.
         Assert.Equal(_target.Index + 99, _target.Machine.Next!.LogTime);
         _target.Apply(_target.Machine.Next.Bytes);
         Assert.Equal("moves, expired", _target.Write(1, "goes on"));

@@ -119,7 +119,8 @@ public sealed class BankTests : IDisposable
         var caughtUp = groups.Zip(before, (group, status) => StatusAsync(auditor, _branches[lost], group, status.CommitIndex));
         await StepAsync($"{lost} is a voter again", Task.WhenAll(caughtUp));
 
-        // All accounts recover after this, a third of them on the server whose state came from a state transfer.
+        // After all processes are killed, every account must recover, a third of them on the server that got its state from a
+        // state transfer.
         Array.ForEach(_processes, static process => process.Send(Signal.Kill));
         Array.ForEach(_processes, static process => process.Kill());
         await StepAsync("all processes were killed", MoreTransfersAsync());
@@ -155,7 +156,9 @@ public sealed class BankTests : IDisposable
         _directory.Dispose();
     }
 
-    /// <summary>The entry point of a branch's process. The file lists that branch first, followed by all branches.</summary>
+    /// <summary>
+    /// The entry point of the process of one bank branch. The JSON file lists that branch first, followed by all branches.
+    /// </summary>
     internal static int RunBranch(string file)
     {
         var branches = JsonSerializer.Deserialize<Branch[]>(File.ReadAllText(file))!;
@@ -174,7 +177,8 @@ public sealed class BankTests : IDisposable
         .Select(static one => (Partitions > 0 ? null : one.Offset, one.PersistenceId, one.Event));
 
     /// <summary>
-    /// Waits for a step, and meanwhile restarts any process that is not running, because the cluster may also down one.
+    /// Waits for a test step, and meanwhile restarts any process that is not running, because Akka.Cluster may also down a
+    /// member, which ends its process.
     /// </summary>
     private async Task StepAsync(string description, Task step)
     {
@@ -207,7 +211,8 @@ public sealed class BankTests : IDisposable
             .. Directory.GetFiles(Path.Combine(directory, "snapshots"), "*", SearchOption.AllDirectories).Order().TakeLast(1),
         ];
 
-        // The database is so small that a running server would soon overwrite most corruption.
+        // Sometimes kill the server first: the database is so small that a running server would soon overwrite most
+        // corruption.
         if (round % 3 == 0)
         {
             _processes[victim].Kill();
@@ -219,7 +224,9 @@ public sealed class BankTests : IDisposable
         _output.WriteLine($"repairs: {string.Join(", ", after.Select(static status => status.Integrity.Repairs))}");
     }
 
-    /// <summary>Waits until a new consistency check finds all three replicas equal and no server reports a problem.</summary>
+    /// <summary>
+    /// Waits until a new replica consistency check finds all three replicas equal and no server reports an integrity problem.
+    /// </summary>
     private async Task<RaftStatus[]> AwaitHealthyAsync(Application auditor, string group, string description)
     {
         var healthy = CheckAsync();
@@ -246,7 +253,7 @@ public sealed class BankTests : IDisposable
         }
     }
 
-    // This many transfers succeed only once all shards have been reallocated.
+    // Waits for 400 more transfers. That many succeed only once Cluster Sharding has reallocated all shards.
     private async Task MoreTransfersAsync()
     {
         for (var target = _customers.Booked + 400; _customers.Booked < target;)

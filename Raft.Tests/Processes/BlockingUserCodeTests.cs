@@ -100,13 +100,14 @@ public sealed class BlockingUserCodeTests : IAsyncLifetime, IDisposable
     }
 
     /// <summary>
-    /// Under this load, the chain watchdog also takes work away from threads that are only waiting for a CPU core.
+    /// Under this load, the dispatcher's watchdog for blocked threads also moves work away from threads that are only waiting
+    /// for a CPU core.
     /// </summary>
     [Fact]
     public async Task Leadership_is_stable_while_70_busy_processes_compete_for_the_CPU()
     {
-        // At each step a thread waits behind dozens of others, hence the long timeout. A connection that is never read would
-        // still exceed it.
+        // A runnable thread waits behind dozens of others each time, hence the long timeouts. A connection that is never read
+        // would still exceed them.
         var timeout = TimeSpan.FromSeconds(4);
         var reload = new ReloadSettings { HeartbeatTimeout = timeout, ElectionTimeout = timeout, LeaderLeaseTimeout = timeout };
         await Task.WhenAll(_servers.Select(server => server.Raft.Ask<SettingsReloaded>(reload, WaitTimeout)));

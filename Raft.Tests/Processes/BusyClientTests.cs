@@ -28,7 +28,7 @@ public sealed class BusyClientTests(ITestOutputHelper output)
             .WithFallback(RaftRemoting.Defaults));
         var raft = RaftClient.Start(system, new RaftClientSettings { Group = "locks", Contacts = group.Addresses });
 
-        // Short enough that the held locks must be renewed several times during the load.
+        // The TTL is short enough that the held locks must be renewed several times during the load.
         var timeToLive = TimeSpan.FromSeconds(4);
         await using var client = new CoordinationClient(
             raft, new CoordinationSettings { TimeToLive = timeToLive, RequestTimeout = TimeSpan.FromMinutes(1) });

@@ -25,7 +25,7 @@ public sealed class ConvertKillTests(ITestOutputHelper output)
             Assert.Equal(KnownOutcome.Done, (await group.Hosts[0].Client.PutAsync($"x{number:D4}", LargeValue)).Outcome);
         }
 
-        // Its configuration does not fix the journal format.
+        // The configuration of n1 does not specify a journal format, so it starts with whichever journal it finds.
         var victim = group["n1"];
         var (kind, duration) = ("sql", TimeSpan.Zero);
         foreach (var killPoint in KillPoints.Prepend(0))

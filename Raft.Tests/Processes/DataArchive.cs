@@ -8,7 +8,7 @@ internal static class DataArchive
 {
     public static async Task PackAsync(string directory, string file)
     {
-        // A server refuses to start from a copied directory that still contains the origin file.
+        // Delete the "origin" files, by which a server detects a copied data directory and refuses to start.
         Array.ForEach(Directory.GetFiles(directory, "origin", SearchOption.AllDirectories), File.Delete);
         await using var zipped = new GZipStream(File.Create(file), CompressionLevel.SmallestSize);
         await TarFile.CreateFromDirectoryAsync(directory, zipped, includeBaseDirectory: false);

@@ -27,7 +27,7 @@ public sealed class DiscoveryTests(ITestOutputHelper output)
         group.Hosts[3].Start();
         await WaitUntilAllAreVotersAsync(group);
 
-        // The cluster keeps the dead member until its server is seen at another address. Until then new members stay in the
+        // Akka.Cluster keeps the dead member until its server is seen at another address. Until then new members stay in the
         // Joining state, which is enough for discovery.
         var moved = group.Hosts[1];
         moved.Kill();
@@ -46,8 +46,8 @@ public sealed class DiscoveryTests(ITestOutputHelper output)
     }
 
     /// <summary>
-    /// The partition lasts longer than the 20 s after which Akka.Cluster's split brain resolver, if it were enabled, would
-    /// shut down the minority's actor system.
+    /// The network partition lasts longer than the 20 s after which Akka.Cluster's split brain resolver, if it were enabled,
+    /// would shut down the minority's actor system.
     /// </summary>
     [RootFact]
     public async Task Minority_partitioned_beyond_the_split_brain_resolver_timeout_rejoins_without_a_restart()

@@ -44,8 +44,8 @@ public sealed class DiskTests(ITestOutputHelper output)
     }
 
     /// <summary>
-    /// A process can keep writing to a deleted file. Without a check, the journal would be compacted up to a snapshot that is
-    /// gone after a restart.
+    /// A process can keep writing to a deleted file. Unless the server detects the deletion, it compacts its journal up to a
+    /// snapshot that is gone after a restart.
     /// </summary>
     [Fact]
     public async Task Host_reports_a_deleted_snapshot_file_and_loses_no_write()
@@ -185,7 +185,7 @@ public sealed class DiskTests(ITestOutputHelper output)
             }
             catch (IOException)
             {
-                // The part that fitted was written. Retry with a smaller size.
+                // The disk is nearly full, and only part of the block was written. Retry with a smaller block.
                 size /= 2;
             }
         }

@@ -25,7 +25,7 @@ internal sealed class FakeClock(string file)
         .Add("FAKETIME_CACHE_DURATION", "1")
         .Add("FAKETIME_DONT_FAKE_MONOTONIC", "1")
 
-        // With this workaround for old versions of glibc enabled, waits in .NET return immediately.
+        // Disable libfaketime's workaround for old versions of glibc, which makes waits in .NET return immediately.
         .Add("FAKETIME_FORCE_MONOTONIC_FIX", "0");
 
     /// <summary>Sets the clock. The change takes effect within a second.</summary>

@@ -19,10 +19,10 @@ internal sealed class FencedLedger
     /// <summary>The total number of writes.</summary>
     public int Writes { get; private set; }
 
-    /// <summary>The number of grants with at least one write.</summary>
+    /// <summary>The number of lease grants under which at least one write was made.</summary>
     public int Grants => _heldIntervals.Count;
 
-    /// <summary>Records an output line if it is a write, and returns whether it is.</summary>
+    /// <summary>Records a process's output line if it describes a write, and returns whether it does.</summary>
     public bool TryRecord(string line)
     {
         if (line.Split(' ') is not ["write", var lease, var token, var writer, var time])

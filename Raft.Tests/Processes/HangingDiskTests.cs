@@ -95,7 +95,8 @@ public sealed class HangingDiskTests(ITestOutputHelper output)
     {
         using var disk = new LoopDisk();
 
-        // That thread writes only to a fast disk. With two servers, the leader needs the follower to commit.
+        // The follower writes on its socket thread only if the disk is fast, so disable write barriers. With two servers, the
+        // leader needs the follower to commit.
         Spawner.Run("mount", "-o", "remount,nobarrier", disk.Root);
         using var hosts = new HostGroup(output, size: 2, change: options => HostGroup.WithJournal(
             options with

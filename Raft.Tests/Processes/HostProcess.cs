@@ -131,7 +131,8 @@ internal sealed class HostProcess : IDisposable
             start.Environment[name] = value;
         }
 
-        // The image's code is precompiled. Recompiling it would take half the CPU time of a short-lived process.
+        // Delay tiered recompilation: the container image's code is precompiled, and recompiling it would take half the CPU
+        // time of a short-lived process.
         if (Options.ProgramDirectory == HostOptions.CurrentBuild && HostOptions.CurrentBuild != AppContext.BaseDirectory)
         {
             start.Environment["DOTNET_TC_CallCountingDelayMs"] = $"{30_000:X}";

@@ -85,7 +85,8 @@ internal sealed class JournalFile(HostProcess host)
     }
 
     /// <summary>
-    /// Restores a copy, and marks it as the latest one by deleting its origin file (docs/operations/troubleshooting.md).
+    /// Restores a copy of the journal, and deletes its "origin" file so that the server accepts the copy as current
+    /// (docs/operations/troubleshooting.md).
     /// </summary>
     public void RestoreFrom(string directory)
     {

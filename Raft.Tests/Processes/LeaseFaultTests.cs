@@ -70,9 +70,9 @@ public sealed class LeaseFaultTests : IDisposable
         for (var fault = 0; clock.Elapsed < Duration; fault++)
         {
             // Wait for a complete, stable cluster. Losing two of three members at once would end the cluster, and no member
-            // forms a new one. So would killing the member that holds the resolver's lease, because the others could not
-            // acquire it. Also, a member whose clock is set back while it is joining never joins, because Akka.NET waits on
-            // the wall clock.
+            // forms a new one. So would killing the member that holds the split brain resolver's lease, because the others
+            // could not acquire it. Also, a member whose clock is set back while it is joining never joins, because Akka.NET
+            // waits on the wall clock.
             var settleTime = fault > 0 ? MemberConfiguration.ReleaseAfter : TimeSpan.Zero;
             await UntilAsync(
                 () => _memberCounts.All(static count => count == Size)
@@ -126,8 +126,8 @@ public sealed class LeaseFaultTests : IDisposable
             return;
         }
 
-        // Pause either until other members take over its work, or for a random time after which it may or may not still hold
-        // its leases.
+        // Pause the member either until others take over its work, or for a random time after which it may or may not still
+        // hold its leases.
         var pause = fault % 4 == 0 ? Takeover : TimeSpan.FromSeconds(_random.Next(2, 9));
         _output.WriteLine($"pausing {member.Id} for {pause}");
         member.Send(Signal.Stop);

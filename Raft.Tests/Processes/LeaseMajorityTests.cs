@@ -16,7 +16,7 @@ public sealed class LeaseMajorityTests(ITestOutputHelper output)
     private const int Size = 5;
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(90);
 
-    // Each partition takes half a minute. Run with RAFT_TEST_CUTS=20 after changing the lease code.
+    // Each network partition takes half a minute. Run with RAFT_TEST_CUTS=20 after changing the lease code.
     private static readonly int Cuts =
         int.Parse(Environment.GetEnvironmentVariable("RAFT_TEST_CUTS") ?? "2", CultureInfo.InvariantCulture);
 

@@ -53,7 +53,7 @@ public sealed class LockTests(ITestOutputHelper output)
         other.Send(Signal.Continue);
         await late;
 
-        // That server may have dropped the request when it lost its leader, so send it again.
+        // The resumed server may have dropped the release request when it lost its leader, so send it again.
         await group.EventuallyAsync(async () =>
             Assert.Equal(200, (await other.Client.AdministerAsync(HttpMethod.Delete, release)).Status));
         await RenewAsync(group, second);

@@ -47,7 +47,7 @@ internal sealed class LoopDisk : IDisposable
     /// <summary>Simulates an immediate power failure.</summary>
     public void CutPower()
     {
-        // Any file of the file system will do.
+        // The shutdown ioctl can be issued on any file of the file system.
         using var file = File.OpenHandle(Path.Combine(Root, "switch"), FileMode.OpenOrCreate);
         var flags = NoLogFlush;
         if (ioctl(file, ShutdownRequest, ref flags) != 0)

@@ -32,7 +32,7 @@ public sealed class LostDiskTests(ITestOutputHelper output)
         });
         Assert.Contains("lost all or the tail of its journal", leader.Output + leader.Error, StringComparison.Ordinal);
 
-        // Its vote counts again, so the group survives the loss of the leader.
+        // The server that lost its disk votes again, so the group survives the loss of the leader.
         leader.Kill();
         var others = group.Hosts.Where(host => host != leader).ToArray();
         await group.LeaderAsync(others);
@@ -83,7 +83,8 @@ public sealed class LostDiskTests(ITestOutputHelper output)
     }
 
     /// <summary>
-    /// The leader steps down before the other server restarts. The test then runs the commands from its log message verbatim.
+    /// The surviving leader steps down before the other server restarts with an empty disk. The test then runs the recovery
+    /// commands from the survivor's log message verbatim.
     /// </summary>
     [Fact]
     public async Task Survivor_of_two_hosts_logs_the_commands_that_recover_the_group()
@@ -269,7 +270,7 @@ public sealed class LostDiskTests(ITestOutputHelper output)
         Assert.True(stray.Status >= 500, stray.ToString());
         Assert.Equal(KnownOutcome.Done, (await group["n1"].Client.PutAsync("key", "goes on")).Outcome);
 
-        // Once its data is deleted, the leader catches it up.
+        // Once the other group's data is deleted from n3, the leader catches n3 up.
         WipeDisk(group["n3"]);
         group["n3"].Start();
         await group.LeaderAsync();
@@ -293,8 +294,8 @@ public sealed class LostDiskTests(ITestOutputHelper output)
     }
 
     /// <summary>
-    /// Adds a server through the bootstrap server. If that is refused because its configuration lists only itself, follows
-    /// the advice in the error as an operator would.
+    /// Adds a host through the server that bootstrapped the group. If that is refused because <c>raft.servers</c> lists only
+    /// that server, follows the advice in the error as an operator would.
     /// </summary>
     private static async Task AddAsync(HostGroup group, HostProcess firstServer, HostProcess host)
     {

@@ -59,15 +59,15 @@ public sealed class MembershipTests(ITestOutputHelper output)
 
         group.Log($"responses with an unknown outcome: {string.Join("; ", load.UnknownOutcomeResponses)}");
 
-        // Assert the median gap, because the longest one may be a client waiting out its own timeout on a stopped host. With
-        // few cores, a starting host also takes CPU time from the others. That says nothing about the group, so those gaps
-        // are only logged.
+        // Assert the median gap between writes, because the longest one may be a client waiting out its own timeout on a
+        // stopped host. With few cores, a starting host also takes CPU time from the others. That says nothing about the
+        // group, so the gaps during startup are only logged.
         Assert.True(gaps.Order().ElementAt(2) < TimeSpan.FromMilliseconds(300), $"the gaps were {string.Join(", ", gaps)}");
     }
 
     /// <summary>
-    /// The configuration still holds the old address. Only the leader can change it, and the group must work before an
-    /// operator does so.
+    /// The group's configuration still holds the server's old address. Only the leader can change it, so the group must work
+    /// before an operator requests that change.
     /// </summary>
     [Fact]
     public async Task Leader_restarted_on_another_port_is_reachable_through_a_follower()

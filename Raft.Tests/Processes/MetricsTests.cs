@@ -19,7 +19,7 @@ public sealed class MetricsTests(ITestOutputHelper output)
         var leader = await group.LeaderAsync();
         if (leader == slow)
         {
-            // A leader whose journal hangs would step down during the writes.
+            // Move leadership off the slow disk, because a leader whose journal hangs would step down during the writes.
             Assert.Equal(200, (await slow.Client.AdministerAsync(HttpMethod.Post, "/leader?to=n2")).Status);
             leader = await group.LeaderAsync();
         }

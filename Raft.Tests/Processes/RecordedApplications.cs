@@ -75,7 +75,8 @@ internal static class RecordedApplications
             Assert.NotEqual(0, (await client.RequestAsync<RaftStatus>(new GetStatus())).Snapshot.Index);
         });
 
-        // A server that has its on-disk state replays none of the old commands, so a second server starts without that state.
+        // A server that still has its on-disk state replays none of the recorded commands, so also test a second copy of the
+        // data without that state.
         await DataArchive.UnpackAsync(Path.Combine(folder, Entities), entities.Path);
         await DataArchive.UnpackAsync(Path.Combine(folder, Entities), journal.Path);
         Directory.Delete(StateOf(journal), recursive: true);

@@ -10,8 +10,8 @@ using Raft.Tests.Infrastructure;
 namespace Raft.Tests.Processes;
 
 /// <summary>
-/// Records and verifies the data of Raft.Partitions in a <see cref="RecordedRelease"/>: snapshots, and a split in the
-/// journals.
+/// Records and verifies the data of a partitioned group in a <see cref="RecordedRelease"/>: its snapshots, and a partition
+/// split in its journals.
 /// </summary>
 internal static class RecordedPartitions
 {

@@ -74,8 +74,8 @@ internal sealed class RecordedRelease(string folder, ITestOutputHelper output)
         using var group = Group();
         await DataArchive.UnpackAsync(Servers, group.Path(string.Empty));
 
-        // First start each kind of storage alone, because a leader would catch up a server that cannot read its snapshot, and
-        // hide the failure.
+        // First start one server of each storage kind alone, because a leader would catch up a server that cannot read its
+        // snapshot, and hide the failure.
         foreach (var host in group.Hosts.Take(2))
         {
             host.Start();

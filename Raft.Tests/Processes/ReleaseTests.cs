@@ -96,7 +96,10 @@ public sealed class ReleaseTests : IDisposable
         }
         """;
 
-    /// <summary>Waits until the latest process has started. Before that, SIGTERM ends it without a graceful stop.</summary>
+    /// <summary>
+    /// Waits until the server's most recent process has finished starting. Before that, SIGTERM ends it without a graceful
+    /// shutdown.
+    /// </summary>
     private static async Task AwaitStartAsync(HostProcess server)
     {
         using var timeout = new CancellationTokenSource(TimeSpan.FromMinutes(1));

@@ -151,7 +151,9 @@ public sealed class StartTests(ITestOutputHelper output)
         }
     }
 
-    /// <summary>Electing a leader takes a few seconds, and a console without output looks hung.</summary>
+    /// <summary>
+    /// The notice matters because electing a leader takes a few seconds, and a console without output looks hung.
+    /// </summary>
     [Fact]
     public async Task Development_cluster_prints_a_startup_notice_and_then_its_URLs()
     {

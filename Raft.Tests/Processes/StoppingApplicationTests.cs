@@ -15,7 +15,7 @@ public sealed class StoppingApplicationTests(ITestOutputHelper output)
     private const int Customers = 16;
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
-    // Below the 15 s for which a dead process keeps its lock, and after which a request times out. It leaves room for the
+    // The limit is below 15 s, which is both the TTL of a dead process's lock and the request timeout. It leaves room for the
     // other processes' clients, which may mistake the stopped server for a slow one and wait two seconds each time they
     // contact it.
     private static readonly TimeSpan MaxDelay = TimeSpan.FromSeconds(9);
@@ -57,7 +57,8 @@ public sealed class StoppingApplicationTests(ITestOutputHelper output)
     }
 
     /// <summary>
-    /// The lock is never released. A paused holder detects on its own that it has lost the lock, before the group reports it.
+    /// The holder never releases the lock. A paused holder detects on its own that it has lost the lock, before the group
+    /// reports the loss.
     /// </summary>
     [Theory]
     [InlineData(Signal.Kill)]

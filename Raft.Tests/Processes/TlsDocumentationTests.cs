@@ -19,7 +19,7 @@ public sealed class TlsDocumentationTests(ITestOutputHelper output)
             output,
             options => options with
             {
-                // As protect.md states, these two variables are the only TLS settings needed.
+                // As docs/operations/security.md states, these two variables are the only TLS settings needed.
                 Environment = options.Environment
                     .Add("RAFT_TLS_CERTIFICATE", directory[$"certificates/{options.Id}/{options.Id}.pfx"])
                     .Add("RAFT_TLS_AUTHORITY", directory["certificates/authority.pem"]),

@@ -35,8 +35,8 @@ public sealed class TlsFaultTests(ITestOutputHelper output)
         await WaitForLogAsync(group, leader, reason);
         if (fault != CertificateFault.WrongName)
         {
-            // The follower also opens connections once it stops receiving heartbeats, and its log points to the peer's log.
-            // (The accepting side does not check the host name.)
+            // The follower also opens connections once it stops receiving heartbeats, and then logs that the reason for the
+            // rejection is in the peer's log. (The accepting side does not check the host name.)
             await WaitForLogAsync(group, follower, "it may have rejected this server's certificate; see its log for the reason");
             await group.EventuallyAsync(() =>
             {
@@ -216,7 +216,7 @@ public sealed class TlsFaultTests(ITestOutputHelper output)
 
         public async ValueTask DisposeAsync()
         {
-            // Stop the loop first, because a stopped listener throws on the next accept.
+            // Stop the accept loop first, because a stopped listener throws on the next accept.
             await _stop.CancelAsync();
             await _serving;
             _listener.Stop();

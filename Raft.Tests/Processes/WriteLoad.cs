@@ -6,8 +6,9 @@ using Raft.Tests.Infrastructure;
 namespace Raft.Tests.Processes;
 
 /// <summary>
-/// Clients that write continuously and record every response. A writer puts a new key each time, so a key's version is the
-/// index at which it was written. A lister appends numbers to a single value with compare-and-set.
+/// Clients that write continuously and record every response. A "writer" client puts a new key each time, so a key's version
+/// is the log index at which it was written. A "lister" client appends numbers to a list in a single key with
+/// compare-and-set.
 /// </summary>
 internal sealed class WriteLoad : IAsyncDisposable
 {
@@ -148,7 +149,8 @@ internal sealed class WriteLoad : IAsyncDisposable
     }
 
     /// <summary>
-    /// Checks each list against its client's responses: it contains every acknowledged number once, in order.
+    /// Checks each list of numbers against the responses to the client that appended them: the list contains every
+    /// acknowledged number once, in order.
     /// </summary>
     public async Task CheckListsAsync(HostGroup group)
     {

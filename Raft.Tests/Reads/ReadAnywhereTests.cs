@@ -132,7 +132,8 @@ public sealed class ReadAnywhereTests(ITestOutputHelper output) : GroupTest(outp
             Assert.NotNull(leader);
         });
 
-        // Followers respond to its heartbeats, so it stays the leader, but it never learns the commit index.
+        // Followers respond to the new leader's heartbeats, so it stays the leader, but it cannot commit an entry and so
+        // never learns the commit index.
         var read = Send(leader!, "read", new Read(Bytes("all")) { Timeout = TimeSpan.FromMilliseconds(300) });
         var timedOut = Assert.IsType<ReadTimedOut>(await ResponseTo(read));
         Assert.InRange(timedOut.Waited, TimeSpan.FromMilliseconds(300), TimeSpan.FromSeconds(2));

@@ -27,7 +27,7 @@ public sealed class FastPathTests : IAsyncLifetime
         { "", true },
         { "raft.remoting.transport = dot-netty", true },
 
-        // Akka.Remote reads every message itself, as in an older version.
+        // With the inbound filter disabled, Akka.Remote reads every message itself, as in an older version.
         { "raft.inbound-filter.enabled = off", false },
     };
 

@@ -49,7 +49,7 @@ public sealed class FrameBufferTests
                     }
                 }
 
-                // Assert.Equal would compare each byte as an object.
+                // Use SequenceEqual, because Assert.Equal would slowly compare each byte as an object.
                 Assert.True(payloads.Select(static payload => ByteString.CopyFrom(payload)).SequenceEqual(received));
             },
             inputs: 200);
@@ -66,7 +66,8 @@ public sealed class FrameBufferTests
     }
 
     /// <summary>
-    /// Otherwise a peer could make the server allocate a large buffer by declaring a long frame and sending nothing.
+    /// If the whole buffer were allocated up front, a peer could make the server allocate a lot of memory by declaring a long
+    /// frame and sending nothing.
     /// </summary>
     [Fact]
     public void Largest_frame_is_accepted_and_its_buffer_grows_as_bytes_arrive()

@@ -32,7 +32,9 @@ public sealed class KeyedLogRateLimiterTests
         Assert.Equal([true, false], new[] { "a", "b" }.Select(IsLogged));
     }
 
-    /// <summary>Attackers may connect from any number of addresses.</summary>
+    /// <summary>
+    /// The number of tracked keys must be bounded, because attackers may connect from any number of addresses.
+    /// </summary>
     [Fact]
     public void Memory_is_bounded_to_a_thousand_kinds()
     {

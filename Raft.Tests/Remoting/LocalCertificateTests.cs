@@ -124,7 +124,8 @@ public sealed class LocalCertificateTests : Akka.TestKit.Xunit2.TestKit
 
         public override DateTimeOffset GetUtcNow() => base.GetUtcNow() + Ahead;
 
-        // The tests call Refresh themselves. A periodic one would log the expected warning before they listen for it.
+        // Disable the timer, because the tests call Refresh themselves. A periodic refresh would log the expected warning
+        // before they listen for it.
         public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
             base.CreateTimer(callback, state, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }

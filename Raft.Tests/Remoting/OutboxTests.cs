@@ -21,7 +21,7 @@ public sealed class OutboxTests
                     ByteString.CopyFrom([.. Enumerable.Range(index, length).Select(static i => (byte)i)])).ToArray();
                 var results = payloads.Select(payload => outbox.Post(payload.Span[..1], payload.Span[1..])).ToArray();
 
-                // Assert.Equal would compare each byte as an object.
+                // Use SequenceEqual, because Assert.Equal would slowly compare each byte as an object.
                 Assert.True(payloads.SequenceEqual(Drain(outbox, littleEndian)));
                 Assert.Equal(PostResult.SendNow, results[0]);
                 Assert.All(results.Skip(1), static result => Assert.Equal(PostResult.Queued, result));

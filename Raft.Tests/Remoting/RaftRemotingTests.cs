@@ -38,7 +38,8 @@ public sealed class RaftRemotingTests
     }
 
     /// <summary>
-    /// A peer sends as soon as the port is open. Without the serializer, Akka.NET would log an exception for each message.
+    /// A peer sends messages as soon as the port is open. Without the Raft serializer, Akka.NET would log an exception for
+    /// each of them.
     /// </summary>
     [Fact]
     public async Task Serializer_is_registered_before_any_extension_starts()
@@ -50,7 +51,7 @@ public sealed class RaftRemotingTests
     }
 
     /// <summary>
-    /// Otherwise both could listen on the port on Linux, and the kernel would distribute the connections between them.
+    /// With port reuse, Linux would let both systems listen on the port, and would distribute the connections between them.
     /// </summary>
     [Theory]
     [InlineData("sockets")]

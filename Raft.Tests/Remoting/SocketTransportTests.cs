@@ -43,9 +43,7 @@ public sealed class SocketTransportTests : TransportTests
         }
     }
 
-    /// <summary>
-    /// Otherwise Nagle's algorithm may delay a short message for 40 ms, until the previous one is acknowledged.
-    /// </summary>
+    /// <summary>Nagle's algorithm may delay a short message for 40 ms, until the previous one is acknowledged.</summary>
     [Fact]
     public async Task Both_sides_disable_Nagles_algorithm()
     {
@@ -241,7 +239,9 @@ public sealed class SocketTransportTests : TransportTests
         Assert.Contains($"127.0.0.1:{taken.Port}: another process is using the port", failure.Message, StringComparison.Ordinal);
     }
 
-    /// <summary>As after a kill, the connections that this side closed first remain in TIME_WAIT.</summary>
+    /// <summary>
+    /// Connections that the server closed first remain in TIME_WAIT, as they do after a kill, and must not block the port.
+    /// </summary>
     [Fact]
     public async Task Port_can_be_reused_immediately_after_shutdown()
     {

@@ -27,7 +27,7 @@ public sealed class CommitmentTests
         Assert.Equal(committed, commitment.CommitIndex);
     }
 
-    /// <summary>"Raft never commits log entries from previous terms by counting replicas" (3.6.2).</summary>
+    /// <summary>"Raft never commits log entries from previous terms by counting replicas" (dissertation 3.6.2).</summary>
     [Fact]
     public void Entries_of_earlier_terms_commit_only_with_an_entry_of_the_current_term()
     {

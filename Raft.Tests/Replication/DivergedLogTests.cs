@@ -4,8 +4,9 @@ using static Raft.Tests.Infrastructure.LogBuilder;
 namespace Raft.Tests.Replication;
 
 /// <summary>
-/// "The follower can include the term of the conflicting entry and the first index it stores for that term ... one
-/// AppendEntries RPC will be required for each term with conflicting entries, rather than one RPC per entry" (3.5).
+/// Tests how many round trips the leader needs to repair a follower's diverged log. "The follower can include the term of the
+/// conflicting entry and the first index it stores for that term ... one AppendEntries RPC will be required for each term
+/// with conflicting entries, rather than one RPC per entry" (dissertation 3.5).
 /// </summary>
 public sealed class DivergedLogTests(ITestOutputHelper output) : ScenarioTest(output)
 {
@@ -43,7 +44,8 @@ public sealed class DivergedLogTests(ITestOutputHelper output) : ScenarioTest(ou
     [Fact]
     public async Task Terms_shared_by_both_logs_cost_no_extra_round_trips()
     {
-        // The follower missed the last two entries of each of the last ten terms; the leader has every term of the follower's.
+        // Both logs share terms 1 to 41. After that, the follower has two terms that the leader lacks, and the leader has ten
+        // later terms.
         long[] common = [1, .. Enumerable.Range(2, 40).SelectMany(static term => Times(4, term))];
         var rejections = await Repair(
             [.. common, .. Enumerable.Range(51, 10).SelectMany(static term => Times(4, term))],

@@ -28,8 +28,8 @@ public sealed class FollowerLinkTests
         Assert.False(_link.IsResponseFromFollower(Header(Follower, Leader, new GroupIdentity(8))));
 
     /// <summary>
-    /// Version 0.1.0 let a partition map server join an ordinary group. Its snapshots contain none of the commands that it
-    /// acknowledges.
+    /// Version 0.1.0 let a partition map server join an ordinary group. That server's snapshots contain none of the commands
+    /// that it acknowledges.
     /// </summary>
     [Fact]
     public void Response_from_a_partition_map_server_is_ignored_in_an_ordinary_group()

@@ -41,7 +41,7 @@ public sealed class HostileBytesTests
         Gen.Select(Gen.Byte.Array[0, 200], Gen.Int[0, Manifests.Length - 1]).TryEach(
             static (bytes, manifest) => { TryDeserialize(bytes, Manifests[manifest]); }, inputs: 20_000);
 
-    /// <summary>Akka.Remote would log every exception.</summary>
+    /// <summary>Deserialization must not throw, because Akka.Remote would log every exception.</summary>
     [Fact]
     [Trait("Category", TestSeed.Category)]
     public void Malformed_messages_from_the_wire_throw_no_exception() =>

@@ -257,7 +257,7 @@ public sealed class HyperionPayloadTests
         Assert.Contains("Deposit", failure.Message, StringComparison.Ordinal);
         Assert.Contains("different properties", failure.Message, StringComparison.Ordinal);
 
-        // The leader makes this check before it accepts such a command: can every server read its types?
+        // The leader checks in the same way that every server can read a command's types before it accepts the command.
         var type = Assert.Single(Codec.TypesIn(payload));
         Assert.False(Codec.GetCapabilities("x").SupportsType(type.Hash));
         Assert.Contains("Deposit", type.Name, StringComparison.Ordinal);

@@ -5,7 +5,7 @@ using Raft.Actors.Serialization;
 
 namespace Raft.Tests.Serialization;
 
-/// <summary>Tests objects that default JSON serialization would silently alter.</summary>
+/// <summary>Tests how JSON payloads handle objects that default JSON serialization would silently alter.</summary>
 public sealed class JsonContractTests
 {
     [Fact]

@@ -1,8 +1,8 @@
 namespace Raft.Tests.Serialization;
 
 /// <summary>
-/// Akka.NET logs dead letters with their message text, so that text must not reveal the contents of a command, query or
-/// result.
+/// Tests that a message's <c>ToString</c> does not reveal the contents of a command, query or result, because Akka.NET logs
+/// that text for dead letters.
 /// </summary>
 public sealed class PayloadNameTests
 {

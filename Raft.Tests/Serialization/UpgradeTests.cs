@@ -77,7 +77,8 @@ public sealed class UpgradeTests(ITestOutputHelper output) : GroupTest(output)
             Assert.Contains(nameof(Transfer), refused.Message, StringComparison.Ordinal);
         }
 
-        // A type that the leader itself does not support is rejected too. It can arrive from a newer process.
+        // The leader also rejects a type that it does not support itself. Such a command can arrive from a process with a
+        // newer version.
         await StopAsync(behind);
         await StopAsync(Servers.First(server => server != leader));
         StartServer(SettingsOf(3, 3), older);

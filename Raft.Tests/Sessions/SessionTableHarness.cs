@@ -47,7 +47,8 @@ internal sealed class SessionTableHarness
     public void Noop() => CommitAndFlush(EntryKind.Noop, null);
 
     /// <summary>
-    /// Commits an entry and returns its index. Its response is available after the next <see cref="Flush"/> at the latest.
+    /// Commits an entry and returns its index. The entry's response is available after the next <see cref="Flush"/> at the
+    /// latest.
     /// </summary>
     public long Commit(EntryKind kind, CommandSession? session, int resultBytes = 8)
     {

@@ -37,7 +37,8 @@ public sealed class SessionTableTests
     }
 
     /// <summary>
-    /// If the session got a different ID, a server that replays its log would skip all of the session's commands.
+    /// Prerelease builds assigned session IDs differently. If the session got a different ID now, a server that replays its
+    /// log would skip all of the session's commands.
     /// </summary>
     [Fact]
     public void Session_registered_by_a_prerelease_build_is_rejected()

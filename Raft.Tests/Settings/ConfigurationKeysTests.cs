@@ -36,7 +36,8 @@ public sealed class ConfigurationKeysTests
 }
 
 /// <summary>
-/// In an application's own actor system an unknown key is only a warning, because it may belong to something else.
+/// Tests that an unknown key in an application's own actor system only logs a warning, because the key may belong to other
+/// code.
 /// </summary>
 public sealed class UnknownKeyWarningTests() : Akka.TestKit.Xunit2.TestKit("raft.hartbeat-timeout = 1s")
 {

@@ -46,7 +46,7 @@ public sealed class ReloadTests(ITestOutputHelper output) : GroupTest(output)
             Assert.Equal(status.Snapshot.Index, status.FirstLogIndex);
         });
 
-        // The node's next incarnation uses the reloaded settings too.
+        // The node keeps the reloaded settings when it restarts after a journal failure.
         server.Journal.Break(JournalFault.Fail);
         Assert.IsType<StorageFailed>(await Ask<object>(server, new Apply(Bytes("lost"))));
         server.Journal.Heal();

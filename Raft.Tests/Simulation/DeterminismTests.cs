@@ -5,7 +5,7 @@ using Run = Raft.Simulation.Seeds.Simulation;
 
 namespace Raft.Tests.Simulation;
 
-/// <summary>Tests that a seed produces the same run every time, which replaying a failure depends on.</summary>
+/// <summary>Tests that a simulation seed produces the same run every time. Replaying a failure depends on this.</summary>
 [Trait("Category", "Simulation")]
 public sealed class DeterminismTests
 {

@@ -5,7 +5,7 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Simulation;
 
-/// <summary>Tests the checker on histories that are known to be linearizable or not.</summary>
+/// <summary>Tests the linearizability checker on histories for which the correct verdict is known.</summary>
 public sealed class LinearizabilityCheckerTests
 {
     private readonly List<Operation> _history = [];
@@ -163,7 +163,8 @@ public sealed class LinearizabilityCheckerTests
     }
 
     /// <summary>
-    /// A wrong ordering of a write is detected only when the write returns (seeds 600021838 and 600022326).
+    /// The search detects a wrongly ordered write only when that write returns, so it could explore too many orders first
+    /// (seeds 600021838 and 600022326).
     /// </summary>
     [Fact]
     public void Search_stays_tractable_with_reads_concurrent_with_many_writes()
@@ -179,7 +180,7 @@ public sealed class LinearizabilityCheckerTests
 
     /// <summary>
     /// A history built from a sequential order, with each call and return spread around the operation's linearization point,
-    /// is linearizable. It is not once one result is replaced by a value that the register never held.
+    /// is linearizable. Replacing one result by a value that the register never held makes it a violation.
     /// </summary>
     [Fact]
     [Trait("Category", TestSeed.Category)]

@@ -26,7 +26,7 @@ public sealed class LockSimulationTests
     [Fact]
     public void Mutual_exclusion_is_violated_when_clock_drift_exceeds_the_bound()
     {
-        // The same simulations, but the lock holders assume that their clocks do not drift.
+        // Run the same simulations as in the previous test, but let the lock holders assume that their clocks do not drift.
         var broken = Seeds(200).Select(static seed => Simulate(seed, 0)).First(static result => result.Violations.Count > 0);
         Assert.Contains("too many hold", broken.Violations[0], StringComparison.Ordinal);
     }

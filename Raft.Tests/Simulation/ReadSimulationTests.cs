@@ -31,7 +31,7 @@ public sealed class ReadSimulationTests
     [Fact]
     public void Lease_reads_miss_acknowledged_writes_when_clock_drift_exceeds_the_bound()
     {
-        // The same simulations, but the servers assume that their clocks do not drift.
+        // Run the same simulations as in the previous test, but let the servers assume that their clocks do not drift.
         var broken = Seeds(200).Select(static seed => Simulate(seed, TimeSpan.Zero))
             .First(static result => result.Violations.Count > 0);
         Assert.Contains("Read", broken.Violations[0], StringComparison.Ordinal);

@@ -81,8 +81,8 @@ public sealed class SimulationTests(ITestOutputHelper output)
     }
 
     /// <summary>
-    /// Runs the seeds and compares their hashes with those that another process recorded sequentially, which also verifies
-    /// determinism.
+    /// Runs the seeds in parallel, and asserts that none violates an invariant. It also verifies determinism, by comparing
+    /// each run's hash with the one that another process recorded sequentially.
     /// </summary>
     private void CheckSeeds(ulong first, int count)
     {

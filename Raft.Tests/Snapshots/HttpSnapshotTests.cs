@@ -140,7 +140,7 @@ public sealed class HttpSnapshotTests : IDisposable
         Assert.Empty(Directory.GetFiles(_directory.Path));
     }
 
-    /// <summary>Version 0.1.0 exported such files.</summary>
+    /// <summary>Version 0.1.0 exported only the partition map of a partitioned group, without the data.</summary>
     [Fact]
     public async Task Verify_rejects_a_file_that_holds_only_a_partition_map()
     {
@@ -229,7 +229,7 @@ public sealed class HttpSnapshotTests : IDisposable
             _ => [.. bytes, 0],
         });
 
-        // The command validates the file before uploading it. The server must also reject a direct upload.
+        // The import command validates the file before uploading it. The server must also reject a direct upload.
         var (code, error) = await ImportAsync(fixture);
         Assert.Equal(1, code);
         Assert.Contains(expected, error, StringComparison.Ordinal);
@@ -263,7 +263,7 @@ public sealed class HttpSnapshotTests : IDisposable
     }
 
     /// <summary>
-    /// Some servers may not support that version yet, and their state machines would fail to restore the snapshot.
+    /// Some servers may not support the snapshot's version yet, and their state machines would fail to restore it.
     /// </summary>
     [Fact]
     public async Task Import_rejects_a_state_machine_version_newer_than_that_of_the_group()

@@ -56,7 +56,7 @@ public sealed class LogBoundTests(ITestOutputHelper output) : GroupTest(output)
         var follower = Servers.First(server => server.Id != leader.Id);
         follower.Snapshots.OnSave = static _ => throw new IOException("the test's disk is full");
 
-        // The leader may also have to wait for its own snapshot.
+        // The leader's log can fill up too, so each command may have to wait until the leader has taken a snapshot.
         for (var i = 0; i < 200; i++)
         {
             Assert.IsType<Applied>(await Ask<object>(leader, new Apply(new byte[100]) { EnqueueTimeout = WaitTimeout }));

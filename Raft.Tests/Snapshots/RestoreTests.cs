@@ -126,7 +126,7 @@ public sealed class RestoreTests(ITestOutputHelper output) : GroupTest(output)
         Assert.Matches("^(before|old 1,old 2,old 3)$", string.Join(',', state));
         Assert.DoesNotContain(complete.Responses, response => response is SnapshotRestored && state[0] == "before");
 
-        // A retry returns the restore's result, and the restore is applied only once.
+        // Retrying CompleteRestore returns the original result, and the restore is applied only once.
         var restored = await Ask<SnapshotRestored>(next, new CompleteRestore(begun.RestoreId));
         Assert.Equal(restored, await Ask<object>(next, new CompleteRestore(begun.RestoreId)));
         StartServer(leader.Settings);

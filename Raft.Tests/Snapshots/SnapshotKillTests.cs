@@ -11,8 +11,8 @@ namespace Raft.Tests.Snapshots;
 [Trait("Category", ProcessGroup.Category)]
 public sealed class SnapshotKillTests(ITestOutputHelper output)
 {
-    // The kill times, in tenths of the operation's duration. The last ones fall after its end, while the snapshot is recorded
-    // in the journal and the log is compacted.
+    // The kill times, in tenths of the time that taking or installing a snapshot takes. The last ones fall after that, while
+    // the snapshot is recorded in the journal and the log is compacted.
     private static readonly int[] KillTimes = [1, 4, 7, 9, 10, 12];
 
     private static readonly string LargeValue = new('x', 64 * 1024);

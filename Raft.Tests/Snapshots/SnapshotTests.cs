@@ -78,7 +78,7 @@ public sealed class SnapshotTests(ITestOutputHelper output) : GroupTest(output)
         StartServer(SettingsOf(1, 1));
         await Apply(await Leader(), "later");
 
-        // This incarnation applied only the entries after the snapshot, but its state includes all commands.
+        // Since its restart, the server has applied only the entries after the snapshot, but its state includes all commands.
         Assert.Equal(["after", "later"], this[1].Applied.AsEnumerable());
         await AssertState(this[1], [.. Commands(10), "after", "later"]);
     }

@@ -7,7 +7,7 @@ using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Snapshots;
 
-/// <summary>Tests how the log entries of a restore are applied.</summary>
+/// <summary>Tests how the log entries of a manual snapshot restore (begin, blocks, complete) are applied.</summary>
 public sealed class StateReplacementTests
 {
     private static readonly byte[] Content =

@@ -108,7 +108,7 @@ public sealed class CommandVersionTests(ITestOutputHelper output) : MembershipTe
                 (await Members(leader)).Single(member => member.ServerId == downgraded.Id).NotServing,
                 StringComparison.Ordinal));
 
-        // Its log still counts toward the quorum, so the group commits with another server down.
+        // The downgraded server's log still counts toward the quorum, so the group commits with another server down.
         await StopAsync(Other(leader, downgraded));
         await Apply(leader, "c");
         await RestartAs(NumberOf(downgraded.Id), software: 1);
@@ -175,7 +175,7 @@ public sealed class CommandVersionTests(ITestOutputHelper output) : MembershipTe
         await AwaitAllApplied("a v1");
     }
 
-    /// <summary>Its vote would count toward a majority that cannot apply what it commits.</summary>
+    /// <summary>As a voter, the server would count toward a majority that commits entries but cannot apply them.</summary>
     [Fact]
     public async Task Server_that_cannot_restore_the_snapshot_is_not_promoted_and_the_reason_is_reported()
     {

@@ -121,7 +121,7 @@ public sealed class PoisonTests(ITestOutputHelper output) : GroupTest(output)
         Assert.Contains(
             "has already applied the entries up to", await SkipRejectionReason(healthy, poison), StringComparison.Ordinal);
 
-        // If it becomes the leader anyway, it transfers leadership again.
+        // If the faulty server becomes the leader anyway, it transfers leadership again.
         Assert.IsType<LeadershipTransferred>(await Ask<object>(await Leader(), new TransferLeadership(faulty.Id)));
         await LeaderAmong([.. Servers.Where(server => server.Id != faulty.Id)]);
         _immune[faulty.Id] = true;
@@ -129,8 +129,8 @@ public sealed class PoisonTests(ITestOutputHelper output) : GroupTest(output)
     }
 
     /// <summary>
-    /// The other servers continue, and clients also append entries that are not commands. The stopped server's log must not
-    /// grow to hold them all.
+    /// The other servers keep committing, including entries that are not commands, such as session keep-alives. The failed
+    /// server's log must not grow to hold them all.
     /// </summary>
     [Fact]
     public async Task Server_whose_state_machine_alone_fails_gets_a_snapshot_when_its_log_is_full()
@@ -187,7 +187,8 @@ public sealed class PoisonTests(ITestOutputHelper output) : GroupTest(output)
         Network.Records = message => message is HeartbeatResponse { State.StoppedAt: > 0 } && message.Header.To == leader.Id;
         await Eventually(async () => Assert.NotNull((await StatusOf(other)).Failure));
 
-        // The other server can now apply the entry, and takes a snapshot that includes it. The leader does not learn of this.
+        // Let one follower apply the poison entry after all, and take a snapshot that includes it. Drop its heartbeat
+        // responses, so that the leader does not learn of this.
         await Eventually(() =>
         {
             Assert.Contains(Network.Delivered, message => ((HeartbeatResponse)message).Header.From == other.Id);
@@ -236,7 +237,7 @@ public sealed class PoisonTests(ITestOutputHelper output) : GroupTest(output)
     [InlineData(9, "server {0} (version 0.9.9) does not support skip entries")]
     public async Task Skip_is_rejected_while_a_server_of_an_older_version_is_in_the_group(byte highestEntryKind, string expected)
     {
-        // Rewrite the responses from the start, so that no leader ever learns the servers' real capabilities.
+        // Rewrite the heartbeat responses from the start, so that no leader ever learns the servers' real capabilities.
         var older = highestEntryKind == 0 ? null : new Capabilities("0.9.9", highestEntryKind, []);
         Network.Rewrites = message => message is HeartbeatResponse { CapabilitiesDigest: not null } response
             ? response with

@@ -41,7 +41,7 @@ public sealed class TimedStateMachineTests
         group.Advance(sentAt + TimeSpan.FromSeconds(59) - group.Time);
         Assert.Equal(0L, group.Read("rung"));
 
-        // Each restart may cost raft.log-time-interval and an election.
+        // Each leader restart may delay the timer by raft.log-time-interval plus one election.
         group.Advance(4 * TimeSpan.FromSeconds(2 + 3));
         Assert.Equal(1L, group.Read("rung"));
     }

@@ -31,7 +31,9 @@ public sealed class ConfirmedMarkTests : IDisposable
         Assert.Equal(0, ConfirmedMark.Read(_directory.Path, "raft/kv/n2"));
     }
 
-    /// <summary>A mark above the last acknowledged event would prevent a healthy server from starting.</summary>
+    /// <summary>
+    /// A recorded sequence number above that of the last acknowledged event would prevent a healthy server from starting.
+    /// </summary>
     [Fact]
     public void Corrupt_mark_never_exceeds_the_recorded_sequence_number()
     {

@@ -125,7 +125,10 @@ public sealed class DataOriginTests : IDisposable
         Start("data", JournalKind.Segments);
     }
 
-    /// <summary>Simulates a file system on which any file named <c>origin</c> has an inherited creation time.</summary>
+    /// <summary>
+    /// Simulates NTFS file system tunnelling: any file named <c>origin</c> inherits the creation time of an earlier file with
+    /// that name.
+    /// </summary>
     private DataOrigin Tunnelled(string name, Func<string> inherited) =>
         new(_directory[name, "kv", "n1"], JournalDirectory.DatabaseFileName)
         {

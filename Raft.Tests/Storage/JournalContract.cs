@@ -65,7 +65,7 @@ internal static class JournalContract
             var row = $"FROM raft_journal WHERE persistence_id = 'raft/{group}/n1' AND sequence_number =";
             Assert.Equal(NoteSerializer.Id, first.Query<int>(RaftStorage.JournalPlugin(group), $"SELECT identifier {row} 1"));
             Assert.Equal("note", first.Query<string>(RaftStorage.JournalPlugin(group), $"SELECT manifest {row} 1"));
-            // Akka.NET's byte array serializer
+            // 4 is the ID of Akka.NET's byte array serializer.
             Assert.Equal(4, first.Query<int>(RaftStorage.JournalPlugin(group), $"SELECT identifier {row} 2"));
         }
 

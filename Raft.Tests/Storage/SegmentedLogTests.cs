@@ -89,7 +89,7 @@ public sealed class SegmentedLogTests : IDisposable
         Gen.Select(Gen.Int[confirmed, used - 1], Gen.Int[1, (1 << ((used / TornWrite.SectorBytes) + 1)) - 1], Gen.Bool).TryEach(
             (at, missing, isShort) =>
             {
-                // Either the file is truncated at that offset, or some of its sectors never reached the disk.
+                // Either the file is truncated at a random offset, or some of its sectors never reached the disk.
                 var torn = isShort ? whole[..at] : [.. whole];
                 if (!isShort)
                 {
@@ -149,8 +149,8 @@ public sealed class SegmentedLogTests : IDisposable
     }
 
     /// <summary>
-    /// Trailing zeros and a truncated file both look like a torn write. Only the confirmed mark reveals that acknowledged
-    /// events are missing.
+    /// Trailing zeros and a truncated file both look like a torn write. Only the separately stored sequence number of the
+    /// last acknowledged event reveals that acknowledged events are missing.
     /// </summary>
     [Fact]
     public void Log_with_missing_acknowledged_events_is_rejected_and_not_truncated()
@@ -174,7 +174,7 @@ public sealed class SegmentedLogTests : IDisposable
             Assert.Equal(damaged, File.ReadAllBytes(SingleSegmentPath()));
         }
 
-        // The mark is only a lower bound, so events above it may be truncated.
+        // The stored sequence number is only a lower bound, so events above it may be truncated.
         FileContent.Replace(SingleSegmentPath(), zeroed);
         using var shorter = Open(confirmed: 10);
         Assert.InRange(shorter.LastSequenceNr, 10, 39);
@@ -251,7 +251,7 @@ public sealed class SegmentedLogTests : IDisposable
         Assert.Equal(torn, File.ReadAllBytes(file));
         Assert.True(File.Exists(unfinished));
 
-        // Opening the log for writing cleans up.
+        // Opening the log for writing deletes the unfinished segment and truncates the torn write.
         Open().Dispose();
         Assert.False(File.Exists(unfinished));
         Assert.True(new FileInfo(file).Length < torn.Length);

@@ -124,7 +124,7 @@ public sealed class SqliteStorageTests : IDisposable
         DeleteDatabase("journal.db");
         for (var incarnation = 1; incarnation <= 2; incarnation++)
         {
-            // Each iteration is a new incarnation of the server.
+            // Each iteration starts a new persistent actor, as a restart of the node would.
             _ = StorageHarness.Write(world.Probe("kv"), new byte[1]);
             var failure = await world.Failure();
             Assert.Contains("was deleted, moved or replaced", failure.GetBaseException().Message, StringComparison.Ordinal);
@@ -174,7 +174,7 @@ public sealed class SqliteStorageTests : IDisposable
                 refusal.Message,
                 StringComparison.Ordinal);
             Assert.Contains("is running server n1 of group kv in", refusal.Message, StringComparison.Ordinal);
-            RaftStorage.Open(Settings, N1, "other").Dispose(); // the rejected Open released this group's lock
+            RaftStorage.Open(Settings, N1, "other").Dispose(); // the rejected Open released the lock of group "other"
             RaftStorage.Open(Settings, new ServerId("n2"), "kv").Dispose();
         }
 
@@ -188,7 +188,7 @@ public sealed class SqliteStorageTests : IDisposable
         var system = Akka.Actor.ActorSystem.Create("released", storage.Apply(Akka.Actor.BootstrapSetup.Create()));
         var reopening = new Task(() => RaftStorage.Open(Settings, N1, "kv").Dispose());
 
-        // Termination callbacks run in reverse order, so this one runs after the storage's.
+        // Termination callbacks run in reverse order, so this one runs after the callback that releases the storage.
         system.RegisterOnTermination(reopening.RunSynchronously);
         storage.ReleaseWith(system);
         await system.Terminate();

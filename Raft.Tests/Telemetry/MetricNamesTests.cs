@@ -68,7 +68,9 @@ public sealed class MetricNamesTests
     private static string FormatBuckets<T>(IEnumerable<T> buckets) =>
         string.Create(CultureInfo.InvariantCulture, $" | {string.Join(' ', buckets)}");
 
-    /// <summary>Creates server metrics and records a value for every instrument. The caller must end them.</summary>
+    /// <summary>
+    /// Creates a server's metrics and records a value for every instrument. The caller must call <c>End</c> on the result.
+    /// </summary>
     internal static ServerMetrics MeasureEverything(string group)
     {
         var server = new ServerMetrics(group, N1);

@@ -46,7 +46,9 @@ public sealed class RaftTestGroupTests
         Assert.All(group.Servers, server => Assert.Equal(6L, group.ReadFrom(server, "bob")));
     }
 
-    /// <summary>A time to live based on log time may therefore expire late, but never early.</summary>
+    /// <summary>
+    /// Log time pauses during an election, so a time to live that is based on it may expire late, but never early.
+    /// </summary>
     [Fact]
     public void Log_time_advances_only_while_the_group_has_a_leader()
     {

@@ -5,7 +5,8 @@ using Raft.TestKit;
 namespace Raft.Tests.TestKit;
 
 /// <summary>
-/// Tests that a correct state machine passes the check, and that each kind of bug gets a specific diagnosis.
+/// Tests that a correct state machine passes <see cref="StateMachineCheck"/>, and that each kind of bug gets a specific
+/// diagnosis.
 /// </summary>
 public sealed class StateMachineCheckTests(ITestOutputHelper output)
 {

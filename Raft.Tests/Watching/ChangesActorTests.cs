@@ -4,7 +4,7 @@ using Raft.Actors.Watching;
 
 namespace Raft.Tests.Watching;
 
-/// <summary>Tests how a server responds to requests for its changes.</summary>
+/// <summary>Tests how a server responds to requests to read its change feed.</summary>
 public sealed class ChangesActorTests : Akka.TestKit.Xunit2.TestKit
 {
     private static readonly TimeSpan Long = TimeSpan.FromSeconds(30);

@@ -73,8 +73,8 @@ public sealed class WatchGroupTests(ITestOutputHelper output) : GroupTest(output
         var server = Servers.First(other => other != leader);
         await StopAsync(server);
 
-        // The server learns who the leader is but not the commit index, so from its local state all committed entries look
-        // like future changes.
+        // The restarted server learns the leader's ID but not the commit index, so from its local state all committed entries
+        // look like future changes.
         Network.Drop(message => message is AppendEntries && message.Header.To == server.Id);
         server = StartServer(server.Settings);
         await Eventually(

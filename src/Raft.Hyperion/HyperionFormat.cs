@@ -6,7 +6,7 @@ using Raft.Actors.Serialization;
 
 namespace Raft.Hyperion;
 
-/// <summary>The factory of Hyperion formats. The core library loads it by its type name.</summary>
+/// <summary>The factory of <see cref="HyperionFormat"/> instances. The core library loads it by its type name.</summary>
 internal sealed class HyperionFormats : IObjectFormats
 {
     /// <inheritdoc />
@@ -14,9 +14,9 @@ internal sealed class HyperionFormats : IObjectFormats
 }
 
 /// <summary>
-/// Serializes objects of the listed types with Hyperion. Every payload is validated before Hyperion reads it. A header lists
-/// the types that a reader needs, each as a hash that covers its fields, because Hyperion writes no field names and would
-/// silently assign values to the wrong fields.
+/// Serializes objects of the types listed in <c>raft.types</c> with Hyperion. Every payload is validated before Hyperion
+/// reads it. A header lists the types that a reader needs, each as a hash that covers its fields, because Hyperion writes no
+/// field names and would silently assign values to the wrong fields.
 /// </summary>
 internal sealed class HyperionFormat : IObjectFormat
 {
@@ -117,9 +117,9 @@ internal sealed class HyperionFormat : IObjectFormat
 
     private static Serializer CreateSerializer(PayloadTypes types)
     {
-        // Known types are not used. Hyperion writes them as a list position instead of a name, so a longer or reordered list
-        // on another server would read them, and old journals, as different types. References are not preserved, because
-        // Hyperion treats equal objects as the same instance.
+        // Hyperion's knownTypes option is not used. It writes a type as a list position instead of a name, so a server with a
+        // longer or reordered list would read payloads, including old journals, as the wrong types. Object references are not
+        // preserved, because Hyperion treats equal objects as the same instance.
         var serializer = new Serializer(new SerializerOptions(
             versionTolerance: false,
             preserveObjectReferences: false,

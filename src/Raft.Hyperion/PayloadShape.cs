@@ -24,7 +24,7 @@ internal sealed record PayloadShape(Type Type, string Name, ImmutableArray<Paylo
     /// <summary>Whether the type is written as a count followed by that many values.</summary>
     public bool IsCounted => Fields.IsDefault;
 
-    /// <summary>Computes the shape of a type that is neither a primitive nor an array of primitives.</summary>
+    /// <summary>Computes the serialized layout of a type that is neither a primitive nor an array of primitives.</summary>
     /// <exception cref="NotSupportedException">The type cannot be serialized; the message gives the reason.</exception>
     public static PayloadShape Of(Type type)
     {

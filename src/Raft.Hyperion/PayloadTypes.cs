@@ -38,6 +38,7 @@ internal sealed class PayloadTypes : ITypeFilter
     private readonly FrozenSet<string> _qualifiedNames;
     private readonly FrozenDictionary<ulong, PayloadShape> _withFields;
 
+    /// <summary>Builds the allowlist from the types listed in <c>raft.types</c>.</summary>
     /// <exception cref="NotSupportedException">A listed type cannot be serialized; the message gives the reason.</exception>
     public PayloadTypes(ImmutableArray<Type> listed)
     {
@@ -55,22 +56,27 @@ internal sealed class PayloadTypes : ITypeFilter
         _withFields = _shapes.Values.Where(static shape => !shape.IsCounted).ToFrozenDictionary(static shape => shape.Hash);
     }
 
-    /// <summary>The types that have a shape, in order of discovery.</summary>
+    /// <summary>
+    /// The allowed types that Hyperion writes by name, in order of discovery. Primitives and arrays of primitives are
+    /// excluded.
+    /// </summary>
     public IEnumerable<Type> Types => _shapes.Values.Select(static shape => shape.Type);
 
     /// <summary>
-    /// The shapes of the types with fields. Collections are excluded, because a reader needs only the types of their
-    /// elements.
+    /// The layouts of the allowed types that are serialized field by field. Collections are excluded, because a reader needs
+    /// only the types of their elements.
     /// </summary>
     public IEnumerable<PayloadShape> WithFields => _withFields.Values;
 
     /// <summary>Whether the root object of a payload may have this type.</summary>
     public bool IsAllowedAsPayload(Type type) => _allowed.Contains(type);
 
-    /// <summary>Returns the shape of the type with this name, or null if the type is not allowed.</summary>
+    /// <summary>Returns the serialized layout of the type with this name, or null if the type is not allowed.</summary>
     public PayloadShape? Find(ReadOnlySpan<char> name) => _shapesBySpan.TryGetValue(name, out var shape) ? shape : null;
 
-    /// <summary>Returns the shape with this hash, or null if there is none.</summary>
+    /// <summary>
+    /// Returns the serialized layout of the type whose name and fields have this hash, or null if no allowed type matches.
+    /// </summary>
     public PayloadShape? Find(ulong hash) => _withFields.GetValueOrDefault(hash);
 
     /// <inheritdoc />
@@ -116,7 +122,10 @@ internal sealed class PayloadTypes : ITypeFilter
         }
     }
 
-    /// <summary>Allows the types that a declared type implies, if they are safe.</summary>
+    /// <summary>
+    /// Adds the enums, simple structs, arrays and collections that a field or element of the declared type can hold to the
+    /// allowlist.
+    /// </summary>
     private void AddImplied(Type declared)
     {
         var type = Nullable.GetUnderlyingType(declared) ?? declared;

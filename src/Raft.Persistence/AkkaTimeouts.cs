@@ -6,8 +6,9 @@ using Raft.Persistence.Client;
 namespace Raft.Persistence;
 
 /// <summary>
-/// The Akka timeouts that limit how long a feature waits for the journal. Each must exceed the journal's own timeouts;
-/// otherwise a slow election, which the journal survives, breaks the feature (docs/guide/entities.md).
+/// The Akka timeouts that limit how long sharding, reliable delivery and recovery wait for the journal. Each must exceed the
+/// journal's own timeouts; otherwise a slow election, which the journal survives, breaks that feature
+/// (docs/guide/entities.md).
 /// </summary>
 internal static class AkkaTimeouts
 {
@@ -31,8 +32,8 @@ internal static class AkkaTimeouts
     ];
 
     /// <summary>
-    /// Returns higher values for the timeouts that are too short and unset or at Akka's default. A value that equals Akka's
-    /// default counts as unset, because Akka.Hosting's other calls merge the defaults into the configuration.
+    /// Returns HOCON that raises each Akka timeout that is too short and that the user has not set. A value that equals
+    /// Akka's default counts as unset, because Akka.Hosting's other calls merge the defaults into the configuration.
     /// </summary>
     public static Config Raise(Config config, EntitySettings settings)
     {
@@ -55,13 +56,15 @@ internal static class AkkaTimeouts
             {
                 Logging.GetLogger(application, typeof(RaftPersistence)).Warning(
                     "{Setting} is {Timeout} s, but the journal waits up to {JournalTimeout} s for an election. In a longer "
-                    + "pause {Damage}. Set it to {Recommended} s or more",
+                    + "pause {Consequence}. Set it to {Recommended} s or more",
                     key, timeout.TotalSeconds, needed.TotalSeconds, consequence, (needed + Margin).TotalSeconds);
             }
         }
     }
 
-    /// <summary>Returns a timeout's effective value; null if the configuration does not include the feature.</summary>
+    /// <summary>
+    /// Returns an Akka timeout's effective value; null if the module that defines it, such as sharding, is not configured.
+    /// </summary>
     private static TimeSpan? Read(Config config, string key) =>
         config.HasPath(key) ? config.GetTimeSpan(key)
         : key == Recovery ? config.GetTimeSpan(RecoveryFallback, TimeSpan.FromSeconds(DefaultRecoverySeconds))

@@ -15,7 +15,7 @@ public sealed class EntityStore
 
     /// <summary>
     /// The group's client, for administrative requests such as membership changes. With partitions, this is the client of the
-    /// map's group, whose members are the servers.
+    /// group that replicates the partition map, whose membership determines the servers of all partitions.
     /// </summary>
     public RaftClient Client { get; }
 
@@ -26,7 +26,10 @@ public sealed class EntityStore
 
     internal EntityGroups Groups { get; }
 
-    /// <summary>A setup that replaces the runtime's store for one actor system. Tests use it to inject faults.</summary>
+    /// <summary>
+    /// An Akka <c>Setup</c> that replaces the runtime's <see cref="EntityStore"/> for one actor system. Tests use it to
+    /// inject faults.
+    /// </summary>
     internal sealed class Override(EntityStore store) : Akka.Actor.Setup.Setup
     {
         public EntityStore Store => store;

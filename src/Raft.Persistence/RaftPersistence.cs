@@ -20,20 +20,20 @@ public static class RaftPersistence
     /// <summary>
     /// The fallback configuration for an actor system without Akka.Hosting. It makes the journal and the snapshot store the
     /// default plugins, and raises the timeouts of sharding and reliable delivery above <c>write-timeout</c>. Give it
-    /// precedence over Akka's own default configurations, and pass a <see cref="RaftRuntime"/> with <c>AddPersistence</c> as
-    /// a setup.
+    /// precedence over Akka's own default configurations. Also pass a <see cref="RaftRuntime"/> that was built with
+    /// <c>AddPersistence</c> to the actor system as an Akka <c>Setup</c>.
     /// </summary>
     public static Config Defaults { get; } =
         PersistenceFeature.ExtractSection(EntitySettings.Reference, "akka").WithFallback(DurableQueueDefaults);
 
     /// <summary>
-    /// Akka's own defaults for the durable queue. Akka loads them only when Akka.Persistence starts; until then, setting one
-    /// key in this section makes all the others read as zero.
+    /// Akka's own defaults for reliable delivery's durable queue. Akka loads them only when Akka.Persistence starts; until
+    /// then, setting one key in that section makes all the others read as zero.
     /// </summary>
     internal static Config DurableQueueDefaults =>
         PersistenceFeature.ExtractSection(Akka.Persistence.Persistence.DefaultConfig(), "akka.reliable-delivery");
 
-    /// <summary>Returns the store that an application's plugins use.</summary>
+    /// <summary>Returns the <see cref="EntityStore"/> that an actor system's Raft persistence plugins use.</summary>
     /// <param name="application">The application's actor system.</param>
     /// <exception cref="InvalidOperationException">The actor system has no runtime with <c>AddPersistence</c>.</exception>
     /// <exception cref="Actors.Settings.RaftConfigurationException">
@@ -42,7 +42,7 @@ public static class RaftPersistence
     public static EntityStore Get(ActorSystem application) =>
         application.WithExtension<StoreExtension, StoreExtensionProvider>().Store;
 
-    /// <summary>Returns the store of a runtime.</summary>
+    /// <summary>Returns a runtime's <see cref="EntityStore"/>, for backups, imports and administration.</summary>
     /// <param name="runtime">The runtime.</param>
     /// <exception cref="InvalidOperationException"><c>AddPersistence</c> was not called on the runtime's builder.</exception>
     public static EntityStore Get(RaftRuntime runtime)

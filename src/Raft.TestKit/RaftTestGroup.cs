@@ -49,7 +49,8 @@ public sealed class RaftTestGroup
         ArgumentOutOfRangeException.ThrowIfGreaterThan(servers, 9);
         _world = new SimulatedWorld(1, new Trace(false), types) { Logged = (incarnation, entry) => Log(incarnation, entry) };
 
-        // With no trailing entries, a server that fell behind always receives a snapshot if one was taken in the meantime.
+        // Retain no log entries behind a snapshot, so that a lagging server always has to install a snapshot if one was taken
+        // in the meantime.
         var snapshots = new SnapshotSettings { TrailingEntries = 0 };
         var plan = new GroupPlan { Servers = servers, Snapshots = snapshots, StateDirectory = () => StateDirectory };
         _group = new SimulatedGroup(_world, plan, _ => factory());
@@ -215,7 +216,7 @@ public sealed class RaftTestGroup
     {
         lock (_gate)
         {
-            // An async test may go on in another thread after each await.
+            // An async test may continue on another thread after each await.
             _world.MoveToThisThread();
             action();
         }

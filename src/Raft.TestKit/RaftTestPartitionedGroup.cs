@@ -43,8 +43,10 @@ public sealed class RaftTestPartitionedGroup
 
     /// <summary>Starts the servers, and runs them until every partition has a leader.</summary>
     /// <param name="servers">The number of servers, 1 to 9. Each partition has up to three replicas.</param>
-    /// <param name="partitions">The initial number of partitions, 1 to 256. Their ids begin at 1.</param>
-    /// <param name="factory">Creates the empty in-memory state machine of one slot.</param>
+    /// <param name="partitions">The initial number of partitions, 1 to 256. Their IDs begin at 1.</param>
+    /// <param name="factory">
+    /// Creates the empty in-memory state machine of one key slot (the keys that hash to the same slot number).
+    /// </param>
     /// <param name="types">The types of commands, queries and results, as in <c>raft.types</c>.</param>
     /// <exception cref="RaftConfigurationException">A type or the state machine is not supported.</exception>
     public RaftTestPartitionedGroup(int servers, int partitions, Func<IStateMachine> factory, params IEnumerable<Type> types)
@@ -68,7 +70,10 @@ public sealed class RaftTestPartitionedGroup
     /// <summary>The newest partition map that any server has applied.</summary>
     public PartitionMap Map => _state.Map;
 
-    /// <summary>Replicates a command in the slot of a key, as a client from <see cref="PartitionClient.For"/> does.</summary>
+    /// <summary>
+    /// Replicates a command to the state machine of the slot that a key hashes to, as a client from
+    /// <see cref="PartitionClient.For"/> does.
+    /// </summary>
     /// <param name="key">The key that selects the slot.</param>
     /// <param name="command">Raw bytes, or an object of a type passed to the constructor.</param>
     /// <returns>The state machine's result.</returns>
@@ -77,14 +82,17 @@ public sealed class RaftTestPartitionedGroup
     /// </exception>
     public object? Apply(string key, object command) => Require<Applied>(Send(key, new Apply(command), RequestTimeout)).Result;
 
-    /// <summary>Runs a linearizable query in the slot of a key.</summary>
+    /// <summary>Runs a linearizable query on the state machine of the slot that a key hashes to.</summary>
     /// <param name="key">The key that selects the slot.</param>
     /// <param name="query">
     /// Raw bytes, or an object of a type passed to the constructor. <inheritdoc cref="Apply" path="/returns|/exception"/>
     /// </param>
     public object? Read(string key, object query) => Require<ReadResult>(Send(key, new Read(query), RequestTimeout)).Result;
 
-    /// <summary>Creates a typed client for a key's slot. Each call runs the group and returns a completed task.</summary>
+    /// <summary>
+    /// Creates a typed client for the state machine of the slot that a key hashes to. Each call runs the group and returns a
+    /// completed task.
+    /// </summary>
     /// <typeparam name="TCommand">The type of the commands.</typeparam>
     /// <typeparam name="TResult">The type of the commands' results.</typeparam>
     /// <param name="key">The key that selects the slot.</param>
@@ -92,14 +100,14 @@ public sealed class RaftTestPartitionedGroup
         where TCommand : notnull => new TestClient<TCommand, TResult>((request, timeout) => Send(key, request, timeout));
 
     /// <summary>
-    /// Moves half of a partition's slots to a new partition, by transferring snapshots of their state machines.
+    /// Moves half of a partition's key slots to a new partition, by transferring snapshots of their state machines.
     /// </summary>
     /// <param name="partition">The partition's ID in <see cref="Map"/>.</param>
     /// <exception cref="RaftRequestException">The partition map refused the operation.</exception>
     /// <exception cref="TimeoutException">The operation did not complete within five minutes of virtual time.</exception>
     public void Split(int partition) => Reshape(new SplitPartition(partition));
 
-    /// <summary>Moves all slots of one partition to another, and retires the emptied partition.</summary>
+    /// <summary>Moves all key slots of one partition to another, and retires the emptied partition.</summary>
     /// <param name="from">The ID of the partition to retire.</param>
     /// <param name="into">
     /// The ID of the partition that receives the slots. <inheritdoc cref="Split" path="/exception"/>

@@ -44,8 +44,8 @@ public sealed class ReleaseCheck(string file)
     /// is not among them fails the check.
     /// </param>
     /// <exception cref="StateMachineCheckException">
-    /// This release cannot read a recorded sample, or loses part of it. The message names the type and the property, and
-    /// suggests a fix. Or a sample is new and <see cref="AddsSamples"/> is false.
+    /// This release cannot read a recorded sample, or loses part of it; the message names the type and the property, and
+    /// suggests a fix. Also thrown if a sample is new and <see cref="AddsSamples"/> is false.
     /// </exception>
     public void Run(params IReadOnlyCollection<object> samples)
     {
@@ -87,20 +87,23 @@ public sealed class ReleaseCheck(string file)
     }
 
     /// <summary>
-    /// Checks that this build, on this runtime, computes the same results and states as an earlier build recorded.
+    /// Checks that this build of the application, on this .NET runtime, computes the same results and states as an earlier
+    /// build recorded.
     /// </summary>
     /// <param name="factory">Creates an empty state machine that keeps its state in memory.</param>
     /// <param name="commands">
     /// The commands to record, as bytes or objects; at least one. A replay uses only their types, to read the file.
     /// </param>
     /// <exception cref="StateMachineCheckException">
-    /// A result or a state differs: the message names the first such command, and both builds and runtimes. Or the results
-    /// are equal but the snapshot's format has changed. Or the file is missing and <see cref="AddsSamples"/> is false.
+    /// A result or a state differs; the message names the first such command, and both builds and runtimes. Also thrown if
+    /// the results are equal but the snapshot's format has changed, or if the file is missing and <see cref="AddsSamples"/>
+    /// is false.
     /// </exception>
     /// <remarks>
     /// If the file does not exist, the commands are applied and recorded, each with its result and the hash of the
     /// <see cref="ICanonicalSnapshot"/>, if any. Otherwise the recorded commands are replayed with their recorded
-    /// <see cref="Command.Version"/>, and the outcomes are compared. Use a different file than for <see cref="Run"/>.
+    /// <see cref="Command.Version"/>, and the outcomes are compared. Do not use the same file for this method and for
+    /// <see cref="Run"/>.
     /// </remarks>
     public void Replay(Func<IStateMachine> factory, IEnumerable<object> commands)
     {

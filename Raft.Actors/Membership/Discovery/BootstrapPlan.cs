@@ -5,8 +5,8 @@ namespace Raft.Actors.Membership.Discovery;
 /// empty servers, and no discovered server with data.
 /// </summary>
 /// <remarks>
-/// The plan is only a proposal. The bootstrap votes (<see cref="Protocol.DiscoveryVoteRequest"/>) are what prevents two servers
-/// that see different halves of a cluster from both bootstrapping.
+/// The plan is only a proposal. The bootstrap votes (<see cref="Protocol.DiscoveryVoteRequest"/>) prevent two servers that
+/// see different halves of a cluster from both bootstrapping.
 /// </remarks>
 /// <param name="Configuration">The configuration; null if the group cannot bootstrap yet.</param>
 /// <param name="WaitingFor">The condition that the server is waiting for; empty if there is a configuration.</param>

@@ -9,8 +9,8 @@ namespace Raft.Actors.Membership.Discovery;
 /// </summary>
 internal sealed class DiscoveredPeerResolver(IPeerResolver inner) : IPeerResolver
 {
-    // Keyed by id and configured address, so that an entry becomes obsolete when the configured address changes. Discovery
-    // replaces the dictionary atomically, and senders read it from any thread.
+    // Maps a server's id and configured address to the address at which it was discovered. An entry thus becomes obsolete
+    // when the configured address changes. Discovery replaces the dictionary atomically, and senders read it from any thread.
     private volatile ImmutableDictionary<(ServerId Id, string Address), string> _moved =
         ImmutableDictionary<(ServerId Id, string Address), string>.Empty;
 

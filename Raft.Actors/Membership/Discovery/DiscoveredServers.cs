@@ -77,9 +77,9 @@ internal sealed class DiscoveredServers(TimeSpan maxAge)
     }
 
     /// <summary>
-    /// Returns the unreachable members whose server is now visible at another address. A process never changes its address,
-    /// so the old process has certainly terminated. Only such members are safe to down: any other may be alive on the other
-    /// side of a network partition.
+    /// Returns the addresses of unreachable cluster members whose server is now visible at another address. A process never
+    /// changes its address, so the old process has certainly terminated. Only such members are safe to down: any other may be
+    /// alive on the other side of a network partition.
     /// </summary>
     public ImmutableArray<string> Superseded(ClusterView view) =>
     [

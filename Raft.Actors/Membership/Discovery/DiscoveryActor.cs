@@ -19,7 +19,10 @@ internal sealed record DiscoveryEnvironment(
     DiscoveredPeerResolver Resolver,
     Action<string> Down)
 {
-    /// <summary>Receives the current <see cref="MissedRemoval.Evidence"/> after each round.</summary>
+    /// <summary>
+    /// Called after each discovery round with the evidence that this server was removed without being notified, or with null
+    /// (<see cref="MissedRemoval.Evidence"/>).
+    /// </summary>
     public Action<string?>? ReportMissedRemoval { get; init; }
 }
 
@@ -30,7 +33,7 @@ internal sealed record DiscoveryEnvironment(
 /// </summary>
 internal sealed class DiscoveryActor : UntypedActor, IWithTimers
 {
-    // A response stays valid for three intervals, so that one lost request is tolerated.
+    // A server's response stays valid for three discovery intervals, so that one lost request is tolerated.
     private const int FreshIntervals = 3;
 
     private readonly DiscoveryEnvironment _environment;

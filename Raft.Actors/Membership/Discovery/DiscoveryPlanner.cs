@@ -23,7 +23,7 @@ internal sealed record DiscoveryPolicy(JoinPolicy JoinAs, TimeSpan StableFor, Ti
 /// <param name="Configuration">Its latest configuration.</param>
 internal sealed record DiscoveredServer(ServerId Id, string Address, TimeSpan SeenFor, bool IsEmpty, Configuration Configuration)
 {
-    /// <summary>The number of servers with which it would bootstrap a group; 0 if it does not bootstrap.</summary>
+    /// <summary>The number of servers with which this server would bootstrap a group; 0 if it does not bootstrap.</summary>
     public int BootstrapExpect { get; init; }
 
     /// <summary>The coordinator to which an empty server gave its bootstrap vote; none if it has not voted.</summary>
@@ -109,8 +109,9 @@ internal static class DiscoveryPlanner
             .FirstOrDefault();
 
     /// <summary>
-    /// Plans the addition of an empty server. A server with state belongs to another group or was removed from this one. A
-    /// server that gave its bootstrap vote to a non-member is skipped too, because it may be about to join another group.
+    /// Plans the addition of an empty server. A non-member with state is never added, because it belongs to another group or
+    /// was removed from this one. Neither is a server that gave its bootstrap vote to a non-member, because it may be about
+    /// to join another group.
     /// </summary>
     private static MembershipRequest? Join(DiscoveryPolicy policy, Configuration configuration, List<DiscoveredServer> seen) =>
         policy.JoinAs == JoinPolicy.None ? null : seen
@@ -132,8 +133,9 @@ internal static class DiscoveryPlanner
             .FirstOrDefault();
 
     /// <summary>
-    /// Plans the removal of a member that has been gone for long. The healthy voters must form a quorum of the current
-    /// configuration, so that only a minority is ever removed, and enough voters must remain.
+    /// Plans the removal of a member that has been unresponsive and undiscovered for the policy's removal delay. The healthy
+    /// voters must form a quorum of the current configuration, so that only a minority is ever removed, and the policy's
+    /// minimum number of voters must remain.
     /// </summary>
     private static RemoveServer? Remove(
         DiscoveryPolicy policy,

@@ -13,7 +13,8 @@ internal static class LostMajority
     /// <param name="seen">The discovered servers, in any order.</param>
     public static string? Remedy(RaftStatus status, ImmutableArray<DiscoveredServer> seen)
     {
-        // Before the first election, servers that recently reported being empty may have bootstrapped since.
+        // Skip the diagnosis if there is a leader, or before the first election, when servers that recently reported being
+        // empty may have bootstrapped since.
         if (!status.LeaderId.IsNone || status.Term <= 1)
         {
             return null;

@@ -7,8 +7,8 @@ namespace Raft.Actors.Membership.Discovery;
 internal static class MissedRemoval
 {
     /// <summary>
-    /// Returns the evidence of a removal, or null. A committed configuration is on a quorum of its voters, so a few lagging
-    /// voters that do not know this server yet are no evidence.
+    /// Returns a description of the evidence that this server was removed, or null if there is none. Enough voters must omit
+    /// this server that the others cannot form a quorum, because a few lagging voters may simply not have learned of it yet.
     /// </summary>
     /// <param name="status">This server's status.</param>
     /// <param name="seen">The servers that have responded recently.</param>

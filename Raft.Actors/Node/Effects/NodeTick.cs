@@ -24,7 +24,7 @@ internal enum NodeTick
     /// <summary>Starts verifying the stored snapshots and the journal.</summary>
     Scrub,
 
-    /// <summary>Expires a follower's waiting reads, and retries its read index request.</summary>
+    /// <summary>Expires a follower's waiting reads, and retries the follower's read index request.</summary>
     Reads,
 
     /// <summary>Checks whether forwarded requests are waiting for a leader that is gone.</summary>
@@ -36,7 +36,7 @@ internal enum NodeTick
     /// <summary>Expires commands that have waited too long for admission.</summary>
     EnqueueDeadline,
 
-    /// <summary>Retries the entry at which the state machine threw.</summary>
+    /// <summary>Retries applying the log entry at which the state machine threw.</summary>
     Retry,
 
     /// <summary>A consistency check is due.</summary>

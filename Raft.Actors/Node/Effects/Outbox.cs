@@ -57,8 +57,8 @@ internal abstract class Outbox(NodeState state)
     public void Tell(Server receiver, IPeerMessage message) => Tell(Resolve(receiver), message);
 
     /// <summary>
-    /// Registers a quiescent link to a peer with the coalesced heartbeat actor. The link ends when that peer's process has
-    /// been silent for the timeout.
+    /// Registers this node's link to a peer as quiescent, so that the process's coalesced heartbeats replace the group's own.
+    /// Quiescence ends if the peer's process sends nothing for the timeout.
     /// </summary>
     public void BeginQuiescence(ulong token, Server other, TimeSpan timeout) =>
         Tell(
@@ -66,7 +66,7 @@ internal abstract class Outbox(NodeState state)
             new RegisterQuiescence(
                 token, Resolve(other).Path.Address, state.HeaderTo(other.Id), state.Settings.HeartbeatInterval, timeout));
 
-    /// <summary>Unregisters all of the node's quiescent links.</summary>
+    /// <summary>Unregisters all of the node's quiescent peer links from the coalesced heartbeat actor.</summary>
     public void EndQuiescence() => Tell(CoalescedHeartbeat!, Quiescence.UnregisterQuiescence.Instance);
 
     /// <summary>Responds to the sender of the current message.</summary>

@@ -1,7 +1,7 @@
 namespace Raft.Actors.Node.Effects;
 
 /// <summary>
-/// Wraps a peer's response that reached the node through an <see cref="ResponseEndpointActor"/>, which proves that it was
+/// Wraps a peer's response that reached the node through a <see cref="ResponseEndpointActor"/>, which proves that it was
 /// solicited.
 /// </summary>
 /// <param name="Response">The response.</param>

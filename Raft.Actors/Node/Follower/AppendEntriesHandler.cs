@@ -72,14 +72,15 @@ internal sealed class AppendEntriesHandler(
     }
 
     /// <summary>
-    /// Returns whether to reject new entries because the log is full and a snapshot will compact it. If no entry is known to
-    /// be committed, as after a restart of the whole group, no snapshot is possible and only new entries can advance the
-    /// commit index. They are then accepted; the leader's own log limit bounds them.
+    /// Returns whether to reject new entries because the log is full and a snapshot will compact it. If no entry after the
+    /// last snapshot is known to be committed, as after a restart of the whole group, no snapshot is possible and only new
+    /// entries can advance the commit index. They are then accepted; the leader's own log limit bounds them.
     /// </summary>
     /// <remarks>
-    /// A server whose state machine has stopped accepts twice the limit, because the skip entry that it needs follows
-    /// whatever the leader accepted before it stopped too. Such a server always accepts entries that do not come from
-    /// clients, since elections may have added many before the skip (seed 760004540).
+    /// A server whose state machine has stopped at a faulty entry accepts twice the limit. It needs the skip entry, which
+    /// comes after all the entries that the leader accepted before its own state machine stopped. Such a server always
+    /// accepts entries that do not come from clients, because elections may have added many of them before the skip entry
+    /// (simulation seed 760004540).
     /// </remarks>
     private bool IsOverLogLimit(ReadOnlySpan<LogEntry> entries) => machine.StoppedAt is null
         ? state.IsLogFull && (snapshots.NeedsLeaderSnapshot || state.CommitIndex > retained.NewestIndex)
@@ -100,7 +101,8 @@ internal sealed class AppendEntriesHandler(
 
     /// <summary>
     /// Drops new entries because the log is full. The leader treats them as lost and retries with backoff, while this server
-    /// commits what it already has. A server that needs the leader's snapshot responds to say so.
+    /// commits the entries that it already has. If this server needs the leader's snapshot, it still responds, in order to
+    /// request it.
     /// </summary>
     private void DropEntries(AppendEntries append, int known)
     {
@@ -195,8 +197,8 @@ internal sealed class AppendEntriesHandler(
     }
 
     /// <summary>
-    /// Sends a heartbeat response. It carries this server's capabilities, in full if the leader asks for them and has an
-    /// outdated digest, and the reason if the server is not serving clients.
+    /// Sends a heartbeat response. If the leader asks for them, it includes the digest of this server's capabilities, the
+    /// full capabilities if the leader's digest is outdated, and the reason why the server is not serving clients, if any.
     /// </summary>
     private void RespondToHeartbeat(IActorRef leader, Heartbeat heartbeat)
     {

@@ -16,7 +16,8 @@ internal sealed class FollowerQuiescence(NodeState state, Outbox outbox, Serving
     private ulong? _token;
 
     /// <summary>
-    /// Whether this server can quiesce: it needs nothing from the leader that it could request only in a response.
+    /// Whether this server can quiesce. It cannot while it needs something from the leader, such as a snapshot, because it
+    /// can request that only in a response.
     /// </summary>
     public bool CanQuiesce =>
         outbox.CoalescedHeartbeat is not null && serving.NotServingReason is null && !snapshots.NeedsLeaderSnapshot;
@@ -51,7 +52,8 @@ internal sealed class FollowerQuiescence(NodeState state, Outbox outbox, Serving
     }
 
     /// <summary>
-    /// Ends quiescence if this server has woken, needs its leader, or has a new leader. Returns whether it did.
+    /// Ends quiescence if this server has been woken, needs something from its leader, or has a new leader. Returns whether
+    /// quiescence ended.
     /// </summary>
     public bool TryEnd()
     {

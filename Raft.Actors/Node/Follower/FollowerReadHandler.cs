@@ -65,9 +65,9 @@ internal sealed class FollowerReadHandler(
     }
 
     /// <summary>
-    /// Resolves the start index for a watcher that wants only future changes, using the read index. The local applied and
-    /// commit indexes may be far behind, for example just after startup. Starting from them would deliver old changes as new,
-    /// or fail when an incoming snapshot compacts them.
+    /// Resolves the start index for a watcher that wants only future changes, using the leader's read index. The local
+    /// applied and commit indexes may be far behind, for example just after startup. Starting from them would deliver old
+    /// changes as new, or fail when an incoming snapshot compacts those changes.
     /// </summary>
     public void OnWatchFromNow(PendingRead read)
     {
@@ -189,7 +189,9 @@ internal sealed class FollowerReadHandler(
         }
     }
 
-    /// <summary>Removes and returns all waiting reads. A new leader confirms them itself.</summary>
+    /// <summary>
+    /// Removes and returns all waiting reads, so that this server can serve them itself once it has become the leader.
+    /// </summary>
     public IReadOnlyList<PendingRead> TakeAll() => _reads.TakeWhere(static _ => true);
 
     /// <summary>Rejects all waiting reads.</summary>

@@ -16,7 +16,8 @@ internal sealed class RequestForwarder(NodeState state, Outbox outbox)
     // The number of election timeouts that a request waits for a new leader.
     private const int MaxElectionTimeouts = 5;
 
-    // After this long no client is still waiting: the request or its response was lost.
+    // A forwarded request fails after this long. By then no client is still waiting, and the request or its response was
+    // lost.
     private static readonly TimeSpan MaxAge = TimeSpan.FromMinutes(10);
     private static readonly TimeSpan CheckInterval = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(50);
@@ -26,7 +27,7 @@ internal sealed class RequestForwarder(NodeState state, Outbox outbox)
     private long _bytes;
     private (long Term, bool IsLed) _lastObserved;
 
-    // When a leader was last known.
+    // The last time at which this server knew a leader.
     private TimeSpan _leaderKnownUntil;
     private bool _isEarlyCheckScheduled;
     private bool _isStopping;
@@ -80,7 +81,7 @@ internal sealed class RequestForwarder(NodeState state, Outbox outbox)
         var limits = state.Settings.Admission;
         if (_pending.Count >= limits.MaxCommandsInFlight || (_pending.Count > 0 && _bytes + size > limits.MaxBytesInFlight))
         {
-            // The leader would be at its in-flight limit too.
+            // Reject the request here, because the leader would be at its in-flight limit too.
             outbox.Reply(new Overloaded(_pending.Count, RetryAfter));
             return;
         }
@@ -99,8 +100,8 @@ internal sealed class RequestForwarder(NodeState state, Outbox outbox)
 
     private void OnResponse(PendingForward pending, object response)
     {
-        // An earlier attempt may still be in the log. A client that sent the request only once would take SessionExpired to
-        // mean "not applied".
+        // After a resend, a rejection covers only the latest attempt; an earlier one may still be in the log. A client that
+        // sent the request only once would take the rejection, even SessionExpired, to mean "not applied".
         var isOutcomeUnknown = response is RaftFailure { Outcome: Outcome.NotDone } or SessionExpired && pending.Attempts > 1
             && pending.Rules.Effect != RequestEffect.None;
         if (isOutcomeUnknown)
@@ -138,7 +139,8 @@ internal sealed class RequestForwarder(NodeState state, Outbox outbox)
         ScheduleEarlyCheck();
     }
 
-    // Allow a short grace period: a leader that has transferred leadership still responds to the commands it committed.
+    // Wait a short grace period before failing requests: a leader that has transferred leadership still responds to the
+    // commands it committed.
     private void ScheduleEarlyCheck()
     {
         if (!_isEarlyCheckScheduled && _pending.Count > 0)
@@ -165,7 +167,8 @@ internal sealed class RequestForwarder(NodeState state, Outbox outbox)
 
         _isEarlyCheckScheduled = false;
 
-        // A new leader never contacts a removed server, which may never learn of its removal (seed 26122621075).
+        // Limit the wait for a new leader. This server may have been removed without learning of it, and then no leader ever
+        // contacts it (simulation seed 26122621075).
         var timeout = state.Leader.Id.IsNone
             ? _leaderKnownUntil + (MaxElectionTimeouts * state.Settings.ElectionTimeout) - state.Now
             : CheckInterval;
@@ -250,7 +253,7 @@ internal sealed class PendingForward(long number, IRaftRequest request, IActorRe
     /// <summary>The leader to which the request was last sent.</summary>
     public ServerId Leader { get; set; }
 
-    /// <summary>The term of that leader.</summary>
+    /// <summary>The term in which the request was last sent.</summary>
     public long Term { get; set; }
 
     public int Attempts { get; set; }

@@ -80,7 +80,10 @@ internal sealed class GroupBootstrapper(NodeState state, Outbox outbox)
     private static ServerId CoordinatorOf(Configuration configuration) =>
         configuration.Voters.MinBy(static voter => voter.Value, StringComparer.Ordinal);
 
-    /// <summary>Compares ids and suffrage only, because the same address can be spelled in different ways.</summary>
+    /// <summary>
+    /// Returns whether two configurations have the same server ids and suffrage. Addresses are ignored, because the same
+    /// address can be spelled in different ways.
+    /// </summary>
     private static bool HasSameServers(Configuration one, Configuration other) =>
         one.Servers.Length == other.Servers.Length
         && one.Servers.All(server => other.Find(server.Id)?.Suffrage == server.Suffrage);
@@ -177,7 +180,7 @@ internal sealed class GroupBootstrapper(NodeState state, Outbox outbox)
         }
     }
 
-    /// <summary>Casts this server's only vote in term 1.</summary>
+    /// <summary>Casts this server's bootstrap vote for a coordinator. It is the server's only vote in term 1.</summary>
     private void CastVote(ServerId coordinator)
     {
         if (state.VotedFor.IsNone)
@@ -254,8 +257,8 @@ internal sealed class GroupBootstrapper(NodeState state, Outbox outbox)
     }
 
     /// <summary>
-    /// Fails the operator's request and cancels the bootstrap, which must not happen after it was reported as not done. A
-    /// bootstrap from the settings continues.
+    /// Fails the operator's request and cancels its bootstrap, because the group must not bootstrap after the operator was
+    /// told that it did not. A bootstrap configured in <c>raft.servers</c> continues.
     /// </summary>
     private void CancelBootstrap(string refusal)
     {
@@ -298,7 +301,7 @@ internal sealed class GroupBootstrapper(NodeState state, Outbox outbox)
         });
     }
 
-    /// <summary>Writes the first entry that the coordinator has announced.</summary>
+    /// <summary>Appends the group's first log entry, which the coordinator has announced, to this server's log.</summary>
     private void OnBootstrapEntryWritten(BootstrapEntryWritten written)
     {
         if (IsEmpty && state.VotedFor == written.Header.From && !written.Configuration.Identity.IsNone
@@ -340,8 +343,8 @@ internal sealed class GroupBootstrapper(NodeState state, Outbox outbox)
         _responseEndpoint.Close();
         var (index, configuration) = state.Configurations.At(Math.Max(FirstEntry, state.Log.BaseIndex));
 
-        // An empty server can be a voter only if it cast a bootstrap vote. In that case the group bootstrapped as planned and
-        // has changed since.
+        // A server that was empty can be a voter only if it cast a bootstrap vote. So if it is a voter, the group
+        // bootstrapped as planned, even if its membership has changed since.
         IRaftReply response = HasSameServers(configuration, _planned) || state.IsVoter
             ? new ConfigurationChanged(index, configuration)
             : new ConfigurationRefused($"the group already exists, with configuration {configuration}");

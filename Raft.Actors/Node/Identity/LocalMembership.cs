@@ -15,7 +15,8 @@ internal sealed class LocalMembership(NodeState state, Outbox outbox)
     private bool _hasWarnedOfStaleList;
 
     /// <summary>
-    /// Whether this incarnation was a member, its removal is committed, and <c>raft.shutdown-on-remove</c> is on.
+    /// Whether the server should shut down because it was removed: it has been a member since the node started, its removal
+    /// is committed, and <c>raft.shutdown-on-remove</c> is on.
     /// </summary>
     public bool ShouldShutDown =>
         state.Settings.ShutdownOnRemove && _wasMember && state.Configurations.IsLatestCommitted

@@ -12,10 +12,11 @@ namespace Raft.Actors.Node.Leader;
 /// </summary>
 internal sealed class CommandTypeValidator(NodeState state, StateMachineProxy machine, Followers followers)
 {
-    // A log can hold a gigabyte. Scanning this much of it blocks the leader for some tens of milliseconds.
+    // Limits one scan of the log, which can hold a gigabyte. Scanning this much blocks the leader for some tens of
+    // milliseconds.
     private const long MaxBytesPerScan = 16 * 1024 * 1024;
 
-    // After each full slice the scan pauses, so that the leader can process its mailbox.
+    // The log scan pauses until this time after it reaches its byte limit, so that the leader can process its mailbox.
     private TimeSpan _pausedUntil;
 
     /// <summary>

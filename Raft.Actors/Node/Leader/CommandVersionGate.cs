@@ -6,8 +6,9 @@ using Raft.Actors.Node.StateMachine;
 namespace Raft.Actors.Node.Leader;
 
 /// <summary>
-/// Raises the group's command version once every member supports a higher one (docs/internals/architecture.md, Command
-/// versions). Nonvoters are included, because they apply the same commands.
+/// Raises the group's command version, the state machine version at which its commands are applied, once every member
+/// supports a higher one (docs/internals/architecture.md, Command versions). Nonvoters are included, because they apply the
+/// same commands.
 /// </summary>
 internal sealed class CommandVersionGate(NodeState state, Outbox outbox, StateMachineProxy machine, Followers followers)
 {

@@ -24,8 +24,9 @@ internal sealed class ConfigurationChanges(
     /// Only one change runs at a time, and none starts before the leader has committed an entry of its own term. Without the
     /// second rule, two successive leaders could commit with disjoint majorities (raft-dev, "bug in single-server membership
     /// changes", 2015).
-    /// <para>The leader also needs recent contact with a quorum. After a pause it would not know which disks were lost in the
-    /// meantime, and could leave a majority that depends on one of them (seeds 731001130, 731005064).</para>
+    /// <para>The leader also needs recent contact with a quorum. After a pause it would not know which servers have lost
+    /// their disks in the meantime, and could create a configuration whose majority depends on one of them (simulation seeds
+    /// 731001130, 731005064).</para>
     /// </remarks>
     public string? BlockedReason =>
         leadership.TimeSinceQuorumContact > state.Settings.LeaderLeaseTimeout
@@ -98,8 +99,8 @@ internal sealed class ConfigurationChanges(
     public void BeginCatchUp(MembershipRequest request, IActorRef client) => BeginCatchUp(new PendingChange(request, client));
 
     /// <summary>
-    /// Promotes the pending voter once it has nearly caught up and responds to heartbeats. If the catch-up times out, it
-    /// stays a nonvoter.
+    /// Promotes the nonvoter that is catching up, once it has nearly caught up and responds to heartbeats. If the catch-up
+    /// times out, it stays a nonvoter.
     /// </summary>
     public void PromoteIfCaughtUp()
     {
@@ -272,8 +273,8 @@ internal sealed class ConfigurationChanges(
     }
 
     /// <summary>
-    /// Returns the reason against adding a second server while this one could bootstrap a group by itself
-    /// (<see cref="SingleServerBootstrap"/>), or null.
+    /// Returns a rejection reason if the request adds a second server while this server's settings would let it bootstrap a
+    /// group by itself (<see cref="SingleServerBootstrap"/>); otherwise null.
     /// </summary>
     private string? CheckSoloBootstrap(MembershipRequest request) =>
         request is AddVoter or AddNonvoter
@@ -285,8 +286,8 @@ internal sealed class ConfigurationChanges(
             : null;
 
     /// <summary>
-    /// Returns the reason against removing a server from a partition map's group, or null. The map of a new leader may be
-    /// outdated until it has applied the first entry of its term.
+    /// Returns the reason why a server must not be removed from the group that holds a partition map, or null. A new leader's
+    /// map may be outdated until the leader has applied the first entry of its term.
     /// </summary>
     private string? CheckRemoval(MembershipRequest request) =>
         request is not RemoveServer { Force: false } || state.Settings.Kind == GroupKind.Ordinary
@@ -295,7 +296,7 @@ internal sealed class ConfigurationChanges(
         : "the leader has not applied the current partition map yet; try again in a moment";
 
     /// <summary>
-    /// Returns a rejection reason if the change would leave no healthy majority, or null if it would not or is forced.
+    /// Returns a rejection reason if the change would leave no healthy majority, or null if the change is safe or forced.
     /// </summary>
     private string? CheckQuorumHealth(MembershipRequest request, Configuration next) =>
         request.Force ? null : QuorumHealth.GetRejectionReason(state.Configuration, next, IsHealthy);

@@ -9,23 +9,26 @@ using Raft.Actors.Serialization;
 namespace Raft.Actors.Node.Leader;
 
 /// <summary>
-/// The leader's side of a consistency check (docs/operations/troubleshooting.md). One entry makes all replicas hash their
-/// states at its index. The hashes arrive with heartbeat responses, and a second entry commits the result. Only a committed
-/// result isolates a replica, so two replicas can never each discard their state in favour of the other's.
+/// The leader's side of a replica consistency check (docs/operations/troubleshooting.md). One log entry makes all replicas
+/// hash their states at that entry's index. The hashes arrive with heartbeat responses, and a second entry commits the result
+/// of comparing them. Only a committed result takes a diverged replica out of service, so two replicas can never each discard
+/// their state in favour of the other's.
 /// </summary>
 internal sealed class ConsistencyChecks(
     NodeState state, Outbox outbox, StateMachineProxy machine, LeaderState leadership, Followers followers,
     LeadershipTransferTracker leadershipTransfer, AdmissionController admission, SnapshotCoordinator snapshots)
 {
-    // The pause after a check is at least this many times its duration, whatever the interval.
+    // The pause after a consistency check is at least this many times the check's duration, whatever the check interval.
     private const int PausePerDuration = 20;
 
-    // A follower may be this many election timeouts slower than the leader, or twice as slow.
+    // After computing its own hash, the leader waits for the followers' hashes for this many election timeouts, or for as
+    // long as its own hashing took if that is longer.
     private const int MinWaitInElectionTimeouts = 10;
 
     private readonly ReplicaIntegrity _local = machine.Integrity;
 
-    // The incarnations that existed at the last check. One that was too slow for it waits for the next regular check.
+    // The incarnations of the replicas that were serving when the last consistency check started. A replica that was too slow
+    // for that check waits for the next regular one.
     private ulong[] _invited = [];
     private ulong[] _compared = [];
     private long _startedIndex;
@@ -36,23 +39,32 @@ internal sealed class ConsistencyChecks(
     private TimeSpan _notBefore;
     private bool _isProbing;
 
-    /// <summary>Whether a check waits for hashes. The group must not quiesce then, because they come with heartbeats.</summary>
+    /// <summary>
+    /// Whether a consistency check is waiting for state hashes. The group must not quiesce meanwhile, because the hashes
+    /// arrive with heartbeat responses.
+    /// </summary>
     public bool IsRunning =>
         _startedIndex > machine.LastApplied || _local.Check?.Index > Math.Max(_concludedIndex, _local.LastCheck?.Index ?? 0);
 
-    /// <summary>Whether this leader has applied the results of earlier terms, and may append an entry.</summary>
+    /// <summary>
+    /// Whether this leader has applied the consistency check results of earlier terms, and may append an entry.
+    /// </summary>
     private bool IsReady =>
         machine.LastApplied >= leadership.Commitment.StartIndex && machine.UnavailableReason is null
         && !leadershipTransfer.IsInProgress && !state.IsLogFull;
 
-    /// <summary>The reports of the replicas that serve, this one included.</summary>
+    /// <summary>
+    /// The latest integrity reports of the responsive replicas that are serving, including this server's own.
+    /// </summary>
     private IEnumerable<ReplicaReport> Reports => followers.Members
         .Where(follower => follower.NotServing is null && followers.HasRecentContact(follower.Server.Id))
         .Select(static follower => follower.Report)
         .OfType<ReplicaReport>()
         .Append(_local.Report);
 
-    /// <summary>Starts a check for an operator.</summary>
+    /// <summary>
+    /// Validates an operator's request for a consistency check, and proposes the entry that starts the check.
+    /// </summary>
     public void OnRequest(VerifyReplicas request)
     {
         var refusal = !state.Settings.AreChecksEnabled ? "checks need raft.integrity.check-interval and snapshots on the leader"
@@ -70,7 +82,10 @@ internal sealed class ConsistencyChecks(
         admission.Propose(new Proposal(EntryKind.Barrier, IntegrityFormat.Encode(request), default, outbox.Sender), null);
     }
 
-    /// <summary>Concludes the running check, or schedules the next one. The timer also runs in a quiescent group.</summary>
+    /// <summary>
+    /// Concludes the running consistency check, or schedules the next one with a timer that also fires while the group is
+    /// quiescent.
+    /// </summary>
     public void OnTick()
     {
         if (!state.Settings.AreChecksEnabled || !IsReady)
@@ -108,7 +123,8 @@ internal sealed class ConsistencyChecks(
         }
         else if (_local.IsHashable is null)
         {
-            // A state machine that has not opted in may not expect two open snapshots.
+            // Wait for the pending snapshot: a state machine that has not opted in to hashing may not expect two open
+            // snapshots.
             Schedule(state.Now + state.Settings.Integrity.CheckDelay);
         }
     }
@@ -126,7 +142,9 @@ internal sealed class ConsistencyChecks(
         }
     }
 
-    /// <summary>Returns whether the last check has outvoted a server.</summary>
+    /// <summary>
+    /// Returns whether the last consistency check outvoted a server's state hash, so that its state counts as diverged.
+    /// </summary>
     public bool WasOutvoted(ServerId server) =>
         _local.LastCheck?.Replicas.Any(replica => replica.ServerId == server && replica.Outcome == ReplicaOutcome.Outvoted)
             == true;
@@ -215,8 +233,8 @@ internal sealed class ConsistencyChecks(
     }
 
     /// <summary>
-    /// Returns whether a source can catch up from the log. If it needed a snapshot, the replicas that it outvotes could not
-    /// send one.
+    /// Returns whether the replica that an operator chose as the repair source can catch up from the log. If it needed a
+    /// snapshot, the other replicas could not send one once their states count as diverged.
     /// </summary>
     private bool CanLeadRepair(ServerId source) =>
         source == state.Self || followers.Find(source)?.Progress?.MatchIndex >= state.Log.BaseIndex;
@@ -236,7 +254,8 @@ internal sealed class ConsistencyChecks(
 
     private CheckedMember MemberOf(ServerId server, JournalIdentity journal, ReplicaReport? report, long index)
     {
-        // The last result also records that a state is a copy, in case its server failed to store the marker.
+        // The last check result also records whether a replica's state was copied from another replica, in case that replica
+        // failed to store its own marker.
         var before = _local.LastCheck?.Replicas.FirstOrDefault(replica => replica.ServerId == server);
         var hasReported = HasReported(report, index);
         var check = new ReplicaCheck(

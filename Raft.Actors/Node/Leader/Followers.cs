@@ -24,13 +24,17 @@ internal sealed class Followers(NodeState state, Outbox outbox, LeaderState lead
     public bool HasUnpublishedChanges =>
         _published?.CommitIndex != state.CommitIndex || !ReferenceEquals(_published.Log, state.Log.View);
 
-    /// <summary>Returns a member's follower state, or null if the server is not a member or is this server.</summary>
+    /// <summary>
+    /// Returns the actors and replication state of a follower, or null if the server is not a member or is this server.
+    /// </summary>
     public FollowerActors? Find(ServerId follower) => Members.FirstOrDefault(known => known.Server.Id == follower);
 
     /// <summary>Generates a unique, unguessable name for a follower's actor (see <see cref="ResponseEndpointActor"/>).</summary>
     public string NewName(ServerId follower) => $"{follower}-{outbox.NewSecret()}-{leadership.Term}";
 
-    /// <summary>Creates the link to a server for this term.</summary>
+    /// <summary>
+    /// Creates the <see cref="FollowerLink"/> with which a replication actor addresses a server during this term.
+    /// </summary>
     public FollowerLink LinkTo(Server server) =>
         new(state.Settings.Group, state.Self, server.Id, leadership.Term, outbox.Resolve(server))
         {
@@ -95,8 +99,9 @@ internal sealed class Followers(NodeState state, Outbox outbox, LeaderState lead
     }
 
     /// <summary>
-    /// Applies a new configuration, whose voters count immediately. Starts actors for new members, and replaces those of
-    /// members whose address changed. Removed members keep their actors until they have learned of their removal.
+    /// Applies a new configuration, whose voters count toward the quorum immediately. Starts actors for new members, and
+    /// replaces those of members whose address changed. Removed members keep their actors until they have learned of their
+    /// removal.
     /// </summary>
     public void OnConfigurationChanged()
     {
@@ -194,7 +199,10 @@ internal sealed class Followers(NodeState state, Outbox outbox, LeaderState lead
         }
     }
 
-    /// <summary>Notifies the actors of a follower that it responds again, so that they stop backing off.</summary>
+    /// <summary>
+    /// Notifies a follower's replicator and snapshot sender that the follower is responding again, so that they stop backing
+    /// off.
+    /// </summary>
     public void OnReturned(FollowerReturned returned)
     {
         outbox.Logger.Info(

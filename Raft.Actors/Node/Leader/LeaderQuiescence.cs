@@ -16,7 +16,8 @@ internal sealed class LeaderQuiescence(
     LeadershipTransferTracker leadershipTransfer, ConfigurationChanges changes, LeaderReads reads, FollowerMonitor reports,
     ConsistencyChecks checks)
 {
-    // Further requests are handled with what the leader knows now, which usually means "try again in a moment".
+    // The limit on requests held while the leader wakes. Further requests are handled at once with outdated follower status,
+    // which usually rejects them with "try again in a moment".
     private const int MaxHeldRequests = 16;
 
     private readonly List<(IRaftRequest Request, IActorRef Client)> _held = [];
@@ -105,7 +106,7 @@ internal sealed class LeaderQuiescence(
     }
 
     /// <summary>Wakes the leader when the coalesced heartbeats of a follower's process no longer cover the group.</summary>
-    /// <returns>False if the notification does not concern this leader's current quiescence.</returns>
+    /// <returns>False if the notification is stale, because it belongs to an earlier period of quiescence.</returns>
     public bool OnEnded(QuiescenceExpired ended)
     {
         if (followers.Members.FirstOrDefault(follower => follower.QuiescenceToken == ended.Token) is not { } silent)
@@ -168,8 +169,8 @@ internal sealed class LeaderQuiescence(
 
     private void Quiesce()
     {
-        // A follower starts an election after the full timeout. If it missed the Quiesce message, the leader must wake before
-        // then.
+        // A follower starts an election after the full heartbeat timeout. If it missed the Quiesce message, the leader must
+        // wake before then.
         var halfTimeout = state.Settings.HeartbeatTimeout / 2;
         outbox.Timers.Cancel(NodeTick.Leadership);
         foreach (var follower in followers.Members)

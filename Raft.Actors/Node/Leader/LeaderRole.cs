@@ -30,7 +30,9 @@ internal sealed class LeaderRole
     private TimeSpan _lastTick;
     private bool _skippedQuorumCheck;
 
-    /// <summary>Creates the role for a newly elected leader. The next entry is the first of its term.</summary>
+    /// <summary>
+    /// Creates the role for a newly elected leader. The next log entry will be the first of the leader's term.
+    /// </summary>
     public LeaderRole(
         NodeState state, Outbox outbox, ProposalQueue proposals, LeadershipTransferTracker leadershipTransfer,
         RestoreRequests restores, StateMachineProxy machine, RetainedSnapshots retained, SnapshotCoordinator snapshots,
@@ -72,10 +74,10 @@ internal sealed class LeaderRole
     /// <summary>The snapshot transfers to followers.</summary>
     public SnapshotTransfers SnapshotTransfers { get; }
 
-    /// <summary>The reads served by the leader.</summary>
+    /// <summary>The component that serves reads on the leader.</summary>
     public LeaderReads Reads { get; }
 
-    /// <summary>The membership changes.</summary>
+    /// <summary>The component that validates and appends membership changes.</summary>
     public ConfigurationChanges Changes { get; }
 
     /// <summary>The consistency checks between replicas.</summary>
@@ -258,8 +260,8 @@ internal sealed class LeaderRole
                 SnapshotTransfers.OnEnded(ended);
                 break;
             case SendState send when Checks.WasOutvoted(send.Link.Follower):
-                // The follower may have missed the check result, and an incremental transfer would leave its diverged rows in
-                // place.
+                // The follower's state has diverged, but it may have missed the consistency check result. Send the full
+                // state, because an incremental transfer would leave the diverged rows in place.
                 _machine.Tell(send with { Request = send.Request with { Mark = default } });
                 break;
             case SendState:

@@ -15,7 +15,7 @@ internal sealed class LeaderState
     private readonly LogClock _clock;
     private bool _hasQuorumResponded;
 
-    /// <summary>Initializes the state for a new term. The next entry is the first of that term.</summary>
+    /// <summary>Initializes the leader state for a new term. The next log entry will be the first of that term.</summary>
     public LeaderState(NodeState state, DateTimeOffset wallClock)
     {
         _state = state;
@@ -46,8 +46,8 @@ internal sealed class LeaderState
     public bool HasSentTimeoutNow { get; private set; }
 
     /// <summary>
-    /// Whether a majority has responded in this term, and so has announced the types that it supports. That majority can
-    /// apply everything committed from now on. Until then, typed commands wait for admission.
+    /// Whether a majority has responded in this term, and so has announced the command types that it supports. That majority
+    /// can apply everything committed from now on. Until then, typed commands wait for admission.
     /// </summary>
     public bool HasQuorumResponded => _hasQuorumResponded |= ConfirmedAt is not null;
 

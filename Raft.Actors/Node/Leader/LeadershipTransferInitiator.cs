@@ -16,7 +16,8 @@ internal sealed class LeadershipTransferInitiator(
     NodeState state, Outbox outbox, StateMachineProxy machine, LeaderState leadership, Followers followers,
     LeadershipTransferTracker leadershipTransfer, ProposalQueue proposals)
 {
-    // A leader that is still serving waits this many election timeouts between attempts, because a transfer blocks commands.
+    // A leader that is still serving waits this many election timeouts between automatic leadership transfers, because each
+    // transfer blocks commands.
     private const int TimeoutsBetweenAttempts = 10;
 
     private bool _hasSentSinceTick;
@@ -49,8 +50,8 @@ internal sealed class LeadershipTransferInitiator(
     }
 
     /// <summary>
-    /// Returns the responsive voter with the highest match index, preferring undamaged ones; none if no other voter is
-    /// responsive.
+    /// Returns the responsive voter with the highest match index, preferring voters whose state is undamaged; none if no
+    /// other voter is responsive.
     /// </summary>
     public ServerId SelectTarget() => SelectTargetFrom(followers.Members.Where(IsUndamaged)) is { IsNone: false } undamaged
         ? undamaged
@@ -73,7 +74,7 @@ internal sealed class LeadershipTransferInitiator(
     }
 
     /// <summary>
-    /// Starts a transfer: stops accepting proposals, so that the target can catch up and start an election.
+    /// Starts a leadership transfer: stops accepting proposals, so that the target can catch up and start an election.
     /// </summary>
     public void TransferTo(ServerId to, IActorRef? client)
     {
@@ -104,7 +105,8 @@ internal sealed class LeadershipTransferInitiator(
     }
 
     /// <summary>
-    /// Sends <see cref="TimeoutNow"/> to the best voter when a leader that is no longer a voter steps down.
+    /// Sends <see cref="TimeoutNow"/> to the most up-to-date responsive voter. Called when a leader that is no longer a voter
+    /// steps down.
     /// </summary>
     public void SendTimeoutNowToBestVoter()
     {
@@ -115,9 +117,9 @@ internal sealed class LeadershipTransferInitiator(
     }
 
     /// <summary>
-    /// Allows <see cref="TimeoutNow"/> to be resent, and starts automatic transfers. A leader whose state machine has stopped
-    /// transfers to a voter that has applied more; a leader with a damaged or outvoted state transfers to any voter that is
-    /// serving.
+    /// Allows <see cref="TimeoutNow"/> to be resent, and starts automatic leadership transfers. A leader whose state machine
+    /// has stopped transfers to a voter that has applied more; a leader whose state is damaged or has diverged transfers to a
+    /// voter that is serving.
     /// </summary>
     public void OnTick()
     {
@@ -144,8 +146,8 @@ internal sealed class LeadershipTransferInitiator(
     }
 
     /// <summary>
-    /// Selects a target among the voters that need no snapshot, which this leader could not send. A leader that is still
-    /// serving transfers only to an undamaged voter.
+    /// Selects a transfer target for a leader whose state is damaged or has diverged. The target must not need a snapshot,
+    /// which this leader could not send. A leader that is still serving transfers only to an undamaged voter.
     /// </summary>
     private ServerId SelectReplacementIfUntrusted()
     {

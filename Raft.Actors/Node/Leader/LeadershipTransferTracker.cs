@@ -15,10 +15,10 @@ internal sealed class LeadershipTransferTracker(NodeState state, Outbox outbox)
     /// <summary>Whether this server is the leader and rejects new work because it is transferring leadership.</summary>
     public bool IsInProgress => state.Role == RaftRole.Leader && _current?.Term == state.Term;
 
-    /// <summary>Whether the node shuts down when the transfer ends.</summary>
+    /// <summary>Whether the node shuts down when the leadership transfer ends.</summary>
     public bool IsShutdownRequested { get; private set; }
 
-    /// <summary>The target of the transfer.</summary>
+    /// <summary>The server to which leadership is being transferred.</summary>
     public ServerId Target => _current?.To ?? default;
 
     /// <summary>Whether a transfer has started and its result has not been reported yet.</summary>

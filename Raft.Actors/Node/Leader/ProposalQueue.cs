@@ -51,7 +51,8 @@ internal sealed class ProposalQueue(AdmissionSettings settings, ServerMetrics? m
     private readonly LinkedList<ProposalSender> _roundRobin = new();
 
     /// <summary>
-    /// Whether freed capacity is reserved for a command that is waiting only because the in-flight limit is reached.
+    /// Whether freed capacity is reserved for a waiting command whose sender is within its share, and which waits only
+    /// because the overall in-flight limit is reached.
     /// </summary>
     private bool _isReserved;
 
@@ -257,8 +258,8 @@ internal sealed class ProposalQueue(AdmissionSettings settings, ServerMetrics? m
     }
 
     /// <summary>
-    /// Estimates when a rejected client should retry: the time that the in-flight commands need at the recent latency. The
-    /// estimate grows while no progress is made.
+    /// Estimates when a rejected client should retry: after the latest command latency, or after the age of the oldest
+    /// in-flight command if that is longer. The estimate therefore grows while no progress is made.
     /// </summary>
     public TimeSpan RetryAfter(TimeSpan now)
     {

@@ -29,7 +29,7 @@ internal sealed class ProposalSender(ActorPath path)
 
     public bool IsIdle => InFlight.Count == 0 && Waiting.Count == 0;
 
-    /// <summary>Returns the path that identifies a client's sender.</summary>
+    /// <summary>Returns the actor path under which a client's proposals are counted for fair admission.</summary>
     public static ActorPath Of(IActorRef client)
     {
         if (client is ResponseRef responseRef)
@@ -53,7 +53,8 @@ internal sealed class ProposalSender(ActorPath path)
     }
 
     /// <summary>
-    /// Returns a name for a client's sender, by which the leader distinguishes it from others in forwarded requests.
+    /// Returns a short name for the sender that a client belongs to. Forwarded requests carry this name, so that the leader
+    /// can give each original sender its own share.
     /// </summary>
     public static string NameOf(IActorRef client)
     {

@@ -87,7 +87,7 @@ internal sealed class RestoreRequests(
         }
     }
 
-    /// <summary>Rejects all requests that are waiting for validation.</summary>
+    /// <summary>Rejects all restore requests that are waiting for their content to be validated.</summary>
     public void RefuseAll(RaftFailure reason)
     {
         foreach (var (_, client) in _awaitingCheck)

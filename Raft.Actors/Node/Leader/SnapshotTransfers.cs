@@ -28,7 +28,8 @@ internal sealed class SnapshotTransfers(
         var isolatedAt = follower.Report?.IsolatedAt;
         var isTooOld = retained.Newest is null || retained.NewestIndex < isolatedAt;
 
-        // A damaged leader verifies what it sends, but a repair from it would probably fail halfway.
+        // A leader whose state is damaged verifies what it sends, so it may still catch up a lagging follower. It does not
+        // try to repair another replica, because that transfer would probably fail halfway.
         var maySend = !machine.Integrity.IsIsolated && (machine.Integrity.IsTrusted || isolatedAt is null);
         if (isTooOld || !maySend || state.Now < follower.NoTransferBefore)
         {
@@ -44,7 +45,7 @@ internal sealed class SnapshotTransfers(
         Begin(follower, retained.Newest!);
     }
 
-    /// <summary>Aborts all transfers, because this leader's state is no longer trusted.</summary>
+    /// <summary>Aborts all snapshot transfers, because this leader's state is damaged or has diverged.</summary>
     public void AbortAll()
     {
         foreach (var follower in followers.Members)
@@ -79,7 +80,7 @@ internal sealed class SnapshotTransfers(
         }
     }
 
-    /// <summary>Records a transfer's progress, which goes back if the follower has restarted the transfer.</summary>
+    /// <summary>Records a snapshot transfer's progress, which decreases if the follower has restarted the transfer.</summary>
     public void OnProgress(TransferProgress progress)
     {
         if (followers.Find(progress.Follower) is { Transfer: { } transfer } follower
@@ -89,7 +90,7 @@ internal sealed class SnapshotTransfers(
         }
     }
 
-    /// <summary>Handles the completion or failure of a transfer.</summary>
+    /// <summary>Handles the completion or failure of a snapshot transfer.</summary>
     public void OnEnded(TransferEnded ended)
     {
         if (followers.Find(ended.Follower) is not { Transfer: { } transfer } follower || transfer.Snapshot != ended.Snapshot)
@@ -164,7 +165,7 @@ internal sealed class SnapshotTransfers(
         observations.PublishSnapshotProgress(
             SnapshotActivity.Failed, ended.Follower, snapshot.Index, transfer.Progress.BytesSent, snapshot.Content.Bytes);
 
-        // The follower may need a newer snapshot.
+        // Back off before the next transfer, and take a new snapshot meanwhile, because the follower may need a newer one.
         follower.NoTransferBefore = state.Now + state.Settings.Replication.MaxBackoff;
         snapshots.TakeIfPossible();
         outbox.Tell(follower.Replicator, SnapshotNotInstalled.Instance);

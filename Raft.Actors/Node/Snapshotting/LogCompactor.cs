@@ -22,8 +22,8 @@ internal sealed class LogCompactor(NodeState state, Outbox outbox, RetainedSnaps
     private long _compacted;
 
     /// <summary>
-    /// The last index that the newest snapshot covers, excluding the trailing entries. Followers may still need some entries
-    /// below it.
+    /// The highest index up to which the log may be compacted: the newest snapshot's index minus the trailing entries.
+    /// Compaction stops earlier while followers still need entries below it.
     /// </summary>
     public long CompactableIndex { get; private set; }
 
@@ -50,13 +50,15 @@ internal sealed class LogCompactor(NodeState state, Outbox outbox, RetainedSnaps
     /// <param name="followers">This server's followers; empty if it is not the leader.</param>
     public void CompactIfDue(ImmutableArray<FollowerActors> followers)
     {
-        // A missing state may have to be rebuilt from an older snapshot and the whole log.
+        // Do not compact while the state machine has no state: it may have to be rebuilt from an older snapshot and the
+        // entries after it.
         if (!machine.HasState || retained.Newest is not { } newest)
         {
             return;
         }
 
-        // A damaged state cannot be sent, so only the log can catch up an intact replica that is behind.
+        // A damaged state cannot be sent as a snapshot, so keep the log while there is room: it is the only way to catch up
+        // an intact replica that is behind.
         if (machine.Integrity.Damage is not null && state.Log.Bytes < state.Settings.Snapshots.EffectiveMaxLogBytes / 2)
         {
             return;
@@ -81,8 +83,9 @@ internal sealed class LogCompactor(NodeState state, Outbox outbox, RetainedSnaps
             follower => follower.RetainEntriesAfter >= state.Log.BaseIndex && follower.RetainEntriesAfter < CompactableIndex);
 
     /// <summary>
-    /// Deletes all events that the newest snapshot covers, if that reaches a sequence number. The trailing entries stay in
-    /// memory for the followers. Requires that no deletion is in progress.
+    /// Deletes all journal events that the newest snapshot covers, provided that they include the given sequence number;
+    /// otherwise returns false. The trailing entries stay in memory for the followers. Requires that no deletion is in
+    /// progress.
     /// </summary>
     public bool TryDeleteJournalPast(long sequenceNr)
     {

@@ -11,7 +11,7 @@ internal sealed class RetainedSnapshots(NodeState state, Outbox outbox)
     /// <summary>The snapshot store; <c>ActorRefs.Nobody</c> if snapshots are off.</summary>
     public IActorRef Store { get; private set; } = ActorRefs.Nobody;
 
-    /// <summary>The actor that writes to the store; <c>ActorRefs.Nobody</c> if snapshots are off.</summary>
+    /// <summary>The actor that writes to the snapshot store; <c>ActorRefs.Nobody</c> if snapshots are off.</summary>
     public IActorRef Snapshotter { get; private set; } = ActorRefs.Nobody;
 
     /// <summary>The usable complete snapshots, newest first.</summary>

@@ -16,12 +16,14 @@ internal sealed class SnapshotCleaner(
     private ImmutableArray<StoredSnapshot> _recorded;
     private long[] _inUse = [];
 
-    /// <summary>Sweeps the store if a snapshot has become unused since the last sweep.</summary>
+    /// <summary>
+    /// Deletes the unused snapshots from the store, if any snapshot has become unused since the last sweep.
+    /// </summary>
     /// <param name="followers">This server's followers; empty if it is not the leader.</param>
     public void SweepIfDue(ImmutableArray<FollowerActors> followers)
     {
-        // Until this incarnation has written to the journal, a write that was reported as failed to the previous one may
-        // still succeed (docs/internals/testing.md) and record a snapshot as complete.
+        // Wait until this incarnation has written to the journal. Until then, a write that was reported as failed to the
+        // previous incarnation may still succeed (docs/internals/testing.md) and record a snapshot as complete.
         if (state.Journal.HasWritten && IsDue(followers))
         {
             (_highest, _recorded, _inUse) = (retained.HighestNumber, retained.Recorded, [.. InUse(followers)]);

@@ -8,8 +8,9 @@ using Raft.Actors.Snapshots;
 namespace Raft.Actors.Node.Snapshotting;
 
 /// <summary>
-/// Coordinates this server's snapshots (dissertation, chapter 5). The state machine provides a view, the snapshotter stores
-/// it, and a journal event makes it effective. Only one snapshot is taken or received at a time.
+/// Coordinates this server's snapshots (dissertation, chapter 5). The state machine provides a point-in-time view of its
+/// state, the snapshotter stores that view, and a journal event makes the snapshot effective. Only one snapshot is taken or
+/// received at a time.
 /// </summary>
 internal sealed class SnapshotCoordinator(
     NodeState state, Outbox outbox, StateMachineProxy machine, RetainedSnapshots retained, ObservationPublisher observations)
@@ -35,7 +36,7 @@ internal sealed class SnapshotCoordinator(
         StartTimer();
     }
 
-    /// <summary>Handles the state machine's views and the snapshotter's results.</summary>
+    /// <summary>Handles the state machine's point-in-time views and the snapshotter's results.</summary>
     /// <returns>False for any other message.</returns>
     public bool Handle(object message)
     {
@@ -157,7 +158,7 @@ internal sealed class SnapshotCoordinator(
         return Pending.Number;
     }
 
-    /// <summary>Sends the state machine's view to the snapshotter to be written.</summary>
+    /// <summary>Sends the state machine's point-in-time view to the snapshotter to be written.</summary>
     private void OnViewTaken(ViewTaken view)
     {
         if (Pending?.Number != view.Number)
@@ -197,7 +198,7 @@ internal sealed class SnapshotCoordinator(
     {
         Pending = Pending! with { IsStored = true };
 
-        // Once the log is discarded, it no longer continues from the older snapshots.
+        // Once the log is discarded, the older snapshots are useless, because the entries that follow them are gone.
         ImmutableArray<StoredSnapshot> snapshots =
             [snapshot, .. discardsLog ? [] : retained.All.Take(state.Settings.Snapshots.Retain - 1)];
         var completed = new SnapshotCompleted(snapshots, discardsLog, state.Term, state.VotedFor)

@@ -154,8 +154,8 @@ internal sealed class SnapshotInstaller(
         snapshots.Pending is { IsReceived: true, IsStored: false } pending && pending.Number == snapshot.Number;
 
     /// <summary>
-    /// Installs a fully stored snapshot. A checkpoint contains no state, so it is installed only once the on-disk state has
-    /// reached it.
+    /// Installs a fully stored snapshot. The snapshot of an on-disk state machine is only a checkpoint without the state, so
+    /// it is installed once the on-disk state has reached the checkpoint's index.
     /// </summary>
     public void OnStored(StoredSnapshot snapshot)
     {
@@ -184,8 +184,8 @@ internal sealed class SnapshotInstaller(
     }
 
     /// <summary>
-    /// Installs a snapshot. The log is retained if it contains the snapshot's last entry, and discarded otherwise (rules 6 to
-    /// 8).
+    /// Installs a snapshot. The log is retained if it contains the snapshot's last entry, and discarded otherwise
+    /// (dissertation, figure 5.3, rules 6 to 8).
     /// </summary>
     public void Install(StoredSnapshot snapshot)
     {

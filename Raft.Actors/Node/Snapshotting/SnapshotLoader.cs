@@ -12,9 +12,9 @@ namespace Raft.Actors.Node.Snapshotting;
 internal sealed class SnapshotLoader(NodeState state, Outbox outbox, RetainedSnapshots retained, StateMachineProxy machine)
 {
     /// <summary>
-    /// Loads the newest snapshot that cannot include a skipped entry. It falls back to an older snapshot, or to an empty
-    /// state if the log is complete; nothing from the skipped entry on is applied until the skip is committed. If neither is
-    /// available, the server needs the leader's state.
+    /// Loads the newest snapshot that cannot include the effects of an entry that an operator skipped. It falls back to an
+    /// older snapshot, or to an empty state if the log is complete; the skipped entry and later ones are not applied until
+    /// the skip is committed. If neither fallback is available, the server needs the leader's state.
     /// </summary>
     /// <param name="newest">The newest snapshot.</param>
     public void LoadTrusted(StoredSnapshot newest)
@@ -42,9 +42,9 @@ internal sealed class SnapshotLoader(NodeState state, Outbox outbox, RetainedSna
     }
 
     /// <summary>
-    /// Falls back to an older snapshot from which the log continues, because a partly loaded state is unusable. If there is
-    /// none, the server needs the leader's snapshot. Until that arrives it keeps its log and its vote, but neither serves nor
-    /// leads.
+    /// Handles a snapshot that failed to load, which leaves the state unusable, by falling back to an older snapshot from
+    /// which the log continues. If there is none, the server needs the leader's snapshot. Until that arrives it keeps its log
+    /// and its vote, but neither serves nor leads.
     /// </summary>
     public void OnLoadFailed(RestoreFailed failed)
     {

@@ -19,20 +19,24 @@ internal sealed class StorageRepair(
     private readonly HashSet<string> _damagedSegments = [];
     private IActorRef? _scrubber;
 
-    // The repair needs a snapshot with a higher number than this, and a journal that is deleted up to this sequence number.
+    // The repair is complete once there is a snapshot numbered above _staleSnapshotNumber, and the journal is deleted up to
+    // the sequence number _deleteTo.
     private long _staleSnapshotNumber;
     private long _deleteTo;
 
-    // The snapshot after which a deletion was requested. A failed deletion is repeated after the next snapshot, not at once.
+    // The number of the snapshot after which a journal deletion was requested. A failed deletion is retried after the next
+    // snapshot, not at once.
     private long _deletionSnapshotNumber;
 
-    /// <summary>Describes the first damage that is not repaired yet; null if there is none.</summary>
+    /// <summary>A description of the first storage damage that is not repaired yet; null if there is none.</summary>
     public string? Damage { get; private set; }
 
     /// <summary>The number of damaged snapshots and segments that were found since the node started.</summary>
     public long Findings { get; private set; }
 
-    /// <summary>Schedules the first scrub. Call it after recovery.</summary>
+    /// <summary>
+    /// Schedules the first scrub, which verifies the stored snapshots and journal segments. Call it after recovery.
+    /// </summary>
     public void Start()
     {
         if (state.Settings.Integrity.IsScrubbingEnabled)
@@ -65,7 +69,10 @@ internal sealed class StorageRepair(
         }
     }
 
-    /// <summary>Takes the next step of a repair.</summary>
+    /// <summary>
+    /// Takes the next step in repairing damaged storage: takes a new snapshot, deletes the damaged journal segments, or
+    /// completes the repair.
+    /// </summary>
     public void RepairIfDue()
     {
         if (Damage is null)
@@ -73,7 +80,8 @@ internal sealed class StorageRepair(
             return;
         }
 
-        // A snapshot that was completing when the damage was found restores the old list, including the damaged snapshots.
+        // A snapshot that was completing when the damage was found puts the damaged snapshots back into the retained list, so
+        // remove them again.
         retained.RemoveAll(_damagedSnapshots.Contains);
         if (snapshots.Pending is not null || !machine.HasState)
         {
@@ -146,8 +154,8 @@ internal sealed class StorageRepair(
         }
         else if (machine.LastApplied > newest.Index)
         {
-            // The segment's last events share a slice with entries that the snapshot does not cover. A later snapshot will
-            // cover them.
+            // The journal deletes events in batches, and the segment's last events share a batch with entries that the
+            // snapshot does not cover. A later snapshot will cover them.
             snapshots.TakeEvenIfUpToDate();
         }
     }

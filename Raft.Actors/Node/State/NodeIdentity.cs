@@ -19,7 +19,10 @@ internal sealed class NodeIdentity(JournalQueue queue, GroupKind kind)
     /// <summary>The journal's identity; none until recovery.</summary>
     public JournalIdentity Journal { get; private set; }
 
-    /// <summary>The server's software; null until its state machine is created, and always in a simulation.</summary>
+    /// <summary>
+    /// The server's state machine name, build and runtime; null until its state machine is created, and always null in a
+    /// simulation.
+    /// </summary>
     public ServerBuild? Build { get; private set; }
 
     /// <summary>The hash of the state machine's name; 0 without a <see cref="Build"/>.</summary>
@@ -28,7 +31,7 @@ internal sealed class NodeIdentity(JournalQueue queue, GroupKind kind)
     public void OnStateMachineCreated(ServerBuild build) =>
         (Build, StateMachine, _cached) = (build, Capabilities.Hash(Encoding.UTF8.GetBytes(build.StateMachine)), null);
 
-    /// <summary>Replays both identities from the journal.</summary>
+    /// <summary>Replays the journal identity and the group identity from a journal event.</summary>
     /// <exception cref="InvalidOperationException">The journal contained different identities earlier.</exception>
     public void Recover(JournalIdentity journal, GroupIdentity group)
     {
@@ -66,7 +69,8 @@ internal sealed class NodeIdentity(JournalQueue queue, GroupKind kind)
     }
 
     /// <summary>
-    /// Returns the identities for the header of a message to a server. Pass null for a server that is not a member.
+    /// Returns the group and journal identities for the header of a message to a server. Pass null for a server that is not a
+    /// member.
     /// </summary>
     public PeerIdentity ForPeer(Server? receiver)
     {

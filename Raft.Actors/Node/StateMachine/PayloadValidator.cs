@@ -4,8 +4,8 @@ using Raft.Actors.Serialization;
 namespace Raft.Actors.Node.StateMachine;
 
 /// <summary>
-/// Checks that a request's payload can be serialized for other servers. A remote request has already proved this; a local
-/// request must not be accepted here if it would be rejected elsewhere.
+/// Checks that a request's payload can be serialized for other servers. A request from another process has already been
+/// serialized. A local request has not, and must not be accepted here if it would be rejected elsewhere.
 /// </summary>
 internal static class PayloadValidator
 {

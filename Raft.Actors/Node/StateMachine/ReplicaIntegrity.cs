@@ -5,14 +5,15 @@ using Raft.Actors.Node.State;
 namespace Raft.Actors.Node.StateMachine;
 
 /// <summary>
-/// Tracks whether this replica's state is trusted, and its participation in consistency checks
+/// Tracks whether this replica's state is damaged or has diverged, and the replica's participation in consistency checks
 /// (docs/operations/troubleshooting.md).
 /// </summary>
 internal sealed class ReplicaIntegrity(NodeState state, Outbox outbox, IntegrityHistory history)
 {
     private static readonly TimeSpan RepairWindow = TimeSpan.FromHours(1);
 
-    // Generated when a leader first asks for a report.
+    // A random number that identifies this incarnation in integrity reports. It is generated when a leader first asks for a
+    // report.
     private ulong? _incarnation;
     private ulong _revisions;
     private ReplicaReport? _report;
@@ -21,21 +22,29 @@ internal sealed class ReplicaIntegrity(NodeState state, Outbox outbox, Integrity
 
     public IntegrityHistory History { get; private set; } = history;
 
-    /// <summary>The reason why the state machine has stopped; null while it applies the log.</summary>
+    /// <summary>
+    /// The reason why the state machine was isolated (stopped until its damaged or diverged state is replaced); null while it
+    /// applies the log.
+    /// </summary>
     public StateIsolated? Isolation { get; private set; }
 
     /// <summary>
-    /// Damage that a read has detected; null if there is none. The replica keeps serving until another server is the leader.
+    /// A description of the state damage that a read has detected; null if there is none. The replica keeps serving until
+    /// another server is the leader.
     /// </summary>
     public string? Damage { get; private set; }
 
     /// <summary>Damage in a snapshot or a journal segment, which the server repairs from its own state; null if none.</summary>
     public string? StorageDamage { get; private set; }
 
-    /// <summary>Whether the state has a canonical snapshot; null until that is known.</summary>
+    /// <summary>
+    /// Whether the state machine provides a canonical snapshot, which consistency checks can hash; null until that is known.
+    /// </summary>
     public bool? IsHashable { get; set; }
 
-    /// <summary>This replica's part in the latest check that it has started; null if there is none.</summary>
+    /// <summary>
+    /// This replica's hashing progress in the latest consistency check that it has started; null if there is none.
+    /// </summary>
     public LocalCheck? Check { get; private set; }
 
     public ConsistencyCheck? LastCheck { get; private set; }
@@ -44,23 +53,28 @@ internal sealed class ReplicaIntegrity(NodeState state, Outbox outbox, Integrity
     public TimeSpan? LastCheckAt { get; private set; }
 
     /// <summary>
-    /// The term whose leader announced in its latest heartbeat that it can repair other replicas; 0 if it did not.
+    /// The current leader's term, if its latest heartbeat announced that its state can repair other replicas; otherwise 0.
     /// </summary>
     public long TrustedLeaderTerm { get; set; }
 
     public bool IsIsolated => Isolation is not null || History.Suspension is not null;
 
-    /// <summary>Whether the state is neither isolated nor damaged, so that this replica is fit to lead.</summary>
+    /// <summary>
+    /// Whether this replica is fit to lead: no damage has been found in its state, and it has not been taken out of service
+    /// for repair.
+    /// </summary>
     public bool IsTrusted => !IsIsolated && Damage is null;
 
     /// <summary>
-    /// Whether to postpone repair. A suspended replica needs a state only to compact its log, so that it can accept more
-    /// entries.
+    /// Whether to postpone fetching the leader's state. A replica that is suspended after too many repairs needs a state only
+    /// to compact its log, so it waits until the log reaches half its size limit.
     /// </summary>
     public bool DefersRepair =>
         History.Suspension is not null && state.Log.Bytes < state.Settings.Snapshots.EffectiveMaxLogBytes / 2;
 
-    /// <summary>The reason why the replica serves no clients; null if it is not isolated.</summary>
+    /// <summary>
+    /// The reason why the replica is out of service because of a damaged or diverged state; null if it is not.
+    /// </summary>
     public string? IsolationReason =>
         History.Suspension is { } suspension
             ? $"it stays out of service after {state.Settings.Integrity.MaxRepairs} repairs within an hour: {suspension}. "
@@ -107,7 +121,8 @@ internal sealed class ReplicaIntegrity(NodeState state, Outbox outbox, Integrity
     {
         (LastCheck, LastCheckAt, _report) = (result, state.Now, null);
 
-        // After a restart the log has results that concern an earlier incarnation's state.
+        // Accept the result only if it lists the hash that this incarnation computed. After a restart, the log also replays
+        // results that concern an earlier incarnation's state.
         if (Check is { EndedAt: not null } own && own.Index == result.Index
             && result.Find(state.Self, state.Identity.Journal) is { Outcome: not ReplicaOutcome.NoHash } listed
             && listed.Hash == own.Hash)
@@ -130,7 +145,8 @@ internal sealed class ReplicaIntegrity(NodeState state, Outbox outbox, Integrity
 
     public void OnIsolated(StateIsolated isolation)
     {
-        // A repair that fails on new damage counts too; otherwise repairs would be written to a bad disk forever.
+        // A repair that fails on new damage also counts toward the repair limit; otherwise repairs would be written to a bad
+        // disk forever.
         if (History.Suspension is null && (Isolation is null || _hasAttemptedRepair))
         {
             ImmutableArray<TimeSpan> recent = [.. History.RecentFaults.Where(at => state.Now - at < RepairWindow), state.Now];
@@ -141,14 +157,16 @@ internal sealed class ReplicaIntegrity(NodeState state, Outbox outbox, Integrity
         (Isolation, Check, _hasAttemptedRepair, _report) = (isolation, null, false, null);
     }
 
-    /// <summary>Marks the state as a copy, because a leader's state is about to replace it or has replaced it.</summary>
+    /// <summary>
+    /// Marks the state as a copy of another replica's, because a leader's state is about to replace it or has replaced it.
+    /// </summary>
     public void OnCopying()
     {
         History = History with { IsCopy = state.Settings.AreChecksEnabled };
         (Check, _isChecked, _hasAttemptedRepair, _incarnation, _report) = (null, false, true, null, null);
     }
 
-    /// <summary>An earlier process has marked the state as a copy.</summary>
+    /// <summary>Records that the state was marked as a copy of another replica's before this process started.</summary>
     public void OnCopyMarked() => (History, _report) = (History with { IsCopy = true }, null);
 
     public void OnRepaired()
@@ -182,15 +200,15 @@ internal sealed class ReplicaIntegrity(NodeState state, Outbox outbox, Integrity
 }
 
 /// <summary>A replica's local progress in a consistency check.</summary>
-/// <param name="Index">The index of the check entry.</param>
-/// <param name="Source">The source chosen by the operator; none in an automatic check.</param>
+/// <param name="Index">The index of the log entry that started the check.</param>
+/// <param name="Source">The replica that the operator chose as the repair source; none in an automatic check.</param>
 /// <param name="StartedAt">When hashing started.</param>
 internal sealed record LocalCheck(long Index, ServerId Source, TimeSpan StartedAt)
 {
     /// <summary>When hashing ended; null while it runs.</summary>
     public TimeSpan? EndedAt { get; init; }
 
-    /// <summary>The hash; null while it is computed, or if the state has none.</summary>
+    /// <summary>The hash of the replica's state; null while it is being computed, or if the state cannot be hashed.</summary>
     public StateHash? Hash { get; init; }
 
     public TimeSpan Duration => EndedAt - StartedAt ?? TimeSpan.Zero;

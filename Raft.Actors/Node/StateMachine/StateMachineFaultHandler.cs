@@ -22,8 +22,8 @@ internal sealed class StateMachineFaultHandler(
     private bool IsSoleVoter => state.Configuration.Voters is [_];
 
     /// <summary>
-    /// Restarts the node after a first fault, and keeps it up without a state after a repeated one, unless it is already
-    /// stopping.
+    /// Restarts the node after the state machine's first fault at an entry. After a repeated fault, keeps the node running
+    /// without a state, unless it is already stopping.
     /// </summary>
     public void OnFault(StateMachineFault fault)
     {
@@ -151,8 +151,8 @@ internal sealed class StateMachineFaultHandler(
     }
 
     /// <summary>
-    /// Rebuilds the state if the entry at which it stopped has been skipped. A leader waits until another server has a state,
-    /// so that the followers first learn from it that the skip is committed.
+    /// Rebuilds the state if the entry at which the state machine stopped has been skipped. A leader that is not the only
+    /// voter waits until it is no longer the leader, so that the followers first learn from it that the skip is committed.
     /// </summary>
     public void RebuildIfSkipped()
     {

@@ -23,10 +23,10 @@ internal sealed class StateMachineProxy(
     // A snapshot that is not loaded yet, because the state machine does not support its version.
     private (StoredSnapshot Snapshot, bool LibraryOnly)? _withheld;
 
-    /// <summary>The command version that the state machine supports.</summary>
+    /// <summary>The server's capabilities, and whether its state machine supports the group's command version.</summary>
     public VersionSupport Version => version;
 
-    /// <summary>The integrity of the replica's state.</summary>
+    /// <summary>Tracks whether the replica's state is damaged or has diverged.</summary>
     public ReplicaIntegrity Integrity => integrity;
 
     /// <summary>Serializes commands and queries.</summary>
@@ -47,7 +47,10 @@ internal sealed class StateMachineProxy(
     /// <summary>The manual restore in progress as of <see cref="LastApplied"/>; null if there is none.</summary>
     public RestoreStatus? ManualRestore { get; private set; }
 
-    /// <summary>Gives the reason against removing a server, as of <see cref="LastApplied"/>; null if there is no check.</summary>
+    /// <summary>
+    /// A function that returns the reason why a server must not be removed as of <see cref="LastApplied"/>, or null if it may
+    /// be. The property is null if the state machine does not restrict removals.
+    /// </summary>
     public Func<ServerId, string?>? RemovalCheck { get; private set; }
 
     /// <summary>The index of the last entry sent to the state machine, which may not have applied it yet.</summary>
@@ -70,13 +73,14 @@ internal sealed class StateMachineProxy(
     public string? StoppedReason => FaultDescription ?? integrity.IsolationReason;
 
     /// <summary>
-    /// The index up to which clients have received responses. A stopped or isolated state machine fails committed commands
-    /// instead of applying them.
+    /// The index up to which clients have received responses. A state machine that has stopped or awaits repair fails
+    /// committed commands instead of applying them, so this is then the commit index.
     /// </summary>
     public long LastResponded => StoppedAt is null && integrity.Isolation is null ? LastApplied : state.CommitIndex;
 
     /// <summary>
-    /// Whether committed entries are withheld from the state machine because a skip of one of them is still undecided.
+    /// Whether committed entries are withheld from the state machine because the log has a request to skip one of them that
+    /// is not committed yet.
     /// </summary>
     public bool IsBlockedBySkip => state.Log.Skips.GetApplyLimit(state.CommitIndex) < state.CommitIndex;
 
@@ -179,7 +183,8 @@ internal sealed class StateMachineProxy(
     }
 
     /// <summary>
-    /// Sends committed entries to the state machine, stopping before an undecided skip or an unsupported command version.
+    /// Sends committed entries to the state machine. It stops before an entry that an uncommitted skip entry refers to, and
+    /// before an unsupported command version.
     /// </summary>
     /// <param name="replies">The waiting clients and their entries.</param>
     public void DispatchCommitted(ImmutableArray<PendingReply> replies)
@@ -208,7 +213,8 @@ internal sealed class StateMachineProxy(
     /// <summary>Restores the state machine from a snapshot.</summary>
     /// <param name="snapshot">The snapshot to load.</param>
     /// <param name="libraryOnly">
-    /// Whether to load only the library's part, because the state machine persists its own state.
+    /// Whether to load only the library's own part of the snapshot, such as client sessions, because the state machine
+    /// persists its state itself.
     /// </param>
     public void Load(StoredSnapshot snapshot, bool libraryOnly)
     {
@@ -269,7 +275,10 @@ internal sealed class StateMachineProxy(
     /// <summary>Records that the state machine applies no more entries in this incarnation.</summary>
     public void StopAt(StateMachineFault fault) => StoppedAt = fault;
 
-    /// <summary>Marks the state as a copy of the leader's. The marker is stored before that state is installed.</summary>
+    /// <summary>
+    /// Marks the local state as a copy of the leader's, so that it cannot outvote other replicas in a consistency check. The
+    /// marker is stored before the leader's state is installed.
+    /// </summary>
     public void MarkAsCopy()
     {
         var wasCopy = integrity.History.IsCopy;
@@ -277,7 +286,10 @@ internal sealed class StateMachineProxy(
         StoreCopyMark(wasCopy);
     }
 
-    /// <summary>Records the applied result of a consistency check, which may confirm a copied state.</summary>
+    /// <summary>
+    /// Records the applied result of a consistency check. If the check confirmed a state that was copied from a leader, the
+    /// copy marker is cleared.
+    /// </summary>
     public void OnCheckConcluded(ConsistencyCheck check)
     {
         var wasCopy = integrity.History.IsCopy;
@@ -285,7 +297,10 @@ internal sealed class StateMachineProxy(
         StoreCopyMark(wasCopy);
     }
 
-    /// <summary>Records that the state machine has isolated its state.</summary>
+    /// <summary>
+    /// Records that the state machine has stopped using its state, which is damaged or has diverged, until the leader's state
+    /// replaces it.
+    /// </summary>
     public void Isolate(StateIsolated isolation)
     {
         integrity.OnIsolated(isolation);

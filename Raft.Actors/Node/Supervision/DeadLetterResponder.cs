@@ -12,7 +12,10 @@ namespace Raft.Actors.Node.Supervision;
 /// <param name="node">The node's path.</param>
 internal sealed class DeadLetterResponder(ActorPath node)
 {
-    /// <summary>Fails the clients that wait for a dead letter, and disposes any snapshot view that it carries.</summary>
+    /// <summary>
+    /// Sends a failure to the clients whose request became a dead letter, and disposes any snapshot view that the dead letter
+    /// carries.
+    /// </summary>
     /// <param name="deadLetter">
     /// The dead letter. It is ignored unless it was addressed to the node or one of its children.
     /// </param>

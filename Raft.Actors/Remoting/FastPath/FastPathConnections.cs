@@ -15,10 +15,10 @@ internal sealed class FastPathConnections : IExtension
     /// <summary>The number of groups that have used the fast path.</summary>
     public int GroupCount => _groups.Count;
 
-    /// <summary>Returns the instance for an actor system.</summary>
+    /// <summary>Returns an actor system's registry of fast-path connections.</summary>
     public static FastPathConnections Of(ActorSystem system) => system.WithExtension<FastPathConnections, Provider>();
 
-    /// <summary>Returns the instance for an actor system, and registers a group as its user.</summary>
+    /// <summary>Returns an actor system's registry of fast-path connections, and records that a group uses it.</summary>
     public static FastPathConnections Of(ActorSystem system, string group)
     {
         var connections = Of(system);

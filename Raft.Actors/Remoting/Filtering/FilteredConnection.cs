@@ -57,8 +57,8 @@ internal sealed class FilteredConnection : AssociationHandle, IFastPathConnectio
                 _filter.FastPath.Register(this);
                 if (_isClosed)
                 {
-                    // The connection closed concurrently. Left registered, it would hide the next connection from senders
-                    // that cached it.
+                    // The connection closed concurrently, so unregister it again. Otherwise senders that cached it would take
+                    // it for open and never look up the next connection.
                     Close();
                 }
             }
@@ -97,16 +97,16 @@ internal sealed class FilteredConnection : AssociationHandle, IFastPathConnectio
 
     private sealed class FilteredReader(FilteredConnection connection, IHandleEventListener reader) : IBatchListener
     {
-        // The size of a few short entries. A larger batch suggests that more data is in transit, so this thread should keep
-        // reading.
+        // The size of a few short log entries. After a larger batch, more data is probably in transit, so this thread keeps
+        // reading instead of being lent to the node.
         private const int SmallBatchBytes = 2048;
 
         private readonly FastPathReader _fastPath = connection._filter.CreateReader();
         private int _batchBytes;
 
         /// <summary>
-        /// Delivers all frames of one read together, so that the node handles them in one turn and persists their entries in
-        /// one write.
+        /// Delivers all frames of one socket read together, so that the node handles them in one mailbox run and persists
+        /// their entries in one write.
         /// </summary>
         public bool NotifyBatch(Action notifyEach, Action? replaceThread) => WorkChain.Run(
             static batch => batch.Reader.Deliver(batch.notifyEach, batch.replaceThread),

@@ -9,13 +9,16 @@ internal enum FrameRejectionKind
     /// <summary>The message's serializer is not allowed (<c>raft.inbound-filter.serializers</c>).</summary>
     Serializer,
 
-    /// <summary>The group needs the serializer, but not this message type.</summary>
+    /// <summary>The message's serializer is allowed for some message types, but not for this one.</summary>
     Message,
 
-    /// <summary>A system message or its acknowledgement. A group does not use remote death watch.</summary>
+    /// <summary>
+    /// The frame carries an Akka system message or its acknowledgement. A group needs neither, because it does not use remote
+    /// death watch.
+    /// </summary>
     SystemMessage,
 
-    /// <summary>An actor selection outside the group's actors.</summary>
+    /// <summary>The message is sent through an actor selection whose path is outside the group's actors.</summary>
     Selection,
 
     /// <summary>The recipient belongs to another actor system.</summary>

@@ -20,7 +20,9 @@ internal sealed class FrameRules(InboundFilterSettings settings, IdentityRules? 
     // The path prefix of this system's actors. It is empty until the transport listens, which is before any peer connects.
     private volatile byte[] _self = [];
 
-    /// <summary>Allows only messages addressed to this system's actors from now on.</summary>
+    /// <summary>
+    /// Sets this system's address. From now on, only messages addressed to this system's actors are allowed.
+    /// </summary>
     /// <param name="self">The transport's public address.</param>
     public void SetLocalAddress(Address self) => _self = Encoding.UTF8.GetBytes($"akka.{self}/");
 

@@ -18,8 +18,8 @@ internal sealed class PayloadRules(InboundFilterSettings settings, IdentityRules
     public const int MaxPathBytes = 2048;
 
     /// <summary>
-    /// The maximum length of a manifest. Those allowed by default have at most 70 bytes; type names are longer, but well
-    /// below this limit.
+    /// The maximum length of a manifest in bytes. The manifests allowed by default have at most 70 bytes; type names are
+    /// longer, but well below this limit.
     /// </summary>
     public const int MaxManifestBytes = 1024;
 

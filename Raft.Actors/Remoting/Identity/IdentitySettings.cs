@@ -90,8 +90,8 @@ internal sealed record IdentitySettings
 
     /// <summary>
     /// Returns the reason why a certificate may not be used at an address, or null if it may. <c>raft.servers</c> lists only
-    /// the initial members, so an unlisted server may have replaced a listed one at its address. A client or another listed
-    /// server cannot have.
+    /// the initial members, so an unlisted server may have replaced a listed one at its address. A client, or another listed
+    /// server, may not claim that address.
     /// </summary>
     public string? GetViolation(CertificateIdentity holder, string host, long port)
     {

@@ -1,8 +1,8 @@
 namespace Raft.Actors.Remoting.Sockets;
 
 /// <summary>
-/// Performs the sends that writers offload to another thread. A connection sends nothing else in the meantime, so a starved
-/// thread pool would stall it; a dedicated thread prevents that.
+/// Sends the queued frames of connections whose writers have offloaded sending to another thread. A connection sends nothing
+/// until that work runs, so a starved thread pool would stall it; a dedicated thread prevents that.
 /// </summary>
 internal sealed class BurstSender
 {

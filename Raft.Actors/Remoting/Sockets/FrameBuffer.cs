@@ -22,8 +22,8 @@ internal sealed class FrameBuffer(int maxFrame, bool littleEndian)
     private const int MinFreeSpace = 1024;
 
     // Beyond this size, a large frame's array grows as bytes arrive, so a peer cannot force an allocation just by announcing
-    // a length. Once the peer has sent frames of some size, that much is allocated up front, because growing an array doubles
-    // the allocations.
+    // a length. Arrays up to the size of the largest frame that the peer has actually sent are allocated at once, because
+    // growing an array doubles the allocations.
     private const int InitialLargeFrameSize = 128 * 1024;
 
     private volatile int _maxFrame = maxFrame;

@@ -16,7 +16,8 @@ public sealed partial class SocketConnection
             return;
         }
 
-        // A TLS stream may have buffered data that is no longer in the socket, so polling the socket would miss it.
+        // Only unencrypted inbound connections get a dedicated reader thread. That thread polls the socket, so it would miss
+        // data that a TLS stream has already buffered.
         if (IsOutgoing
             || _stream is not NetworkStream
             || !_transport.Readers.TryStart($"reader {RemoteAddress}", () => ReadOnThread(listener), isReplacement))

@@ -17,8 +17,8 @@ public sealed partial class SocketConnection : AssociationHandle, IThreadPoolWor
     // with the writes that follow, which is faster than one system call each.
     private static readonly long BurstWindow = Stopwatch.Frequency / 50_000;
 
-    // Until this side responds, only Akka.Remote's short handshake is expected. This bounds the memory that an unknown peer
-    // can hold.
+    // Until this side has responded to Akka.Remote's handshake, only that short frame is expected. The lower limit bounds the
+    // memory that an unknown peer can hold.
     private const int MaxHandshakeFrame = 16 * 1024;
 
     // After this many batches, sending is offloaded so that the writing actor gets its thread back.

@@ -238,8 +238,9 @@ public sealed class SocketTransport : Transport
     }
 
     /// <summary>
-    /// Called when a connection fails, or the peer closes it (without a failure). With TLS 1.3, a client learns only here
-    /// that its certificate was rejected: through an alert or, from .NET on Linux, through a close before any data.
+    /// Called when a connection fails, or when the peer closes it (the failure is then null). With TLS 1.3, a client learns
+    /// only at this point that its certificate was rejected: through a TLS alert or, if the peer is .NET on Linux, through a
+    /// close before any data.
     /// </summary>
     internal void OnUnexpectedClose(SocketConnection connection, Exception? failure)
     {

@@ -73,7 +73,8 @@ internal sealed class ChunkStore : UntypedActor
 
     private SelectedSnapshot? Load(LoadSnapshot load)
     {
-        // Akka.Persistence requests a snapshot for every persistent actor that recovers. Only the owner's id has data here.
+        // Akka.Persistence requests a snapshot for every persistent actor that recovers, but this store holds data for only
+        // one persistence id.
         if (load.PersistenceId != _owner || _folder.FindAtOrBelow(load.Criteria.MaxSequenceNr) is not { } sequenceNr)
         {
             return null;

@@ -36,7 +36,10 @@ internal sealed class ConfirmedMark : IDisposable
         _file = File.OpenHandle(path, FileMode.Open, FileAccess.Write, FileShare.ReadWrite | FileShare.Delete);
     }
 
-    /// <summary>Returns the sequence number recorded in a directory, or 0 if the file is missing or invalid.</summary>
+    /// <summary>
+    /// Returns the last acknowledged sequence number from a directory's <c>confirmed</c> file, or 0 if the file is missing or
+    /// invalid.
+    /// </summary>
     public static long Read(string directory, string persistenceId)
     {
         var path = Path.Combine(directory, FileName);
@@ -53,7 +56,9 @@ internal sealed class ConfirmedMark : IDisposable
             .Max(slot => Decode(bytes.AsSpan(slot * SlotBytes, SlotBytes), persistenceId)) ?? 0;
     }
 
-    /// <summary>Durably creates the file with the last sequence number that is known to be acknowledged.</summary>
+    /// <summary>
+    /// Durably creates the <c>confirmed</c> file with the last sequence number that is known to be acknowledged.
+    /// </summary>
     public static ConfirmedMark Create(string directory, string persistenceId, long last) =>
         new(Path.Combine(directory, FileName), persistenceId, last);
 
@@ -77,7 +82,7 @@ internal sealed class ConfirmedMark : IDisposable
 
     public void Dispose() => _file.Dispose();
 
-    /// <summary>Returns the error message for a journal that ends before the recorded sequence number.</summary>
+    /// <summary>Returns the error message for a journal that ends before the last acknowledged event.</summary>
     public static string DataLossMessage(string location, long last, long confirmed) =>
         $"{location} ends with event {last}, but this server acknowledged event {confirmed} (according to the file "
         + $"'{FileName}'): acknowledged events are lost";

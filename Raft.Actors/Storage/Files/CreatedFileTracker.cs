@@ -1,11 +1,11 @@
 namespace Raft.Actors.Storage.Files;
 
 /// <summary>
-/// Tracks the files that a command creates in a stopped server's directory, and assigns them to the journal's owner so that
-/// the server can write them.
+/// Tracks the files that an administrative command creates in a stopped server's directory, and assigns them to the user who
+/// owns the journal, so that the server can write them.
 /// </summary>
 /// <param name="directory">The server's directory. Its current content is recorded on construction.</param>
-/// <param name="owner">The owner of the journal, or null on Windows.</param>
+/// <param name="owner">The owner of the journal's files, or null on Windows.</param>
 internal sealed class CreatedFileTracker(string directory, FileOwner? owner)
 {
     private readonly HashSet<string> _before = [.. ListEntries(directory)];

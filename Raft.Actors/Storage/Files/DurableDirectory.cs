@@ -23,7 +23,8 @@ internal static class DurableDirectory
 
         Directory.CreateDirectory(path);
 
-        // Our own directories are synced even if they existed: the power may have failed during an earlier start.
+        // Sync the entries of the group and server directories even if they already existed: the power may have failed before
+        // an earlier start synced them.
         var parents = missing.Select(created => Path.GetDirectoryName(created)!).Append(root).Append(Path.Combine(root, group));
         foreach (var parent in parents.Distinct())
         {

@@ -19,7 +19,8 @@ internal sealed record ScrubEnded;
 internal sealed record SnapshotUnreadable(StoredSnapshot Snapshot, string Reason);
 
 /// <summary>
-/// Notifies the node that a segment is damaged and was sealed. Deleting the events up to its last one removes the file.
+/// Notifies the node that a journal segment is damaged and was closed to further writes. Deleting the events up to
+/// <c>LastSequenceNr</c> removes the file.
 /// </summary>
 internal sealed record SegmentDamaged(string Path, long LastSequenceNr, string Reason);
 
@@ -200,7 +201,8 @@ internal sealed class StorageScrubber(RaftSettings settings, IActorRef store, Sn
         }
         catch (Exception error) when (IsDamage(error))
         {
-            // Compaction may have deleted the file since it was listed, so ask the journal.
+            // Compaction may have deleted the segment since it was listed. The journal's response to SealSegment shows
+            // whether it still exists.
             _segmentError = error.Message;
             _journal!.Tell(new SealSegment(segment.Path), Self);
             return;

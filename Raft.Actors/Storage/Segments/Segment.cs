@@ -53,7 +53,7 @@ internal sealed class Segment : IDisposable
         var path = System.IO.Path.Combine(directory, NameOf(ordinal));
         if (File.Exists(path) && IsUnfinished(path, header.PersistenceId))
         {
-            // Remove the file left by an earlier failed attempt.
+            // Remove the file left by an earlier failed attempt to create this segment.
             File.Delete(path);
         }
 

@@ -81,13 +81,16 @@ internal static class SegmentJournals
     public static ConcurrentDictionary<string, IActorRef> Of(ActorSystem system) => BySystem.GetOrCreateValue(system);
 }
 
-/// <summary>Asks a <see cref="SegmentJournal"/> for <see cref="SegmentsListed"/>.</summary>
+/// <summary>Asks a <see cref="SegmentJournal"/> to list its segments. The response is <see cref="SegmentsListed"/>.</summary>
 internal sealed record ListSegments;
 
 /// <summary>The response to <see cref="ListSegments"/>: the journal's segments, oldest first.</summary>
 internal sealed record SegmentsListed(ImmutableArray<SegmentExtent> Segments);
 
-/// <summary>Closes a segment for further events. The response is <see cref="SegmentSealed"/>.</summary>
+/// <summary>
+/// Asks a <see cref="SegmentJournal"/> to stop appending to a segment, so that compaction can delete it. The response is
+/// <see cref="SegmentSealed"/>.
+/// </summary>
 internal sealed record SealSegment(string Path);
 
 /// <summary>

@@ -11,7 +11,7 @@ internal sealed class SegmentFiles(string directory, string persistenceId, long 
 {
     private const int BytesPerWrite = 4 * 1024 * 1024;
 
-    // With chaining, the node handles a completed write on the journal's thread, before the next write starts.
+    // With `chained = on`, the node handles a completed write directly on the journal's thread, before the next write starts.
     private const string Chained = "chained = on, borrow-below = 1ms";
 
     /// <inheritdoc />

@@ -160,8 +160,8 @@ internal sealed class SegmentJournal : WriteJournalBase, IWithTimers
     }
 
     /// <summary>
-    /// Updates the <see cref="ConfirmedMark"/>. A failure is only logged: the events remain durable, and only later detection
-    /// of data loss is weakened.
+    /// Updates the file that records the last acknowledged event (<see cref="ConfirmedMark"/>). A failure is only logged: the
+    /// events remain durable, and only later detection of data loss is weakened.
     /// </summary>
     private void UpdateMark(Action<ConfirmedMark> write)
     {

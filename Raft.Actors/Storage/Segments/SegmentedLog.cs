@@ -160,7 +160,7 @@ internal sealed class SegmentedLog : IDisposable
         }
     }
 
-    /// <summary>Returns the synced bytes of each segment, the oldest first.</summary>
+    /// <summary>Returns the synced prefix of each segment, oldest first.</summary>
     public ImmutableArray<SegmentExtent> Extents() =>
         [.. _segments.Select(static segment => new SegmentExtent(segment.Path, segment.Header, segment.End))];
 

@@ -68,7 +68,7 @@ public sealed class BootstrapPlanTests
         var seen = Assert.Single(discovered.GetVisible(13 * Second));
         Assert.Equal((3 * Second, false), (seen.SeenFor, seen.IsEmpty));
 
-        // A different server at the same address starts over, and a silent or unreachable server is dropped.
+        // A different server at the same address resets SeenFor, and a silent or unreachable server is dropped.
         discovered.Add(description with { ServerId = new ServerId("n5") }, view, 14 * Second);
         Assert.Equal(TimeSpan.Zero, Assert.Single(discovered.GetVisible(14 * Second)).SeenFor);
         discovered.Update(view, 18 * Second);

@@ -9,7 +9,9 @@ public sealed class DiscoveredServersTests
 
     private static readonly ServerId Id = new("n1");
 
-    /// <summary>Otherwise the leader would revert an address change that an operator just made.</summary>
+    /// <summary>
+    /// If the old discovered address were kept, the leader would revert an address change that an operator just made.
+    /// </summary>
     [Theory]
     [InlineData(OldAddress, NewAddress, OldAddress, false)]
     [InlineData(OldAddress, NewAddress, NewAddress, true)]

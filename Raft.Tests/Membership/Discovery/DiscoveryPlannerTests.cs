@@ -23,7 +23,10 @@ public sealed class DiscoveryPlannerTests
     private static DiscoveredServer WithState(DiscoveredServer server, params int[] group) =>
         server with { IsEmpty = false, Configuration = Voters(group) };
 
-    /// <summary>Creates contacts from server numbers and the seconds since each last responded.</summary>
+    /// <summary>
+    /// Creates <see cref="MemberContact"/> values from pairs of a server number and the seconds since that server last
+    /// responded.
+    /// </summary>
     private static ImmutableArray<MemberContact> LastContacts(params (int Number, int Seconds)[] members) =>
         [.. members.Select(static member => new MemberContact(Id(member.Number), member.Seconds * Second))];
 

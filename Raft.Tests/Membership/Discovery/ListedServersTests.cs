@@ -24,7 +24,9 @@ public sealed class ListedServersTests
         Assert.Equal([1, 13], ProbedPorts(ConfigurationWithPorts(1, 2, 13), new ServerId("n3"), 13));
     }
 
-    /// <summary>Otherwise the leader would revert an address change that the operator just made.</summary>
+    /// <summary>
+    /// If the address in the settings took precedence, the leader would revert an address change that the operator just made.
+    /// </summary>
     [Fact]
     public void Address_changed_since_startup_overrides_the_settings()
     {

@@ -14,13 +14,14 @@ using static Raft.Tests.Infrastructure.LogBuilder;
 namespace Raft.Tests.Node.Parts;
 
 /// <summary>
-/// The state of server n1 and the node components that the others depend on, without actors. The test plays the clock, the
-/// journal and the node.
+/// The state of server n1 and the shared components of its node, without actors. The test takes the place of the clock, the
+/// journal and the node actor.
 /// </summary>
 internal sealed class NodeComponentFixture
 {
     private long _sequenceNr;
 
+    /// <summary>Creates the state and the shared components of server n1.</summary>
     /// <param name="settings">HOCON settings, relative to <c>raft</c>.</param>
     /// <param name="isEmpty">If false, the server is in term 2 of a group of three, and has the group's first entry.</param>
     public NodeComponentFixture(string settings = "", bool isEmpty = false)
@@ -105,7 +106,7 @@ internal sealed class NodeComponentFixture
         return events;
     }
 
-    /// <summary>Appends durable commands up to an index.</summary>
+    /// <summary>Appends commands until the log reaches the given index, and makes them durable.</summary>
     public void AppendUpTo(long index)
     {
         while (State.Log.LastIndex < index)

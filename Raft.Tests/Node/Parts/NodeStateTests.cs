@@ -9,7 +9,10 @@ using static Raft.Tests.Infrastructure.LogBuilder;
 
 namespace Raft.Tests.Node.Parts;
 
-/// <summary>Tests the Raft state of figure 3.1, its recovery, and the components that protect and report it.</summary>
+/// <summary>
+/// Tests the node's Raft state (dissertation figure 3.1), its recovery from the journal, and the components that validate and
+/// report it.
+/// </summary>
 public sealed class NodeStateTests
 {
     private readonly NodeComponentFixture _fixture = new("shutdown-on-remove = on");

@@ -69,7 +69,7 @@ public sealed class EntityBackupTests
         await Assert.ThrowsAsync<InvalidDataException>(() => EntityBackup.RestoreAsync(fresh.System, damaged));
         Assert.Equal(written, await EntityBackup.RestoreAsync(fresh.System, file));
 
-        // Both groups continue identically, and a second restore does not roll anything back.
+        // The original and the restored group continue identically, and a second restore does not roll anything back.
         await Task.WhenAll(old.ApplyAsync(Append("gone", 5, 1)), fresh.ApplyAsync(Append("gone", 5, 1)));
         await EntityBackup.RestoreAsync(fresh.System, file);
         Assert.True(EntityModel.AreEqual(await old.EventsAsync(), await fresh.EventsAsync()));

@@ -69,7 +69,8 @@ public sealed class RestoredGroupQueryTests
     }
 
     /// <summary>
-    /// The new group overtakes the old one before the query reads again, so only the group identity reveals the change.
+    /// The new group has more events than the old one by the time the query reads again, so only the group identity reveals
+    /// the change.
     /// </summary>
     [Theory]
     [InlineData(0)]

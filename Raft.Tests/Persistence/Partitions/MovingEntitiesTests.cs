@@ -44,7 +44,8 @@ public sealed class MovingEntitiesTests : IAsyncLifetime, IDisposable
             && map.FindServer("1")!.Discards.IsEmpty);
         Assert.Equal((false, true), (HasState(1), HasState(0)));
 
-        // After this restart, the membership that the planner reads comes from bookmarks and state transfers.
+        // After this restart, the placement planner reads each partition's membership from the metadata saved with its
+        // on-disk state or received in a state transfer.
         await Task.WhenAll(Enumerable.Range(0, 4).Select(server => _group[server].DisposeAsync().AsTask()));
         Array.ForEach([0, 1, 2, 3], _group.Start);
         await client.Partitions.SetUseAsync("1", ServerUse.Full);
@@ -98,7 +99,7 @@ public sealed class MovingEntitiesTests : IAsyncLifetime, IDisposable
         var waiting = await Task.WhenAll(IdsOf(lost).Take(8).Select(id => _group.Application.StartAsync(id)));
         await Task.WhenAll(stopped.Select(server => _group[server[0] - '0'].DisposeAsync().AsTask()));
 
-        // The map's group has also lost its majority.
+        // The group that stores the partition map has also lost its majority.
         var writes = Task.WhenAll(waiting[1..].Select(static entity => entity.WriteAsync(new string('w', 140_000))));
         var other = await _group.Application.StartAsync(IdsOf(available).First());
         await Task.WhenAll(waiting[1..].Select(static entity => entity.Actor.Ask(new Identify(0), EntityGroup.WaitTimeout)));
@@ -117,8 +118,8 @@ public sealed class MovingEntitiesTests : IAsyncLifetime, IDisposable
     private static string EventOf(int round) => $"{round} {new string('e', 200)}";
 
     /// <summary>
-    /// Waits for a balanced map, in which each partition omits a different server. A server that responds late gets its
-    /// replicas later.
+    /// Waits until the partition map is balanced, so that each partition omits a different server. A server that first
+    /// responds late gets its replicas later.
     /// </summary>
     private async Task<PartitionMap> AwaitBalancedMapAsync()
     {

@@ -15,7 +15,7 @@ using Raft.Tests.Persistence.Plugin;
 
 namespace Raft.Tests.Persistence.Partitions;
 
-/// <summary>A fixture with three partitions on one server. The slots do not divide evenly by three.</summary>
+/// <summary>A fixture with three partitions on one server. The 1,024 key slots do not divide evenly by three.</summary>
 public sealed class ThreePartitions : IAsyncLifetime, IDisposable
 {
     public const string Settings = "partitions.interval = 100ms";
@@ -53,7 +53,7 @@ public sealed class PartitionedEntitiesTests(ThreePartitions partitions) : IClas
     [Fact]
     public async Task Entity_is_stored_only_in_the_partition_that_owns_its_slot()
     {
-        // This id maps to slot 982.
+        // This persistence id hashes to key slot 982, which the third partition owns.
         var apples = await _application.StartAsync("apples");
         await apples.WriteAsync("a", "b");
         await apples.SaveAsync(new string('s', 10_000));
@@ -147,7 +147,9 @@ public sealed class PartitionedEntitiesTests(ThreePartitions partitions) : IClas
         Assert.DoesNotContain("pears", await _application.ToListAsync(_application.Queries.CurrentPersistenceIds()));
     }
 
-    /// <summary>If they formed one group, all would acknowledge events that only the unpartitioned server stores.</summary>
+    /// <summary>
+    /// If the servers formed one group, both would acknowledge events that only the unpartitioned server stores.
+    /// </summary>
     [Fact]
     [Trait("Category", LongTest.Category)]
     public async Task Servers_with_different_partition_counts_do_not_form_a_group()

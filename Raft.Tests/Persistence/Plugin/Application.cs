@@ -149,7 +149,10 @@ internal sealed class TypedSerializer(ExtendedActorSystem system) : Serializer(s
     public override object FromBinary(byte[] bytes, Type type) => new Typed($"{type.Name} {Encoding.UTF8.GetString(bytes)}");
 }
 
-/// <summary>Tags an event with its words, and reads it as one event per word, with the adapter's manifest.</summary>
+/// <summary>
+/// An event adapter that tags an event with each of its words, and reads it back as one event per word, prefixed with the
+/// manifest.
+/// </summary>
 internal sealed class WordsAdapter : IEventAdapter
 {
     public string Manifest(object evt) => "word";

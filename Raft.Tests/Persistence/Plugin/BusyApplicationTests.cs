@@ -29,12 +29,13 @@ public sealed class BusyApplicationTests(EntityGroup group) : IClassFixture<Enti
         await Task.WhenAll(Enumerable.Range(0, 3).Select(
             server => group[server].Groups.All[0].ReadAsync<EntityStatistics>(new ReadStatistics())));
 
-        // Longer than any election timeout, so the heartbeat timers must also have kept firing.
+        // Block the thread pool for longer than any election timeout, to show that the heartbeat timers also keep firing.
         using var blocked = new BlockedPool();
         blocked.BlockFor(TimeSpan.FromSeconds(3));
         for (var round = 0; round < 50; round++)
         {
-            // Send from a thread outside any dispatcher chain, so that the server needs a thread of its own.
+            // Send from a thread that no dispatcher controls, so that the server cannot reuse the sender's thread and needs
+            // one of its own.
             Array.ForEach(servers, server => server.Tell(new ApplyBarrier(), new ResponseCollectorRef(received)));
             var responses = servers.Select(_ => received.TryTake(out var response, 10_000) ? response : "no response").ToList();
             Assert.Contains(responses, static response => response is Applied);

@@ -36,6 +36,7 @@ public sealed class EntityGroup : IAsyncLifetime, IDisposable
     {
     }
 
+    /// <summary>Configures a group on free loopback ports, without starting it.</summary>
     /// <param name="servers">The number of servers.</param>
     /// <param name="settings">HOCON settings, relative to <c>raft</c>.</param>
     /// <param name="partitions">The number of partitions, or 0 for a single unpartitioned group.</param>

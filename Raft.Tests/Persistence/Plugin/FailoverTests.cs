@@ -43,7 +43,7 @@ public sealed class FailoverTests(EntityGroup group) : IClassFixture<EntityGroup
             seen.GroupBy(static one => one.PersistenceId, static one => (int)one.SequenceNr),
             static numbers => Assert.Equal(Enumerable.Range(1, 80), numbers));
 
-        // The server that was down serves the same offsets.
+        // The former leader, which was down during some writes, returns the same events at the same offsets.
         await using var afterRestart = new Application(group[leader]);
         var remaining = await afterRestart.ToListAsync(afterRestart.Queries.CurrentAllEvents(Offset.Sequence(100)));
         Assert.Equal(seen.Skip(100).Select(static one => $"{one}"), remaining.Select(static one => $"{one}"));

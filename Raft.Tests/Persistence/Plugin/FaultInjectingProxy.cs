@@ -14,6 +14,7 @@ internal sealed class FaultInjectingProxy : IAsyncDisposable
     private readonly EntityGroup _group;
     private readonly RaftClient _client;
 
+    /// <summary>Starts the proxy, and an application whose requests pass through it.</summary>
     /// <param name="group">The group to forward requests to.</param>
     /// <param name="settings">HOCON settings, relative to <c>raft.persistence</c>.</param>
     public FaultInjectingProxy(EntityGroup group, string settings = "")

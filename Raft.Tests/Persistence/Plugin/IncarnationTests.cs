@@ -67,7 +67,7 @@ public sealed class IncarnationTests(EntityGroup group)
         await first.DeleteAsync(kind == "all deleted" ? long.MaxValue : 0);
         if (kind == "snapshot ahead")
         {
-            // This can happen after an import from another journal.
+            // A snapshot can be ahead of the entity's last event after an import from another journal.
             var save = new SaveSnapshot(new SnapshotMetadata(_id, 4, DateTime.UnixEpoch), "abc");
             await _application.Plugins.SnapshotStoreFor(null).Ask<SaveSnapshotSuccess>(save, EntityGroup.WaitTimeout);
         }
@@ -107,8 +107,8 @@ public sealed class IncarnationTests(EntityGroup group)
         var unrelated = await Task.WhenAll(Enumerable.Range(0, 50).Select(number => _application.StartAsync($"{_id}-{number}")));
         await duplicates[0].WriteAsync("wins");
 
-        // First, consecutive conflicts, which would open Akka's circuit breaker. Then conflicts batched into the same
-        // commands as the unrelated entities' writes.
+        // First cause consecutive conflicts, which would open Akka's circuit breaker if they counted as journal failures.
+        // Then cause conflicts that are batched into the same commands as the unrelated entities' writes.
         await Task.WhenAll(duplicates[1..16].Select(static duplicate => duplicate.ExpectFailedWriteAsync("loses")));
         await Task.WhenAll(unrelated.Select((entity, number) => Task.WhenAll(
             entity.WriteAsync("mine"),

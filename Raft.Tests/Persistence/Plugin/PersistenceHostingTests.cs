@@ -159,7 +159,10 @@ public sealed class PersistenceHostingTests : IDisposable
         await host.StopAsync();
     }
 
-    /// <summary>Version 0.1 gave entities their own port, and that address is stored in the group's log.</summary>
+    /// <summary>
+    /// Version 0.1 ran the entity group on its own port, and that address is stored in the group's log, so an upgrade moves
+    /// every server.
+    /// </summary>
     [Fact]
     [Trait("Category", LongTest.Category)]
     public async Task Entities_survive_a_move_of_all_servers_to_another_port()

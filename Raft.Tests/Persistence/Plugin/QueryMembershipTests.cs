@@ -11,7 +11,8 @@ public sealed class QueryMembershipTests(EntityGroup group) : IClassFixture<Enti
     [Fact]
     public async Task Live_query_is_notified_by_other_members_after_its_only_contact_stops()
     {
-        // The periodic probe runs every five times resend-after. A long interval ensures that it is not what wakes the query.
+        // A live query also polls at five times the resend-after interval. A long interval ensures that a notification, not
+        // that poll, wakes the query.
         await using var reader = new Application($$"""
             {{group.ClientConfig}}
             raft { servers = [{ id = 2, address = "{{group.Addresses[2]}}" }], persistence.resend-after = 20s }

@@ -218,7 +218,8 @@ public sealed class QueryTests(EntityGroup group) : IAsyncLifetime
     [Fact]
     public async Task Query_does_not_poll_without_demand_without_new_events_or_after_completion()
     {
-        // A stall as long as the probe interval would wake the queries, so the interval is long.
+        // Live queries also poll at a multiple of resend-after. The interval is long, so that a stalled machine does not
+        // trigger that poll.
         await using var proxy = new FaultInjectingProxy(group, "resend-after = 10s");
         var queries = proxy.Application.Queries;
         var quiet = "quiet calm still".Split(' ').ExceptBy([Topics.Of(_id), Topics.Of(Tag)], Topics.Of).First();

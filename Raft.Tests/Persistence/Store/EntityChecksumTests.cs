@@ -191,7 +191,7 @@ public sealed class EntityChecksumTests
 
         if (isDamage)
         {
-            // Closing the database must not allow the next open to succeed.
+            // Open twice: closing the database after the first failure must not allow the second open to succeed.
             Assert.Throws<StateDamagedException>(crashed.Reopen);
             Assert.Throws<StateDamagedException>(crashed.Reopen);
         }

@@ -3,7 +3,10 @@ using static Raft.Tests.Persistence.Store.Replica;
 
 namespace Raft.Tests.Persistence.Store;
 
-/// <summary>Golden bytes of the entity commands. They persist in logs, so add cases here but never change one.</summary>
+/// <summary>
+/// Tests the binary encoding of entity commands and queries. Encoded commands persist in logs, so add golden bytes here but
+/// never change existing ones.
+/// </summary>
 public sealed class EntityEncodingTests
 {
     private const string IdBytes = "10 01000000000000000000000000000000";

@@ -10,7 +10,10 @@ using static Raft.Tests.Persistence.Store.Replica;
 
 namespace Raft.Tests.Persistence.Store;
 
-/// <summary>Tests that the canonical bytes depend only on the logical state.</summary>
+/// <summary>
+/// Tests that an entity store's canonical bytes, which replicas compare to detect divergence, depend only on its logical
+/// state.
+/// </summary>
 public sealed class EntityHashTests
 {
     private static readonly StoreLimits[] Limits =
@@ -91,7 +94,8 @@ public sealed class EntityHashTests
     }
 
     /// <summary>
-    /// The hash sum is stored in the files, so a release that hashed a row differently would outvote its older peers.
+    /// The sum of the row hashes is stored in the database, so a release that hashed a row differently would appear to have
+    /// diverged from servers that run older releases.
     /// </summary>
     [Fact]
     public void Canonical_bytes_of_a_sample_state_never_change()

@@ -6,7 +6,8 @@ using Raft.TestKit.World;
 namespace Raft.Tests.Persistence.Store;
 
 /// <summary>
-/// Compares replicas that commit, clean up, restart and transfer state at different times with a list-based model.
+/// Tests entity store replicas against a list-based model, while they commit, clean up, restart and transfer state at
+/// different times.
 /// </summary>
 public sealed class EntityModelTests
 {

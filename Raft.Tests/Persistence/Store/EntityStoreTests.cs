@@ -5,7 +5,8 @@ using static Raft.Tests.Persistence.Store.Replica;
 namespace Raft.Tests.Persistence.Store;
 
 /// <summary>
-/// Tests what the model tests cannot observe: resource limits, files, and readers that run concurrently with the writer.
+/// Tests the aspects of the entity store that <see cref="EntityModelTests"/> cannot observe: resource limits, files, and
+/// readers that run concurrently with the writer.
 /// </summary>
 public sealed class EntityStoreTests
 {

@@ -9,7 +9,8 @@ using static Raft.Tests.Persistence.Store.Replica;
 namespace Raft.Tests.Persistence.Store;
 
 /// <summary>
-/// Tests the upgrade from format 1. <see cref="Processes.RecordedReleaseTests"/> runs it on files from release 0.1.0.
+/// Tests the upgrade of the entity database from file format 1. <see cref="Processes.RecordedReleaseTests"/> runs it on files
+/// from release 0.1.0.
 /// </summary>
 public sealed class FormatUpgradeTests : IDisposable
 {

@@ -139,6 +139,7 @@ internal sealed class RandomEntities(SeededRandom random)
 
     private Guid RandomId() => new(random.Next(int.MaxValue), -1, 0, BitConverter.GetBytes(random.NextBits()));
 
-    // Large payloads end a stretch of events, which exercises stretch boundaries.
+    // The store adds a row to its sparse index of an entity's events every 64 KiB, so large payloads make reads cross those
+    // index boundaries.
     private byte[] RandomBytes() => [.. Enumerable.Repeat((byte)random.Next(256), random.Chance(0.1) ? 33_000 : random.Next(4))];
 }

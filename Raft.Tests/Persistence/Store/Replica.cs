@@ -7,13 +7,14 @@ using Raft.Tests.Infrastructure;
 namespace Raft.Tests.Persistence.Store;
 
 /// <summary>
-/// An <see cref="EntityLog"/> on a file, driven by the test instead of the library. The bookmark is the number of applied
-/// commands.
+/// An <see cref="EntityLog"/> on a file, driven by the test instead of the library. The bookmark that it stores with each
+/// commit is the number of applied commands.
 /// </summary>
 internal sealed class Replica : IDisposable
 {
     private readonly StoreLimits _limits;
 
+    /// <summary>Opens a store in a new temporary directory.</summary>
     /// <param name="limits">The store's limits, or null for the defaults.</param>
     /// <param name="prepare">A callback that populates the directory before the store is first opened.</param>
     public Replica(StoreLimits? limits = null, Action<string>? prepare = null)
@@ -83,7 +84,7 @@ internal sealed class Replica : IDisposable
         return [.. view.Blocks().Select(static block => block.ToArray())];
     }
 
-    /// <summary>Commits, and returns the bytes that replicas compare, in hexadecimal.</summary>
+    /// <summary>Commits, and returns in hexadecimal the canonical bytes that replicas compare to detect divergence.</summary>
     public string Canonical()
     {
         Commit();

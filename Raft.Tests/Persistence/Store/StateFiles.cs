@@ -41,7 +41,9 @@ internal static class StateFiles
         file.WriteByte((byte)(pattern[0] ^ 1));
     }
 
-    /// <summary>Runs SQL without the checksum VFS, as release 0.1.0 and other programs do.</summary>
+    /// <summary>
+    /// Runs SQL without the SQLite VFS that maintains page checksums, as release 0.1.0 and other programs do.
+    /// </summary>
     public static void RunPlain(string path, string sql)
     {
         Batteries_V2.Init();
@@ -55,8 +57,8 @@ internal static class StateFiles
     }
 
     /// <summary>
-    /// Writes a replica's last committed state in the format of release 0.1.0, including its garbage and its stale entity
-    /// heads.
+    /// Writes a replica's last committed state in the format of release 0.1.0, including deleted rows that await cleanup and
+    /// entity rows that lag behind their events.
     /// </summary>
     public static void WriteFormat1(Replica source, string directory, string change = "")
     {

@@ -7,8 +7,8 @@ using Raft.Cluster.Leases;
 namespace Raft.Tests.Processes.Members;
 
 /// <summary>
-/// A singleton and sixteen shards. Each writes its fencing token for as long as it believes that it holds its Akka lease. See
-/// <see cref="FencedLedger"/>.
+/// A cluster singleton and sixteen shards. Each prints a write with its fencing token for as long as it believes that it
+/// holds its Akka lease. See <see cref="FencedLedger"/>.
 /// </summary>
 internal static class LeaseWorkload
 {

@@ -30,7 +30,7 @@ internal static class Release1
     }
 }
 
-/// <summary>Adds a property to the command, the result and the state.</summary>
+/// <summary>The second release, which adds a property to the command, the result and the state.</summary>
 internal static class Release2
 {
     [PayloadName("Shop.Reserve")]
@@ -52,7 +52,7 @@ internal static class Release2
                 return "refused: unknown";
             }
 
-            // This would throw if the customer could be null.
+            // A command from release 1 has no customer, so this would throw if a missing property were deserialized as null.
             if (reserve.Customer.Length > 0)
             {
                 Current.Customers.Add(reserve.Customer);
@@ -65,7 +65,9 @@ internal static class Release2
     }
 }
 
-/// <summary>Removes a property from the command, reorders the others, and adds a new command.</summary>
+/// <summary>
+/// The third release, which removes a property from the command, reorders the others, and adds a new command.
+/// </summary>
 internal static class Release3
 {
     [PayloadName("Shop.Reserve")]
@@ -94,13 +96,15 @@ internal static class Release3
     }
 }
 
-/// <summary>From version 1 on, counts are in dozens and snapshots have a new format.</summary>
+/// <summary>
+/// The fourth release. From state machine version 1 on, counts are in dozens and snapshots have a new format.
+/// </summary>
 internal static class Release4
 {
     [PayloadName("Shop.Reserved")]
     internal sealed record Reserved(long Total, int Added = 1);
 
-    // No JSON document starts with this byte.
+    // The first byte of the new snapshot format. No JSON document starts with this byte.
     private const byte Mark = 4;
 
     internal sealed class Machine : IStateMachine, IVersionedStateMachine

@@ -60,7 +60,9 @@ internal sealed class ShopLoad : IAsyncDisposable
         return UntilAsync(() => Interlocked.Read(ref _completed) >= goal);
     }
 
-    /// <summary>Waits until a number of commands have been counted in dozens.</summary>
+    /// <summary>
+    /// Waits until enough commands have been applied under state machine version 1, which counts items in dozens.
+    /// </summary>
     public Task DozensAsync() => UntilAsync(() => Interlocked.Read(ref _dozens) >= DefaultCommands);
 
     /// <summary>

@@ -231,7 +231,7 @@ public sealed class FrameRulesTests
         Assert.Null(Rules().Check(Field(2, Varint(1, 3))));
     }
 
-    /// <summary>Akka.NET would log an error for each of these frames.</summary>
+    /// <summary>Akka.NET would log an error for each of these frames if the inbound filter let it through.</summary>
     [Fact]
     public void Malformed_control_frames_and_messages_for_other_systems_are_rejected()
     {
@@ -251,8 +251,8 @@ public sealed class FrameRulesTests
     }
 
     /// <summary>
-    /// Google's Protobuf reader merges, truncates or skips some fields, so Akka.NET could read such a frame differently from
-    /// the filter.
+    /// Google's Protobuf reader merges, truncates or skips some fields, so Akka.NET could read an ambiguously encoded frame
+    /// differently from the inbound filter.
     /// </summary>
     [Fact]
     public void Ambiguously_encoded_frames_are_rejected_as_malformed()

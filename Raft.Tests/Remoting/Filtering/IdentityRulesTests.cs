@@ -141,7 +141,7 @@ public sealed class IdentityRulesTests : IDisposable
     [Fact]
     public void Disallowed_serializer_is_reported_in_preference_to_an_identity_violation()
     {
-        // Otherwise the message would be admitted when identity violations are only logged.
+        // If the identity violation took precedence, the message would be admitted when identity violations are only logged.
         var refusal = Rules().Check(Frame(1, "", "{}"u8), CertificateIdentity.Anonymous);
         Assert.Equal((FrameRejectionKind.Serializer, false), (refusal?.Kind, refusal?.IsIdentityViolation));
     }

@@ -118,7 +118,7 @@ public abstract class InboundFilterTestBase(string sizes = "") : IAsyncLifetime
             }
             catch (AskTimeoutException) when (tries < 5)
             {
-                // Retry.
+                // The command timed out, so the loop sends it again.
             }
         }
 

@@ -94,7 +94,9 @@ public sealed class UntrustedPeerTests() : InboundFilterTestBase(Sizes)
         Assert.InRange(LogLines.Count, 1, 3);
     }
 
-    /// <summary>An attacker can name one of the server's own actors as the sender.</summary>
+    /// <summary>
+    /// The shutdown request must be rejected even if the attacker names one of the server's own actors as the sender.
+    /// </summary>
     [Fact]
     public async Task Remote_shutdown_is_rejected_by_default()
     {

@@ -4,14 +4,14 @@ using Microsoft.AspNetCore.DataProtection.KeyManagement.Internal;
 namespace Raft.AspNetCore.DataProtection;
 
 /// <summary>
-/// Chooses the default key among the keys that this process can decrypt. ASP.NET Core considers only the newest key, and creates
-/// another if it cannot decrypt that one. Every new key refreshes all key rings here, so processes with different certificates
-/// would replace each other's key forever.
+/// Chooses the default Data Protection key among those that this process can decrypt. ASP.NET Core considers only the newest
+/// key, and creates another if it cannot decrypt that one. With Raft, every new key makes all processes refresh their key
+/// rings, so processes with different certificates would replace each other's key forever.
 /// </summary>
 internal sealed partial class DecryptableKeyResolver(IDefaultKeyResolver inner, ILogger<DecryptableKeyResolver> logger)
     : IDefaultKeyResolver
 {
-    /// <summary>Decorates the resolver that is registered already.</summary>
+    /// <summary>Registers this resolver as a decorator of the existing default key resolver.</summary>
     public static void AddTo(IServiceCollection services)
     {
         var registered = services.Last(static service =>

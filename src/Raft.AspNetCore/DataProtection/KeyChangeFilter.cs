@@ -3,15 +3,18 @@ using System.Xml.Linq;
 namespace Raft.AspNetCore.DataProtection;
 
 /// <summary>
-/// Decides which changes of the stored keys refresh the key ring. A key that was revoked from its creation does not. While the
-/// date of <c>RevokeAllKeys</c> is in the future, as it is for a process whose clock is behind, each refresh creates such a key,
-/// which would trigger the next refresh.
+/// Decides whether a change to the stored Data Protection keys requires a key ring refresh. Keys that were already revoked
+/// when they were created are ignored, to prevent an endless loop: while the date passed to <c>RevokeAllKeys</c> is in the
+/// future (as it is for a process whose clock is behind), each refresh creates such a key.
 /// </summary>
 internal sealed class KeyChangeFilter
 {
     private HashSet<string>? _relevant;
 
-    /// <summary>Records the stored elements, and returns whether they differ from the previous ones in a relevant way.</summary>
+    /// <summary>
+    /// Records the stored XML elements, and returns whether they have changed since the last call, ignoring keys created
+    /// before the latest <c>RevokeAllKeys</c> date.
+    /// </summary>
     public bool Update(IEnumerable<string> stored)
     {
         var elements = stored.Select(static xml => (Xml: xml, Parsed: XElement.Parse(xml))).ToList();

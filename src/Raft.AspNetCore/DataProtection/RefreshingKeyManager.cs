@@ -49,9 +49,9 @@ internal sealed class RefreshingKeyManager(XmlKeyManager keys) : IKeyManager
     }
 
     /// <summary>
-    /// Expires the key ring, and calls the protector until a refresh starts. An expired ring is refreshed only on use, and
-    /// that use still gets the old ring, so it must not be a user's request. A second call is needed if a refresh from before
-    /// the change is in progress.
+    /// Expires the key ring, and then uses the protector until a refresh starts. ASP.NET Core refreshes an expired ring only
+    /// when it is used, and that first use still gets the old ring, so it must not be left to a user's request. The loop is
+    /// needed because a refresh that started before the change may still be in progress.
     /// </summary>
     public async Task RefreshAsync(IDataProtector protector, CancellationToken stopping)
     {

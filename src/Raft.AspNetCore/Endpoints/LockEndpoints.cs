@@ -31,8 +31,8 @@ internal sealed class LockEndpoints
         ((context, deadline) => new LockGroup(gateway, context.Connection.RemoteIpAddress, deadline), settings);
 
     /// <summary>
-    /// Creates endpoints for partitioned locks. Each request is routed to the same slot that the .NET client uses for that
-    /// name.
+    /// Creates endpoints for locks in a partitioned group. Each request is routed to the same key slot that the .NET client
+    /// uses for the lock's name.
     /// </summary>
     public LockEndpoints(PartitionClient partitions, EndpointSettings settings) => (_groupOf, _settings) = (
         (context, deadline) => new PartitionedLockGroup(
@@ -134,11 +134,15 @@ internal sealed class LockEndpoints
     }
 
     /// <summary>
-    /// Registers an owner so that only a release with the token can end its hold. The coordinator demands the token of an owner
-    /// that has entered more than once (<c>Owner.Enter</c>), and that rule cannot change: logs of version 0.1.0 must replay
-    /// unchanged, and its replicas must agree with ours. Both commands are sent at once, so they usually share one write.
+    /// Registers an owner twice, so that only a release with the fencing token can end its hold. The coordinator requires the
+    /// token only from an owner that has registered more than once (<c>Owner.Enter</c>). That rule cannot change, because
+    /// logs of version 0.1.0 must replay unchanged, and replicas of that version must agree with newer ones. Both commands
+    /// are sent at once, so they usually share one log write.
     /// </summary>
-    /// <returns>A refusal, or the earlier incarnation. If the two differ, that one has expired and gets no lock.</returns>
+    /// <returns>
+    /// A refusal if there is one, otherwise the result with the earlier incarnation. If the two incarnations differ, the
+    /// earlier one has expired and will not get the lock.
+    /// </returns>
     private async Task<CoordinationResult> EnterTwiceAsync(ICoordinationGroup group, Enter enter, CancellationToken aborted)
     {
         var results = await Task.WhenAll(
@@ -253,8 +257,8 @@ internal sealed class LockEndpoints
     }
 
     /// <summary>
-    /// Releases the hold that has this token. Without a token it only leaves the queue, because a delayed request must not end a
-    /// later hold of the same owner.
+    /// Releases the hold that the request's fencing token identifies. Without a token it only removes the owner from the wait
+    /// queue, because a delayed request must not end a later hold of the same owner.
     /// </summary>
     private async Task ReleaseAsync(HttpContext context, ICoordinationGroup group)
     {

@@ -35,7 +35,10 @@ internal sealed class LockGroup(RaftGateway gateway, IPAddress? client, Deadline
         : throw new GatewayFailureException(response);
 }
 
-/// <summary>Sends one HTTP request's commands and queries to the slot of a partitioned group that holds its lock.</summary>
+/// <summary>
+/// Sends one HTTP request's commands and queries to a partitioned group, addressed to the key slot that holds the requested
+/// lock.
+/// </summary>
 internal sealed class PartitionedLockGroup(RaftClient slot, Deadline deadline) : ICoordinationGroup
 {
     private readonly CoordinationGroup _group = new(slot);

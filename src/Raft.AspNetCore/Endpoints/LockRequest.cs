@@ -22,8 +22,8 @@ internal sealed record LockRequest(
     private static readonly int MaxValueLength = new CoordinationLimits().ValueLength;
 
     /// <summary>
-    /// The claim in the coordinator, whose owner name is specific to this lock. An HTTP client does not renew all of its
-    /// locks together, so each lock is registered as a separate owner with a single claim. Tickets are not used.
+    /// The coordinator claim for this request, with the owner name <c>owner@lock</c>. An HTTP client renews each of its locks
+    /// separately, so each lock is registered as a separate owner with a single claim, which needs no ticket number.
     /// </summary>
     public Claim Claim => new($"{Owner}@{Name}", 0);
 

@@ -19,10 +19,12 @@ internal sealed partial class SnapshotEndpoints(RaftGateway gateway, EndpointSet
     /// <summary>The timeout for taking or restoring a snapshot. It is long, because the state may be large.</summary>
     public static readonly TimeSpan SnapshotTimeout = TimeSpan.FromMinutes(10);
 
-    // Long enough for an election during a step. The last step reads the whole state, so it uses SnapshotTimeout.
+    // The timeout for one step of a restore, long enough to cover an election. The last step reads the whole state, so it
+    // uses SnapshotTimeout.
     private static readonly TimeSpan StepTimeout = TimeSpan.FromSeconds(30);
 
-    // A newly bootstrapped group raises its state machine version almost immediately.
+    // How long an import waits for the group to reach the snapshot's state machine version. A newly bootstrapped group raises
+    // its version almost immediately.
     private static readonly TimeSpan VersionUpgradeTimeout = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
@@ -47,8 +49,8 @@ internal sealed partial class SnapshotEndpoints(RaftGateway gateway, EndpointSet
     }
 
     /// <summary>
-    /// Sends a snapshot that contains every write acknowledged before the request. It is one request, because a load balancer may
-    /// send a second one to another server.
+    /// Sends a snapshot that contains every write acknowledged before the request. Taking and downloading the snapshot are
+    /// one request, because a load balancer could send a second request to another server.
     /// </summary>
     private async Task ExportCurrentAsync(HttpContext context)
     {
@@ -65,7 +67,10 @@ internal sealed partial class SnapshotEndpoints(RaftGateway gateway, EndpointSet
         }
     }
 
-    /// <summary>Waits until this server has applied an index, and takes a snapshot unless its newest covers that index.</summary>
+    /// <summary>
+    /// Waits until this server has applied the entry at an index, and takes a snapshot unless its newest snapshot already
+    /// covers that entry.
+    /// </summary>
     /// <exception cref="RequestRefusedException">The server does not catch up in time, or the snapshot fails.</exception>
     private async Task EnsureSnapshotAsync(long index, CancellationToken aborted)
     {

@@ -66,8 +66,8 @@ internal sealed class StatusEndpoints(
             context, isHealthy ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable, results);
     }
 
-    // Probes are unauthenticated, and a reason may quote an exception from the application's state machine, including its
-    // data.
+    // Probes are unauthenticated, and a failure's reason may quote an exception from the application's state machine, which
+    // can contain application data.
     private async Task<string?> RedactAsync(string? reason, HttpContext context) =>
         reason is null || await process.MaySeeReasons(context) ? reason : "the read role is required to see the reason";
 

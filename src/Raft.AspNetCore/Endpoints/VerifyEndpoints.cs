@@ -13,7 +13,9 @@ internal sealed class VerifyEndpoints(RaftGateway gateway, EndpointSettings sett
     public static void Map(IEndpointRouteBuilder routes, Func<HttpContext, VerifyEndpoints> resolve) =>
         routes.MapPost("/verify", context => resolve(context).VerifyAsync(context));
 
-    /// <summary>Parses <c>source</c>, the only allowed query parameter. Returns the default id if it is missing.</summary>
+    /// <summary>
+    /// Parses <c>source</c>, the only allowed query parameter. Returns the empty server id if the parameter is missing.
+    /// </summary>
     public static ServerId SourceOf(HttpContext context)
     {
         var target = context.Features.GetRequired<RequestTargetFeature>().Target;

@@ -4,8 +4,9 @@ using Akka.Actor;
 namespace Raft.AspNetCore.Gateway;
 
 /// <summary>
-/// An Ask on behalf of an HTTP client. The leader's admission control would count all requests from one actor system as one
-/// sender. The temporary actor's name therefore includes the client's IP address, so that each address gets its own share.
+/// An Akka <c>Ask</c> on behalf of an HTTP client. The leader's admission control would count all requests from one actor
+/// system as coming from one sender. The name of the temporary reply actor therefore includes the client's IP address, so
+/// that each address gets its own share of the in-flight limit.
 /// </summary>
 internal static class ClientAsk
 {

@@ -9,9 +9,9 @@ using Raft.AspNetCore.Requests;
 namespace Raft.AspNetCore.Gateway;
 
 /// <summary>
-/// Sends HTTP requests to the local node without retrying them, and reports their outcome. A follower forwards them to the
-/// leader or returns the leader's address (<c>raft.apply-on-follower</c>). Only snapshot transfers and consistency checks use
-/// a client that tracks the leader.
+/// Submits requests from HTTP clients to the local node without retrying them, and reports their outcome. A follower forwards
+/// them to the leader or returns the leader's address (<c>raft.apply-on-follower</c>). Only snapshot imports and exports and
+/// consistency checks use a client that tracks the leader.
 /// </summary>
 internal sealed class RaftGateway(ActorSystem system, string group, IActorRef raft, EndpointSettings settings)
 {

@@ -32,8 +32,8 @@ internal sealed class MemoryBudget(long bytes)
 internal sealed class RequestMemory(MemoryBudget budget)
 {
     /// <summary>
-    /// The size up to which a request or response body is not charged. Like connection buffers, this memory is bounded by
-    /// <c>host.http.max-connections</c>.
+    /// The size up to which a request or response body is not charged to the budget. Like connection buffers, this memory is
+    /// bounded by <c>host.http.max-connections</c>.
     /// </summary>
     public const int FreeBytes = 64 * 1024;
 

@@ -13,8 +13,8 @@ internal sealed record RequestTarget(string Path, ImmutableArray<KeyValuePair<st
     private const string KeyPathPrefix = "/kv/";
     private const string KeyParameter = "key";
 
-    // No valid request has this many. Each parameter costs about 100 bytes of memory, and a request line could hold a
-    // million.
+    // No valid request has this many query parameters. Each one costs about 100 bytes of memory, and a request line could
+    // hold a million.
     private const int MaxParameters = 16;
 
     /// <summary>

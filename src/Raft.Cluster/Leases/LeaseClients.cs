@@ -106,9 +106,10 @@ internal sealed class LeaseClients : IExtension
     }
 
     /// <summary>
-    /// Shortens the split brain resolver's lease after a graceful leave. The remaining members need it when the next member
-    /// fails, or they all down themselves. They need it only after detecting the failure and waiting for <c>stable-after</c>.
-    /// Until then it stays held, because the other side of a network partition may still try to acquire it.
+    /// Shortens the split brain resolver's lease after this member has left the cluster gracefully. The remaining members
+    /// must be able to acquire the lease when the next member fails, or they all down themselves. They need it only after
+    /// detecting that failure and waiting for <c>stable-after</c>, so it stays held that long: the other side of a network
+    /// partition may still try to acquire it.
     /// </summary>
     /// <remarks>
     /// A member that was downed does not release the lease: the resolver relies on only one side being able to hold it.

@@ -55,8 +55,8 @@ internal class LeaseFeature(string name, RaftLeaseOption lease) : RaftFeature(na
 }
 
 /// <summary>
-/// Configures the split brain resolver with a lease that outlasts the time that both sides of a network partition may need to
-/// decide, one after the other.
+/// Configures the split brain resolver to use a Raft lease. The lease lasts long enough for both sides of a network partition
+/// to make their downing decisions, one after the other.
 /// </summary>
 internal sealed class SplitBrainResolverFeature(string? role) : LeaseFeature(
     nameof(LeaseExtensions.AddSplitBrainResolver),

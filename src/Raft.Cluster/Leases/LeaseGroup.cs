@@ -87,8 +87,8 @@ internal sealed record LeaseGroup(
         RequestTimeout = OperationTimeout,
         MaxClockDrift = MaxClockDrift,
 
-        // An actor system has one client per set of settings. The hash gives each a distinct address, so that they do not
-        // replace each other.
+        // An actor system has one coordination client per set of lease settings. The hash gives each client a distinct owner
+        // address, because the coordinator treats an earlier owner at the same address as dead.
         Address = $"{own}#{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(ToString()))).AsSpan(0, 8)}",
     };
 

@@ -6,8 +6,8 @@ namespace Raft.Cluster.Leases;
 
 /// <summary>
 /// Downs this member when another member reports it as quarantined, which happens to a member that was downed. Otherwise a
-/// member that was paused until the resolver's lease expired would acquire it and continue as a second cluster. Akka.NET's
-/// own resolver does not handle this event (akkadotnet/akka.net#8482).
+/// member that was paused until the split brain resolver's lease expired would acquire that lease and continue as a second
+/// cluster. Akka.NET's own resolver does not handle this event (akkadotnet/akka.net#8482).
 /// </summary>
 internal sealed class QuarantineListener : UntypedActor
 {

@@ -14,7 +14,8 @@ namespace Raft.Coordination;
 /// </remarks>
 public sealed class Coordinator(CoordinationLimits? limits = null) : IStateMachine, ITimedStateMachine, IRestoreObserver
 {
-    // After an import, tokens continue from the current time in microseconds, which advances faster than tokens are issued.
+    // After an import, fencing tokens continue from the current Unix time in microseconds, which advances faster than tokens
+    // are issued.
     private const long TokensPerMillisecond = 1000;
 
     // A no-op command. Applying any command expires the owners whose time to live has elapsed.
@@ -189,7 +190,8 @@ public sealed class Coordinator(CoordinationLimits? limits = null) : IStateMachi
             return new Expired();
         }
 
-        // A duplicate of this command may arrive after the claim has ended, so the ticket is recorded whatever the result.
+        // A duplicate of this command may arrive after the claim has ended, so the claim's ticket number is recorded as used,
+        // whatever the result.
         var isNew = acquire.Ticket == 0 || acquire.Ticket > owner.LastTicket;
         owner = acquire.Ticket == 0 ? owner.Retain(_now) : owner.UseTicket(acquire.Ticket);
         _owners.Set(acquire.Owner, owner);
@@ -306,7 +308,10 @@ public sealed class Coordinator(CoordinationLimits? limits = null) : IStateMachi
         return new Done();
     }
 
-    /// <summary>Returns the claim of an earlier owner at the same address, which must therefore be dead.</summary>
+    /// <summary>
+    /// Returns a held claim whose owner registered earlier at the same address as the given owner, and must therefore be
+    /// dead; null if there is none.
+    /// </summary>
     private Claim? FindPredecessorClaim(Owner owner, Resource resource) => resource.Holders
         .Select(static holder => holder.Claim)
         .FirstOrDefault(claim => _owners.Find(claim.Owner) is { } other && owner.Supersedes(other));

@@ -32,7 +32,10 @@ internal sealed class ApplicationLog : Setup
         return this;
     }
 
-    /// <returns>False if the application's system has not started yet.</returns>
+    /// <summary>
+    /// Publishes an event to the application's actor system. Returns false if that system has not started yet, in which case
+    /// the event is buffered if there is room.
+    /// </summary>
     private bool TryPublish(LogEvent logged)
     {
         lock (_lock)
@@ -51,7 +54,8 @@ internal sealed class ApplicationLog : Setup
     }
 
     /// <summary>
-    /// The logger of a system with this setup. Like <see cref="RateLimitingLogger"/>, it rate-limits Akka.Remote.
+    /// The logger actor of a system that has an <see cref="ApplicationLog"/> in its setup. Like
+    /// <see cref="RateLimitingLogger"/>, it rate-limits Akka.Remote's warnings.
     /// </summary>
     internal sealed class Forwarder : ReceiveActor, IRequiresMessageQueue<ILoggerMessageQueueSemantics>
     {

@@ -13,10 +13,13 @@ namespace Raft.Hosting;
 /// <param name="contacts">The addresses of the group's servers, this one first.</param>
 internal delegate void ServerStarter(ActorSystem system, ImmutableArray<string> contacts);
 
-/// <summary>A group that a builder has added.</summary>
+/// <summary>The definition of a group that was added to a <see cref="RaftBuilder"/>.</summary>
 /// <param name="Name">The group's name.</param>
-/// <param name="AddedBy">The builder's method, for error messages.</param>
-/// <param name="Prepare">Validates what it can before the storage is opened and the port is bound.</param>
+/// <param name="AddedBy">The name of the builder method that added the group, for error messages.</param>
+/// <param name="Prepare">
+/// Validates the group's settings before the storage is opened and the port is bound, and returns the function that starts
+/// its server.
+/// </param>
 internal sealed record GroupDefinition(string Name, string AddedBy, Func<Config, ServerStarter> Prepare)
 {
     /// <summary>The initial number of partitions; null if the group is not partitioned.</summary>
@@ -27,14 +30,15 @@ internal sealed record GroupDefinition(string Name, string AddedBy, Func<Config,
     /// <summary>Whether the state machine is the application's own.</summary>
     public bool IsCustom => AddedBy is nameof(RaftBuilder.AddGroup) or nameof(RaftBuilder.AddPartitionedGroup);
 
-    /// <summary>Settings below <c>raft</c> that replace those of reference.conf for this group.</summary>
+    /// <summary>The group's own defaults for settings under <c>raft</c>, which override those of reference.conf.</summary>
     public Config Defaults { get; init; } = Config.Empty;
 
     /// <summary>The key of the group's actor in Akka.Hosting's registry, and how to register it; null if none.</summary>
     public (Type Key, Action<ActorRegistry, IActorRef> Register)? Registration { get; private init; }
 
+    /// <summary>Defines an unpartitioned group.</summary>
     /// <param name="name">The group's name.</param>
-    /// <param name="stateMachine">Creates a state machine. It gets a feed only if the group is watched.</param>
+    /// <param name="stateMachine">Creates a state machine. It gets a change feed only if the group is watched.</param>
     /// <param name="isWatched">Whether the state machine publishes its changes.</param>
     public static GroupDefinition Single(string name, Func<ChangeFeed?, IStateMachine> stateMachine, bool isWatched) =>
         new(name, nameof(RaftBuilder.AddGroup), config =>
@@ -54,7 +58,10 @@ internal sealed record GroupDefinition(string Name, string AddedBy, Func<Config,
             Partitions = partitions,
         };
 
-    /// <summary>Defines a group with one of the library's state machines; it is partitioned unless the number is 0.</summary>
+    /// <summary>
+    /// Defines a group with one of the library's state machines. The group is partitioned unless
+    /// <paramref name="partitions"/> is 0.
+    /// </summary>
     public static GroupDefinition BuiltIn(
         string addedBy, string name, int partitions, Func<ChangeFeed?, IStateMachine> stateMachine, bool isWatched)
     {

@@ -11,8 +11,9 @@ using Raft.Actors.StateMachine;
 namespace Raft.Hosting;
 
 /// <summary>
-/// Ties a runtime to a host, and to the host's actor system if it has one. The runtime starts with the host, or earlier if a
-/// service needs a client. As a setup of the application's actor system it lets plugins and leases find the runtime.
+/// Ties a <see cref="RaftRuntime"/> to the lifetime of a .NET host, and to the host's actor system if it has one. The runtime
+/// starts with the host, or earlier if a service needs a client. This object is also added to the application's actor system
+/// as an Akka <c>Setup</c>, through which persistence plugins and Akka leases find the runtime.
 /// </summary>
 internal sealed class HostedRuntime : Setup, IHostedLifecycleService, IAsyncDisposable, IDisposable
 {
@@ -52,7 +53,8 @@ internal sealed class HostedRuntime : Setup, IHostedLifecycleService, IAsyncDisp
         _akka is not null
         || _provider.GetService<IServiceProviderIsService>()?.IsService(typeof(AkkaConfigurationBuilder)) == true;
 
-    /// <exception cref="RaftConfigurationException">The builder uses something that needs Akka.Hosting.</exception>
+    /// <summary>Throws if the builder uses a feature that requires Akka.Hosting. Called when the host has none.</summary>
+    /// <exception cref="RaftConfigurationException">The builder uses such a feature.</exception>
     public static void ThrowIfAkkaHostingRequired(RaftBuilder builder)
     {
         if ((builder.UsesApplicationActorSystem
@@ -64,7 +66,9 @@ internal sealed class HostedRuntime : Setup, IHostedLifecycleService, IAsyncDisp
         }
     }
 
-    /// <summary>For <c>AddRaft</c>: configures the actor system of <c>AddAkka</c>, if the host has one. Idempotent.</summary>
+    /// <summary>
+    /// Configures the actor system of <c>AddAkka</c>, if the host has one. Used with <c>AddRaft</c>. Idempotent.
+    /// </summary>
     public HostedRuntime ConfigureHostedActorSystem()
     {
         if (_provider.GetService<AkkaConfigurationBuilder>() is { } akka)
@@ -105,10 +109,14 @@ internal sealed class HostedRuntime : Setup, IHostedLifecycleService, IAsyncDisp
         }
     }
 
-    /// <summary>For <c>WithRaft</c>, which has no hosted service: stops the runtime after the application's actors.</summary>
+    /// <summary>
+    /// Stops the runtime after the application's actors have stopped. Used with <c>WithRaft</c>, which registers no hosted
+    /// service.
+    /// </summary>
     public void StopAfter(ActorSystem application)
     {
-        // WhenTerminated waits only for the callback that was registered last, so register again in the last phase.
+        // WhenTerminated waits only for the callback that was registered last, so register the callback again in the last
+        // phase of coordinated shutdown.
         application.RegisterOnTermination(Stop);
         CoordinatedShutdown.Get(application).AddTask(CoordinatedShutdown.PhaseBeforeActorSystemTerminate, "stop-raft", () =>
         {
@@ -146,13 +154,16 @@ internal sealed class HostedRuntime : Setup, IHostedLifecycleService, IAsyncDisp
     public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
     /// <summary>
-    /// Stops everything. If the host's shutdown timeout has elapsed, a service may still be running under a lock, so locks
-    /// are left to expire instead of being released.
+    /// Stops the runtime and the application's actor system. If the host's shutdown timeout has elapsed, a service may still
+    /// be running under a lock, so locks are left to expire instead of being released.
     /// </summary>
     public Task StoppedAsync(CancellationToken cancellationToken) =>
         StopAllAsync(releasesLocks: !cancellationToken.IsCancellationRequested);
 
-    /// <summary>Stops everything, because a host that failed to start is disposed without being stopped.</summary>
+    /// <summary>
+    /// Stops the runtime and the application's actor system, because a host that failed to start is disposed without being
+    /// stopped.
+    /// </summary>
     public ValueTask DisposeAsync() => new(StopAllAsync(releasesLocks: false));
 
     public void Dispose() => DisposeAsync().AsTask().GetAwaiter().GetResult();
@@ -170,7 +181,8 @@ internal sealed class HostedRuntime : Setup, IHostedLifecycleService, IAsyncDisp
                 + "PersistKeysToRaft needs AddRaft.");
         }
 
-        // Ignoring one of these could start an empty group in the default directory, or one without TLS.
+        // A separate Raft actor system would ignore server settings in the application's HOCON, and could then start an empty
+        // group in the default directory, or one without TLS.
         if (!_builder.UsesApplicationActorSystem
             && akka.Configuration.GetOrElse(Akka.Configuration.Config.Empty).GetConfig("raft") is { } raft
             && raft.Leaves().FirstOrDefault(IsServerSetting).Path is { } path)
@@ -203,8 +215,8 @@ internal sealed class HostedRuntime : Setup, IHostedLifecycleService, IAsyncDisp
     }
 
     /// <summary>
-    /// Verifies that the actor system was created with our settings. Otherwise it would silently persist its entities only in
-    /// memory.
+    /// Verifies that the application's actor system was created with the Raft settings. Otherwise it would silently persist
+    /// its entities only in memory.
     /// </summary>
     private ActorSystem RequireConfigured(ActorSystem application) =>
         application.Settings.Setup.Get<HostedRuntime>() is { HasValue: true } found && found.Value == this
@@ -248,10 +260,13 @@ internal sealed class HostedRuntime : Setup, IHostedLifecycleService, IAsyncDisp
     private Task StopRuntimeAsync(bool releasesLocks) =>
         _runtime.IsValueCreated ? Runtime.StopAsync(releasesLocks) : Task.CompletedTask;
 
-    /// <summary>Chooses the host's loggers, unless they discard everything and the application has an actor system.</summary>
+    /// <summary>
+    /// Chooses where the Raft actor system logs: to the host's loggers, or to the application's actor system if there is one
+    /// and the host has no logging provider.
+    /// </summary>
     private Setup ChooseLogging()
     {
-        // Another factory, such as Serilog's, writes without any registered provider.
+        // A custom logger factory, such as Serilog's, writes logs even without a registered provider.
         var loggers = _provider.GetRequiredService<ILoggerFactory>();
         return loggers is LoggerFactory && !_provider.GetServices<ILoggerProvider>().Any() && HasAkkaHosting
             ? new ApplicationLog()

@@ -11,7 +11,7 @@ internal static class ListeningAddress
 {
     public const string Tcp = "akka.remote.dot-netty.tcp";
 
-    /// <summary>The names of the two settings, for error messages.</summary>
+    /// <summary>The names of Akka.Remote's hostname and port settings, for error messages.</summary>
     public const string HostAndPort = $"{Tcp}.hostname and .port";
 
     /// <summary>

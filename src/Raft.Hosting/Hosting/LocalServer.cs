@@ -20,8 +20,9 @@ internal sealed record LocalServer(int Port, string? TemporaryDirectory)
         "raft { heartbeat-timeout = 100ms, election-timeout = 100ms, leader-lease-timeout = 100ms }";
 
     /// <summary>
-    /// Prefers the same port at each start, derived from the data directory: the address is in the groups' logs, and partitions
-    /// are unreachable for several seconds after it has changed.
+    /// Creates the server for development. It prefers the same port at each start, derived from the data directory, because
+    /// its address is stored in the groups' logs, and a partitioned group is unreachable for several seconds after the
+    /// address has changed.
     /// </summary>
     public static LocalServer Development(Config given)
     {
@@ -36,7 +37,10 @@ internal sealed record LocalServer(int Port, string? TemporaryDirectory)
     public static bool IsConfigured(Config config) =>
         ListeningAddress.IsConfiguredIn(config) || SetsAny(config, "server-id", "servers", "client-only", "discovery");
 
-    /// <summary>Overrides each group's own section too, so that a test never reaches real servers or real data.</summary>
+    /// <summary>
+    /// Returns the configuration with the settings of this local server applied. It also overrides each group's own section,
+    /// so that a test never reaches real servers or real data.
+    /// </summary>
     public Config Apply(Config given, IEnumerable<string> groups)
     {
         var config = ConfigurationFactory.ParseString($$"""

@@ -47,9 +47,14 @@ internal sealed class PreparedServers : IDisposable
         }
     });
 
-    /// <summary>Creates the setup of an actor system. Loggers that its configuration names take precedence.</summary>
+    /// <summary>
+    /// Creates the Akka setup of an actor system. Loggers specified in the configuration take precedence over
+    /// <paramref name="logging"/>.
+    /// </summary>
     /// <param name="config">The system's configuration.</param>
-    /// <param name="logging">A <c>LoggerFactorySetup</c>, an <see cref="ApplicationLog"/>, or null for Akka's default.</param>
+    /// <param name="logging">
+    /// A <c>LoggerFactorySetup</c>, an <see cref="ApplicationLog"/>, or null for Akka's default.
+    /// </param>
     public static ActorSystemSetup SetupOf(Config config, Setup? logging)
     {
         var logger = logging is ApplicationLog ? typeof(ApplicationLog.Forwarder) : typeof(RateLimitingLogger);

@@ -50,7 +50,9 @@ public sealed class RaftBuilder
 
     internal Config Hocon { get; private set; } = Config.Empty;
 
-    /// <summary>The name of the servers' actor system, unless this server's address in <c>raft.servers</c> has another.</summary>
+    /// <summary>
+    /// The name of the servers' actor system, unless this server's address in <c>raft.servers</c> specifies a different name.
+    /// </summary>
     internal string SystemName { get; set; } = "raft";
 
     internal bool UsesApplicationActorSystem { get; private set; }
@@ -65,17 +67,23 @@ public sealed class RaftBuilder
 
     /// <summary>
     /// Adds a group that replicates your state machine. Inject <see cref="IRaftGroup{TCommand, TResult}"/> or
-    /// <see cref="RaftClient"/> with the name as the service key; the only group, or the one that <c>Raft:Group</c> names, needs
-    /// no key. With Akka.Hosting, <c>IRequiredActor&lt;TStateMachine&gt;</c> is the actor to send <see cref="Apply"/> to.
+    /// <see cref="RaftClient"/> with the name as the service key. No key is needed if there is only one group, or for the
+    /// group named by <c>Raft:Group</c>. With Akka.Hosting, <c>IRequiredActor&lt;TStateMachine&gt;</c> is the actor to send
+    /// <see cref="Apply"/> to.
     /// </summary>
-    /// <typeparam name="TStateMachine">The state machine. It is the actor's registry key if no other group has it.</typeparam>
-    /// <param name="name">The group's name: 1 to 64 characters out of A-Z a-z 0-9 . _ -</param>
+    /// <typeparam name="TStateMachine">
+    /// The state machine's type. It is also the key of the group's actor in Akka.Hosting's registry, unless another group
+    /// uses the same type.
+    /// </typeparam>
+    /// <param name="name">The group's name: 1 to 64 characters from A-Z a-z 0-9 . _ -</param>
     /// <param name="stateMachine">Creates an empty state machine. It is called again after each restart of the node.</param>
     /// <param name="types">
-    /// The types of commands, queries and results; all others are refused. An abstract class or an interface stands for the types
-    /// that it names by <c>[JsonDerivedType]</c>, or else for all types of its assembly that derive from it.
+    /// The types of commands, queries and results; all others are rejected. An abstract class or an interface includes the
+    /// types that it lists with <c>[JsonDerivedType]</c>, or else all types in its assembly that derive from it.
     /// </param>
-    /// <exception cref="ArgumentException">The name is malformed or taken, or an abstract type has no subtypes.</exception>
+    /// <exception cref="ArgumentException">
+    /// The name is invalid or already in use, or an abstract type has no subtypes.
+    /// </exception>
     public RaftBuilder AddGroup<TStateMachine>(string name, Func<TStateMachine> stateMachine, params Type[] types)
         where TStateMachine : class, IStateMachine
     {
@@ -96,14 +104,19 @@ public sealed class RaftBuilder
     }
 
     /// <summary>
-    /// Adds a state that is divided by key among many groups (docs/guide/partitions.md). Inject <see cref="PartitionClient"/>
-    /// with the name as the service key; the only partitioned group needs no key.
+    /// Adds a partitioned group, whose state is sharded by key across several Raft groups (docs/guide/partitions.md). Inject
+    /// <see cref="PartitionClient"/> with the name as the service key. No key is needed if there is only one partitioned
+    /// group.
     /// </summary>
-    /// <param name="name">The name: 1 to 52 characters out of A-Z a-z 0-9 . _ -</param>
-    /// <param name="partitions">The initial number of partitions, 1 to 256. Split or merge them later.</param>
-    /// <param name="stateMachine">Creates an empty in-memory state machine. Each of the 1,024 slots gets its own.</param>
+    /// <param name="name">The group's name: 1 to 52 characters from A-Z a-z 0-9 . _ -</param>
+    /// <param name="partitions">The initial number of partitions, 1 to 256. Partitions can be split or merged later.</param>
+    /// <param name="stateMachine">
+    /// Creates an empty in-memory state machine. Keys are hashed to 1,024 slots, and each slot gets its own instance.
+    /// </param>
     /// <param name="types">The types of commands, queries and results, as for <c>AddGroup</c>.</param>
-    /// <exception cref="ArgumentException">The name is malformed or taken, or an abstract type has no subtypes.</exception>
+    /// <exception cref="ArgumentException">
+    /// The name is invalid or already in use, or an abstract type has no subtypes.
+    /// </exception>
     public RaftBuilder AddPartitionedGroup(string name, int partitions, Func<IStateMachine> stateMachine, params Type[] types)
     {
         ArgumentNullException.ThrowIfNull(stateMachine);
@@ -111,10 +124,10 @@ public sealed class RaftBuilder
     }
 
     /// <summary>
-    /// Adds a partitioned group whose state machines publish their changes to watchers. Each slot has its own feed, which retains
-    /// a sixteenth of <c>Raft:Watch:MaxBytes</c>, and nothing from before a split or merge moved the slot.
+    /// Adds a partitioned group whose state machines publish their changes to watchers. Each key slot has its own change
+    /// feed, which retains a sixteenth of <c>Raft:Watch:MaxBytes</c>, and no changes from before a split or merge moved the
+    /// slot. <inheritdoc cref="AddPartitionedGroup(string, int, Func{IStateMachine}, Type[])"/>
     /// </summary>
-    /// <inheritdoc cref="AddPartitionedGroup(string, int, Func{IStateMachine}, Type[])"/>
     public RaftBuilder AddPartitionedGroup(
         string name, int partitions, Func<ChangeFeed, IStateMachine> stateMachine, params Type[] types)
     {
@@ -123,15 +136,22 @@ public sealed class RaftBuilder
     }
 
     /// <summary>
-    /// Adds a dictionary that all processes share (docs/guide/collections.md). Inject
-    /// <see cref="IReplicatedDictionary{TKey, TValue}"/>; if several have the same types, use the name as the service key.
+    /// Adds a replicated dictionary that all processes share (docs/guide/collections.md). Inject
+    /// <see cref="IReplicatedDictionary{TKey, TValue}"/>. If several dictionaries have the same key and value types, use the
+    /// name as the service key.
     /// </summary>
-    /// <param name="name">The dictionary's name: not empty, and without <c>/</c>.</param>
-    /// <param name="group">The group that holds it. The builder adds that group; several dictionaries may share it.</param>
-    /// <param name="partitions">Above 0: the group is partitioned, initially into this many. One dictionary stays in one
-    /// partition. It is enough to set it for one dictionary of the group.</param>
-    /// <exception cref="ArgumentException">A name is malformed or taken, or two dictionaries disagree on partitions.</exception>
-    /// <exception cref="NotSupportedException">The type of the keys or of the values is not supported.</exception>
+    /// <param name="name">The dictionary's name. It must not be empty or contain <c>/</c>.</param>
+    /// <param name="group">
+    /// The group that stores the dictionary. This method adds the group, and several dictionaries may share it.
+    /// </param>
+    /// <param name="partitions">
+    /// The group's initial number of partitions, or 0 (the default) for an unpartitioned group. Each dictionary is stored
+    /// entirely in one partition. It is enough to set this for one dictionary of the group.
+    /// </param>
+    /// <exception cref="ArgumentException">
+    /// A name is invalid or already in use, or two dictionaries of the group specify different numbers of partitions.
+    /// </exception>
+    /// <exception cref="NotSupportedException">The key or value type is not supported.</exception>
     public RaftBuilder AddDictionary<TKey, TValue>(string name, string group = DefaultDictionaryGroup, int partitions = 0)
         where TKey : notnull
         where TValue : notnull
@@ -142,17 +162,19 @@ public sealed class RaftBuilder
     }
 
     /// <summary>
-    /// Overlays the host's configuration with a dictionary of strings, with keys such as <c>Shop:Discount</c>.
-    /// <c>IOptionsMonitor</c> sees a change in every process. To write, inject
+    /// Adds a replicated dictionary of strings as a source of the host's configuration, with keys such as
+    /// <c>Shop:Discount</c>. <c>IOptionsMonitor</c> reports each change in every process. To write a setting, inject
     /// <c>IReplicatedDictionary&lt;string, string&gt;</c> with the name as the service key (docs/guide/collections.md).
     /// </summary>
     /// <param name="configuration">The host's configuration. Sources that you add later take precedence.</param>
     /// <param name="name">The dictionary's name.</param>
-    /// <param name="optional">False: no hosted service starts until the group has responded. True: the host starts at once
-    /// with the values of its other sources.</param>
-    /// <param name="group">The group that holds the dictionary.</param>
-    /// <exception cref="ArgumentException">A name is malformed or taken.</exception>
-    /// <exception cref="InvalidOperationException">The builder does not belong to <c>AddRaft</c>.</exception>
+    /// <param name="optional">
+    /// If <see langword="false"/> (the default), hosted services start only after the dictionary has been read. If
+    /// <see langword="true"/>, the host starts immediately with the values of its other sources.
+    /// </param>
+    /// <param name="group">The group that stores the dictionary.</param>
+    /// <exception cref="ArgumentException">A name is invalid or already in use.</exception>
+    /// <exception cref="InvalidOperationException">The builder was not created by <c>AddRaft</c>.</exception>
     public RaftBuilder AddSharedSettings(
         IConfigurationBuilder configuration,
         string name = "settings",
@@ -174,14 +196,19 @@ public sealed class RaftBuilder
     }
 
     /// <summary>
-    /// Adds locks, elections, semaphores and counters (docs/guide/locks.md). Inject <see cref="CoordinationClient"/>. When the
-    /// host has stopped its services and its actor system, the client releases what the process still holds.
+    /// Adds distributed locks, leader elections, semaphores and counters (docs/guide/locks.md). Inject
+    /// <see cref="CoordinationClient"/> to use them. After the host has stopped its services and its actor system, the client
+    /// releases any locks that the process still holds.
     /// </summary>
-    /// <param name="group">The group that holds them. The builder adds that group.</param>
-    /// <param name="settings">The time to live and the timeouts of this process's locks; null: the defaults.</param>
-    /// <param name="partitions">Above 0: the group is partitioned, initially into this many.</param>
-    /// <exception cref="ArgumentException">The name is malformed or taken.</exception>
-    /// <exception cref="InvalidOperationException">It was called before.</exception>
+    /// <param name="group">The group that stores the locks. This method adds the group.</param>
+    /// <param name="settings">
+    /// The time to live and the timeouts of this process's locks; <see langword="null"/> for the defaults.
+    /// </param>
+    /// <param name="partitions">
+    /// The group's initial number of partitions, or 0 (the default) for an unpartitioned group.
+    /// </param>
+    /// <exception cref="ArgumentException">The group's name is invalid or already in use.</exception>
+    /// <exception cref="InvalidOperationException">This method was already called on this builder.</exception>
     public RaftBuilder AddLocks(string group = DefaultLockGroup, CoordinationSettings? settings = null, int partitions = 0)
     {
         if (_locks is { } existing)
@@ -197,8 +224,9 @@ public sealed class RaftBuilder
     }
 
     /// <summary>
-    /// Adds settings in HOCON: the section <c>raft</c> (reference.conf), and <c>akka</c> for the servers' actor system. Later
-    /// calls take precedence over earlier ones, and the host's configuration section <c>Raft</c> over all of them.
+    /// Adds settings in HOCON: the <c>raft</c> section (see reference.conf), and the <c>akka</c> section for the servers'
+    /// actor system. Later calls take precedence over earlier ones, and the <c>Raft</c> section of the host's configuration
+    /// takes precedence over all of them.
     /// </summary>
     public RaftBuilder AddHocon(Config hocon)
     {
@@ -234,12 +262,14 @@ public sealed class RaftBuilder
     }
 
     /// <summary>
-    /// Runs servers and clients in the actor system of <c>AddAkka</c>, on its port, and reads that system's HOCON too. Use it for
-    /// discovery through the application's Akka.Cluster. By default they have an actor system of their own, which survives the
-    /// downing of the application's member and leaves the application's transport as it is. With this call, locks that are still
-    /// held at shutdown expire instead of being released.
+    /// Runs the Raft servers and clients in the actor system of <c>AddAkka</c>, on that system's port, and also reads that
+    /// system's HOCON. Use it for discovery through the application's Akka.Cluster. By default they run in a separate actor
+    /// system, which keeps running if the application's cluster member is downed, and does not affect the application's
+    /// transport. With this call, locks that are still held at shutdown expire instead of being released.
     /// </summary>
-    /// <param name="name">The name that is passed to <c>AddAkka</c>. It is part of the servers' addresses.</param>
+    /// <param name="name">
+    /// The actor system name that is passed to <c>AddAkka</c>. It is part of the servers' addresses.
+    /// </param>
     public RaftBuilder UseApplicationActorSystem(string name)
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
@@ -248,8 +278,9 @@ public sealed class RaftBuilder
     }
 
     /// <summary>
-    /// For tests: runs a single server on a free loopback port, in a temporary directory that is deleted when it stops. It
-    /// overrides the configured servers, storage and TLS, and accepts its first write within a fraction of a second.
+    /// Runs a single server for tests, on a free loopback port and in a temporary directory that is deleted when the server
+    /// stops. This overrides the configured servers, storage and TLS. The server accepts its first write within a fraction of
+    /// a second.
     /// </summary>
     public RaftBuilder UseTemporaryServer()
     {
@@ -317,7 +348,8 @@ public sealed class RaftBuilder
 
     private static Type[] ConcreteTypesOf(Type type)
     {
-        // A generic type, such as IReadOnlyList<Item>, is a collection: its assembly is not the application's.
+        // A generic type, such as IReadOnlyList<Item>, is a collection. Its assembly is not the application's, so it is not
+        // searched for subtypes.
         if (!type.IsAbstract || type.IsGenericType || JsonContract.DerivedTypes(type).Any())
         {
             return [type];

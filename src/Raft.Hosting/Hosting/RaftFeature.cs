@@ -3,13 +3,18 @@ using Akka.Hosting;
 
 namespace Raft.Hosting;
 
-/// <summary>The steps that another package, such as Raft.Persistence, adds to the start of a runtime.</summary>
-/// <param name="name">The builder's method that adds it, for error messages.</param>
+/// <summary>
+/// The startup hooks through which another package, such as Raft.Persistence, extends a <see cref="RaftRuntime"/>.
+/// </summary>
+/// <param name="name">The name of the builder method that adds the feature, for error messages.</param>
 internal abstract class RaftFeature(string name)
 {
     public string Name => name;
 
-    /// <summary>Fallback settings of the servers' actor system. Its keys below <c>raft</c> become valid settings.</summary>
+    /// <summary>
+    /// The feature's default settings for the servers' actor system. Keys that it defines below <c>raft</c> are accepted as
+    /// known settings.
+    /// </summary>
     public virtual Config Defaults => Config.Empty;
 
     /// <summary>Whether the feature requires a host with Akka.Hosting.</summary>

@@ -14,8 +14,8 @@ namespace Raft.Hosting;
 
 /// <summary>
 /// The servers and clients that a <see cref="RaftBuilder"/> has started in this process. In a host, inject it or call
-/// <see cref="Of"/>. Without a host, call <see cref="Start"/>, and pass the result as a setup to an actor system that uses Akka
-/// leases or Akka.Persistence. Thread-safe.
+/// <see cref="Of"/>. Without a host, call <see cref="Start"/>, and pass the result as an Akka <c>Setup</c> to an actor system
+/// that uses Akka leases or Akka.Persistence. Thread-safe.
 /// </summary>
 public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
 {
@@ -56,8 +56,11 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
     /// <summary>Whether this process runs no servers (<c>Raft:ClientOnly</c>).</summary>
     public bool IsClientOnly => Settings.IsClientOnly;
 
-    /// <summary>This process's client of the locks of <see cref="RaftBuilder.AddLocks"/>. It stops with the runtime.</summary>
-    /// <exception cref="InvalidOperationException">The builder has no locks.</exception>
+    /// <summary>
+    /// This process's client for the distributed locks that <see cref="RaftBuilder.AddLocks"/> added. It stops with the
+    /// runtime.
+    /// </summary>
+    /// <exception cref="InvalidOperationException"><c>AddLocks</c> was not called on the builder.</exception>
     public CoordinationClient Locks => _locks.Value;
 
     internal RuntimeSettings Settings { get; }
@@ -172,20 +175,23 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
         Settings.ClientOf(group, Settings.ContactsOf(group, ActorSystem));
 
     /// <summary>
-    /// Returns the client for a dictionary. In a partitioned group, the whole dictionary is in one slot, so that transactions
-    /// and the order of changes still work.
+    /// Returns the client for a dictionary. In a partitioned group, the whole dictionary is stored in one hash slot, so that
+    /// transactions stay atomic and changes stay ordered.
     /// </summary>
     internal RaftClient ClientOfDictionary(string name) => Builder.GroupOfDictionary(name) is { } group
         ? Require(group).IsPartitioned ? GetPartitionClient(group).For(name) : GetClient(group)
         : throw new InvalidOperationException($"The Raft builder has no dictionary '{name}'; call AddDictionary.");
 
-    /// <summary>Creates another lock owner, with a time to live of its own. The caller stops it.</summary>
+    /// <summary>
+    /// Creates an additional lock client, which is a separate lock owner with its own time to live. The caller must stop it.
+    /// </summary>
     internal CoordinationClient CreateLockClient(CoordinationSettings? settings) => Builder.Locks is { Group: var group }
         ? Require(group).IsPartitioned
             ? new CoordinationClient(GetPartitionClient(group).For, settings)
             : new CoordinationClient(GetClient(group), settings)
         : throw new InvalidOperationException("The Raft builder has no locks; call AddLocks.");
 
+    /// <summary>Stops the lock client and the runtime's own actor system. Idempotent.</summary>
     /// <param name="releasesLocks">
     /// False if code may still be running under a lock. The locks are then left to expire.
     /// </param>
@@ -225,7 +231,7 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
 
     private async Task TerminateAsync()
     {
-        // The host's shutdown timeout does not cut this short: the phases have timeouts of their own.
+        // The host's shutdown timeout does not apply here, because each coordinated shutdown phase has its own timeout.
         await CoordinatedShutdown.Get(ActorSystem).Run(CoordinatedShutdown.ClrExitReason.Instance).ConfigureAwait(false);
 
         // The last phase can time out, and the files are closed only when the system has terminated, so wait for that too.

@@ -33,12 +33,12 @@ internal static class RaftServices
         services.TryAddSingleton(static provider => DefaultPartitionClient(provider.GetRequiredService<RaftRuntime>()));
         services.TryAddSingleton(typeof(IRaftGroup<,>), typeof(RaftGroup<,>));
 
-        // The first hosted service is created and started first, and stopped last.
+        // Register Raft as the first hosted service, so that it is created and started first, and stopped last.
         services.Insert(0, ServiceDescriptor.Singleton<IHostedService>(Configured));
         services.AddRaftHealthChecks(builder);
         services.ConfigureActorSystemBeforeCreation();
 
-        // These do nothing unless the application turns OpenTelemetry on.
+        // These OpenTelemetry registrations have no effect unless the application enables OpenTelemetry.
         services.ConfigureOpenTelemetryMeterProvider(
             static metrics => metrics.AddMeter(RaftTelemetry.MeterName, CertificateMeter.Name));
         services.ConfigureOpenTelemetryTracerProvider(static traces => traces.AddSource(RaftTelemetry.ActivitySourceName));
@@ -91,8 +91,8 @@ internal static class RaftServices
 
     private static void AddRaftHealthChecks(this IServiceCollection services, RaftBuilder builder)
     {
-        // Insert this first, because Akka.Hosting copies its builder's checks only once, and features add their checks to
-        // that builder.
+        // Insert Raft's health check configuration first, because Akka.Hosting copies the checks from its builder only once,
+        // and features add their checks to that builder.
         services.AddHealthChecks();
         services.Insert(0, ServiceDescriptor.Singleton<IConfigureOptions<HealthCheckServiceOptions>>(provider =>
             new ConfigureOptions<HealthCheckServiceOptions>(options =>

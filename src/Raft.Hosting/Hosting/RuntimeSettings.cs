@@ -12,10 +12,11 @@ namespace Raft.Hosting;
 /// <summary>The settings of a runtime, merged from all sources and validated before anything touches a disk or a port.</summary>
 internal sealed class RuntimeSettings
 {
-    /// <summary>The section of the host's configuration.</summary>
+    /// <summary>The name of the Raft section in the host's configuration.</summary>
     public const string SectionName = "Raft";
 
-    // Lost messages and connections are normal in a group, and its own log says when they matter.
+    // Dead letters and lost connections are normal in a Raft group, so Akka's logging of them is disabled. Raft logs them
+    // itself when they matter.
     private const string OwnSystemDefaults = "akka { log-dead-letters = off, remote.log-remote-lifecycle-events = off }";
 
     private readonly SectionReader? _reader;
@@ -40,7 +41,8 @@ internal sealed class RuntimeSettings
         Config = Config.Empty;
         var given = WithSettingPaths(() => _reader?.Read() ?? hocon);
 
-        // The section's own keys have been checked by now, so these errors are about HOCON and keep its paths.
+        // The .NET configuration section has already been validated, so any unknown key here comes from HOCON and is reported
+        // with its HOCON path.
         RequireKnownKeys(given, reference);
         WithSettingPaths(() =>
         {
@@ -78,7 +80,10 @@ internal sealed class RuntimeSettings
     /// <summary>This server's address in <c>raft.servers</c>; null for a client, or a server that waits to be added.</summary>
     public Address? OwnAddress { get; private set; }
 
-    /// <summary>Returns the contacts of a group's client. A server's own address is first: it needs no connection.</summary>
+    /// <summary>
+    /// Returns the addresses that a group's client contacts. If this process runs a server, its address is first, because it
+    /// needs no network connection.
+    /// </summary>
     public ImmutableArray<string> ContactsOf(string group, ActorSystem system) => IsClientOnly
         ? _addresses[group]
         : [.. _addresses[group].Prepend(((ExtendedActorSystem)system).Provider.DefaultAddress.ToString())];
@@ -132,7 +137,7 @@ internal sealed class RuntimeSettings
     {
         var types = given.GetStringList("raft.types", []).Concat(Builder.Types.Select(static one => one.AssemblyQualifiedName!));
 
-        // One document for all groups: each lookup of a section merges every fallback again.
+        // Put all group sections in one HOCON document, because each section lookup merges every fallback again.
         var sections = string.Join('\n', Builder.Groups.Select(group => SectionOf(group, given)));
         var config = NoShutdownHook
             .WithFallback(Builder.Types.Count == 0 ? Config.Empty : $"raft.types = [{string.Join(", ", types.Select(Quote))}]")

@@ -39,6 +39,7 @@ internal sealed partial class SectionReader(
     private readonly Config _fallback =
         TlsOf(root.GetSection("Tls")).WithSafeFallback(HoconOf(root.GetSection("Hocon"))).WithSafeFallback(hocon);
 
+    /// <summary>Converts the configuration section to HOCON, with the application's HOCON as a fallback.</summary>
     /// <exception cref="RaftConfigurationException">A key is unknown, or a value is malformed.</exception>
     public Config Read()
     {

@@ -43,13 +43,13 @@ public sealed class PartitionClient
         Start(system, settings, $"partition-client-{settings.Group}");
 
     /// <summary>
-    /// Returns the client for a key's commands and queries. They go to the state machine of the key's slot, which it shares
-    /// with other keys. The index and term in a response are those of the partition that served the request.
+    /// Returns the client for a key's commands and queries. They go to the state machine of the key's hash slot, which other
+    /// keys share. The index and term in a response are those of the partition that served the request.
     /// </summary>
     /// <param name="key">The key, which is hashed to a slot by <see cref="Slots.Of"/>.</param>
     public RaftClient For(string key) => _slots[Slots.Of(key)];
 
-    /// <summary>Returns the client of a slot, for example to send a query to every slot.</summary>
+    /// <summary>Returns the client of one hash slot of the key space, for example to send a query to every slot.</summary>
     /// <param name="slot">The slot number, from 0 to 1,023.</param>
     /// <exception cref="ArgumentOutOfRangeException">The slot number is out of range.</exception>
     public RaftClient ForSlot(int slot) =>
@@ -77,10 +77,12 @@ public sealed class PartitionClient
         return SurveyReport.Of(map, await ClientSurvey.RunAsync(_groups, map, cancellationToken).ConfigureAwait(false));
     }
 
-    /// <summary>Compares the replicas of one partition, as <see cref="RaftClient.VerifyReplicasAsync"/> does.</summary>
+    /// <summary>
+    /// Compares the state of one partition's replicas, as <see cref="RaftClient.VerifyReplicasAsync"/> does.
+    /// </summary>
     /// <param name="partition">The partition's ID in the map.</param>
     /// <param name="source">See <see cref="Actors.Protocol.VerifyReplicas.Source"/>; none by default.</param>
-    /// <param name="cancellationToken">Cancels the wait, but not the check.</param>
+    /// <param name="cancellationToken">Cancels the wait, but not the comparison.</param>
     /// <exception cref="RaftRequestException">
     /// The partition does not exist, or there was no result within 10 minutes.
     /// </exception>
@@ -142,11 +144,11 @@ public sealed class PartitionClient
         ChangeAsync(new CancelReshaping(), cancellationToken);
 
     /// <summary>
-    /// Drains leaders or replicas from a server, or returns it to full service. The servers carry this out in the background.
-    /// Idempotent.
+    /// Drains leaders or replicas from a server, or returns it to full service. The transfers and moves run in the
+    /// background. Idempotent.
     /// </summary>
     /// <param name="server">The server's ID.</param>
-    /// <param name="use">The roles that the server may have from now on.</param>
+    /// <param name="use">Whether the server may host replicas and lead partitions from now on.</param>
     /// <param name="cancellationToken">Cancels the wait. The request may still be applied.</param>
     /// <returns>The updated map.</returns>
     /// <exception cref="RaftRequestException">The request was refused, or its outcome is unknown.</exception>
@@ -161,8 +163,8 @@ public sealed class PartitionClient
     }
 
     /// <summary>
-    /// Whether a client was returned by <see cref="For"/>. Only those clients have an actor reference that wraps each
-    /// request.
+    /// Whether a client is bound to one hash slot, as those from <see cref="For"/> and <see cref="ForSlot"/> are. Only such
+    /// clients have an actor reference that wraps each request.
     /// </summary>
     internal static bool IsSlotClient(RaftClient client) => client.Actor is WrappingRef;
 
@@ -180,8 +182,8 @@ public sealed class PartitionClient
     }
 
     /// <summary>
-    /// Returns a proxy for a replica of a slot's partition, selected by its position in the map. It drops messages while no
-    /// such replica exists.
+    /// Returns a proxy for one replica of the partition that owns a hash slot, selected by its position in the partition's
+    /// replica list. The proxy drops messages while no such replica exists.
     /// </summary>
     internal IActorRef ReplicaOf(int slot, int position) =>
         new WrappingRef(

@@ -10,10 +10,10 @@ namespace Raft.Persistence.Client;
 internal readonly record struct ReadPoint(long Index, StateVersion? Version);
 
 /// <summary>
-/// Wakes the live queries of a process when their topics change. While any query waits, each server has one outstanding long
-/// poll, which it completes on its next change. The first response wins, so a crashed, partitioned or lagging server causes
-/// no delay. A periodic probe of the group covers what long polls cannot report: a log that was replaced by a restore, and
-/// changes that no polled server has.
+/// Wakes a process's live persistence queries when the persistence ID or tag that they follow (their topic) changes. While
+/// any query waits, each server has one outstanding long poll, which it completes on its next change. The first response
+/// wins, so a crashed, disconnected or lagging server causes no delay. A periodic read of the group detects what long polls
+/// cannot report: a log that was replaced by a restore, and changes that no polled server has.
 /// </summary>
 /// <param name="servers">The servers to poll. These references follow the client's view of the group.</param>
 /// <param name="probe">Reads the group's state linearizably; returns null if the group is temporarily unavailable.</param>
@@ -29,7 +29,8 @@ internal sealed class ChangeSignal(ImmutableArray<IActorRef> servers, Func<Task<
     private readonly Dictionary<int, TaskCompletionSource> _waiters = [];
     private readonly long[] _changedAt = new long[Topics.Count];
 
-    // Up to this index, any topic may have changed. Above it and below _nextIndex, _changedAt records all changes.
+    // Up to this log index, any persistence ID or tag may have changed. Above it and below _nextIndex, _changedAt records all
+    // changes.
     private long _untrackedUpTo;
     private long _nextIndex;
 
@@ -39,14 +40,15 @@ internal sealed class ChangeSignal(ImmutableArray<IActorRef> servers, Func<Task<
     private StateVersion _newestRead;
     private bool _hasDiverged;
 
-    // Incremented when the indexes above become invalid, which ends all waits and long polls of earlier generations.
+    // Incremented when the tracked log indexes become invalid, which ends all waits and long polls of earlier generations.
     private int _generation;
     private int _waitingQueries;
     private bool _isProbing;
     private bool _isClosed;
 
     /// <summary>
-    /// Completes when a topic may have changed since a read, or when the caller must read again to observe a failure.
+    /// Completes when a topic (a hashed persistence ID or tag) may have changed since the given read, or when the caller must
+    /// read again to observe a failure.
     /// </summary>
     public async Task WaitAsync(int topic, ReadPoint read, CancellationToken cancellationToken)
     {
@@ -128,8 +130,8 @@ internal sealed class ChangeSignal(ImmutableArray<IActorRef> servers, Func<Task<
             await round.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (!round.IsCompletedSuccessfully)
             {
-                // The failure is not transient, as during a restore. Wake the queries, so that each hits the failure in its
-                // own read and reports it.
+                // The probe failed permanently, for example because a backup is being restored. Wake the queries, so that
+                // each hits the failure in its own read and reports it.
                 lock (_lock)
                 {
                     Reset();
@@ -144,7 +146,8 @@ internal sealed class ChangeSignal(ImmutableArray<IActorRef> servers, Func<Task<
         var nextBefore = Volatile.Read(ref _nextIndex);
         await Task.Delay(probeInterval).ConfigureAwait(false);
 
-        // Capture this before the read: the result is guaranteed to include only what was known before the read began.
+        // Capture the newest known index and version before the probe, because a linearizable read is guaranteed to reflect
+        // only what was known before it began.
         (long Index, StateVersion Version) known;
         lock (_lock)
         {
@@ -169,7 +172,7 @@ internal sealed class ChangeSignal(ImmutableArray<IActorRef> servers, Func<Task<
                 return;
             }
 
-            // The log has grown, and no long poll has reported anything for a whole interval.
+            // The log has grown, but no long poll has reported a change for a whole probe interval, so wake all queries.
             WakeAll(current.Index);
             _nextIndex = current.Index + 1;
         }
@@ -249,7 +252,7 @@ internal sealed class ChangeSignal(ImmutableArray<IActorRef> servers, Func<Task<
         }
     }
 
-    /// <summary>Wakes all queries and discards all cached knowledge of the log.</summary>
+    /// <summary>Wakes all queries, and resets the tracked log indexes and state version.</summary>
     private void Reset()
     {
         if (!_isClosed)

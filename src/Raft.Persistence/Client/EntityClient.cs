@@ -45,7 +45,7 @@ internal sealed class EntityClient
 
     public EntitySettings Settings { get; }
 
-    /// <summary>The slots of the group's entities; null if the group is not a partition.</summary>
+    /// <summary>The range of hash slots that this partition serves; null if the group is not a partition.</summary>
     public SlotRange? Slots { get; }
 
     /// <summary>The group's quoted name, for error messages.</summary>
@@ -121,7 +121,8 @@ internal sealed class EntityClient
             return (Expect<T>(versioned.Result), new ReadPoint(read.Index, version));
         }
 
-        // Servers of 0.1.0 support only the plain query. Any other refusal will recur, and is thrown then.
+        // Servers of release 0.1.0 reject the versioned read, so fall back to the plain query. A rejection for any other
+        // reason recurs below and is thrown there.
         read = await ReadAsync(query, null, cancellationToken).ConfigureAwait(false);
         return (DecodeResult<T>(read.Result), new ReadPoint(read.Index, null));
     }

@@ -15,7 +15,7 @@ namespace Raft.Persistence.Client;
 /// <param name="partitions">The partition client; null if there are no partitions.</param>
 internal sealed class EntityGroups(ImmutableArray<EntityClient> all, PartitionClient? partitions)
 {
-    // A partition has three or five replicas, so at least one of any three is running while it has a majority.
+    // A partition has three or five replicas, so while a majority is running, any three replicas include a running one.
     private const int ReplicasToPoll = 3;
 
     private static readonly TimeSpan HealthTimeout = TimeSpan.FromSeconds(3);

@@ -42,7 +42,8 @@ internal sealed class EntitySettings
         ConfigurationFactory.FromResource("Raft.Persistence.reference.conf", typeof(EntitySettings).Assembly);
 
     /// <summary>
-    /// The name of the only group, or of the map's group including the number of partitions, such as <c>entities-16</c>.
+    /// The Raft group's name. With partitions, it names the partition map's group and includes the partition count, such as
+    /// <c>entities-16</c>.
     /// </summary>
     public string Group { get; }
 
@@ -61,7 +62,7 @@ internal sealed class EntitySettings
 
     public int MaxCommandBytes { get; }
 
-    /// <summary>The bytes available for writes in one command.</summary>
+    /// <summary>The maximum total size of the entity writes in one command, in bytes.</summary>
     public int MaxWriteBytes => MaxCommandBytes - Messages.EntityLimits.AppendOverhead;
 
     public int MaxWaitingBytes { get; }

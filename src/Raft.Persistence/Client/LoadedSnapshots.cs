@@ -15,7 +15,8 @@ internal sealed class LoadedSnapshots
     public void Record(IActorRef actor, FindSnapshot query) => _queries.AddOrUpdate(actor, query);
 
     /// <summary>
-    /// Removes and returns the query from an actor's last load; null if it has loaded nothing since its last replay.
+    /// Removes and returns the query that finds snapshots newer than the one that an actor loaded; null if the actor has
+    /// attempted no load since its last replay.
     /// </summary>
     public FindSnapshot? Take(IActorRef actor) => _queries.Remove(actor, out var query) ? query : null;
 }

@@ -9,7 +9,10 @@ namespace Raft.Persistence.Client;
 /// </summary>
 internal sealed class SnapshotClient(EntityClient client)
 {
-    /// <summary>Splits a snapshot into parts and sets the header's part count. The caller fills in the revisions.</summary>
+    /// <summary>
+    /// Splits a snapshot into one save command per part, and sets the header's part count. The caller sets each command's
+    /// expected revision.
+    /// </summary>
     public static IEnumerable<SaveSnapshotPart> Split(string entity, SnapshotHeader header, ReadOnlyMemory<byte> bytes, int size)
     {
         var change = Guid.NewGuid();

@@ -16,8 +16,8 @@ internal sealed class UnstoredSequenceNumbers
     public void Record(IActorRef actor, string entity, long stored) => _stored.AddOrUpdate(actor, new Stored(entity, stored));
 
     /// <summary>
-    /// Removes an actor after it has recovered or its last event was stored. No other incarnation can use a lower sequence
-    /// number then.
+    /// Stops tracking an actor after it has recovered or its last event was stored. From then on, no other incarnation can
+    /// store an event at or below the actor's sequence number.
     /// </summary>
     public void Remove(IActorRef actor) => _stored.Remove(actor);
 

@@ -1,8 +1,8 @@
 namespace Raft.Persistence.Client;
 
 /// <summary>
-/// Counts the bytes that are queued for each group; used by a single actor. An unavailable partition may use up all of
-/// <c>max-waiting-bytes</c>, so every other partition is still guaranteed its share of it. The total is therefore at most
+/// Counts the bytes that are queued for each group; used by a single actor. Each partition may always queue its equal share
+/// of <c>max-waiting-bytes</c>, even if an unavailable partition has used up the whole limit. The total is therefore at most
 /// twice the setting.
 /// </summary>
 internal sealed class WaitingBytes(EntityGroups groups)

@@ -22,6 +22,7 @@ internal sealed class PendingEntityWrite : INoSerializationVerificationNeeded
     private int _storedCount;
     private int _chunkEnd;
 
+    /// <summary>Serializes the events of a write request.</summary>
     /// <param name="request">The write request.</param>
     /// <param name="encode">Adapts and serializes an event. An exception rejects the event's atomic write.</param>
     /// <param name="maxSize">The bytes available in one command.</param>
@@ -56,7 +57,7 @@ internal sealed class PendingEntityWrite : INoSerializationVerificationNeeded
 
     public TimeSpan Arrival { get; }
 
-    /// <summary>The persistence id; null if the request has only deferred handlers.</summary>
+    /// <summary>The persistence ID; null if the request has no events and only carries <c>DeferAsync</c> handlers.</summary>
     public string? Entity { get; set; }
 
     /// <summary>The index of the entity's group in <see cref="EntityGroups.All"/>.</summary>
@@ -73,7 +74,7 @@ internal sealed class PendingEntityWrite : INoSerializationVerificationNeeded
     /// <summary>The highest sequence number that the writer knows to be stored.</summary>
     public long After { get; set; }
 
-    /// <summary>The chunk to send next.</summary>
+    /// <summary>The events to send in the next command.</summary>
     public EntityWrite Chunk { get; private set; } = null!;
 
     public int ChunkSize { get; private set; }
@@ -137,7 +138,8 @@ internal sealed class PendingEntityWrite : INoSerializationVerificationNeeded
         }
     }
 
-    // Access by index, because most of these lists have one event and an enumerator would be a needless allocation.
+    // Access the events by index, because most atomic writes have a single event and an enumerator would be a needless
+    // allocation.
     private static IPersistentRepresentation EventOf(AtomicWrite atom, int index) =>
         ((IImmutableList<IPersistentRepresentation>)atom.Payload)[index];
 

@@ -131,9 +131,9 @@ internal sealed class RaftJournal : WriteJournalBase
     }
 
     /// <summary>
-    /// Whether the first events were replaced by a newer snapshot after the actor loaded its own. The actor would then
-    /// continue with the correct sequence number but a wrong state. A gap alone is not an error, because entities may delete
-    /// events without a snapshot.
+    /// Whether another incarnation saved a newer snapshot, and deleted the first events to replay, after this actor loaded
+    /// its snapshot. The actor would then continue with the correct sequence number but a wrong state. A gap alone is not an
+    /// error, because entities may delete events without a snapshot.
     /// </summary>
     private async Task<bool> HasMissedSnapshotAsync(ReplayMessages replay, HistoryPage first) =>
         _groups.Loaded.Take(replay.PersistentActor) is { } newer && newer.Entity == replay.PersistenceId

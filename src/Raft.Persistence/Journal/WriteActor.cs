@@ -19,8 +19,8 @@ internal sealed record Recovered(IActorRef Actor, string Entity, long SnapshotNu
 /// <summary>
 /// Batches writes, sends them to their groups and responds to the persistent actors. Each entity has one write in flight at a
 /// time. Whenever a group is below its limit of batches in flight, all its ready writes are sent as one command, so a lone
-/// write goes out immediately and concurrent writes share a commit. The actor runs no application code, because a response
-/// may run it on one of the server's threads.
+/// write goes out immediately and concurrent writes share a commit. The actor runs no application code, because it may be
+/// executed inline on the Raft server thread that delivers a response.
 /// </summary>
 internal sealed class WriteActor(EntityGroups groups) : UntypedActor
 {
@@ -64,7 +64,8 @@ internal sealed class WriteActor(EntityGroups groups) : UntypedActor
 
     private void OnWrite(PendingEntityWrite write)
     {
-        // Queue deferred handlers under their actor's entity, so that they cannot overtake its events.
+        // A request without events (only DeferAsync handlers) is queued under its actor's persistence ID, so that it cannot
+        // overtake the actor's earlier events.
         write.Entity ??= _latest.GetValueOrDefault(write.Actor)?.Entity ?? string.Empty;
         _latest[write.Actor] = write;
         write.GroupIndex = groups.IndexOf(write.Entity);
@@ -132,8 +133,8 @@ internal sealed class WriteActor(EntityGroups groups) : UntypedActor
         pipeline.IsFlushDue = false;
         while (pipeline.AvailableBatches > 0 && DequeueBatch(pipeline.Ready) is { Count: > 0 } writes)
         {
-            // Use the oldest write's deadline; newer writes are retried if it passes. The lower bound keeps many distinct
-            // deadlines from causing as many commands.
+            // Use the oldest write's deadline for the batch; newer writes are retried if it passes. Wait at least
+            // resend-after, so that writes with slightly different deadlines do not each cause a retry.
             var remaining = writes.Min(static write => write.Arrival) + _settings.WriteTimeout - groups.Now;
             pipeline.AvailableBatches--;
             groups.Metrics.RecordCommand();
@@ -265,7 +266,8 @@ internal sealed class WriteActor(EntityGroups groups) : UntypedActor
 
     private void TrackUnstored(PendingEntityWrite write)
     {
-        // A write that follows a failed one has no reliable last stored sequence number.
+        // Skip a write that has no events, or that follows a failed write, because its last stored sequence number is
+        // unreliable.
         if (write.FirstNumber == 0 || _incarnations.EarlierFailureOf(write) is not null)
         {
             return;

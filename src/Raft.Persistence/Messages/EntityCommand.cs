@@ -27,7 +27,8 @@ internal sealed record DeleteEvents(string Entity, long To) : EntityCommand;
 /// <param name="Entity">The persistence ID.</param>
 /// <param name="Change">The ID of one save, shared by all its parts, or of one deletion.</param>
 /// <param name="Revision">
-/// The expected revision, from <see cref="EntityState"/> or the last result. 0 is a safe guess.
+/// The expected revision, from <see cref="EntityState"/> or the last result. If it is unknown, pass 0: a mismatch changes
+/// nothing and returns the current revision.
 /// </param>
 internal abstract record SnapshotChange(string Entity, Guid Change, long Revision) : EntityCommand;
 

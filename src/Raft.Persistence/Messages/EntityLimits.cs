@@ -15,10 +15,14 @@ internal static class EntityLimits
     /// <summary>The maximum length of a manifest, in characters. It allows for the long names of generic types.</summary>
     public const int MaxManifestLength = 8192;
 
-    /// <summary>The maximum size of an event or a snapshot part. Each must fit in one block of a state transfer.</summary>
+    /// <summary>
+    /// The maximum size of an event or a snapshot part, in bytes. Each must fit in one block of a state transfer.
+    /// </summary>
     public const int MaxItemBytes = 3 * 1024 * 1024;
 
-    /// <summary>The maximum page size. A query that requests more is capped at this size.</summary>
+    /// <summary>
+    /// The maximum size of one page of query results, in bytes. A query that requests more is capped at this size.
+    /// </summary>
     public const int MaxPageBytes = 1024 * 1024;
 
     /// <summary>The maximum size of an <see cref="AppendEvents"/> command without its writes, in bytes.</summary>

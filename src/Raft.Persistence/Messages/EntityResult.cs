@@ -13,8 +13,8 @@ internal enum EntityWriteStatus : byte
     Refused,
 
     /// <summary>
-    /// It is unknown whether an earlier attempt was stored, because the entity has advanced and the event that would show it
-    /// was deleted.
+    /// It is unknown whether an earlier attempt was stored, because the entity has since deleted the event whose writer ID
+    /// would prove it.
     /// </summary>
     Unknown,
 
@@ -43,7 +43,10 @@ internal sealed record EntityState(long Highest, long DeletedTo, long Revision) 
 /// <summary>The snapshot change was applied. The next change must pass this revision.</summary>
 internal sealed record SnapshotsChanged(long Revision) : EntityResult;
 
-/// <summary>The revision was stale, so this attempt changed nothing. Start again from part 0 with this revision.</summary>
+/// <summary>
+/// The snapshot change was rejected because its expected revision was stale. Start again from part 0 with the revision in
+/// this result.
+/// </summary>
 internal sealed record RevisionOutdated(long Revision) : EntityResult;
 
 /// <summary>A page of one entity's events, ordered by sequence number.</summary>
@@ -87,7 +90,7 @@ internal sealed record StartFound(long After, long Missing) : EntityResult;
 /// </summary>
 internal sealed record EntityPage(ImmutableArray<string> Entities, long Total) : EntityResult;
 
-/// <summary>The size of a server's state.</summary>
+/// <summary>The statistics of a server's entity store.</summary>
 /// <param name="Entities">The number of persistence IDs.</param>
 /// <param name="LastPosition">The last event's position; see <see cref="OffsetEpoch"/>.</param>
 /// <param name="Bytes">The size of this server's database.</param>
@@ -100,12 +103,12 @@ internal sealed record EntityStatistics(long Entities, long LastPosition, long B
 internal sealed record Versioned(StateVersion Version, EntityResult Result) : EntityResult;
 
 /// <summary>
-/// The version of a group's state. It distinguishes later states of the same group from those of a replacement group. The
-/// default value is the empty state.
+/// The version of a group's entity state. It lets a query detect that the group was restored or replaced between two reads.
+/// The default value is the empty state.
 /// </summary>
 /// <param name="Backup">The ID of the backup that the group was restored from, or empty.</param>
 /// <param name="LastPosition">The last event's position.</param>
-/// <param name="Changes">The number of all other changes.</param>
+/// <param name="Changes">The number of changes other than appended events.</param>
 internal readonly record struct StateVersion(Guid Backup, long LastPosition, long Changes)
 {
     /// <summary>The group's identity, which the client adds; null if it is unknown or the local server responded.</summary>

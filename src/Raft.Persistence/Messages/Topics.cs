@@ -9,15 +9,19 @@ namespace Raft.Persistence.Messages;
 /// </summary>
 internal static class Topics
 {
-    /// <summary>The number of topics, which is their exclusive upper bound.</summary>
+    /// <summary>
+    /// The number of hash buckets (topics) for persistence IDs and tags. Topics range from 0 to this value, exclusive.
+    /// </summary>
     public const int Count = 1 << 14;
 
-    /// <summary>The topic that is included in every change.</summary>
+    /// <summary>
+    /// The wildcard topic, which is included in every change. Queries over all events or all persistence IDs wait on it.
+    /// </summary>
     public const int Any = 0;
 
     /// <summary>
-    /// Hashes a name to a topic. It uses FNV-1a because all processes must agree, and <see cref="string.GetHashCode()"/>
-    /// differs between them.
+    /// Hashes a persistence ID or tag to a topic number. It uses FNV-1a because all processes must agree, and
+    /// <see cref="string.GetHashCode()"/> differs between them.
     /// </summary>
     public static int Of(string name)
     {

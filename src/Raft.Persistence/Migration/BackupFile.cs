@@ -41,7 +41,8 @@ internal sealed class BackupFile : IDisposable
                     $"{path} holds only part of a backup, because its restore never finished. Use the original backup.");
             }
 
-            // The bookmark identifies the group and the log index, so its hash identifies the backup.
+            // The bookmark stored with the last commit identifies the Raft group and the applied log index, so its hash
+            // identifies the backup.
             var bookmark = StateRow.ReadBookmark(database);
             (Id, Partition) = (new Guid(SHA256.HashData(bookmark).AsSpan(0, 16)), FixedPartitionMachine.PartitionOf(bookmark));
         }
@@ -104,7 +105,8 @@ internal sealed class BackupFile : IDisposable
         var events = _rows.Events(null, 0).Select(static found => found.Row).OfType<EventRow>().Where(IsMissing)
             .Select(row => new StoredEvent(row.Position, _rows.NameOf(row.Entity), row.Writer, row.Data));
 
-        // Restoring events raises the highest sequence number. Only an import can have left it above the last event's.
+        // Restoring an entity's events also restores its highest sequence number, unless an import left that number above the
+        // last event's. Such entities need an extra item.
         var raised = _rows.Heads(0).Where(head => head.Highest > head.DeletedTo && !_rows.HasEventAtHighest(head));
         var commands = Entities(_rows.Heads(0), static head => head.DeletedTo)
             .Concat(events.InBatches(maxBytes, static stored => stored.Size).Select(batch => none with { Events = batch }))

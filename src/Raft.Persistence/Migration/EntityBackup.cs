@@ -134,12 +134,12 @@ public static class EntityBackup
                     $"None of the files is a backup of group {missing.Name}. Pass one backup of each partition.");
             }
 
-            // Dry run: out-of-order items change nothing, but a partition that is in use refuses them. This fails before any
-            // other partition is locked for the restore.
+            // Dry run: a restore command with a wrong item count changes nothing, but a partition that already has data
+            // rejects it. The restore thus fails before any other partition is locked for it.
             await SendToAllAsync(after: int.MaxValue).ConfigureAwait(false);
 
-            // Start the restore on all partitions first, so that none looks empty to its entities while another is being
-            // restored.
+            // Start the restore on all partitions first, so that no entity can recover from, or write to, a still empty
+            // partition while another is being restored.
             var begun = await SendToAllAsync(after: 0).ConfigureAwait(false);
             foreach (var (one, progress) in groups.All.Zip(begun))
             {
@@ -158,8 +158,8 @@ public static class EntityBackup
     }
 
     /// <summary>
-    /// Verifies the write-ahead log, with retries. A concurrent checkpoint may rewrite its mark between the two reads, so
-    /// only a persistent mismatch is corruption.
+    /// Verifies the write-ahead log, with retries. A concurrent checkpoint may update the checkpoint progress file after the
+    /// WAL was read, so only a persistent mismatch is corruption.
     /// </summary>
     private static void VerifyWal(Database source)
     {
@@ -173,7 +173,7 @@ public static class EntityBackup
             }
             catch (StateDamagedException) when (attempt < MaxWalAttempts)
             {
-                // The last attempt throws.
+                // Retry. The exception from the last attempt propagates.
             }
         }
     }
@@ -232,7 +232,8 @@ public static class EntityBackup
                 progress = await group.ApplyAsync<RestoreProgress>(command, null, cancellationToken).ConfigureAwait(false);
                 if (progress.Items != command.After + command.Count)
                 {
-                    // A command from another run was applied in between, so resume from the group's progress.
+                    // A command from another run of the restore was applied in between, so resume from the item count that
+                    // the group reported.
                     break;
                 }
             }
@@ -240,8 +241,8 @@ public static class EntityBackup
     }
 
     /// <summary>
-    /// Finds the group that a database belongs to. A new replica records its partition with its first commit, so this may
-    /// have to wait for it.
+    /// Finds the group that a database belongs to. A new replica records its partition only with its first commit, so this
+    /// method may wait for that commit.
     /// </summary>
     private static async Task<EntityClient> OwnerOfAsync(
         EntityGroups groups, Database source, CancellationToken cancellationToken)

@@ -32,7 +32,7 @@ internal sealed class EntityImport(IEntitySource source, EntityClient group, str
         var highest = await source.HighestAsync(entity, cancellationToken).ConfigureAwait(false);
         var first = await ApplyAsync(new ImportEvents(entity, 0, [], 0)).ConfigureAwait(false);
 
-        // Copy snapshots first, so that an entity whose last sequence number was imported is complete when it resumes
+        // Copy snapshots before events, so that an entity whose last event was imported has all of its data when it resumes
         // writing.
         var result = first is EntityState begun ? await CopySnapshotsAsync(begun.Revision).ConfigureAwait(false) ?? first : first;
         while (result is EntityState state && state.Highest < highest)
@@ -62,7 +62,8 @@ internal sealed class EntityImport(IEntitySource source, EntityClient group, str
             (after, _events) = (last, _events + batch.Length);
         }
 
-        // Import the highest sequence number even without events, so that those of deleted events are not reused.
+        // Import the highest sequence number even if no events remain, so that the sequence numbers of deleted events are not
+        // reused.
         return result ?? await ApplyAsync(new ImportEvents(entity, after, [], highest)).ConfigureAwait(false);
     }
 

@@ -8,7 +8,10 @@ internal static class ImportedOffsets
 {
     private const int EventsPerStep = 64;
 
-    /// <summary>Starts each empty group of the target in the <see cref="OffsetEpoch"/> after the source's.</summary>
+    /// <summary>
+    /// Sets the starting offset of each empty target group to the start of the next <see cref="OffsetEpoch"/>, so that its
+    /// offsets never overlap those of the source.
+    /// </summary>
     public static async Task StartEpochAsync(
         EntityGroups target, long sourceEpoch, bool allowsOverlap, CancellationToken cancellationToken)
     {

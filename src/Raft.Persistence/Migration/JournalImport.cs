@@ -22,8 +22,8 @@ public static class JournalImport
     /// IDs are preserved; events get new offsets.
     /// </summary>
     /// <param name="application">
-    /// An actor system with the application's serializers, the source's plugins, and a <c>RaftRuntime</c> with
-    /// <c>AddPersistence</c> among its setups.
+    /// An actor system that has the application's serializers and the source's plugins. Its Akka <c>Setup</c> must include a
+    /// <c>RaftRuntime</c> built with <c>AddPersistence</c>.
     /// </param>
     /// <param name="options">The source plugins and the import settings.</param>
     /// <param name="cancellationToken">Interrupts the import. A later run resumes it.</param>
@@ -45,7 +45,8 @@ public static class JournalImport
         using var materializer = ActorMaterializer.Create(application);
         var source = new SourceJournal(application, options, materializer);
 
-        // The lists are processed sequentially, so an entity that appears in both is never imported twice concurrently.
+        // The two lists of persistence IDs are processed sequentially, so an entity that appears in both is never imported
+        // twice concurrently.
         var lists = new[] { source.Entities(), options.MoreEntities }.Select(list => list.Where(options.Includes));
         var target = RaftPersistence.Get(application).Groups;
         await ImportedOffsets.StartEpochAsync(target, 0, options.AllowOverlappingOffsets, cancellationToken)

@@ -9,8 +9,8 @@ namespace Raft.Persistence.Query;
 /// <summary>Reads the pages of one run of a persistence query on demand.</summary>
 /// <remarks>
 /// A query's only state is its position, so any server can serve the next page. A current query ends at the group's position
-/// as of its first page. A live query that has caught up waits until its topic changes. The query fails if the group's state
-/// is not a continuation of the state that served the previous page.
+/// as of its first page. A live query that has caught up waits until its persistence ID or tag has new events. The query
+/// fails if the group was restored or lost data after it served the previous page.
 /// </remarks>
 internal sealed class PageReader(EntityClient client, ILoggingAdapter logger, bool isLive)
 {

@@ -166,7 +166,7 @@ public sealed class RaftReadJournal :
             nameof(offset)),
     };
 
-    // The offset is computed downstream of the merge, so it covers exactly the events emitted so far.
+    // The RaftOffset is computed after the partitions' streams are merged, so it covers exactly the events emitted so far.
     private Source<EventEnvelope, NotUsed> EventsOfPartitions(bool isLive, string? tag, IReadOnlyList<long> after) =>
         Merged(_groups.All.Select((group, partition) => SourceOf(
             () => ReaderOf(group, isLive).EventsAsync(tag, new Sequence(after[partition])),

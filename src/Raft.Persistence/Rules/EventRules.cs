@@ -70,7 +70,8 @@ internal static class EventRules
             return EntityWriteStatus.Refused;
         }
 
-        // Some servers may still have the deleted row, but all servers must return the same result.
+        // The event is deleted. Servers remove deleted rows at different times but must all return the same result, so do not
+        // look at its row.
         if (last <= head.DeletedTo)
         {
             return EntityWriteStatus.Unknown;

@@ -12,8 +12,8 @@ internal static class QueryRules
     private const int MaxRowsScanned = 10_000;
 
     /// <summary>
-    /// Returns whether a query reads at most one entity head, as most queries of a recovering entity do. Executing such a
-    /// query inline is cheaper than the commit needed to run it on another thread.
+    /// Returns whether a query reads at most one entity's metadata row, as most queries of a recovering entity do. Executing
+    /// such a query inline is cheaper than the commit needed to run it on another thread.
     /// </summary>
     public static bool IsQuick(IEventRows rows, EntityQuery query) => query switch
     {
@@ -47,8 +47,8 @@ internal static class QueryRules
         var (after, to) = (Math.Max(head.DeletedTo, Math.Max(read.From, 1) - 1), Math.Min(head.Highest, read.To));
         while (after < to && page.Count < read.MaxCount)
         {
-            // A stretch is always read in full, so end the page at a stretch boundary rather than partway through the next
-            // one.
+            // The events between two entries of the sparse index (a stretch) are always read together. End a half-full page
+            // here rather than read the next stretch and discard part of it.
             if (page.IsHalfFull)
             {
                 return End(hasMore: true);

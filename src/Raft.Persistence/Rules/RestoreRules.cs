@@ -9,12 +9,14 @@ namespace Raft.Persistence.Rules;
 internal static class RestoreRules
 {
     /// <summary>
-    /// The result of every other request during a restore, so that an entity cannot recover from an incomplete history.
+    /// The result of all non-restore requests while a restore is in progress, so that an entity cannot recover from an
+    /// incomplete history.
     /// </summary>
     public static readonly NotAccepted Unfinished =
         new("a backup is being restored into this group; wait for its end, or run the restore again if it was interrupted");
 
-    // Leaves room for the positions of events appended after the restore.
+    // The highest event position that a backup may contain. It leaves room for the positions of events appended after the
+    // restore.
     private const long MaxPosition = long.MaxValue / 2;
 
     public static EntityResult Restore(IEventStore store, RestoreItems items)

@@ -1,8 +1,8 @@
 namespace Raft.Persistence.Store;
 
 /// <summary>
-/// Read access to the rows of one state. Not thread-safe. Enumerations are lazy; finish one before starting another of the
-/// same kind. Servers remove the rows of deleted events at different times, so no result may depend on whether such a row
+/// Read access to the rows of an entity store. Not thread-safe. Enumerations are lazy; finish one before starting another of
+/// the same kind. Servers remove the rows of deleted events at different times, so no result may depend on whether such a row
 /// still exists.
 /// </summary>
 internal interface IEventRows
@@ -17,13 +17,14 @@ internal interface IEventRows
     string NameOf(long entity);
 
     /// <summary>
-    /// Enumerates the heads of the entities whose ID is greater than <paramref name="after"/>, in ascending ID order.
+    /// Enumerates the metadata of the entities whose numeric ID is greater than <paramref name="after"/>, in ascending ID
+    /// order.
     /// </summary>
     IEnumerable<EntityHead> Heads(long after);
 
     /// <summary>
-    /// Returns an entity's events after a sequence number, up to the next milestone (see <see cref="EventRow.Stretch"/>). The
-    /// sequence number must be at least the entity's <c>DeletedTo</c>.
+    /// Returns an entity's events after a sequence number, up to the next event in the sparse index (see
+    /// <see cref="EventRow.Stretch"/>). The sequence number must be at least the entity's <c>DeletedTo</c>.
     /// </summary>
     IReadOnlyList<EventRow> Stretch(EntityHead head, long after);
 
@@ -47,13 +48,15 @@ internal interface IEventRows
     ReadOnlyMemory<byte> Part(long snapshot, int part);
 
     /// <summary>
-    /// Enumerates the snapshot parts whose stamp is greater than <paramref name="after"/>, in ascending order.
+    /// Enumerates the snapshot parts whose change stamp is greater than <paramref name="after"/>, in the order in which they
+    /// were stored.
     /// </summary>
     IEnumerable<PartRow> Parts(long after);
 
     /// <summary>
-    /// Enumerates terms that add up to the sum of the <see cref="RowHash"/> of all heads, snapshots, parts and undeleted
-    /// events. The individual terms differ between servers. Computing a term reads at most one row.
+    /// Enumerates values whose sum is the state's hash: the sum of the <see cref="RowHash"/> of all entities, snapshots,
+    /// snapshot parts and undeleted events. The individual values differ between servers. Computing one reads at most one
+    /// row.
     /// </summary>
     IEnumerable<ulong> HashTerms();
 }
@@ -95,10 +98,12 @@ internal interface IEventStore : IDisposable
     /// <summary>Removes all rows in constant time.</summary>
     void Clear();
 
-    /// <summary>Inserts an entity's head, or replaces it if <paramref name="before"/> is not null.</summary>
+    /// <summary>Inserts an entity's metadata, or replaces it if <paramref name="before"/> is not null.</summary>
     void Put(EntityHead? before, EntityHead head);
 
-    /// <summary>Updates a head that has changed only by appended events. Much cheaper than <see cref="Put"/>.</summary>
+    /// <summary>
+    /// Updates an entity's metadata when only appended events have changed it. Much cheaper than <see cref="Put"/>.
+    /// </summary>
     void Advance(EntityHead before, EntityHead head);
 
     void Add(EventRow row);
@@ -117,7 +122,7 @@ internal interface IEventStore : IDisposable
 
     /// <summary>
     /// Returns a function with which another thread can open a short-lived view of the next commit or a later one. In that
-    /// view, only the head of the given entity is guaranteed to include its newest events.
+    /// view, only the given entity's metadata is guaranteed to reflect its newest events.
     /// </summary>
     Func<EventView> PrepareView(string? entity);
 }

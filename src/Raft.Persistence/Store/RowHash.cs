@@ -21,7 +21,7 @@ internal static class RowHash
         Head, head.Id, Hash(head.Name), head.DeletedTo, head.Changed, head.Revision, Hash(head.LastChange), head.Unfinished,
         head.NextPart, head.ImportedTo, head.HasWritten ? 1 : 0);
 
-    /// <summary>Returns the term of a head's hash that changes when events are appended.</summary>
+    /// <summary>Returns the part of an entity's metadata hash that changes when events are appended.</summary>
     public static ulong OfProgress(EntityHead head) => Combine(Progress, head.Id, head.Last, head.Highest, head.Stretch);
 
     public static ulong Of(EventRow row)

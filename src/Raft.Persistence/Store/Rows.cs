@@ -27,12 +27,18 @@ internal sealed record EntityHead(long Id, string Name)
 
     public long Highest { get; init; }
 
-    /// <summary>The <see cref="EventRow.Stretch"/> of the entity's newest event.</summary>
+    /// <summary>
+    /// The total read cost of the entity's events since its last entry in the sparse index: the
+    /// <see cref="EventRow.Stretch"/> of its newest event.
+    /// </summary>
     public int Stretch { get; init; }
 
     public long DeletedTo { get; init; }
 
-    /// <summary>The stamp of the entity's last change other than an appended event.</summary>
+    /// <summary>
+    /// The value of the group's change counter (<see cref="Totals.Changes"/>) at the entity's last change other than an
+    /// appended event.
+    /// </summary>
     public long Changed { get; init; }
 
     /// <summary>The number of changes made to the entity's snapshots.</summary>
@@ -41,7 +47,9 @@ internal sealed record EntityHead(long Id, string Name)
     /// <summary>The ID of the last snapshot change, used to detect retries.</summary>
     public Guid LastChange { get; init; }
 
-    /// <summary>The stamp of the partially saved snapshot, or 0 if there is none.</summary>
+    /// <summary>
+    /// The ID (<see cref="SnapshotRow.Stamp"/>) of the entity's partially saved snapshot, or 0 if there is none.
+    /// </summary>
     public long Unfinished { get; init; }
 
     /// <summary>The index of the next part expected for the partially saved snapshot.</summary>
@@ -54,7 +62,7 @@ internal sealed record EntityHead(long Id, string Name)
     public bool HasWritten { get; init; }
 
     /// <summary>
-    /// Returns whether the entity has changed since the state that had the given last position and last stamp.
+    /// Returns whether the entity has changed since the group had the given last event position and change counter.
     /// </summary>
     public bool IsNewerThan(long position, long stamp) => Last > position || Changed > stamp;
 }
@@ -67,23 +75,32 @@ internal sealed record EntityHead(long Id, string Name)
 /// <param name="Previous">The position of the entity's previous event, or 0 if there is none.</param>
 /// <param name="Entity">The entity's numeric ID.</param>
 /// <param name="Stretch">
-/// The total weight of the entity's events since its last milestone, or 0 if this event is a milestone. Milestones are a
-/// sparse index by sequence number, and a stretch is the run of events that ends with one, so a lookup never follows links
-/// for more than one stretch.
+/// The total read cost (<see cref="WeightOf"/>) of the entity's events since its last milestone, or 0 if this event is a
+/// milestone. A milestone is an event in the sparse index by sequence number, and a stretch is the run of events that ends
+/// with one. A lookup never follows links for more than one stretch.
 /// </param>
 /// <param name="Writer">The ID of the entity incarnation that wrote the event.</param>
 /// <param name="Data">The event's content.</param>
 internal sealed record EventRow(long Position, long Previous, long Entity, int Stretch, string Writer, EventData Data)
 {
-    /// <summary>A stretch ends after 64 KiB, or after 128 small events.</summary>
+    /// <summary>
+    /// The spacing of the sparse index by sequence number: an entity gets an index entry after 64 KiB of events, or after 128
+    /// small events.
+    /// </summary>
     public const int StretchWeight = 64 * 1024;
 
     /// <summary>Returns an event's weight: the estimated cost of reading it, in bytes.</summary>
     public static int WeightOf(EventData data) => Math.Max(512, data.Size);
 }
 
-/// <summary>A completely saved entity snapshot. It is identified by the stamp of its first part.</summary>
+/// <summary>
+/// A completely saved entity snapshot. Its ID, <c>Stamp</c>, is the value of the group's change counter when its first part
+/// was stored.
+/// </summary>
 internal sealed record SnapshotRow(long Entity, long Stamp, SnapshotHeader Header);
 
-/// <summary>One part of an entity snapshot, with its own stamp and the stamp of its snapshot.</summary>
+/// <summary>
+/// One part of an entity snapshot. <c>Stamp</c> is the value of the group's change counter when the part was stored, and
+/// <c>Snapshot</c> is the ID of its snapshot.
+/// </summary>
 internal sealed record PartRow(long Stamp, long Snapshot, int Part, ReadOnlyMemory<byte> Bytes);

@@ -92,7 +92,8 @@ internal sealed class IncomingState(IEventStore store) : IStateMachineRestore
                 _hasEnded = true;
                 break;
             default:
-                // This server has applied more entries since it reported its mark, and already has the row.
+                // This server has applied more log entries since it reported its progress to the sender, and already has the
+                // row.
                 break;
         }
     }

@@ -5,8 +5,8 @@ using Raft.Persistence.Store;
 namespace Raft.Persistence.Transfer;
 
 /// <summary>
-/// The sending side of a state transfer. It serializes, as blocks, the rows of a view that a receiver at a given
-/// <see cref="StateMark"/> is missing. Its canonical bytes are the view's totals and hash.
+/// The sending side of a state transfer. It serializes, as blocks, the rows that a receiver with the given progress
+/// (<see cref="StateMark"/>) is missing. For comparing replicas, it yields only the state's counters and hash.
 /// </summary>
 internal sealed class OutgoingState(EventView view, StateMark from) : ICanonicalSnapshot
 {

@@ -10,8 +10,8 @@ internal sealed class SnapshotMerge(IEventStore store, EntityHead? before, Entit
 {
     private long _highest = long.MaxValue;
 
-    // The stamp of the local partially saved snapshot. It counts as abandoned unless it is still incomplete on the sender, or
-    // the sender has completed it.
+    // The ID of the entity's partially saved snapshot on this server, whose parts must be deleted. It is 0 if there is none,
+    // or if the sender still has that snapshot, complete or not.
     private long _abandonedStamp = before is null || before.Unfinished == head.Unfinished ? 0 : before.Unfinished;
 
     public void Merge(SnapshotRow row)
@@ -34,9 +34,10 @@ internal sealed class SnapshotMerge(IEventStore store, EntityHead? before, Entit
     }
 
     /// <summary>
-    /// Removes the local snapshots not yet visited, down to a sequence number, except the one with the given stamp.
+    /// Removes the local snapshots not yet visited, down to a sequence number, except the one with the given ID
+    /// (<see cref="SnapshotRow.Stamp"/>).
     /// </summary>
-    /// <returns>Whether the snapshot with that stamp exists locally.</returns>
+    /// <returns>Whether the snapshot with that ID exists locally.</returns>
     private bool RemoveDownTo(long number, long except)
     {
         var exists = false;

@@ -4,8 +4,8 @@ using Raft.Persistence.Store;
 namespace Raft.Persistence.Transfer;
 
 /// <summary>
-/// The progress of an entity state: its last event position and last change stamp. Within one Raft log, these two numbers
-/// determine the state's content. The default value is the empty state.
+/// The progress of an entity store: its last event position, and its count of all other changes. Within one Raft log, these
+/// two numbers determine the state's content. The default value is the empty state.
 /// </summary>
 internal readonly record struct StateMark(long Position, long Stamp)
 {
@@ -14,8 +14,8 @@ internal readonly record struct StateMark(long Position, long Stamp)
     public static StateMark Of(Totals totals) => new(totals.LastPosition, totals.Changes);
 
     /// <summary>
-    /// Decodes a mark. Bytes that this version cannot decode are treated as the empty state, which results in a full
-    /// transfer.
+    /// Decodes the progress that the receiver of a state transfer reported. Bytes that this version cannot decode are treated
+    /// as the empty state, which results in a full transfer.
     /// </summary>
     public static StateMark Read(ReadOnlySpan<byte> bytes) =>
         bytes is { Length: Size } and [TransferFormat.Version, ..]

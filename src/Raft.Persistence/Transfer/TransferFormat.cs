@@ -5,7 +5,8 @@ using Raft.Persistence.Store;
 namespace Raft.Persistence.Transfer;
 
 /// <summary>
-/// The first item of a state transfer. The rows that follow bring a state at the given mark up to the given totals.
+/// The first item of a state transfer. The rows that follow bring a receiver whose progress is <c>From</c> up to the sender's
+/// counters, <c>Totals</c>.
 /// </summary>
 internal sealed record TransferBegin(StateMark From, Totals Totals);
 
@@ -14,8 +15,8 @@ internal sealed record TransferEnd(long Items);
 
 /// <summary>
 /// The wire format of an entity state transfer. A block is a version byte followed by any number of items. The begin and end
-/// items enclose the changed heads, the new snapshot parts, and the new undeleted events. A head with a new stamp is followed
-/// by all of its snapshots, in descending sequence number order.
+/// items enclose the metadata of changed entities, the new snapshot parts, and the new undeleted events. An entity that has
+/// changed other than by appended events is followed by all of its snapshots, in descending sequence number order.
 /// </summary>
 internal static class TransferFormat
 {

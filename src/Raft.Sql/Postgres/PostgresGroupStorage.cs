@@ -278,8 +278,8 @@ internal sealed class PostgresGroupStorage : GroupStorage
         return $"another process ({name}, connected from {address} since {since})";
     }
 
-    // Runs under a lock, because CREATE TABLE IF NOT EXISTS fails when two sessions run it concurrently. The statement is
-    // skipped if the tables exist, because it requires the CREATE privilege even then.
+    // Runs under an advisory lock, because CREATE TABLE IF NOT EXISTS fails when two sessions run it concurrently. The
+    // statement is skipped if the tables exist, because it requires the CREATE privilege even then.
     private static void CreateTables(NpgsqlConnection connection)
     {
         using var transaction = connection.BeginTransaction();

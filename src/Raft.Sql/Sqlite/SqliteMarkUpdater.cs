@@ -4,9 +4,10 @@ using Raft.Actors.Storage.Files;
 namespace Raft.Sql.Sqlite;
 
 /// <summary>
-/// Updates the <see cref="ConfirmedMark"/> of a SQLite journal. Once a second it reads the last committed sequence number on
-/// its own connection, which sees only the fsynced part of the write-ahead log. Updates never overlap, so a hung disk blocks
-/// at most one thread of the process-wide thread pool.
+/// Updates the <see cref="ConfirmedMark"/> of a SQLite journal, which records the last durable sequence number so that data
+/// loss is detected at the next start. Once a second it reads the last committed sequence number on its own connection, which
+/// sees only the fsynced part of the write-ahead log. Updates never overlap, so a hung disk blocks at most one thread of the
+/// process-wide thread pool.
 /// </summary>
 internal sealed class SqliteMarkUpdater : IDisposable
 {
@@ -26,7 +27,10 @@ internal sealed class SqliteMarkUpdater : IDisposable
         _timer = new Timer(_ => UpdateMark(isLast: false), null, Interval, Timeout.InfiniteTimeSpan);
     }
 
-    /// <summary>Starts updating the mark, beginning with the current last committed sequence number.</summary>
+    /// <summary>
+    /// Records the journal's last committed sequence number in a <see cref="ConfirmedMark"/>, and starts updating it once a
+    /// second.
+    /// </summary>
     public static SqliteMarkUpdater Start(string file, string directory, string persistenceId)
     {
         var connection = SqliteDatabase.OpenReader(file);
@@ -73,8 +77,8 @@ internal sealed class SqliteMarkUpdater : IDisposable
             }
             catch (Exception failed) when (failed is SqliteException or IOException)
             {
-                // The journal uses the same disk and reports the error itself. A stale mark detects less data loss at the
-                // next start, but never causes a false alarm.
+                // The journal uses the same disk and reports the error itself. If the recorded sequence number is stale, the
+                // next start may miss some data loss, but it never raises a false alarm.
             }
 
             if (isLast)

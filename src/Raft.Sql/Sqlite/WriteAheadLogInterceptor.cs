@@ -12,8 +12,8 @@ namespace Raft.Sql.Sqlite;
 /// operation if the file was deleted, moved or replaced while the server is running.
 /// </summary>
 /// <param name="schema">
-/// The statements that create the tables, with which the server continues on a new file if the old one disappears. Null for a
-/// file that only an operator can restore.
+/// The DDL that recreates the tables in a new file if the old file disappears. Null for a file that only an operator can
+/// restore.
 /// </param>
 internal sealed class WriteAheadLogInterceptor(string? schema) : ConnectionInterceptor
 {

@@ -21,7 +21,7 @@ internal sealed class SqlPlugins
 
     // Auto-initialize is off because we create the tables (see Schema). The replay batch size bounds the memory of one round
     // trip (a row holds up to raft.journal.max-bytes-per-event, 128 KiB). The circuit breaker resets quickly, because the
-    // node already restarts with its own backoff and should not face another 30 s of rejections.
+    // Raft node already restarts with its own backoff and should not then have its writes rejected for another 30 s.
 
     /// <summary>Registers a journal plugin.</summary>
     /// <returns>The HOCON content of the plugin's section.</returns>

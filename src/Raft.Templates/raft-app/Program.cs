@@ -9,7 +9,8 @@ builder.Services.AddRaft(raft => raft.AddGroup("counters", () => new Counters())
 
 var app = builder.Build();
 
-// A command. The client finds the leader and retries until the command completes. The command is applied only once.
+// Replicates a command. The client finds the leader and retries until the command completes. The command is applied only
+// once.
 app.MapPost("/counters/{name}", (string name, IRaftGroup<string, long> counters) => counters.ApplyAsync(name));
 
 // A linearizable query: the result reflects every command that completed before the query started.

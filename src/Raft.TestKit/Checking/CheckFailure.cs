@@ -1,9 +1,9 @@
 namespace Raft.TestKit.Checking;
 
-/// <summary>Describes a check that a state machine failed.</summary>
+/// <summary>Describes a rule violation that the test kit found in a state machine.</summary>
 /// <param name="Rule">The violated rule. A minimized list of commands must violate the same rule.</param>
 /// <param name="Location">Where in the run the violation occurred.</param>
-/// <param name="Differences">The differences observed there.</param>
+/// <param name="Differences">The differences observed at that point.</param>
 /// <param name="Advice">The usual cause and its remedy.</param>
 /// <param name="Cause">The state machine's exception, if it threw.</param>
 internal sealed record CheckFailure(

@@ -2,8 +2,8 @@ namespace Raft.TestKit.Checking;
 
 /// <summary>
 /// Applies a list of commands in three ways, which must all produce the same results and state: one at a time; in batches in
-/// an <see cref="ForeignEnvironment"/> (slightly later, on another thread and with another culture); and with snapshots taken and
-/// restored in between.
+/// a <see cref="ForeignEnvironment"/> (slightly later, on another thread and with another culture); and with snapshots taken
+/// and restored in between.
 /// </summary>
 /// <param name="subject">The state machine under test.</param>
 /// <param name="describe">Formats a command for failure messages.</param>
@@ -12,10 +12,13 @@ internal sealed class DeterminismCheck(MachineUnderTest subject, Func<object, st
     private const int ExpectedSnapshots = 16;
     private const int CommandsDuringSnapshot = 3;
 
-    // Longer than the resolution of the system clocks.
+    // The delay exceeds the resolution of the system clocks, so the second instance always reads a different time.
     private static readonly TimeSpan ClockDelay = TimeSpan.FromMilliseconds(20);
 
-    /// <summary>The results and final state of the reference run of the most recent command list.</summary>
+    /// <summary>
+    /// The results and final state from applying the most recent command list one command at a time. The other runs are
+    /// compared with them.
+    /// </summary>
     public (string[] Results, StateObservation End) Reference { get; private set; } = ([], new StateObservation([], []));
 
     /// <summary>Runs all checks on a list of commands.</summary>
@@ -103,9 +106,9 @@ internal sealed class DeterminismCheck(MachineUnderTest subject, Func<object, st
     }
 
     /// <summary>
-    /// Compares the canonical snapshots of an instance that only applies commands with those of an instance, run in an
-    /// <see cref="ForeignEnvironment"/>, that restores snapshots at random points. The latter's snapshots are read only after the
-    /// next command has been applied.
+    /// Compares the canonical snapshot hashes of two instances: one that only applies commands, and one that runs in a
+    /// <see cref="ForeignEnvironment"/> and restores snapshots at random points. The second instance's snapshots are read
+    /// only after the next command has been applied.
     /// </summary>
     private CheckFailure? CompareHashes(IReadOnlyList<object> commands, Lazy<string[]> names)
     {

@@ -25,7 +25,7 @@ internal sealed class JsonShapes
         }
     }
 
-    /// <summary>One line for each enum that is reachable from the types.</summary>
+    /// <summary>The samples-file lines of all enums that are reachable from the sample types, one line per enum.</summary>
     public IEnumerable<string> Enumerations => _contract.Types.Where(static type => type.IsEnum).Select(static type =>
         $"{Enumeration}{type.FullName} {JsonSerializer.Serialize(NumbersOf(type))}");
 

@@ -18,7 +18,7 @@ internal sealed record MachineUnderTest(
     /// <summary>Whether equal states must produce identical snapshots.</summary>
     public required bool ComparesSnapshots { get; init; }
 
-    /// <summary>Creates an instance in the initial state.</summary>
+    /// <summary>Creates a state machine instance, and restores the initial snapshot into it if there is one.</summary>
     public MachineInstance Start()
     {
         var instance = StartEmpty();
@@ -30,11 +30,11 @@ internal sealed record MachineUnderTest(
         return instance;
     }
 
-    /// <summary>Creates an empty instance.</summary>
+    /// <summary>Creates an empty state machine instance.</summary>
     public MachineInstance StartEmpty() => new(this, RequireInMemory(Factory()));
 
     /// <summary>
-    /// Rejects a durable state machine, because the checks compare fields, which do not reflect state on disk.
+    /// Rejects a durable state machine, because the test kit compares in-memory fields, which do not reflect state on disk.
     /// </summary>
     public static IStateMachine RequireInMemory(IStateMachine machine) => machine is IDurableStateMachine
         ? throw new NotSupportedException(

@@ -27,7 +27,10 @@ internal sealed class Recording(string file, Func<IStateMachine> factory, IReadO
 
     private readonly List<string> _applied = [];
 
-    /// <summary>Applies the commands and writes the file, unless the state machine throws.</summary>
+    /// <summary>
+    /// Applies the commands and records them with their results in the file. If the state machine throws, writes nothing and
+    /// returns the failure.
+    /// </summary>
     public CheckFailure? Write() => Catch(() =>
     {
         var instance = Start(version: null);
@@ -43,7 +46,10 @@ internal sealed class Recording(string file, Func<IStateMachine> factory, IReadO
         return null;
     });
 
-    /// <summary>Replays the file, and returns its first difference; null if there is none.</summary>
+    /// <summary>
+    /// Replays the recorded commands, and returns the first difference from the recorded results and state hashes, or null if
+    /// there is none.
+    /// </summary>
     public CheckFailure? Compare() => Catch(() =>
     {
         var lines = File.ReadAllLines(file);

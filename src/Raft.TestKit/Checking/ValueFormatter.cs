@@ -55,7 +55,7 @@ internal sealed class ValueFormatter
             !typeof(Delegate).IsAssignableFrom(field.FieldType) && !field.FieldType.IsPointer));
     }
 
-    // The compiler calls a property's field "<Name>k__BackingField", and a captured parameter "<name>P".
+    // The compiler names a property's backing field "<Name>k__BackingField", and a captured parameter's field "<name>P".
     private static string NameOf(FieldInfo field) =>
         field.Name.StartsWith('<') ? field.Name[1..field.Name.IndexOf('>', StringComparison.Ordinal)] : field.Name;
 

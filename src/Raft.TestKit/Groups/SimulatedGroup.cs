@@ -21,25 +21,31 @@ internal sealed record GroupPlan
     /// <summary>The number of additional servers, which run without a configuration until an operator adds them.</summary>
     public int Spares { get; init; }
 
-    /// <summary>Creates the change feed of a server that is starting; null if it has none.</summary>
+    /// <summary>Creates the change feed of a server that is starting, or returns null if the server has no feed.</summary>
     public Func<SimulatedServer, ChangeFeed?> NewFeed { get; init; } = static _ => null;
 
     public SnapshotSettings Snapshots { get; init; } = new();
 
     public IntegritySettings Integrity { get; init; } = new() { ScrubInterval = TimeSpan.Zero };
 
-    /// <summary>Deletes a server's simulated state on disk; null if states are in real directories.</summary>
+    /// <summary>
+    /// A callback that deletes the simulated files of a server's durable state machine. Null if durable state machines use
+    /// real directories.
+    /// </summary>
     public Action<SimulatedServer>? DeleteState { get; init; }
 
     public NetworkFaults Network { get; init; } = new();
 
     public DiskFaults Disk { get; init; } = new();
 
-    /// <summary>Returns the root directory for durable state machines. Called when the first one is opened.</summary>
+    /// <summary>
+    /// Returns the root directory for the files of durable state machines. Called only when a server needs its state
+    /// directory.
+    /// </summary>
     public Func<string?> StateDirectory { get; init; } = static () => null;
 }
 
-/// <summary>The servers of a Raft group in a simulated world, running the state machine under test.</summary>
+/// <summary>The servers of a simulated Raft group, running the state machine under test.</summary>
 internal sealed class SimulatedGroup
 {
     private readonly SimulatedWorld _world;
@@ -117,7 +123,7 @@ internal sealed class SimulatedGroup
             _world.RecordEvent(server.Incarnation!, "is killed");
             server.Crash(_world);
 
-            // A real process would have its files closed on exit.
+            // Close the state machine's files, as the operating system would when a real process exits.
             (server.StateMachine as IDurableStateMachine)?.Dispose();
         }
     }

@@ -26,7 +26,7 @@ internal sealed class AppliedLog(Func<object, string> describe)
     /// <summary>Records a failure, unless one has already been recorded.</summary>
     public void Report(CheckFailure failure) => Failure ??= failure;
 
-    /// <summary>The entry at an index, if a server has applied it.</summary>
+    /// <summary>Returns the entry at a log index, or null if no server has applied it.</summary>
     public AppliedEntry? Find(long index) => _entries.GetValueOrDefault(index);
 
     /// <summary>Applies a batch of commands on one server, as a real group does, and records the results.</summary>

@@ -77,7 +77,7 @@ internal sealed class RecordedClients
 
     /// <summary>
     /// Records a result and checks real-time order: a request sent after another one completed must come after it in the log.
-    /// Given that, the history is linearizable if replaying the log reproduces the results.
+    /// If that order holds, the history is linearizable as long as replaying the log reproduces the results.
     /// </summary>
     private void RecordResponse(object response, object payload, object? query, long earliest)
     {

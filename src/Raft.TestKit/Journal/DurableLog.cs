@@ -11,10 +11,10 @@ internal sealed class DurableLog
 
     public long Term { get; private set; }
 
-    /// <summary>The journal's identity, or none before its first event.</summary>
+    /// <summary>The journal's identity, or the empty identity before the journal's first event.</summary>
     public JournalIdentity Journal { get; private set; }
 
-    /// <summary>The highest snapshot number that has been started.</summary>
+    /// <summary>The number of the most recently started snapshot.</summary>
     public long SnapshotNumber { get; private set; }
 
     public long LastIndex => _entries.Count;

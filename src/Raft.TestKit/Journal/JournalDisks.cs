@@ -7,7 +7,7 @@ internal sealed class JournalDisks : IExtension
 {
     private readonly Dictionary<Incarnation, SimulatedDisk> _disks = [];
 
-    /// <summary>Gets the extension of a simulated world's actor system.</summary>
+    /// <summary>Gets the <see cref="JournalDisks"/> extension of a simulation's actor system.</summary>
     public static JournalDisks Of(ActorSystem system) => system.WithExtension<JournalDisks, JournalDisksProvider>();
 
     public void Attach(Incarnation incarnation, SimulatedDisk disk) => _disks[incarnation] = disk;

@@ -28,7 +28,7 @@ internal sealed record DiskFaults
 
     /// <summary>
     /// Whether votes are dropped when the journal is replayed. Raft cannot tolerate this; it is a deliberate bug that the
-    /// checks must detect.
+    /// simulation's invariant checks must detect.
     /// </summary>
     public bool ForgetsVotes { get; init; }
 }
@@ -36,7 +36,7 @@ internal sealed record DiskFaults
 /// <summary>A server's simulated disk, which survives restarts. Writes are sequential and atomic.</summary>
 internal sealed class SimulatedDisk
 {
-    /// <summary>The timeout of the plugins' circuit breaker. A slower write is reported as failed.</summary>
+    /// <summary>The call timeout of the persistence plugins' circuit breaker. A slower write is reported as failed.</summary>
     public static readonly TimeSpan BreakerTimeout = TimeSpan.FromSeconds(10);
 
     private readonly SimulatedWorld _world;
@@ -69,8 +69,8 @@ internal sealed class SimulatedDisk
     public DurableLog Durable { get; } = new();
 
     /// <summary>
-    /// Whether the disk holds another group's data. The server's use of it does not belong to this group, and must be
-    /// ignored.
+    /// Whether the disk holds another group's data, in which case whatever the server does with it must not be attributed to
+    /// this group.
     /// </summary>
     public bool IsForeign { get; init; }
 
@@ -103,13 +103,14 @@ internal sealed class SimulatedDisk
     public bool WritesMayComeLate { get; init; }
 
     /// <summary>
-    /// Whether a late write became durable after the last replay. The node has then not seen everything on the disk, and its
-    /// next write fails.
+    /// Whether a write that started before the last journal replay became durable after it. The node has then not seen
+    /// everything on the disk, and its next write fails.
     /// </summary>
     public bool HasUnreplayedWrite { get; private set; }
 
     /// <summary>
-    /// The number of writes that became durable late, or were refused because their sequence number was taken.
+    /// The number of writes that became durable only after a subsequent journal replay, or were refused because their
+    /// sequence number was taken.
     /// </summary>
     public long LateWrites { get; private set; }
 
@@ -144,11 +145,11 @@ internal sealed class SimulatedDisk
     /// <summary>Returns a random response latency that is independent of the disk's speed.</summary>
     public TimeSpan DrawDelay() => _random.Between(TimeSpan.FromMicroseconds(20), TimeSpan.FromMilliseconds(2));
 
-    /// <summary>Preloads events before the server first starts.</summary>
+    /// <summary>Stores journal events on the disk before the server first starts.</summary>
     public void Preload(IEnumerable<IJournalEvent> events) =>
         Store(new PendingWrite([.. events.Select((change, offset) => ToRow(new Persistent(change, offset + 1)))]));
 
-    /// <summary>Starts a write.</summary>
+    /// <summary>Starts an atomic write of journal events, and schedules its completion and any injected crash.</summary>
     public PendingWrite Write(
         Incarnation incarnation, ImmutableArray<IPersistentRepresentation> events, SimulatedWriteOutcome outcome)
     {
@@ -172,7 +173,7 @@ internal sealed class SimulatedDisk
         var storedIn = durableIn;
         if (WritesMayComeLate && (durableIn > BreakerTimeout || outcome == SimulatedWriteOutcome.FailsAndIsWrittenLate))
         {
-            // A late write does not delay subsequent writes.
+            // A write that outlives its reported failure does not keep the disk busy, so it does not delay subsequent writes.
             storedIn += _random.Between(TimeSpan.Zero, TimeSpan.FromSeconds(4));
         }
         else

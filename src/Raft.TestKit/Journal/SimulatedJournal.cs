@@ -5,8 +5,8 @@ using Raft.TestKit.World;
 namespace Raft.TestKit.Journal;
 
 /// <summary>
-/// The journal plugin of a simulated world. It implements the Akka.Persistence protocol directly, because AsyncWriteJournal
-/// uses tasks, real timers and a real-time circuit breaker. The breaker is emulated: a write that takes longer than 10 s is
+/// The simulation's journal plugin. It implements the Akka.Persistence protocol directly, because AsyncWriteJournal uses
+/// tasks, real timers and a real-time circuit breaker. The breaker is emulated: a write that takes longer than 10 s is
 /// reported as failed.
 /// </summary>
 internal sealed class SimulatedJournal : WriteJournalBase

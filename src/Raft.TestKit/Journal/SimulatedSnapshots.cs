@@ -97,7 +97,7 @@ internal sealed class SimulatedSnapshots(SimulatedWorld world, string name)
     /// <summary>The number of stored chunks.</summary>
     public int Chunks => _rows.Count;
 
-    /// <summary>Deletes a row, or flips a bit in it.</summary>
+    /// <summary>Damages one stored snapshot chunk, by deleting it or flipping a bit in it.</summary>
     public void Damage(double where, bool isLost)
     {
         if (_rows.Count == 0)
@@ -121,8 +121,8 @@ internal sealed class SimulatedSnapshots(SimulatedWorld world, string name)
 }
 
 /// <summary>
-/// The snapshot store plugin of a simulated world. It implements the Akka.Persistence protocol directly, without tasks or
-/// real timers.
+/// The simulation's snapshot store plugin. It implements the Akka.Persistence protocol directly, without tasks or real
+/// timers.
 /// </summary>
 internal sealed class SimulatedSnapshotStore : UntypedActor
 {

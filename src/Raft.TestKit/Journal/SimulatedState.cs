@@ -2,8 +2,10 @@ using Raft.TestKit.World;
 
 namespace Raft.TestKit.Journal;
 
-/// <summary>A commit of a durable state machine.</summary>
-/// <param name="Bookmark">The bookmark that the library stores with the commit.</param>
+/// <summary>One committed version of a durable state machine's files.</summary>
+/// <param name="Bookmark">
+/// The library's opaque metadata that is stored with the commit, which records the log position that the state reflects.
+/// </param>
 /// <param name="Content">The state machine's data, which is immutable.</param>
 internal sealed record StateCommit(ReadOnlyMemory<byte> Bookmark, object Content);
 
@@ -40,8 +42,8 @@ internal sealed class SimulatedState(SeededRandom random)
     public void Delete() => _isDeleted = true;
 
     /// <summary>
-    /// Discards a random suffix of the unsynced commits. The surviving ones remain unsynced, because only the process may
-    /// have crashed.
+    /// Handles a crash by discarding a random suffix of the unsynced commits. The surviving commits remain unsynced, because
+    /// the crash may have killed only the process and not the machine.
     /// </summary>
     public void OnCrash(bool losesAll)
     {

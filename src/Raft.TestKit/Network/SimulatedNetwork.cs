@@ -35,17 +35,19 @@ internal sealed class SimulatedNetwork(SimulatedWorld world)
     private readonly SeededRandom _random = SeededRandom.Stream(world.Seed, "network");
     private readonly Dictionary<ServerId, SimulatedServer> _servers = [];
 
-    // The number of overlapping cuts on each link. Only looked up by key, never enumerated, so its order cannot affect
-    // determinism.
+    // The number of overlapping network partitions (cuts) on each link. Only looked up by key, never enumerated, so its order
+    // cannot affect determinism.
     private readonly Dictionary<(ServerId From, ServerId To), int> _cuts = [];
 
-    // Only looked up by key, never enumerated.
+    // The extra delay of each link. Only looked up by key, never enumerated, so its order cannot affect determinism.
     private readonly Dictionary<(ServerId From, ServerId To), TimeSpan> _delays = [];
     private readonly List<(ServerId From, ServerId To, Func<IPeerMessage, bool> IsDropped)> _drops = [];
 
     public NetworkFaults Faults { get; set; } = new();
 
-    /// <summary>If set, the vote and pre-vote requests of all other servers are dropped.</summary>
+    /// <summary>
+    /// If set, the only server that can win an election: the vote and pre-vote requests of all other servers are dropped.
+    /// </summary>
     public ServerId OnlyCandidate { get; set; }
 
     /// <summary>
@@ -62,8 +64,8 @@ internal sealed class SimulatedNetwork(SimulatedWorld world)
     public long Delivered { get; private set; }
 
     /// <summary>
-    /// The number of lost messages. On a cut link, only messages that a client waits for are counted: forwarded requests and
-    /// their responses.
+    /// The number of lost messages. Of the messages lost to a network partition, only those that a client waits for are
+    /// counted: forwarded requests and their responses.
     /// </summary>
     public long Lost { get; private set; }
 
@@ -84,7 +86,9 @@ internal sealed class SimulatedNetwork(SimulatedWorld world)
 
     public void Cut(ServerId from, ServerId to) => _cuts[(from, to)] = _cuts.GetValueOrDefault((from, to)) + 1;
 
-    /// <summary>Removes one cut from a link.</summary>
+    /// <summary>
+    /// Undoes one call of <see cref="Cut"/> on a link. The link works again when all overlapping cuts have been undone.
+    /// </summary>
     public void Heal(ServerId from, ServerId to) => _cuts[(from, to)] = Math.Max(0, _cuts.GetValueOrDefault((from, to)) - 1);
 
     /// <summary>Removes all cuts, drop rules and delays from all links.</summary>
@@ -216,7 +220,7 @@ internal sealed class SimulatedNetwork(SimulatedWorld world)
             world.Trace.Line(world.Now, to.Id.Value, $"<- {from.Id} {MessageText.Of(message)}");
         }
 
-        // A client's reference needs no link, because it already sends every response over the simulated network.
+        // A ClientRef need not be wrapped in a Link, because it already sends every response over the simulated network.
         var replyTo = sender.IsNobody() || sender is ClientRef
             ? sender
             : new Link(this, to, incarnation, from, new Target(sender, senderIncarnation));
@@ -265,8 +269,8 @@ internal sealed class SimulatedNetwork(SimulatedWorld world)
     }
 
     /// <summary>
-    /// Counts down to a scheduled mid-handler crash, which happens before this message is sent. Returns whether the
-    /// incarnation is still alive.
+    /// Counts a send toward the incarnation's scheduled mid-handler crash, and crashes it before this send if the countdown
+    /// reaches zero. Returns whether the incarnation is still alive.
     /// </summary>
     private bool MayStillSend(Incarnation incarnation)
     {
@@ -324,7 +328,7 @@ internal sealed class SimulatedNetwork(SimulatedWorld world)
 }
 
 /// <summary>The actor reference of a simulated client. Messages sent to it travel over the simulated network.</summary>
-/// <param name="world">The simulated world.</param>
+/// <param name="world">The simulation.</param>
 /// <param name="network">The network that carries the responses.</param>
 /// <param name="name">The client's name.</param>
 /// <param name="receive">Called when a response reaches the client.</param>

@@ -5,7 +5,9 @@ using Raft.TestKit.Network;
 
 namespace Raft.TestKit.Partitioned;
 
-/// <summary>The size, settings and fault rates of a simulated partitioned state.</summary>
+/// <summary>
+/// The size, settings and fault rates of a simulated partitioned group (state that is sharded across several Raft groups).
+/// </summary>
 internal sealed record PartitionPlan(int Servers, int Partitions)
 {
     /// <summary>The number of servers that are not initially members.</summary>
@@ -21,7 +23,9 @@ internal sealed record PartitionPlan(int Servers, int Partitions)
 
     public NetworkFaults Network { get; init; } = new();
 
-    /// <summary>The probability that a request from a replica manager, planner or mover is delayed by seconds.</summary>
+    /// <summary>
+    /// The probability that a request from a replica manager, placement planner or slot mover is delayed by several seconds.
+    /// </summary>
     public double LateRate { get; init; }
 
     public SnapshotSettings Snapshots { get; init; } = new() { Plugin = GroupPlan.SnapshotPlugin };

@@ -12,8 +12,8 @@ using Raft.TestKit.World;
 namespace Raft.TestKit.Partitioned;
 
 /// <summary>
-/// The simulated processes of a partitioned state. Each Raft group has its own simulated network, and a cut applies to all of
-/// them.
+/// The simulated processes of a partitioned group (state that is sharded across several Raft groups). Each Raft group has its
+/// own simulated network, and a cut link between two servers applies to all of those networks.
 /// </summary>
 internal sealed class PartitionedState
 {
@@ -28,11 +28,9 @@ internal sealed class PartitionedState
     private bool _isHealed;
 
     /// <summary>Creates and starts the processes.</summary>
-    /// <param name="world">
-    /// The simulated world. This instance replaces its <see cref="SimulatedWorld.Stepped"/> callback.
-    /// </param>
+    /// <param name="world">The simulation. This instance replaces its <see cref="SimulatedWorld.Stepped"/> callback.</param>
     /// <param name="plan">The size, settings and fault rates.</param>
-    /// <param name="newSlot">Creates the state machine of a slot.</param>
+    /// <param name="newSlot">Creates the application's state machine for one key slot.</param>
     public PartitionedState(SimulatedWorld world, PartitionPlan plan, Func<SeededRandom, IStateMachine> newSlot)
     {
         (World, Plan, _newSlot) = (world, plan, newSlot);
@@ -52,7 +50,9 @@ internal sealed class PartitionedState
 
     public PartitionPlan Plan { get; }
 
-    /// <summary>Called after each step of a node, with its partition and its state machine.</summary>
+    /// <summary>
+    /// Called after each mailbox run of a Raft node's actors, with the node's partition ID and its state machine.
+    /// </summary>
     public Action<int, IStateMachine?>? NodeStepped { get; set; }
 
     public List<SimulatedProcess> Processes { get; }
@@ -65,7 +65,8 @@ internal sealed class PartitionedState
     public long Messages => _groups.Values.Sum(static group => group.Network.Delivered);
 
     /// <summary>
-    /// Whether the partitions have converged to the map, and every group member is a voter on the disk that it currently has.
+    /// Whether the partitions have converged to the partition map, and no group member is waiting to regain its vote or is
+    /// recorded with the journal identity of a disk that it has lost.
     /// </summary>
     public bool IsSettled => Map is { Owners.IsEmpty: false, Reshaping: null, Move: null }
         && HasFullMembership(Partition.MapId, null)
@@ -109,7 +110,9 @@ internal sealed class PartitionedState
         return (incarnation, World.System.ActorOf(props, incarnation.Name));
     }
 
-    /// <summary>Starts a real client outside the servers, and returns a function that sends a request through it.</summary>
+    /// <summary>
+    /// Starts a real client router outside the servers, and returns a function that sends a request through it.
+    /// </summary>
     public Action<object, Action<object>> StartClient()
     {
         var (groups, codec) = (GroupsFrom(default), RaftSerialization.CodecOf(World.System));

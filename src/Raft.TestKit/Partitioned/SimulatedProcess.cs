@@ -12,8 +12,8 @@ using Raft.TestKit.World;
 namespace Raft.TestKit.Partitioned;
 
 /// <summary>
-/// One simulated server of a partitioned state: its replica manager, its planner, and a real node for the map and for each
-/// replica.
+/// One simulated server process of a partitioned group: its replica manager, its placement planner, and a real Raft node for
+/// the partition map and for each partition replica.
 /// </summary>
 internal sealed class SimulatedProcess(PartitionedState state, ServerId id, string zone) : IReplicas
 {
@@ -74,7 +74,7 @@ internal sealed class SimulatedProcess(PartitionedState state, ServerId id, stri
 
     public void VerifyOwnership(PartitionMap map)
     {
-        // A simulation has only one map.
+        // There is nothing to verify: a simulation has only one partition map, so no replica can belong to another.
     }
 
     public void Start(PartitionMap map, int partition, Configuration initialConfiguration) =>

@@ -39,7 +39,9 @@ internal sealed class SimulatedServer(ServerId id, double clockRate)
     /// <summary>The current state machine, or the last one if the server is down.</summary>
     public IStateMachine? StateMachine { get; set; }
 
-    /// <summary>Whether this server's state machine can apply poison commands, on which other servers throw.</summary>
+    /// <summary>
+    /// Whether this server's state machine can apply poison commands, which make the state machines of other servers throw.
+    /// </summary>
     public bool AppliesPoisonCommands { get; set; }
 
     /// <summary>The number of times that the server's address has changed.</summary>
@@ -62,7 +64,7 @@ internal sealed class SimulatedServer(ServerId id, double clockRate)
     public long MountedAt { get; private set; } = long.MinValue / 2;
 
     /// <summary>Starts the actors of a new incarnation.</summary>
-    /// <param name="world">The simulated world.</param>
+    /// <param name="world">The simulation.</param>
     /// <param name="incarnation">The new incarnation.</param>
     /// <param name="environment">
     /// The node's environment. This method adds the parts that are common to all simulations.
@@ -108,12 +110,12 @@ internal sealed class SimulatedServer(ServerId id, double clockRate)
 
     /// <summary>
     /// Returns the disk, mounted or lost, that holds the journal with a given identity. Returns the current disk if the
-    /// identity is none.
+    /// identity is empty.
     /// </summary>
     public SimulatedDisk? DiskOf(JournalIdentity journal) =>
         journal.IsNone ? Disk : _disks.Find(disk => disk.Durable.Journal == journal);
 
-    /// <summary>Steps the server's wall clock. Its monotonic clock is unaffected.</summary>
+    /// <summary>Moves the server's wall clock forward or backward. Its monotonic clock is unaffected.</summary>
     public void StepClock(TimeSpan by)
     {
         ClockOffset += by;

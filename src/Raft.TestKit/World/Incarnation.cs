@@ -24,7 +24,7 @@ internal sealed class Incarnation
     /// <summary>The speed of the incarnation's clock relative to virtual time; 1.01 runs 1% fast.</summary>
     public double ClockRate { get; }
 
-    /// <summary>The error of the incarnation's wall clock.</summary>
+    /// <summary>The offset of the incarnation's wall clock from virtual time.</summary>
     public TimeSpan ClockOffset { get; set; }
 
     public bool IsAlive { get; set; } = true;
@@ -38,13 +38,14 @@ internal sealed class Incarnation
     public long PausedUntil { get; set; }
 
     /// <summary>
-    /// The virtual time until which no message is delivered either. Messages wait in the network, and arrive afterwards in
-    /// any order.
+    /// The virtual time until which the network delivers no message to the incarnation. Messages wait in the network, and
+    /// arrive afterwards in any order.
     /// </summary>
     public long FrozenUntil { get; set; }
 
     /// <summary>
-    /// If positive, the incarnation crashes in the middle of a handler when it attempts this many more sends.
+    /// If positive, the number of sends until the incarnation crashes in the middle of a message handler. The last of these
+    /// sends does not happen.
     /// </summary>
     public int SendsUntilCrash { get; set; }
 

@@ -3,8 +3,8 @@ using System.Numerics;
 namespace Raft.TestKit.World;
 
 /// <summary>
-/// A xoshiro256** generator, implemented here so that a seed's sequence does not depend on the .NET version. Each purpose has
-/// its own stream, so an extra draw in one component does not affect the others.
+/// A xoshiro256** random number generator, implemented here so that a seed's sequence does not depend on the .NET version.
+/// Each component has its own named stream of numbers, so an extra draw in one component does not affect the others.
 /// </summary>
 internal sealed class SeededRandom
 {

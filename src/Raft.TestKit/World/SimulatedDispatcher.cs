@@ -85,7 +85,8 @@ internal sealed class SimulatedDispatcher : MessageDispatcher
     }
 
     /// <summary>
-    /// Records the owner of a cell's mailbox. Called wherever a cell appears, because the root guardian is never attached.
+    /// Records which incarnation owns an actor cell's mailbox. Called on every dispatch as well as on attach, because the
+    /// root guardian is never attached.
     /// </summary>
     private void RecordOwner(ActorCell cell)
     {

@@ -11,7 +11,8 @@ internal sealed class SimulatedScheduler(Config config, ILoggingAdapter log) : S
 {
     private static readonly DateTimeOffset Epoch = new(2026, 1, 1, 0, 0, 0, TimeSpan.Zero);
 
-    // Akka creates the scheduler while the world is being constructed, and passes it nothing that references the world.
+    // Akka creates the scheduler inside the SimulatedWorld constructor and passes it no reference to that object, so read it
+    // from the thread-static property.
     private readonly SimulatedWorld _world = SimulatedWorld.Current;
 
     public override TimeSpan MonotonicClock => _world.Elapsed * (_world.Running?.ClockRate ?? 1);
@@ -44,7 +45,9 @@ internal sealed class SimulatedScheduler(Config config, ILoggingAdapter log) : S
         InternalScheduleRepeatedly(initialDelay, interval, action.Run, cancelable);
 }
 
-/// <summary>Passes log events to the world synchronously, without a logger actor or its startup handshake.</summary>
+/// <summary>
+/// Passes log events to the <see cref="SimulatedWorld"/> synchronously, without a logger actor or its startup handshake.
+/// </summary>
 internal sealed class SimulatedLogger : MinimalLogger
 {
     protected override void Log(object message)

@@ -20,7 +20,8 @@ internal sealed class SimulatedWorld
 {
     private const long PauseRecheckInterval = 100 * TimeSpan.TicksPerMillisecond;
 
-    // Far above what a healthy simulation needs. A message storm fails the run with an error before it exhausts memory.
+    // The limit is far above what a healthy simulation needs. It makes a message storm fail the run with an error before it
+    // exhausts memory.
     private const int MaxPendingEvents = 1_000_000;
 
     [ThreadStatic]
@@ -33,7 +34,7 @@ internal sealed class SimulatedWorld
     private int _thread = Environment.CurrentManagedThreadId;
     private long _sequence;
 
-    /// <summary>Creates a world at virtual time zero.</summary>
+    /// <summary>Creates a simulation at virtual time zero.</summary>
     /// <param name="seed">The seed of every random choice.</param>
     /// <param name="trace">Records the history of the run.</param>
     /// <param name="types">The types of the application's commands, queries and results, as in <c>raft.types</c>.</param>
@@ -57,7 +58,7 @@ internal sealed class SimulatedWorld
         }
     }
 
-    /// <summary>The world that is being constructed or is running on this thread.</summary>
+    /// <summary>The simulation that is being constructed or is running on this thread.</summary>
     public static SimulatedWorld Current =>
         _current ?? throw new InvalidOperationException("no simulated world is running on this thread");
 
@@ -204,7 +205,7 @@ internal sealed class SimulatedWorld
         }
     }
 
-    /// <summary>Transfers ownership of the world to the calling thread.</summary>
+    /// <summary>Makes the calling thread the only thread that may access the simulation.</summary>
     public void MoveToThisThread() => _thread = Environment.CurrentManagedThreadId;
 
     /// <summary>Records an event of an incarnation in the trace hash and, if enabled, in the trace text.</summary>
@@ -334,7 +335,9 @@ internal sealed class SimulatedWorld
     private readonly record struct ReadyMailbox(ulong Key, Incarnation Incarnation, string Path, IRunnable Mailbox);
 }
 
-/// <summary>An actor system setup through which components that Akka instantiates find the world.</summary>
+/// <summary>
+/// An Akka <c>Setup</c> that gives the components that Akka instantiates access to the <see cref="SimulatedWorld"/>.
+/// </summary>
 internal sealed class WorldSetup(SimulatedWorld world) : Setup
 {
     public SimulatedWorld World => world;

@@ -5,7 +5,8 @@ using Raft.Actors.Settings;
 namespace Raft.TestKit.World;
 
 /// <summary>
-/// The configuration of a world's actor system: every dispatcher, the scheduler, the journal and the logger are simulated.
+/// The configuration of a simulation's actor system: every dispatcher, the scheduler, the journal and the logger are
+/// simulated.
 /// </summary>
 internal static class WorldConfiguration
 {

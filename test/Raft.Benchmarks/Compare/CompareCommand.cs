@@ -7,8 +7,8 @@ namespace Raft.Benchmarks.Compare;
 
 /// <summary>
 /// Runs the same workloads on RaftAkka and on another implementation, and reports the medians over all rounds and their
-/// ratio. Runs alternate (A B, B A) and each uses a fresh group, so only one side runs at a time and temporary machine noise
-/// affects both.
+/// ratio. Runs alternate (A B, B A) and each uses a fresh group, so only one implementation runs at a time and temporary
+/// machine noise affects both.
 /// </summary>
 internal static class CompareCommand
 {

@@ -2,7 +2,7 @@ using Raft.Benchmarks.Processes;
 
 namespace Raft.Benchmarks.Compare;
 
-/// <summary>A workload that is run on every side of a comparison.</summary>
+/// <summary>A workload that is run on every implementation in a benchmark comparison.</summary>
 /// <param name="Key">The key that selects it on the command line.</param>
 /// <param name="Name">Its name in the results table.</param>
 /// <param name="Clients">The number of clients, each with one outstanding request.</param>

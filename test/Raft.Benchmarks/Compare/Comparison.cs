@@ -4,8 +4,8 @@ using Raft.Benchmarks.Load;
 
 namespace Raft.Benchmarks.Compare;
 
-/// <summary>One run of one workload on one side of the comparison.</summary>
-/// <param name="Side">The side's name.</param>
+/// <summary>One run of one workload on one of the compared implementations.</summary>
+/// <param name="Side">The implementation's name.</param>
 /// <param name="Workload">The workload's key.</param>
 /// <param name="Result">The measurements, or null if the run failed.</param>
 /// <param name="Failure">The reason for the failure, if any.</param>
@@ -14,7 +14,8 @@ internal sealed record Run(string Side, string Workload, WorkloadResult? Result,
     public int Round { get; init; }
 
     /// <summary>
-    /// The CPU time of all of the side's processes per request. This is the metric least affected by a busy machine.
+    /// The CPU time per request, in microseconds, summed over all server processes. This is the metric least affected by a
+    /// busy machine.
     /// </summary>
     public double Microseconds { get; init; }
 
@@ -26,9 +27,9 @@ internal sealed record Run(string Side, string Workload, WorkloadResult? Result,
 
 /// <summary>All measurements of one <c>compare</c> command.</summary>
 /// <param name="Journal">The journal type of the RaftAkka servers.</param>
-/// <param name="Nodes">The number of servers per side.</param>
+/// <param name="Nodes">The number of servers per implementation.</param>
 /// <param name="Seconds">The measured duration of each run.</param>
-/// <param name="Sides">The sides' names: RaftAkka first, and the baseline last.</param>
+/// <param name="Sides">The names of the compared implementations: RaftAkka first, and the baseline last.</param>
 internal sealed record Comparison(string Journal, int Nodes, int Seconds, string[] Sides)
 {
     public string Ours => Sides[0];
@@ -39,7 +40,9 @@ internal sealed record Comparison(string Journal, int Nodes, int Seconds, string
 
     public List<FloorResult> Floors { get; } = [];
 
-    /// <summary>Returns the median over the successful rounds, or NaN if all rounds failed.</summary>
+    /// <summary>
+    /// Returns the median of a metric over the successful rounds of a workload, or NaN if all rounds failed.
+    /// </summary>
     public double Median(string side, ComparedWorkload workload, Func<WorkloadResult, double> of) => Median(
         Runs.Where(run => run.Side == side && run.Workload == workload.Key && run.Result is not null)
             .Select(run => of(run.Result!)));
@@ -50,7 +53,7 @@ internal sealed record Comparison(string Journal, int Nodes, int Seconds, string
 
     /// <summary>
     /// Returns the median of the per-round throughput ratios of RaftAkka to the baseline. Noise during a round affects both
-    /// sides, so it largely cancels out.
+    /// implementations, so it largely cancels out.
     /// </summary>
     public double Ratio(ComparedWorkload workload) => Median(
         Runs.Where(run => run.Workload == workload.Key).GroupBy(static run => run.Round).Select(round =>

@@ -22,7 +22,10 @@ internal static class ComparisonFiles
         NumberHandling = JsonNumberHandling.AllowNamedFloatingPointLiterals,
     };
 
-    /// <summary>Writes path.json and path.svg.</summary>
+    /// <summary>
+    /// Writes the results to <paramref name="path"/> with the extension <c>.json</c>, and the charts with the extension
+    /// <c>.svg</c>.
+    /// </summary>
     public static void Write(Comparison comparison, ComparedWorkload[] workloads, string path)
     {
         File.WriteAllText($"{path}.json", JsonSerializer.Serialize(

@@ -3,7 +3,7 @@ using Raft.Benchmarks.Processes;
 
 namespace Raft.Benchmarks.Compare;
 
-/// <summary>One implementation or build in a comparison.</summary>
+/// <summary>One contestant in a benchmark comparison: a Raft implementation, or a particular build of RaftAkka.</summary>
 /// <param name="Name">Its name in the results table.</param>
 /// <param name="NewGroup">Creates its server processes in a directory.</param>
 internal sealed record Side(string Name, Func<string, ProcessGroup> NewGroup)
@@ -14,14 +14,16 @@ internal sealed record Side(string Name, Func<string, ProcessGroup> NewGroup)
     /// <summary>Generates load with actors that send directly to the node.</summary>
     public const string ByActors = "mixed";
 
-    /// <summary>The command that makes this side's servers generate load.</summary>
+    /// <summary>
+    /// The control command that makes the server processes generate load: <see cref="ByCalls"/> or <see cref="ByActors"/>.
+    /// </summary>
     public string Load { get; init; } = ByActors;
 
-    /// <summary>Creates a RaftAkka side.</summary>
+    /// <summary>Creates a <see cref="Side"/> that runs RaftAkka servers.</summary>
     /// <param name="name">Its name in the results table.</param>
     /// <param name="servers">The number of servers.</param>
     /// <param name="hocon">Additional settings for each server.</param>
-    /// <param name="executable">The build that runs the servers, or null for this build.</param>
+    /// <param name="executable">The executable that runs the servers, or null for the current one.</param>
     public static Side Ours(string name, int servers, string hocon, string? executable = null) =>
         new(name, directory => new NodeGroup(directory, servers, hocon, executable));
 

@@ -62,7 +62,7 @@ internal static class EntitiesCommand
 
         return 0;
 
-        // The sides take turns going first.
+        // Alternate which journal is measured first in each round, so that the order favors neither.
         async Task<List<T[]>> AlternateAsync<T>(Func<Journal, int, Task<T>> measure)
         {
             var pairs = new List<T[]>();
@@ -94,7 +94,7 @@ internal static class EntitiesCommand
     }
 
     /// <summary>
-    /// One side of the comparison: the process that hosts its entities, and the total CPU time of its processes.
+    /// One of the compared journals: the process that hosts its entities, and the total CPU time of its processes.
     /// </summary>
     private sealed class Journal(NodeProcess node, Func<TimeSpan> processorTime)
     {

@@ -107,8 +107,8 @@ internal sealed class EntityNode(ActorSystem system)
     }
 
     /// <summary>
-    /// Returns the last position by a linearizable read of this server's own state, or -1 while the server cannot serve the
-    /// read.
+    /// Returns the global position of the last stored event, by a linearizable read of this server's own state, or -1 while
+    /// the server cannot serve the read.
     /// </summary>
     private async Task<long> OwnPositionAsync() =>
         await Server.Ask(new Read(EntityCodec.Encode(new ReadStatistics()), ReadConsistency.Follower), AskTimeout)

@@ -5,8 +5,8 @@ using Raft.Benchmarks.Processes;
 namespace Raft.Benchmarks.Entities;
 
 /// <summary>
-/// Writes millions of events to a group of three, and measures disk usage, memory, the restart time after a kill, and the
-/// catch-up time of an empty server.
+/// Writes millions of events to a group of three servers, and measures disk usage, memory, the restart time after a kill, and
+/// the catch-up time of an empty server.
 /// </summary>
 internal static class MillionsCommand
 {

@@ -64,8 +64,8 @@ internal sealed class PostgresServer : IDisposable
     {
         try
         {
-            // proc(5): the name is followed by the state and the parent PID, and from the twelfth field on by utime, stime,
-            // cutime and cstime.
+            // See proc(5): in /proc/PID/stat, the process name is followed by the state and the parent PID. The 12th to 15th
+            // fields after the name are utime, stime, cutime and cstime.
             var id = Path.GetFileName(process);
             var fields = id.All(char.IsAsciiDigit) ? File.ReadAllText($"{process}/stat").Split(") ")[^1].Split(' ') : [];
             return fields is [_, var parent, ..] && (id == _serverId || parent == _serverId)

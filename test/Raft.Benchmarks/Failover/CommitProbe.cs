@@ -9,7 +9,7 @@ namespace Raft.Benchmarks.Failover;
 /// </summary>
 internal sealed class CommitProbe(Func<byte[], Task<bool>> tryCommit)
 {
-    // A shorter pause would take a significant share of a core away from the election.
+    // A shorter retry delay would take a significant share of a CPU core away from the election.
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(5);
 
     private readonly byte[] _command = new byte[256];

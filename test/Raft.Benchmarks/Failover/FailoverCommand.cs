@@ -101,8 +101,8 @@ internal static class FailoverCommand
         await StartProbesAsync(others);
         if (usesClient)
         {
-            // A client commits through the old leader while that is alive. So first let it discover that leader, and start
-            // the measured probes after the kill.
+            // A RaftClient commits through the old leader as long as that server is alive. So first let the client discover
+            // the old leader, and start the measured probes only after the kill.
             await Task.WhenAll(others.Select(static other => FirstCommitAsync([other])));
         }
 

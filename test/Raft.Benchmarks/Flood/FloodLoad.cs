@@ -5,7 +5,10 @@ using Raft.Actors.Protocol;
 
 namespace Raft.Benchmarks.Flood;
 
-/// <summary>The measurements of a flood in the leader's process. Sizes are in bytes, and times in seconds.</summary>
+/// <summary>
+/// The measurements taken in the leader's process while it is flooded with commands. Sizes are in bytes, and times in
+/// seconds.
+/// </summary>
 internal sealed record FloodResult(
     double SentIn,
     double CompletedIn,

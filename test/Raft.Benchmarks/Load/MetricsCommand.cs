@@ -17,7 +17,7 @@ internal static class MetricsCommand
     private static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(12);
 
     /// <summary>
-    /// The time allowed for the listener to attach or detach, and for the resulting JIT compilation to finish.
+    /// The time allowed for the metrics listener to attach or detach, and for the resulting JIT compilation to finish.
     /// </summary>
     private static readonly TimeSpan SettlingTime = AlternatingMetricsListener.Interval / 8;
 

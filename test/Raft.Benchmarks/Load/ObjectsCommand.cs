@@ -79,6 +79,7 @@ internal static class ObjectsCommand
         }
     }
 
+    /// <summary>The result of one benchmark run with one command format.</summary>
     /// <param name="Result">The clients' measurements.</param>
     /// <param name="Microseconds">The CPU time of all processes per command, excluding startup.</param>
     private sealed record Run(WorkloadResult Result, double Microseconds);

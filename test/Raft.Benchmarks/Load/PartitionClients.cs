@@ -2,12 +2,14 @@ using System.Globalization;
 
 namespace Raft.Benchmarks.Load;
 
-/// <summary>The write clients of one process, used for both our partitions and Kommander's.</summary>
+/// <summary>
+/// The writing clients of one server process in the partition benchmarks, used for both RaftAkka and Kommander.
+/// </summary>
 internal static class PartitionClients
 {
     public const int Bytes = 256;
 
-    /// <summary>Selects a random partition for each command.</summary>
+    /// <summary>The partition ID that means that each command goes to a random partition.</summary>
     public const int AnyPartition = -1;
 
     /// <summary>Runs the clients, and returns one encoded result per partition.</summary>

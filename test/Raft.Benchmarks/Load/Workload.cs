@@ -8,7 +8,7 @@ namespace Raft.Benchmarks.Load;
 /// </summary>
 internal sealed record Workload(string Name, int Clients, int Bytes)
 {
-    /// <summary>The workloads with which the other Raft libraries were measured.</summary>
+    /// <summary>The standard workloads, which match those used to measure the other Raft libraries.</summary>
     public static readonly Workload[] All =
     [
         new("1 client", 1, 256),

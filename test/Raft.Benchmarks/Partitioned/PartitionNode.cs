@@ -13,7 +13,7 @@ using Raft.Partitions.Model;
 namespace Raft.Benchmarks.Partitioned;
 
 /// <summary>
-/// A server process that hosts either a partitioned state or one ordinary group. It reads commands from standard input, one
+/// A server process that hosts either a partitioned group or one ordinary group. It reads commands from standard input, one
 /// per line.
 /// </summary>
 internal sealed class PartitionNode(RaftClient group, PartitionClient? client, PartitionMap? map)
@@ -23,7 +23,8 @@ internal sealed class PartitionNode(RaftClient group, PartitionClient? client, P
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromMinutes(1);
     private static readonly string[] Keys = [.. Enumerable.Range(0, 8192).Select(static number => $"key-{number}")];
 
-    // An ordinary group has the same name, and therefore the same ID, as the partition map's group would have.
+    // An ordinary group has the name that a partitioned group's map would have, so its keys are listed under the map's
+    // partition ID.
     private readonly Dictionary<int, string[]> _keys = Keys.GroupBy(key => map?.Owners[Slots.Of(key)] ?? Partition.MapId)
         .ToDictionary(static keys => keys.Key, static keys => keys.ToArray());
 

@@ -7,8 +7,8 @@ using Raft.Benchmarks.Processes;
 namespace Raft.Benchmarks.Partitioned;
 
 /// <summary>
-/// Compares our partitions with Kommander's and with one ordinary group, and measures failover after a kill
-/// (docs/reference/performance.md).
+/// Compares RaftAkka's partitioned groups with Kommander's partitions and with one ordinary group, and measures failover
+/// after a kill (docs/reference/performance.md).
 /// </summary>
 internal sealed class PartitionsCommand(CommandOptions commandLine)
 {

@@ -25,7 +25,7 @@ internal sealed class KommanderNode
     // Kommander keeps its own configuration in partition 0.
     private const int Partition = 1;
 
-    // Higher than any workload needs. Kommander rejects commands beyond its default limits (2048 and 4096).
+    // This limit is higher than any workload needs. With its default limits (2048 and 4096), Kommander would reject commands.
     private const int MaxOutstanding = 16 * 1024;
 
     private static readonly TimeSpan PauseWithoutLeader = TimeSpan.FromMilliseconds(20);

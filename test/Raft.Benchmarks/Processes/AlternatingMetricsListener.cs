@@ -9,7 +9,7 @@ namespace Raft.Benchmarks.Processes;
 /// </summary>
 internal sealed class AlternatingMetricsListener : IAsyncDisposable
 {
-    /// <summary>The length of an interval.</summary>
+    /// <summary>The time for which the listener stays attached or detached when it alternates.</summary>
     public static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
 
     private readonly CancellationTokenSource _end = new();

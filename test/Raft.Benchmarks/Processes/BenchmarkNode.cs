@@ -155,8 +155,8 @@ internal sealed class BenchmarkNode
         _groups.Select(static async group => await group.Ask<object>(new GetStatus(), AskTimeout) as RaftStatus));
 
     /// <summary>
-    /// Returns the number of groups that this server leads with an entry of its term applied, and the number that are
-    /// quiescent on this server.
+    /// Returns the number of groups that this server leads and whose whole log it has applied, and the number of groups that
+    /// are quiescent on this server.
     /// </summary>
     private async Task<string> CountGroupsAsync()
     {

@@ -7,6 +7,7 @@ internal sealed class CommandOptions
 {
     private readonly Dictionary<string, string> _values = new(StringComparer.Ordinal);
 
+    /// <summary>Parses a command's options, and accepts only the given option names.</summary>
     /// <exception cref="UsageException">An option is unknown or has no value.</exception>
     public CommandOptions(string command, string[] options, params string[] names)
     {

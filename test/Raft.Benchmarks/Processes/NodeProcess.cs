@@ -11,6 +11,7 @@ internal sealed class NodeProcess : IDisposable
 
     private readonly Process _process;
 
+    /// <summary>Starts a server process.</summary>
     /// <param name="command">The executable and its arguments.</param>
     public NodeProcess(string[] command) =>
         _process = Process.Start(

@@ -56,7 +56,8 @@ internal static class LongRunCommand
         var restarted = await group.LeaderAsync();
         var elected = clock.Elapsed;
 
-        // The new term's first entry follows all earlier entries, so once it is applied, they all are.
+        // The new leader's first entry follows all entries committed before the restart, so once it is applied, the whole
+        // state has been recovered.
         NodeStatus ready;
         while ((ready = await restarted.StatusAsync()).LastApplied <= before.CommitIndex)
         {

@@ -22,8 +22,8 @@ internal static class HostileFrames
     ];
 
     /// <summary>
-    /// The control instructions to send. Those that close the connection are excluded, because later frames would not be
-    /// delivered.
+    /// The Akka.Remote control instructions to send. Instructions that close the connection are excluded, because later
+    /// frames would not be delivered.
     /// </summary>
     private static readonly long[] Instructions = [0, 1, 3, 6, -1, long.MaxValue];
 

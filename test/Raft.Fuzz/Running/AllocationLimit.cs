@@ -3,12 +3,15 @@ namespace Raft.Fuzz.Running;
 /// <summary>Limits the memory that one input may cause to be allocated.</summary>
 internal static class AllocationLimit
 {
-    /// <summary>The allowance for any input: an exception with its stack trace, and a few other objects.</summary>
+    /// <summary>
+    /// The bytes that any input may allocate regardless of its length: enough for an exception with its stack trace, and a
+    /// few other objects.
+    /// </summary>
     private const long BaseBytes = 256 * 1024;
 
     /// <summary>
-    /// The allowance per input byte. One byte can encode an object, and this covers that object and its share of the
-    /// containing list.
+    /// The additional bytes that may be allocated per input byte. One input byte can encode an object, so this covers that
+    /// object and its share of the containing list.
     /// </summary>
     private const long PerByte = 256;
 

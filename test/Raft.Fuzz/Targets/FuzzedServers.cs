@@ -10,8 +10,8 @@ using Raft.Fuzz.Running;
 namespace Raft.Fuzz.Targets;
 
 /// <summary>
-/// The host's development group of three servers. It runs in a separate process, so that the fuzzer can detect an input that
-/// crashes it.
+/// The three-server group of Raft.Host's development mode. It runs in a separate process, so that the fuzzer can detect an
+/// input that crashes it.
 /// </summary>
 internal sealed class FuzzedServers : IDisposable
 {
@@ -19,7 +19,7 @@ internal sealed class FuzzedServers : IDisposable
     private const int MiB = 1024 * 1024;
 
     /// <summary>
-    /// The process's memory limit. It uses about 160 MiB when idle, and messages of 8 MiB may be in flight.
+    /// The server process's memory limit. The process uses about 160 MiB when idle, and messages of 8 MiB may be in flight.
     /// </summary>
     private const long MaxMemory = 1024L * MiB;
 
@@ -93,7 +93,7 @@ internal sealed class FuzzedServers : IDisposable
         return servers;
     }
 
-    /// <summary>Writes a value.</summary>
+    /// <summary>Writes a value to the key-value store over HTTP.</summary>
     public async Task PutAsync(string key, string value)
     {
         using var content = new StringContent(value);

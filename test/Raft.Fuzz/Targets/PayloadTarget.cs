@@ -43,6 +43,7 @@ internal sealed class PayloadTarget : IFuzzTarget
     static PayloadTarget() =>
         AppDomain.CurrentDomain.AssemblyLoad += static (_, loaded) => _loaded = loaded.LoadedAssembly.FullName;
 
+    /// <summary>Creates the fuzz target for one serialization format.</summary>
     /// <param name="format">The serialization format to fuzz.</param>
     public PayloadTarget(PayloadFormat format)
     {

@@ -16,7 +16,7 @@ namespace Raft.Fuzz.Targets;
 /// </summary>
 /// <remarks>
 /// Administrative requests are excluded, because without TLS any client that reaches the port may write and change the
-/// membership. Commands are included, because the golden ones are meaningless to the host's state machine.
+/// membership. Commands are included, because those in the golden message file are meaningless to the host's state machine.
 /// </remarks>
 internal sealed class WireTarget(FuzzedServers servers) : IFuzzTarget
 {

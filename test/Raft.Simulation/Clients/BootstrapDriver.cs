@@ -30,8 +30,8 @@ internal sealed class BootstrapDriver
 
     private void Act()
     {
-        // An "already bootstrapped" rejection is no reason to stop, because the server may still lose what it has not yet
-        // written.
+        // Stop only when an entry has been committed. An "already bootstrapped" rejection is not enough, because that server
+        // may still crash before its configuration is durable.
         if (_group.Rules.Committed > 0)
         {
             return;

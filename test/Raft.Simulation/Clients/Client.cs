@@ -98,8 +98,8 @@ internal sealed class Client : ISimulatedClient
         : ReadConsistency.Linearizable;
 
     /// <summary>
-    /// Sends a bounded-staleness read to any server. The result must include everything committed before its reported
-    /// staleness, which must not exceed the requested bound.
+    /// Sends a bounded-staleness read to any server. The staleness that the server reports must not exceed the requested
+    /// bound, and the result must include every write that was committed longer ago than that staleness.
     /// </summary>
     private void ReadBounded()
     {
@@ -134,7 +134,8 @@ internal sealed class Client : ISimulatedClient
     {
         var targetsAnyServer = request is Read { Consistency: ReadConsistency.Follower or ReadConsistency.Bounded };
 
-        // A slow client that picks servers at random may miss a healthy leader for a whole minute (seed 1000026122702525).
+        // In the final phase, mostly follow the leader hint: a slow client that picks servers at random may miss a healthy
+        // leader for a whole minute (seed 1000026122702525).
         var followsHint = _isFinishing ? Math.Max(_load.FollowsHintRate, 0.9) : _load.FollowsHintRate;
         var server = targetsAnyServer ? _group.ServerFor(default, 0, _reads) : _group.ServerFor(_hint, followsHint, _random);
         _waitingFor = id;

@@ -42,7 +42,8 @@ internal sealed class EntityCaller(
         var (isCompleted, attempts) = (false, 0);
         Attempt(0);
 
-        // Both a failure and a timeout trigger the next attempt. Only the first of them takes effect.
+        // Both a failure response and the timeout of an attempt schedule the next attempt. Only whichever happens first takes
+        // effect.
         void Attempt(int number)
         {
             if (isCompleted || number != attempts)

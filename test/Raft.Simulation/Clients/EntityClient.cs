@@ -6,9 +6,9 @@ using Raft.TestKit.World;
 namespace Raft.Simulation.Clients;
 
 /// <summary>
-/// A process that runs one incarnation of an entity at a time, plus a projection. There are few entities, so incarnations in
-/// different processes conflict. Events are deleted often to keep the state small, because some seeds transfer it in 100-byte
-/// chunks.
+/// A simulated application process that runs one incarnation of a persistent entity at a time, plus a projection of the
+/// events. There are few entities, so incarnations in different processes conflict. Events are deleted often to keep the
+/// state small, because some seeds transfer snapshots in 100-byte chunks.
 /// </summary>
 internal sealed class EntityClient : ISimulatedClient
 {
@@ -81,7 +81,9 @@ internal sealed class EntityClient : ISimulatedClient
         act();
     }
 
-    /// <summary>Creates the next write. It skips some sequence numbers, as rejected events do.</summary>
+    /// <summary>
+    /// Creates the entity's next write. It skips some sequence numbers, as happens when the journal rejects an event.
+    /// </summary>
     private AppendEvents NextWrite()
     {
         var number = _highest;
@@ -153,7 +155,10 @@ internal sealed class EntityClient : ISimulatedClient
         }
     });
 
-    /// <summary>Reads the projection's next page from any server, including one that lags behind the offset.</summary>
+    /// <summary>
+    /// Reads the projection's next page of events from any server, including one that has not yet reached the projection's
+    /// offset.
+    /// </summary>
     private void Project()
     {
         var read = new ReadEvents(_tag, _offset, _offset + 50, _random.Pick(200, 65536));

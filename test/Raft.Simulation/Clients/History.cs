@@ -116,7 +116,10 @@ internal sealed class History(RaftRules rules, ReadDeadlines reads)
         }
     }
 
-    /// <summary>Checks that a bounded-staleness read reflects everything committed before its reported staleness.</summary>
+    /// <summary>
+    /// Checks that a bounded-staleness read reflects every write that was committed longer ago than the staleness that it
+    /// reports.
+    /// </summary>
     public void ReadBounded(ReadResult result, TimeSpan bound, Arrival arrival)
     {
         Done++;

@@ -7,9 +7,9 @@ using Raft.TestKit.World;
 namespace Raft.Simulation.Clients;
 
 /// <summary>
-/// Acquires locks as HTTP clients do. Each lock has its own owner, whose claims have no ticket, so a grant is identified by
-/// its token. Named clients retry under the same name, even after a restart. An anonymous client leaves the wait queue when
-/// its request ends.
+/// Acquires locks as HTTP clients do. Each lock is requested under its own owner name and without a ticket (the number that
+/// distinguishes an owner's requests), so a grant is identified by its fencing token. Named clients retry under the same
+/// name, even after a restart. An anonymous client leaves the wait queue when its request ends.
 /// </summary>
 /// <param name="group">The coordination group.</param>
 /// <param name="process">The process that acquires the locks.</param>
@@ -105,7 +105,8 @@ internal sealed class HttpStyleLocks(
             }
         }
 
-        // The token may be omitted if the owner never had another one. The group rejects such a release if it is ambiguous.
+        // A release may omit the fencing token if the owner never had another one. The group rejects such a release if it is
+        // ambiguous.
         async ValueTask ReleaseAsync()
         {
             hasEnded = true;
@@ -121,7 +122,8 @@ internal sealed class HttpStyleLocks(
         group.ApplyAsync(command, settings.RequestTimeout, cancellationToken);
 
     /// <summary>
-    /// Sends a command. Returns null if the group did not respond, in which case any remaining claim expires by itself.
+    /// Sends a command. Returns null if the group did not respond, in which case any lock or queue position left behind
+    /// expires by itself.
     /// </summary>
     private async Task<CoordinationResult?> TrySendAsync(CoordinationCommand command)
     {

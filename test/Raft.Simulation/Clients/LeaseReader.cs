@@ -6,8 +6,9 @@ using Raft.TestKit.World;
 namespace Raft.Simulation.Clients;
 
 /// <summary>
-/// Continuously sends lease reads to every server that considers itself the leader, to hit the moments with two such servers,
-/// which other clients rarely do. Each read must reflect all writes acknowledged before it was sent.
+/// Continuously sends leader lease reads to every server that considers itself the leader, to exercise the brief periods in
+/// which two servers do so. Other clients rarely hit those periods. Each read must reflect all writes acknowledged before it
+/// was sent.
 /// </summary>
 internal sealed class LeaseReader
 {

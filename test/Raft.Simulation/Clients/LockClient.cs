@@ -85,8 +85,8 @@ internal sealed class LockClient : ISimulatedClient
         ClientProcess process,
         string incarnation)
     {
-        // The token is never cancelled, but passing one keeps the continuations of tasks with several waiters on the
-        // simulation's thread.
+        // The cancellation token is never cancelled, but passing one keeps the continuations of tasks with several waiters on
+        // the simulation's thread.
         using var neverCancelled = new CancellationTokenSource();
         try
         {
@@ -136,7 +136,8 @@ internal sealed class LockClient : ISimulatedClient
                     return false;
                 }
 
-                // All permits of a process are released when it dies. An HTTP client holds at most one permit per name.
+                // Sometimes take a second semaphore permit, to test that all permits of a process are released when it dies.
+                // An HTTP client can hold only one permit per name.
                 await using var another = !_usesHttpProtocol && LockTable.PermitsOf(name) > 1 && _random.Chance(0.5)
                     ? await AcquireAsync(name, null).ConfigureAwait(false)
                     : null;
@@ -151,8 +152,8 @@ internal sealed class LockClient : ISimulatedClient
     }
 
     /// <summary>
-    /// Holds a lock for a while, sometimes for longer than it would survive a network partition. In the final phase it
-    /// returns immediately, so that every client can promptly acquire each lock once more.
+    /// Holds a lock for a while, sometimes for longer than the lock's time to live. In the final phase it returns
+    /// immediately, so that every client can promptly acquire each lock once more.
     /// </summary>
     private async Task HoldAsync(ClientProcess process)
     {
@@ -194,7 +195,7 @@ internal sealed class LockClient : ISimulatedClient
         ScheduleFault();
     });
 
-    /// <summary>Delays the client's responses, and then partitions it from the group for a while.</summary>
+    /// <summary>Delays the responses to the client, and then partitions the client from the group for a while.</summary>
     private void Disconnect(LockGroup lockGroup, TimeSpan responseDelay, TimeSpan time)
     {
         var timeToLive = _swarm.Load.LockTimeToLive;

@@ -8,8 +8,8 @@ using Raft.TestKit.World;
 namespace Raft.Simulation.Clients;
 
 /// <summary>
-/// The group as seen by one process's coordination client. It retries a command without a session until one attempt gets a
-/// response, so the other attempts may also be applied, possibly late.
+/// The simulated connection from one process's coordination client to the Raft group. It retries a command without a session
+/// until one attempt gets a response, so the other attempts may also be applied, possibly late.
 /// </summary>
 internal sealed class LockGroup(
     SimulatedWorld world, ClientProcess process, RequestSender caller, History history, Swarm swarm, SeededRandom random)
@@ -17,12 +17,13 @@ internal sealed class LockGroup(
 {
     private static readonly TimeSpan PauseAfterFailure = TimeSpan.FromMilliseconds(20);
 
-    // Some processes duplicate their commands. The duplicate arrives late, even after the process has died and its owner has
-    // been removed.
+    // Some processes duplicate their commands. The duplicate arrives late, possibly after the process has died and the group
+    // has removed it as a lock owner.
     private readonly double _duplicateRate = random.Pick(0, 0.5);
     private readonly TimeSpan _duplicateDelay = random.Between(TimeSpan.Zero, swarm.Load.LockTimeToLive * 2);
 
-    // Longer than a response takes, because every duplicate of a renewal that is applied would renew the owner again.
+    // The attempt timeout exceeds the usual response time, because every retried renewal that is applied would extend the
+    // lock owner's time to live again.
     private readonly TimeSpan _attemptTimeout = swarm.Load.LockTimeToLive * 0.3;
 
     private readonly Dictionary<string, TimeSpan> _renewals = [];
@@ -59,15 +60,16 @@ internal sealed class LockGroup(
     }
 
     /// <summary>
-    /// Checks that an owner does not expire before its time to live has elapsed on the leaders' monotonic clocks, regardless
-    /// of wall clocks.
+    /// Checks that a lock owner does not expire before its time to live has elapsed on the leaders' monotonic clocks,
+    /// regardless of wall clocks.
     /// </summary>
     private void CheckNotExpiredEarly(CoordinationCommand command, CoordinationResult response, TimeSpan sent)
     {
         var owner = (command as Enter)?.Owner ?? (command as KeepAlive)?.Owner ?? (command as Acquire)?.Owner;
         if (command is KeepAlive { Token: > 0 })
         {
-            // Here Expired may also mean that another request has given the owner a different token.
+            // For a renewal that names a fencing token, Expired may also mean that another request has given the owner a
+            // different token.
             return;
         }
 

@@ -21,7 +21,7 @@ internal sealed class RequestSender(SimulatedWorld world, CheckedGroup group, Hi
         _ => recipient,
     };
 
-    /// <summary>Sends a request to a server. The response may be duplicated, delayed or lost.</summary>
+    /// <summary>Sends a request to a server. The response may be delayed or lost.</summary>
     public void Ask(IRaftRequest request, double followsHintRate, Action<object> onResponse)
     {
         var id = history.NextId();

@@ -6,9 +6,9 @@ using Raft.TestKit.World;
 namespace Raft.Simulation.Clients;
 
 /// <summary>
-/// Generates states and restores them manually, one at a time. It retries each step until it gets a response, and sometimes
-/// duplicates a step, sends a wrong checksum or abandons the restore. In the history, a restore writes every register at
-/// once. The restored locks come from an earlier state.
+/// A simulated client that generates snapshots and restores them manually into the group, one at a time. It retries each step
+/// until it gets a response, and sometimes duplicates a step, sends a wrong checksum or abandons the restore. In the
+/// linearizability history, a restore writes every register at once. The restored locks come from an earlier state.
 /// </summary>
 internal sealed class RestoreClient : ISimulatedClient
 {
@@ -46,8 +46,8 @@ internal sealed class RestoreClient : ISimulatedClient
     }
 
     /// <summary>
-    /// Whether the client is idle in the final phase. It needs no final successful restore, because an abandoned restore may
-    /// block the next one for a minute.
+    /// Whether all faults have ended and the client has no restore in progress. Unlike other clients, it needs no final
+    /// successful operation, because an abandoned restore may block the next one for a minute.
     /// </summary>
     public bool IsFinished => _isFinishing && !_isBusy;
 

@@ -153,7 +153,7 @@ internal sealed class SessionClient : ISimulatedClient
                 _history.Report($"{call} is still pending, but got the response {response}");
                 break;
             case RaftFailure:
-                // The failure applies only to this attempt.
+                // Only this attempt failed, so retry the command with the same sequence number.
                 After(_random.Around(_load.ThinkTime), () => Retry(call, attempt));
                 break;
         }
@@ -226,8 +226,8 @@ internal sealed class SessionClient : ISimulatedClient
     }
 
     /// <summary>
-    /// Sends a request. In the final phase it always follows the leader hint, because a one-second session would expire
-    /// before a client that ignores hints reached the leader twice.
+    /// Sends a request. After all faults have ended, it always follows the leader hint, because a one-second session would
+    /// expire before a client that ignores hints reached the leader twice.
     /// </summary>
     private void Ask(IRaftRequest request, Action<object> onResponse) =>
         _caller.Ask(request, _isFinishing ? 1 : _load.FollowsHintRate, onResponse);

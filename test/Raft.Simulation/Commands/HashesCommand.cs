@@ -5,7 +5,7 @@ using Raft.Simulation.Seeds;
 
 namespace Raft.Simulation.Commands;
 
-/// <summary>Prints the trace hashes of seeds, or compares them with the recorded hashes.</summary>
+/// <summary>Prints the trace hashes of simulation seeds, or compares them with the recorded hashes.</summary>
 /// <remarks>
 /// A seed's hash covers every step of its run, so matching hashes show that a refactoring has not changed behaviour.
 /// <c>docs/internals/testing.md</c> explains when the recorded hashes may change, and how to regenerate them.

@@ -74,11 +74,12 @@ internal static partial class MutationsCommand
         File.WriteAllText(file, originalSource.Replace(mutation.Original, mutation.Replacement, StringComparison.Ordinal));
         try
         {
-            // The simulation is unchanged, so compile only the library.
+            // The simulation project is unchanged, so compile only the mutated library.
             Build(copy, $"'{mutation.Name}'", mutation.Project, "--no-restore", "--no-dependencies");
             File.Copy(Path.Combine(copy, mutation.Project, Output, assembly), library, overwrite: true);
 
-            // Run the cheapest checks first. A situation that random seeds rarely produce may be covered by a scenario.
+            // Run the cheapest detectors first: a few seeds, then the scenario files (which cover situations that random
+            // seeds rarely produce), then the remaining seeds.
             var first = Math.Min(seeds, FirstSeeds);
             var from = 1 + (long)mutation.FirstSeed;
             return DetectWithSeeds(copy, from, first)

@@ -4,9 +4,9 @@ using Raft.TestKit.World;
 
 namespace Raft.Simulation.Corruption;
 
-/// <summary>A running digest of all writes in order, so that a lost or changed write stays detectable.</summary>
-/// <param name="Index">The index of the last write.</param>
-/// <param name="Digest">The digest.</param>
+/// <summary>A hash chain over all writes in order, so that a lost or changed write stays detectable.</summary>
+/// <param name="Index">The log index of the last write.</param>
+/// <param name="Digest">The hash of all writes so far.</param>
 /// <param name="CorruptedOn">The server on which the state was corrupted, or null if it is correct.</param>
 internal sealed record Chain(long Index, ulong Digest, string? CorruptedOn)
 {

@@ -5,30 +5,33 @@ using Raft.TestKit.World;
 namespace Raft.Simulation.Corruption;
 
 /// <summary>
-/// The safety invariants of replica isolation and repair. Unlike the library, this checker knows which states are correct.
+/// The safety invariants for taking a replica with a corrupt state out of service (isolating it) and repairing it. Unlike the
+/// library, this checker knows which states are correct.
 /// </summary>
 internal sealed class CorruptionRules(SimulatedWorld world)
 {
-    // Stopping takes only a few messages, but a paused process handles none of them.
+    // The time that a replica may keep serving after it was found to be corrupt. Stopping takes only a few messages, but a
+    // paused process handles none of them.
     private static readonly TimeSpan StopTime = TimeSpan.FromSeconds(5);
 
     private readonly SortedList<long, (long Write, Chain Chain)> _writes = new() { [0] = (0, Chain.Empty) };
     private readonly HashSet<(string Server, long Index)> _corruptHashes = [];
     private long _inspectedTo;
 
-    // After such a check, the copies of a corrupt state count as verified. They outvote the original server if a restart
-    // makes its state correct again.
+    // If all replicas agree on a corrupt state in a consistency check, their copies of it count as verified. They then
+    // outvote the server where the corruption began, if a restart makes that server's state correct again.
     private bool _allAgreedOnCorruptState;
 
     public List<string> Violations { get; } = [];
 
     public SortedDictionary<string, int> Counts { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>Whether a corrupt state was sent to another server before a check detected it.</summary>
+    /// <summary>Whether a corrupt state was sent to another server before a consistency check detected it.</summary>
     public bool HasSpread { get; private set; }
 
     /// <summary>
-    /// Whether an operator has chosen a corrupt state as the source, by mistake or because no correct one was left.
+    /// Whether an operator has chosen a corrupt state as the source for repairing the other replicas, by mistake or because
+    /// no correct one was left.
     /// </summary>
     public bool HasCorruptSource { get; private set; }
 
@@ -81,7 +84,9 @@ internal sealed class CorruptionRules(SimulatedWorld world)
         }
     }
 
-    /// <summary>Inspects a node after each of its messages.</summary>
+    /// <summary>
+    /// Inspects a node after each message that it handles, and validates any newly committed consistency check results.
+    /// </summary>
     public void OnStep(Replica replica, in NodeObservation node)
     {
         replica.IsolatedSince = node.Integrity.IsIsolated ? replica.IsolatedSince ?? world.Elapsed : null;

@@ -2,7 +2,7 @@ using Raft.Persistence.Store;
 
 namespace Raft.Simulation.Entities;
 
-/// <summary>A small immutable entity state, so that commits and views need no copy.</summary>
+/// <summary>The immutable rows of a small in-memory entity store, so that commits and views need no copy.</summary>
 internal sealed record MemoryRows(
     Totals Totals,
     ImmutableArray<EntityHead> AllHeads,
@@ -52,8 +52,8 @@ internal sealed record MemoryRows(
 }
 
 /// <summary>
-/// An in-memory substitute for the SQLite store. Its owner writes each commit to a simulated disk, and loads one from that
-/// disk to open the store.
+/// An in-memory substitute for the SQLite entity store. The enclosing state machine writes each commit to a simulated disk,
+/// and loads a commit from that disk to open the store.
 /// </summary>
 internal sealed class MemoryEventStore : IEventStore
 {
@@ -86,7 +86,7 @@ internal sealed class MemoryEventStore : IEventStore
 
     public void Sync()
     {
-        // The owner syncs the disk.
+        // Nothing to do: the enclosing state machine syncs the simulated disk.
     }
 
     public IEnumerable<long> Scrub() => [];

@@ -5,7 +5,7 @@ namespace Raft.Simulation.Faults;
 /// keeps its vote across crashes, and can still join the group.
 /// </summary>
 /// <param name="Server">The server that receives the request.</param>
-/// <param name="Coordinator">The server to vote for.</param>
+/// <param name="Coordinator">The server to vote for as the one that bootstraps the group.</param>
 internal sealed record BootstrapVoteFault(ServerId Server, ServerId Coordinator) : Fault
 {
     protected override string Description => $"{Coordinator} asks {Server} for its bootstrap vote";

@@ -34,8 +34,8 @@ internal sealed record DiskReturn(ServerId Server, TimeSpan Down) : Fault
 }
 
 /// <summary>
-/// Restarts a server with another group's data, and later returns its own disk. Only one server is affected at a time,
-/// because a majority with the other group's data would be that group.
+/// Restarts a server with another group's data, and later gives it its own disk back. Only one server is affected at a time,
+/// because a majority with the other group's data would run as that other group.
 /// </summary>
 internal sealed record ForeignDisk(ServerId Server, TimeSpan Down, TimeSpan For) : Fault
 {

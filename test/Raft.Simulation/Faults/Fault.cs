@@ -32,7 +32,10 @@ internal abstract record Fault
         string.Create(CultureInfo.InvariantCulture, $"{time.TotalSeconds:0.###} s");
 }
 
-/// <summary>The context for generating a fault: the random stream of its kind, and the seed's parameters.</summary>
+/// <summary>
+/// The context for generating a fault: the random number stream of the fault's kind, and the simulation parameters derived
+/// from the seed.
+/// </summary>
 internal sealed record FaultDraw(SeededRandom Random, Swarm Swarm)
 {
     /// <summary>Picks a random server.</summary>

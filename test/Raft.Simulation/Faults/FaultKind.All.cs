@@ -24,7 +24,7 @@ internal sealed partial record FaultKind
         Recurring("disk failure", static from => new DiskFailure(from.Victim(), from.Seconds(0.05, 3))),
         Recurring("clock jump", static from => new ClockJump(from.Victim(), from.Seconds(-10, 10))),
         Recurring("clock step", static from => new ClockJump(from.Victim(), from.Seconds(-7200, 7200))),
-        // Only in seeds with locks, which have a time to live.
+        // Generated only in seeds with lock clients, to test that a lock's time to live does not depend on wall clocks.
         new FaultKind("clock wrong by years", static (from, duration) => from.Swarm.Load.LockClients > 0
             ? Recurring("clock wrong by years", static from => new ClockJump(
                 from.Victim(), TimeSpan.FromDays(from.Random.Between(-3650, 3650)))).Draw(from, duration)
@@ -40,8 +40,8 @@ internal sealed partial record FaultKind
             from.Victim())),
         Recurring("transfer", static from => new LeadershipTransferFault(from.Random.Chance(0.5) ? default : from.Victim())),
         Recurring("move", static from => new AddressChange(from.Victim(), from.Downtime())),
-        // Never in seeds that bootstrap by voting: a vote for a different coordinator is permanent, so the group would never
-        // form.
+        // Never generated in seeds that bootstrap by voting: a vote for a different bootstrap coordinator is permanent, so
+        // the group would never form.
         new FaultKind("pledge", static (from, duration) => from.Swarm is { Spares: > 0, StartsEmpty: false }
             ? Recurring("pledge", static from => new BootstrapVoteFault(from.Victim(), from.Victim())).Draw(from, duration)
             : []),
@@ -53,7 +53,8 @@ internal sealed partial record FaultKind
                 static from => new ForeignDisk(from.Victim(), from.Downtime(), from.Seconds(0.5, 8)))
                 .Draw(from, duration)
             : []),
-        // Only in a few seeds, because little else happens to a group while its state machines are stopped.
+        // Generated only in a few seeds, because little else happens to a group while its state machines are stopped at a
+        // poison command.
         new FaultKind("poison", static (from, duration) => from.Random.Chance(0.2)
             ? Recurring("poison", static _ => new Poison()).Draw(from, duration)
             : []),

@@ -1,6 +1,6 @@
 namespace Raft.Simulation.Faults;
 
-/// <summary>An operator's action on a server.</summary>
+/// <summary>A membership change that an operator can request for a server.</summary>
 internal enum MembershipAction
 {
     AddVoter,
@@ -31,8 +31,8 @@ internal sealed record MembershipChange(MembershipAction Action, ServerId Server
 
         if (nemesis.Group.Servers.Exists(server => nemesis.World.Now - server.MountedAt <= DetectionDelay.Ticks))
         {
-            // The leader cannot have detected the voter's lost disk yet (seed 317), so it might remove another voter and
-            // leave no majority.
+            // A disk was replaced too recently for the leader to have detected it (seed 317), so the leader might remove
+            // another voter and leave no majority.
             return;
         }
 

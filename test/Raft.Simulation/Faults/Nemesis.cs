@@ -39,7 +39,7 @@ internal sealed class Nemesis
     /// <summary>The number of injected faults, by kind.</summary>
     public IReadOnlyDictionary<string, int> InjectedCounts => _injectedCounts;
 
-    /// <summary>Schedules an action, which is dropped if the nemesis has stopped by then.</summary>
+    /// <summary>Schedules an action, which is dropped if fault injection has been stopped by then.</summary>
     public void ScheduleAfter(TimeSpan delay, Action action) => World.Schedule(delay, null, () =>
     {
         if (!_isStopped)
@@ -117,8 +117,8 @@ internal sealed class Nemesis
 
             if (CheckedGroup.Observe(server) is { StoppedAt: > 0 })
             {
-                // Either the fault has cleared or every server has it. Restart now instead of waiting for the server's own
-                // retry.
+                // This server's state machine has stopped at an entry. Either the cause has cleared, or it affects every
+                // server. Restart the server now instead of waiting for its own retry.
                 Group.Crash(server);
             }
 

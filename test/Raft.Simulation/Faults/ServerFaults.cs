@@ -99,7 +99,7 @@ internal sealed record Pause(ServerId Server, TimeSpan For) : Fault
     }
 }
 
-/// <summary>Steps a server's wall clock.</summary>
+/// <summary>Moves a server's wall clock forward or backward.</summary>
 internal sealed record ClockJump(ServerId Server, TimeSpan By) : Fault
 {
     protected override string Description => $"the clock of {Server} jumps by {FormatDuration(By)}";

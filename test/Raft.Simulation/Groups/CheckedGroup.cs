@@ -99,8 +99,8 @@ internal sealed class CheckedGroup
     public int QuiesceCount { get; private set; }
 
     /// <summary>
-    /// The maximum downtime after an unscheduled crash. A write that started before the faults ended may still crash a server
-    /// afterwards (seed 95001802).
+    /// The maximum downtime after a crash that does not specify one. The limit is needed because a write that started before
+    /// the faults ended may still crash a server afterwards (seed 95001802).
     /// </summary>
     public TimeSpan LongestDowntime { get; set; } = TimeSpan.MaxValue;
 
@@ -249,8 +249,8 @@ internal sealed class CheckedGroup
     {
         foreach (var server in Servers)
         {
-            // A server refuses to open a state on disk of a later version, so it may never receive the configuration that
-            // names that version.
+            // A server refuses to open an on-disk state of a later version, so it may never receive the configuration that
+            // names that version. Use the committed configuration's version as a lower bound.
             var least = _swarm.IsDurable && Rules.Configuration.Contains(server.Id) ? Rules.Configuration.StateMachineVersion : 0;
             if (Observe(server) is { } seen && Math.Max(seen.Configuration.StateMachineVersion, least) is var version
                 && version > server.SupportedVersion)
@@ -442,16 +442,17 @@ internal sealed class CheckedGroup
     }
 
     /// <summary>
-    /// Returns whether no other server in the initial server list has data, in which case the listed servers would bootstrap
-    /// a new group (docs/operations/troubleshooting.md says to keep the lists up to date; seed 731008252).
+    /// Returns whether no other server in the initial server list has data. If this server then lost its disk, the listed
+    /// servers would bootstrap a new group (docs/operations/troubleshooting.md says to keep the lists up to date; seed
+    /// 731008252).
     /// </summary>
     private bool IsLastListedServerWithData(SimulatedServer server) => _configuration.Voters.Contains(server.Id)
         && !_configuration.Voters.Any(listed => listed != server.Id && Server(listed).Disk.Durable.LastIndex > 0);
 
     /// <summary>
     /// Returns whether a promotion of the server may be in progress, which makes it a voter for every server that has the
-    /// entry (seed 730000439). A leader that is the only voter may also promote it before detecting the loss, and then need
-    /// it for a majority (seed 8800002045).
+    /// configuration entry (seed 730000439). A leader that is the only voter may also promote the server before detecting its
+    /// disk loss, and then need it for a majority (seed 8800002045).
     /// </summary>
     private bool MayBePromoted(SimulatedServer server) => Rules.Configuration.Voters.Length == 1 || Servers.Exists(other =>
         Rules.Configuration.Contains(other.Id) && (Observe(other) is not { } state || state.Configuration.IsVoter(server.Id)));

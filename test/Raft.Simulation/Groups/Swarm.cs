@@ -12,13 +12,15 @@ namespace Raft.Simulation.Groups;
 internal sealed record Swarm
 {
     /// <summary>
-    /// The first seed that uses durable state machines. Using seed ranges lets the seed alone identify a simulation.
+    /// The first seed that uses durable state machines. Each kind of simulation has its own seed range, so that the seed
+    /// alone identifies a run.
     /// </summary>
     public const ulong FirstDurableSeed = 1_000_000_000_000_000;
 
     /// <summary>
-    /// The first seed that runs consistency checks; from here on, odd seeds use durable state machines. No state is
-    /// corrupted, so every alarm is a false alarm. Lower seeds run no checks, which preserves their recorded traces.
+    /// The first seed that runs replica consistency checks; from here on, odd seeds use durable state machines. No state is
+    /// corrupted, so any reported inconsistency is a false alarm. Lower seeds run no consistency checks, which preserves
+    /// their recorded traces.
     /// </summary>
     public const ulong FirstCheckedSeed = 4_000_000_000_000_000;
 
@@ -90,7 +92,7 @@ internal sealed record Swarm
             : swarm with { Settings = swarm.Settings with { Integrity = DrawIntegrity(SeededRandom.Stream(seed, "checks")) } };
     }
 
-    /// <summary>Draws settings with frequent consistency checks and scrubs.</summary>
+    /// <summary>Picks random integrity settings with frequent consistency checks and disk scrubs.</summary>
     public static IntegritySettings DrawIntegrity(SeededRandom random) => new()
     {
         CheckInterval = Milliseconds(random.Pick(100, 1000, 5000)),
@@ -130,8 +132,8 @@ internal sealed record Swarm
     }
 
     /// <summary>
-    /// Draws the parameters for durable state machines. Manual restores are off because they are unsupported, and snapshots
-    /// are on because little would be tested without them.
+    /// Picks random parameters for a simulation with durable state machines. Manual restores are off because they are
+    /// unsupported, and snapshots are on because little would be tested without them.
     /// </summary>
     private static Swarm DrawDurable(ulong seed)
     {
@@ -226,7 +228,7 @@ internal sealed record Swarm
         Timeout = TimeSpan.FromSeconds(random.Pick(1, 5)),
     };
 
-    /// <summary>Draws a server's downtime.</summary>
+    /// <summary>Picks a random downtime for a crashed server.</summary>
     public TimeSpan DrawDowntime(SeededRandom random) => random.Chance(QuickRestartRate)
         ? random.Between(TimeSpan.FromMilliseconds(1), TimeSpan.FromMilliseconds(100))
         : random.Between(TimeSpan.FromMilliseconds(100), LongestDowntime);
@@ -268,15 +270,17 @@ internal sealed record Swarm
             },
             Integrity = NoChecks,
             RestartMaxBackoff = TimeSpan.FromSeconds(random.Pick(1, 10)),
-            // Keep the original dispatchers, to preserve the recorded traces. A simulation runs on one thread with any
-            // dispatcher.
+            // Keep the dispatchers with which the traces were recorded, so that their hashes stay valid. A simulation runs on
+            // one thread with any dispatcher.
             Dispatcher = string.Empty,
             StateMachineDispatcher = "raft.state-machine-dispatcher",
             StateMachineMaxBatchSize = random.Pick(1, 3, 1024),
         }.Validate();
     }
 
-    /// <summary>Draws small thresholds, so that snapshots are frequent. Some seeds disable snapshots.</summary>
+    /// <summary>
+    /// Picks random snapshot settings with small thresholds, so that snapshots are frequent. Some seeds disable snapshots.
+    /// </summary>
     private static SnapshotSettings DrawSnapshots(SeededRandom random) => new()
     {
         Plugin = random.Chance(0.15) ? SnapshotSettings.NoPlugin : SnapshotPlugin,

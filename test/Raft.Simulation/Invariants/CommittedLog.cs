@@ -39,7 +39,7 @@ internal sealed class CommittedLog
     }
 
     /// <summary>
-    /// Returns the last index that was committed before a term. A leader of that term must have this entry.
+    /// Returns the last index that was committed before a term. A leader of that term must have the entry at that index.
     /// </summary>
     public long LastIndexCommittedBefore(long term)
     {

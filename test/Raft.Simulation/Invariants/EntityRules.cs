@@ -4,7 +4,8 @@ using Raft.Simulation.Entities;
 namespace Raft.Simulation.Invariants;
 
 /// <summary>
-/// The invariants of entities. Each command is applied to a reference model when the first server applies it.
+/// The invariants of the Akka.Persistence journal for entities. Each command is applied to a reference model when the first
+/// server applies it.
 /// </summary>
 internal sealed class EntityRules(Action<string> report)
 {

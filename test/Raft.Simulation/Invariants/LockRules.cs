@@ -5,9 +5,9 @@ using Raft.Simulation.Registers;
 namespace Raft.Simulation.Invariants;
 
 /// <summary>
-/// The invariants of locks. At any moment of real time, a lock has no more holders than permits. Tokens only increase,
-/// waiters are served in FIFO order, and an owner that has left is granted nothing. An owner loses a lock or its queue
-/// position only by releasing it, by expiring, or to a later incarnation of its own process.
+/// The invariants of locks. At any moment of real time, a lock has no more holders than permits. Fencing tokens only
+/// increase, waiters are served in FIFO order, and an owner that has left is granted nothing. An owner loses a lock or its
+/// queue position only by releasing it, by expiring, or to a later incarnation of its own process.
 /// </summary>
 internal sealed class LockRules(Action<string> report)
 {
@@ -18,7 +18,7 @@ internal sealed class LockRules(Action<string> report)
     // register a dead owner again.
     private readonly Dictionary<string, Origin> _origins = [];
 
-    // The owners that have left, which withdraws all their claims.
+    // The owners that have sent Leave, which gives up all their locks and queue positions.
     private readonly HashSet<string> _departedOwners = [];
     private long _checkedUpTo;
     private long _lastToken;
@@ -31,7 +31,7 @@ internal sealed class LockRules(Action<string> report)
     {
         if (!held.IsHeld())
         {
-            // The grant arrived after it had expired, and the process knows that.
+            // The grant had already expired when it arrived, so the process does not consider itself a holder.
             return;
         }
 
@@ -47,8 +47,8 @@ internal sealed class LockRules(Action<string> report)
     }
 
     /// <summary>
-    /// Raises the lower bound on tokens after an import. The backup may come from a lost group that kept issuing one token
-    /// per millisecond until now.
+    /// Raises the lower bound on fencing tokens after a backup is imported. The backup may come from a lost group that kept
+    /// issuing one token per millisecond until now.
     /// </summary>
     public void OnImported(long timestamp) => _lastToken = Math.Max(_lastToken, timestamp);
 
@@ -108,7 +108,8 @@ internal sealed class LockRules(Action<string> report)
 
             _lastToken = granted.Token;
 
-            // A waiter that is granted the lock finds out only by sending Acquire again.
+            // Count only grants made by the owner's own Acquire. A waiter that is granted the lock by another command finds
+            // out only by sending Acquire again.
             if (request is Acquire own && own.Owner == granted.Claim.Owner && _owners.TryGetValue(own.Owner, out var tenure))
             {
                 _owners[own.Owner] = tenure with { Grants = tenure.Grants + 1 };

@@ -123,8 +123,9 @@ internal sealed partial class RaftRules
     {
         if (server.Disk.HasUnreplayedWrite)
         {
-            // The node acknowledges the log that it recovered, as it could have before it received the message behind the
-            // late write (docs/internals/testing.md).
+            // A write reached the disk after the node had replayed its journal. The node acknowledges the log that it
+            // recovered, as it legitimately could have before it received the message that caused that write
+            // (docs/internals/testing.md).
             return;
         }
 

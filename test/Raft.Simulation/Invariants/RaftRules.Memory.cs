@@ -8,8 +8,9 @@ namespace Raft.Simulation.Invariants;
 /// </summary>
 internal sealed partial class RaftRules
 {
-    // The callbacks allowed per queued event, and after the last event: the term becoming durable, a vote and its duplicate,
-    // the candidate's own requests, a heartbeat, and an acknowledgment for each of the two writes.
+    // The number of callbacks that may wait for each queued journal event, and after the last event: the term becoming
+    // durable, a vote and its duplicate, the candidate's own requests, a heartbeat, and an acknowledgment for each of the two
+    // writes.
     private const int ActionsPerEvent = 8;
 
     // If the leader's disk is slow, an entry that the followers commit leaves admission control but stays in the journal
@@ -25,8 +26,8 @@ internal sealed partial class RaftRules
         var journal = now.Queues.Journal;
         var (admission, replication) = (settings.Admission, settings.Replication);
 
-        // The bound is a leader's admission limit, or the entries that a leader can send without a response. Each queued term
-        // may have a different leader.
+        // The journal queue is bounded by a leader's admission limit, or by the entries that a leader can send without a
+        // response. The bound applies per queued term, because each term may have a different leader.
         var entries = Math.Max(
             admission.MaxCommandsInFlight + 4L,
             (replication.MaxMessagesInFlight + 1L) * replication.MaxEntriesPerMessage) * (journal.Others + 2);
@@ -43,7 +44,8 @@ internal sealed partial class RaftRules
                 (2 * settings.Snapshots.EffectiveMaxLogBytes) + ((replication.MaxEntriesPerMessage + 50L) * MaxEntryBytes));
         }
 
-        // The one skip that a stopped state machine needs is admitted even above the limit (seed 26122632565).
+        // The one SkipEntry request that a stopped state machine needs is admitted even above the in-flight limit (seed
+        // 26122632565).
         CheckBound(server, "commands in flight", now.InFlight, admission.MaxCommandsInFlight + (now.StoppedAt > 0 ? 1 : 0));
         CheckBound(server, "waiting commands", now.Queues.CommandsWaiting, admission.MaxCommandsWaiting);
         CheckBound(server, "waiting reads", now.Queues.ReadsWaiting, admission.MaxReadsWaiting);

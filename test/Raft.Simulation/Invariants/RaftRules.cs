@@ -9,8 +9,8 @@ namespace Raft.Simulation.Invariants;
 
 /// <summary>
 /// The invariants that must hold after every step: figure 3.2 of the dissertation, and the library's additional guarantees.
-/// Each violation states the two conflicting facts. This file checks nodes; the other parts check disks, messages and
-/// clients.
+/// Each violation message states the two conflicting facts. This file checks nodes; the other files of this partial class
+/// check disks, messages and clients.
 /// </summary>
 internal sealed partial class RaftRules(SimulatedWorld world, List<SimulatedServer> servers, RaftSettings settings)
 {

@@ -15,8 +15,8 @@ internal sealed class ReadDeadlines(SimulatedWorld world, RaftRules rules, RaftS
     private readonly HashSet<long> _waiting = [];
 
     /// <summary>
-    /// The tolerance. A server checks deadlines once per heartbeat interval, and a busy server first handles the messages
-    /// already queued.
+    /// The extra time allowed after a read's deadline. A server checks deadlines once per heartbeat interval, and a busy
+    /// server first handles the messages already queued.
     /// </summary>
     private TimeSpan Slack => settings.HeartbeatTimeout + TimeSpan.FromMilliseconds(500);
 

@@ -51,7 +51,7 @@ internal static class LinearizabilityChecker
         private readonly HashSet<SearchState> _visited = [];
         private readonly Stack<(Entry Call, long Register)> _choices = new();
 
-        // The values whose successor is known from a result. No value is written twice.
+        // The register values that a completed operation is known to have overwritten. No value is written twice.
         private readonly HashSet<long> _overwritten;
         private int _remainingReturns;
 

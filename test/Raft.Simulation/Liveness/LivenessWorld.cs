@@ -23,7 +23,7 @@ internal sealed class LivenessWorld
     {
         World = world;
 
-        // A server that bootstraps alone refuses to add others.
+        // Use at least three servers, because a server that bootstraps alone refuses to add others.
         var plan = GroupFaults.Plan(world.Seed);
         plan = plan with { Servers = Math.Max(3, plan.Servers) };
         Group = new SimulatedGroup(

@@ -3,7 +3,10 @@ using Raft.TestKit.World;
 
 namespace Raft.Simulation.Liveness;
 
-/// <summary>Replaces the original servers with the spares, one at a time. Some removed servers are left running.</summary>
+/// <summary>
+/// A simulated operator that replaces the group's original servers with spare servers, one at a time. Some removed servers
+/// are left running.
+/// </summary>
 internal sealed class ReplacingOperator
 {
     private readonly LivenessWorld _world;
@@ -20,9 +23,9 @@ internal sealed class ReplacingOperator
     public int Remaining => _world.Originals.Length - _replaced;
 
     /// <summary>
-    /// Whether the last original server may be replaced. A client needs one refresh while a server that it knows is still a
-    /// connected member (docs/reference/messages.md, How a client finds the group), and faults may prevent that (seed
-    /// 3000000000000313).
+    /// Whether the last original server may be replaced. A client must refresh its server list once while a server on that
+    /// list is still a connected member (docs/reference/messages.md, How a client finds the group), and faults may prevent
+    /// that (seed 3000000000000313).
     /// </summary>
     public bool MayReplaceLast { get; set; }
 

@@ -3,7 +3,9 @@ using Raft.TestKit.World;
 
 namespace Raft.Simulation.Liveness;
 
-/// <summary>An application that only watches. It resumes a watch that has ended, and sometimes cancels one.</summary>
+/// <summary>
+/// A simulated application that only watches for changes. It resumes a watch that has ended, and sometimes cancels one.
+/// </summary>
 internal sealed class WatchingClient
 {
     private readonly LivenessWorld _world;

@@ -7,7 +7,10 @@ using Raft.TestKit.World;
 
 namespace Raft.Simulation.Partitioned;
 
-/// <summary>Clients that write and read some slots through real routers, and their history.</summary>
+/// <summary>
+/// Simulated clients that write and read a few key slots of a partitioned group through real routers, and the history of
+/// their operations.
+/// </summary>
 internal sealed class PartitionLoad
 {
     private const int Keys = 6;
@@ -34,14 +37,14 @@ internal sealed class PartitionLoad
 
     public bool IsStopped { get; set; }
 
-    /// <summary>Reads every slot with a new client.</summary>
+    /// <summary>Reads every key slot in the workload with a new client.</summary>
     public List<Operation> ReadAll()
     {
         var ask = _state.StartClient();
         return [.. _slots.Select(slot => StartOperation(0, ask, OperationKind.Read, slot, TimeSpan.FromSeconds(20)))];
     }
 
-    // The client does not wait for responses, so that an unavailable slot does not reduce the load on the others.
+    // The client does not wait for responses, so that an unavailable key slot does not reduce the load on the others.
     private void ScheduleNextOperation(int client, Action<object, Action<object>> ask) =>
         _state.World.Schedule(_random.Around(TimeSpan.FromMilliseconds(400)), null, () =>
         {

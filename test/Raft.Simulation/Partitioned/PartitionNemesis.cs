@@ -7,8 +7,8 @@ using Raft.TestKit.World;
 namespace Raft.Simulation.Partitioned;
 
 /// <summary>
-/// Injects faults and frequent operator actions into a partitioned group. Some faults target the leaders involved in a slot
-/// move while it is in progress.
+/// Injects faults and frequent operator actions into a partitioned group. Some faults target the leaders of the partitions
+/// between which key slots are currently being moved.
 /// </summary>
 internal sealed class PartitionNemesis
 {

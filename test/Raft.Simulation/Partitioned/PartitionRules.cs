@@ -20,7 +20,7 @@ internal sealed class PartitionRules(SimulatedWorld world)
     /// <summary>The number of occurrences of each fault and each kind of change.</summary>
     public Dictionary<string, int> Counts { get; } = [];
 
-    /// <summary>A callback that runs when a slot move starts or is decided.</summary>
+    /// <summary>A callback that runs when a move of key slots between partitions starts, commits or aborts.</summary>
     public Action<SlotMove>? OnMoveChanged { get; set; }
 
     public void ReportViolation(string what) => Violations.Add($"at {world.Elapsed.TotalSeconds:0.000} s: {what}");
@@ -76,8 +76,8 @@ internal sealed class PartitionRules(SimulatedWorld world)
     }
 
     /// <summary>
-    /// Checks that each partition serves exactly the slots that the map assigns to it. A moving slot may be served by no
-    /// partition.
+    /// Checks that each partition serves exactly the key slots that the partition map assigns to it. A slot that is being
+    /// moved may be served by no partition.
     /// </summary>
     private void Check()
     {

@@ -4,8 +4,9 @@ using Raft.TestKit.World;
 namespace Raft.Simulation.Partitioned;
 
 /// <summary>
-/// The register of one slot. A write returns the previous value, so the history reveals a lost or repeated write. Each
-/// snapshot has random padding, so that chunks from different replicas' snapshots cannot be combined.
+/// The register that serves as the state machine of one key slot in a partitioned group. A write returns the previous value,
+/// so the history reveals a lost or repeated write. Each snapshot has random padding, so that chunks from different replicas'
+/// snapshots cannot be combined.
 /// </summary>
 internal sealed class SlotRegister(SeededRandom random, Action<string> reportViolation) : IStateMachine
 {
@@ -27,8 +28,8 @@ internal sealed class SlotRegister(SeededRandom random, Action<string> reportVio
 
     public object? Query(object query) => _value;
 
-    // A partition without state takes a snapshot of an empty register. That draws no random number, so the recorded traces
-    // stay valid.
+    // A partition without state takes a snapshot of an empty register. Draw no random number in that case, so that the
+    // recorded traces stay valid.
     public IStateMachineSnapshot TakeSnapshot() =>
         new View(new Saved(new string('.', _index == 0 ? 0 : random.Next(200)), _value, _index, _time));
 

@@ -13,14 +13,17 @@ namespace Raft.Simulation.Registers;
 /// <param name="observe">A callback that receives the index, bytes and result of each command.</param>
 internal sealed class EntityTable(MemoryEventStore store, Action<long, ReadOnlyMemory<byte>, byte[]> observe)
 {
-    // No register has this key, and no lock query starts with these bytes.
+    // The prefix is unambiguous: no register has the key -2, and no lock query starts with these bytes.
     private static readonly byte[] Prefix = BitConverter.GetBytes(-2);
 
     public MemoryEventStore Store => store;
 
     public EntityLog Log { get; } = new(store);
 
-    /// <summary>A digest of the entity heads and all non-deleted rows. It is 0 before the first command.</summary>
+    /// <summary>
+    /// A digest of each entity's sequence numbers and revision, and of all non-deleted rows. It is 0 before the first
+    /// command.
+    /// </summary>
     public ulong Digest
     {
         get

@@ -5,7 +5,7 @@ namespace Raft.Simulation.Registers;
 /// <summary>An operation in a client history.</summary>
 internal sealed class Operation(long id, int client, OperationKind kind, int key, long value, long expected, long start)
 {
-    /// <summary>The operation's unique ID, which is also the value that it writes.</summary>
+    /// <summary>The operation's unique ID, which by default is also the value that it writes.</summary>
     public long Id => id;
 
     public int Client => client;

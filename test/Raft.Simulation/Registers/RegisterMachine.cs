@@ -84,7 +84,7 @@ internal sealed class RegisterMachine(
     /// <summary>The last-command index that marks a manually restored state, which no command produced.</summary>
     private const long ManualRestoreIndex = -1;
 
-    // No client uses this key.
+    // The register that records an applied poison command. No client uses this key.
     private const int PoisonKey = 1000;
 
     // The key that prefixes the lock coordinator's blocks in a snapshot.
@@ -148,8 +148,8 @@ internal sealed class RegisterMachine(
     public Func<bool> AcceptsPoison { get; init; } = static () => false;
 
     /// <summary>
-    /// Whether a restored state may contain the effect of a poison command. A state on disk is opened before the library can
-    /// know that it is invalid, and must then receive no commands.
+    /// Whether a restored state may contain the effect of a poison command. The library opens an on-disk state before it can
+    /// know that the state includes a skipped entry, and must then apply no commands to it.
     /// </summary>
     public bool MayOpenWithPoison { get; init; }
 

@@ -14,8 +14,8 @@ using Raft.TestKit.World;
 namespace Raft.Simulation.Scripting;
 
 /// <summary>
-/// The simulated world of one scenario, which has no random faults. Messages and disk writes take one millisecond and stay in
-/// order, clocks do not drift, and only the scenario's commands lose anything.
+/// The simulated group and client of one scenario, without random faults. Messages take one millisecond and disk writes about
+/// as long, both stay in order, clocks do not drift, and nothing is lost unless a scenario command causes it.
 /// </summary>
 internal sealed class ScenarioWorld
 {

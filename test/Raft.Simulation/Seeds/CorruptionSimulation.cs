@@ -9,8 +9,8 @@ namespace Raft.Simulation.Seeds;
 
 /// <summary>
 /// A simulation in which, among other faults, replica states are silently corrupted, computed non-deterministically or
-/// damaged on disk. At least one server is spared. After the last fault, all replicas must serve the same state, which must
-/// contain every acknowledged write.
+/// damaged on disk. At least one server is never corrupted. After the last fault, all replicas must serve the same state,
+/// which must contain every acknowledged write.
 /// </summary>
 internal sealed class CorruptionSimulation
 {
@@ -101,9 +101,9 @@ internal sealed class CorruptionSimulation
     }
 
     /// <summary>
-    /// Returns whether damage has left no state that the log can bring up to date. This happens if the spared server was down
-    /// for longer than the log covers, or if the operator replaced its state with one that was then damaged. A state that was
-    /// moved aside is empty, even after a restart.
+    /// Returns whether damage has left no state that the log can bring up to date. This happens if the one uncorrupted server
+    /// was down for longer than the log covers, or if the operator replaced its state with one that was then damaged. A
+    /// server that moved its damaged files aside has an empty state, even after a restart.
     /// </summary>
     private bool NeedsBackup() => _group.Leader?.Observe() is { } leader && Replicas.Any(static one => one.IsDamaged)
         && Replicas.All(one => one.Server.Observe() is { } node
@@ -170,7 +170,10 @@ internal sealed class CorruptionSimulation
         }
     }
 
-    /// <summary>Performs only the operator actions that the integrity alarms call for.</summary>
+    /// <summary>
+    /// Simulates an operator who responds to integrity problems: restarts a server that asks for it, and chooses a source
+    /// replica if a consistency check found no majority.
+    /// </summary>
     private void ActAsOperator()
     {
         foreach (var replica in Replicas)

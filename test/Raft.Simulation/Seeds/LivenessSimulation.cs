@@ -15,15 +15,16 @@ internal sealed class LivenessSimulation
 {
     public const ulong FirstSeed = 3_000_000_000_000_000;
 
-    // Allows for an election, an attempt timeout, and enough calls that each kind of call draws a sufficient timeout once.
+    // The time limit for progress allows for an election, an attempt timeout, and enough calls that each kind of call
+    // randomly gets a long enough timeout once.
     private static readonly TimeSpan ProgressBound = TimeSpan.FromSeconds(20);
 
-    // Allows for an election and one refresh of an idle client's view of the group.
+    // This time allows for an election and one refresh of an idle client's server list.
     private static readonly TimeSpan RefreshTime = TimeSpan.FromSeconds(10);
 
     private static readonly TimeSpan TimerDelay = TimeSpan.FromSeconds(15);
 
-    // Allows for the default raft.log-time-interval plus a leadership transfer.
+    // The delay that each leader change may add to a timer: the default raft.log-time-interval plus a leadership transfer.
     private static readonly TimeSpan DelayPerLeaderChange = TimeSpan.FromSeconds(3);
 
     private readonly SimulatedWorld _clock;

@@ -8,7 +8,10 @@ using Raft.TestKit.World;
 
 namespace Raft.Simulation.Seeds;
 
-/// <summary>A simulation of a partitioned state, with splits, merges, moves and leadership transfers under faults.</summary>
+/// <summary>
+/// A simulation of a partitioned group, with partition splits and merges, replica moves and leadership transfers under
+/// faults.
+/// </summary>
 internal static class PartitionSimulation
 {
     public const ulong FirstSeed = 2_000_000_000_000_000;

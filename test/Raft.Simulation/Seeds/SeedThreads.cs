@@ -1,6 +1,8 @@
 namespace Raft.Simulation.Seeds;
 
-/// <summary>Runs seeds on dedicated threads, because a simulated world must stay on the thread that created it.</summary>
+/// <summary>
+/// Runs simulation seeds on dedicated threads, because a simulation must stay on the thread that created it.
+/// </summary>
 internal static class SeedThreads
 {
     /// <summary>Runs each seed once, several at a time, and returns when all have finished.</summary>

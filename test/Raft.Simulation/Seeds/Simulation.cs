@@ -32,7 +32,7 @@ internal sealed record SimulationOptions
     /// </summary>
     public Schedule? Schedule { get; init; }
 
-    /// <summary>The maximum number of the seed's clients to run, or null for all.</summary>
+    /// <summary>The maximum number of the seed's clients of each kind to run, or null for all.</summary>
     public int? Clients { get; init; }
 
     /// <summary>The maximum number of the seed's keys to use, or null for all.</summary>

@@ -12,8 +12,8 @@ internal sealed record FailingCase(ulong Seed, SimulationOptions Options, Simula
 
 /// <summary>
 /// Shrinks a failing seed to fewer faults, clients and keys and a shorter run, while the same kind of violation still occurs.
-/// Each removal changes everything that follows it, so each attempt tries a few variants of the seed, and more of them when
-/// shrinking stalls.
+/// Each removal changes everything that follows it, so each attempt tries a few variants of the seed (the same faults with
+/// different random timing), and more of them when shrinking stalls.
 /// </summary>
 internal sealed class Shrinker(ulong seed, SimulationOptions options, int maxRuns = 1500)
 {

@@ -11,10 +11,10 @@ namespace Raft.Actors.Remoting.Sockets.Tls;
 /// </summary>
 internal sealed class LocalCertificate : IDisposable
 {
-    /// <summary>The polling interval for the file.</summary>
+    /// <summary>The interval at which the certificate file is checked for changes.</summary>
     public static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(5);
 
-    /// <summary>How long before expiry warnings start.</summary>
+    /// <summary>The time before the certificate's expiry at which warnings start.</summary>
     public static readonly TimeSpan ExpiryWarningPeriod = TimeSpan.FromDays(14);
 
     private static readonly TimeSpan WarningInterval = TimeSpan.FromDays(1);

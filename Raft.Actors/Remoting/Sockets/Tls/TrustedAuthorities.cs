@@ -54,13 +54,14 @@ internal sealed class TrustedAuthorities : IDisposable
         }
     }
 
-    /// <summary>Loads the files once, to validate them.</summary>
+    /// <summary>Loads the CA certificate files once, to validate them.</summary>
     /// <exception cref="ConfigurationException">A file cannot be loaded; the message gives the reason.</exception>
     public static X509Certificate2Collection Read(string setting, ImmutableArray<string> files) =>
         Parse(setting, files, ReadFiles(setting, files));
 
     /// <summary>
-    /// Reloads the files if they have changed. An invalid file is logged once, and the previous certificates stay in use.
+    /// Reloads the CA certificate files if they have changed. An invalid file is logged once, and the previous certificates
+    /// stay in use.
     /// </summary>
     public void Refresh()
     {

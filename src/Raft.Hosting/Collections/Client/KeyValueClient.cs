@@ -52,7 +52,10 @@ internal sealed class KeyValueClient(RaftClient client)
             "no server returned the changes that were made while the keys were being read; raise raft.watch.max-bytes"));
     }
 
-    /// <summary>Yields one batch for each command after an index that changed keys with a prefix.</summary>
+    /// <summary>
+    /// Watches the keys with a prefix, and yields one batch of changes for each command after the given log index that
+    /// changed any of them.
+    /// </summary>
     public async IAsyncEnumerable<ImmutableArray<KeyChange>> WatchAsync(
         ReadOnlyMemory<byte> prefix, long after, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
@@ -155,7 +158,8 @@ internal sealed class KeyValueClient(RaftClient client)
         var read = new Read(KeyValueQuery.Page(prefix, after).Encode());
         var (page, index) = await ReadAsync<KeyValueQueryResult.Page>(read, cancellationToken).ConfigureAwait(false);
 
-        // A slot numbers its commands with its own indexes, whereas the response carries the partition's index.
+        // In a partitioned group, each key slot numbers its commands separately, whereas the response carries the partition's
+        // log index. Watches use the slot's numbers.
         copy.Index = PartitionClient.IsSlotClient(client) ? page.LastCommand : index;
         foreach (var entry in page.Entries)
         {

@@ -13,8 +13,8 @@ internal static class KeyValueLimits
     public const int MaxValueBytes = 1024 * 1024;
 
     /// <summary>
-    /// The maximum size of a condition's expected value, in bytes. It is smaller than a value, because the command also
-    /// contains a key and a value. Compare versions for larger values.
+    /// The maximum size of a condition's expected value, in bytes. It is below <see cref="MaxValueBytes"/>, because the
+    /// command also contains a key and a new value. Compare versions for larger values.
     /// </summary>
     public const int MaxExpectedValueBytes = 64 * 1024;
 

@@ -3,7 +3,9 @@ using Raft.Actors.StateMachine;
 
 namespace Raft.Collections.KeyValue;
 
-/// <summary>Rebuilds and validates the entries from the blocks of a <see cref="KeyValueSnapshot"/>.</summary>
+/// <summary>
+/// Rebuilds and validates the key-value store's entries from the blocks of a <see cref="KeyValueSnapshot"/>.
+/// </summary>
 /// <param name="complete">Installs the entries as the new state, given the total size of their keys and values.</param>
 internal sealed class KeyValueRestore(Action<ImmutableSortedSet<KeyValueEntry>.Builder, long> complete) : IStateMachineRestore
 {

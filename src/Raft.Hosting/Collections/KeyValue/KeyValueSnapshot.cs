@@ -5,8 +5,8 @@ using Raft.Actors.StateMachine;
 namespace Raft.Collections.KeyValue;
 
 /// <summary>
-/// A point-in-time snapshot of the entries. The first block holds "RKV", the format version and the number of entries. The
-/// other blocks hold whole entries (version, key and value) in key order.
+/// A point-in-time snapshot of the key-value store. The first block holds "RKV", the format version and the number of
+/// entries. The other blocks hold whole entries (version, key and value) in key order.
 /// </summary>
 internal sealed class KeyValueSnapshot(ImmutableSortedSet<KeyValueEntry> entries) : ICanonicalSnapshot
 {

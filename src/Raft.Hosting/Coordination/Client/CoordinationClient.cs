@@ -25,7 +25,8 @@ namespace Raft.Coordination.Client;
 /// </example>
 public sealed class CoordinationClient : IAsyncDisposable
 {
-    // Never change this number or the hash function: two releases would then map the same lock to different slots.
+    // Never change this number or the hash function: two releases would then map the same lock to different key slots of a
+    // partitioned group.
     private const int PartitionedBucketCount = 32;
 
     private readonly OwnerRegistration[] _registrations;
@@ -51,8 +52,8 @@ public sealed class CoordinationClient : IAsyncDisposable
     /// <param name="settings">The time to live and timeouts; <see langword="null"/> for the defaults.</param>
     /// <exception cref="Actors.Settings.RaftConfigurationException">A setting is invalid.</exception>
     /// <remarks>
-    /// Names are hashed to 32 slots, and this process renews its registration in each slot that it has used. Fencing tokens
-    /// increase per name, and cannot be compared across names.
+    /// Resource names are hashed to 32 partition keys, and this process renews its registration separately under each key
+    /// that it has used. Fencing tokens increase per name, and cannot be compared across names.
     /// </remarks>
     public CoordinationClient(Func<string, RaftClient> clientFor, CoordinationSettings? settings = null)
         : this(
@@ -76,7 +77,8 @@ public sealed class CoordinationClient : IAsyncDisposable
     internal TimeProvider Time => _time;
 
     /// <summary>
-    /// Whether disposal is a no-op. A DI container would otherwise release the locks while services still rely on them.
+    /// Whether the Raft runtime stops this client, which makes disposal a no-op. A DI container would otherwise release the
+    /// locks while services still rely on them.
     /// </summary>
     internal bool IsStoppedByOwner { get; set; }
 
@@ -133,13 +135,14 @@ public sealed class CoordinationClient : IAsyncDisposable
                             isUnresolved = false;
                             return result is Held ? null : throw CoordinationException.From(result);
                         case Expired:
-                            // The owner expired while the group was unreachable. A new incarnation joins the end of the
-                            // queue.
+                            // The owner expired while the group was unreachable. Register as a new owner, which joins the end
+                            // of the wait queue.
                             incarnation.Expire();
                             incarnation = null;
                             break;
                         case Outdated:
-                            // A concurrent claim with a higher ticket was applied first.
+                            // A concurrent claim of this process with a higher ticket number was applied first, so retry with
+                            // a new number.
                             claim = NextClaim(incarnation);
                             break;
                         case Waiting when remaining <= TimeSpan.Zero:
@@ -248,8 +251,8 @@ public sealed class CoordinationClient : IAsyncDisposable
     }
 
     /// <summary>
-    /// Makes a held resource expire after a fixed time, regardless of what happens to this process. A new incarnation with
-    /// the same address takes it over and is never renewed.
+    /// Makes a held resource expire after a fixed time, regardless of what happens to this process. A new owner with the same
+    /// address takes the resource over, and is never renewed.
     /// </summary>
     /// <param name="name">The resource's name.</param>
     /// <param name="time">The remaining time to live; at least one second is used.</param>

@@ -13,8 +13,8 @@ public sealed class CoordinationException : Exception
     {
     }
 
-    // A rejection carries only a string, so these two properties parse it. Every release must use the same wording, which
-    // RaftLockProviderTests checks.
+    // A rejection carries only a string, so IsNameRefused and MaxPermits parse the message. Every release must use the same
+    // wording, which RaftLockProviderTests checks.
     internal bool IsNameRefused => Message.StartsWith("a name has ", StringComparison.Ordinal);
 
     /// <summary>The group's limit of permits per resource, if more were requested; otherwise null.</summary>

@@ -43,7 +43,8 @@ internal sealed class OwnerIncarnation : IAsyncDisposable
     /// </summary>
     public bool IsExpired => ExpiredToken.IsCancellationRequested || Remaining <= TimeSpan.Zero;
 
-    // Measured from when the renewal was sent, which is safe because the group applied it later.
+    // The remaining hold time is measured from when the last renewal was sent, which is safe because the group applied it
+    // later.
     private TimeSpan Remaining => RemainingOf(_settings.SafeHoldTime);
 
     // After a slow response, the next renewal is due soon or immediately.

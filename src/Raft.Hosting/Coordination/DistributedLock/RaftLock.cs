@@ -38,14 +38,18 @@ internal sealed class RaftLock(CoordinationClient client, string name, int permi
         TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
         Task.Run(() => AcquireAsync(timeout, cancellationToken).AsTask(), CancellationToken.None).GetAwaiter().GetResult();
 
-    /// <summary>Applies DistributedLock's rule: whole milliseconds from -1 (infinite) to <see cref="int.MaxValue"/>.</summary>
+    /// <summary>
+    /// Validates a timeout as the DistributedLock package does: whole milliseconds from -1 (infinite) to
+    /// <see cref="int.MaxValue"/>.
+    /// </summary>
     private static TimeSpan Validate(TimeSpan? timeout) =>
         (long)(timeout ?? Timeout.InfiniteTimeSpan).TotalMilliseconds is >= Timeout.Infinite and <= int.MaxValue and var millis
             ? TimeSpan.FromMilliseconds(millis)
             : throw new ArgumentOutOfRangeException(
                 nameof(timeout), timeout, $"Use 0 to {int.MaxValue} ms, or Timeout.InfiniteTimeSpan to wait without a limit.");
 
-    // Never change it: two releases would then look for one lock under two names. The input is the name's UTF-16 code units.
+    // Never change this hash: two releases would then look for one lock under two names. The input is the name's UTF-16 code
+    // units.
     private string HashedName() => $"sha256:{Convert.ToHexStringLower(SHA256.HashData(MemoryMarshal.AsBytes(name.AsSpan())))}";
 
     private async Task<IDistributedSynchronizationHandle> AcquireCoreAsync(

@@ -9,7 +9,10 @@ internal sealed class CoordinationSnapshot(CoordinationState state) : ICanonical
 {
     private const int NamesPerBlock = 256;
 
-    /// <summary>Raise the version with any change of <see cref="SavedBlock"/> or <see cref="NamesPerBlock"/>.</summary>
+    /// <summary>
+    /// The snapshot format and its version. Raise the version with any change to <see cref="SavedBlock"/> or
+    /// <see cref="NamesPerBlock"/>.
+    /// </summary>
     public string Format => "coordination/1";
 
     /// <inheritdoc />

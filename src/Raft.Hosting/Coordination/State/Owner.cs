@@ -1,13 +1,15 @@
 namespace Raft.Coordination.State;
 
 /// <summary>The replicated state of a registered lock owner.</summary>
-/// <param name="ExpiresAt">The log time at which the owner expires.</param>
+/// <param name="ExpiresAt">The time on the coordinator's clock at which the owner expires.</param>
 /// <param name="TimeToLive">The milliseconds from a renewal until expiry.</param>
 /// <param name="BegunAt">The log index at which this incarnation started.</param>
 /// <param name="Address">The owner's address; null if it gave none.</param>
-/// <param name="LastTicket">The highest ticket that the owner has used.</param>
+/// <param name="LastTicket">The highest ticket (claim number) that the owner has used.</param>
 /// <param name="Resources">The names of the resources that it holds or waits for, in ordinal order.</param>
-/// <param name="Tokens">The number of tokens granted to its claim without a ticket.</param>
+/// <param name="Tokens">
+/// The number of fencing tokens granted to its unnumbered claim (ticket 0), as used by HTTP clients.
+/// </param>
 /// <param name="RememberedUntil">
 /// The time until which the record is retained because a delayed release may still arrive; 0 if none can.
 /// </param>
@@ -41,7 +43,8 @@ internal sealed record Owner(
 
     /// <summary>
     /// Handles a repeated registration. An owner with permits or queued claims keeps its time to live; otherwise the new one
-    /// applies. The earlier registration counts as a token, because a leave command that refers to it may still be in flight.
+    /// applies. The earlier registration counts as one grant in <see cref="Tokens"/>, so that a delayed release without a
+    /// token, meant for the earlier request, cannot end a later hold.
     /// </summary>
     public Owner Enter(long now, long timeToLive)
     {
@@ -75,6 +78,8 @@ internal sealed record Owner(
         Resources = Resources.Clear(),
     };
 
-    /// <summary>Records a ticket as used, so that no new claim can start with this ticket or a lower one.</summary>
+    /// <summary>
+    /// Records a ticket (claim number) as used, so that no new claim can start with this ticket or a lower one.
+    /// </summary>
     public Owner UseTicket(long ticket) => this with { LastTicket = Math.Max(LastTicket, ticket) };
 }

@@ -7,8 +7,11 @@ namespace Raft.Partitions.Client;
 /// simulation.
 /// </summary>
 /// <param name="Client">
-/// The settings of the map's client. The partitions' clients differ only in group name and contacts.
+/// The client settings for the group that replicates the partition map. The partitions' clients differ only in group name and
+/// contacts.
 /// </param>
-/// <param name="Resolve">Resolves the supervisor of a partition, or of the map, at an address.</param>
+/// <param name="Resolve">
+/// Resolves the supervisor actor of a partition, or of the map's group, from a partition ID and a server address.
+/// </param>
 /// <param name="Seed">The seed of the clients' random number generators.</param>
 internal sealed record GroupAccess(RaftClientSettings Client, Func<int, string, IActorRef> Resolve, int Seed);

@@ -7,8 +7,9 @@ using Raft.Partitions.Model;
 namespace Raft.Partitions.Client;
 
 /// <summary>
-/// The base class of actors that cache the partition map and send requests to its groups. Each request carries a step: an
-/// immutable continuation value. The step is passed back exactly once, to <see cref="OnResult"/> or <see cref="OnFailure"/>.
+/// The base class of actors that cache the partition map and send requests to the map's group and to the partitions. Each
+/// request carries a step: an immutable continuation value. The step is passed back exactly once, to <see cref="OnResult"/>
+/// or <see cref="OnFailure"/>.
 /// </summary>
 internal abstract class MapActor(GroupAccess groups) : UntypedActor, IWithTimers
 {
@@ -16,7 +17,7 @@ internal abstract class MapActor(GroupAccess groups) : UntypedActor, IWithTimers
     private readonly Dictionary<DirectRequest, ResponseRef> _direct = [];
     private readonly Random _random = new(groups.Seed);
 
-    // Volatile, because the child client actors read their contacts from it.
+    // Volatile, because the child client actors read their contact addresses from the map on other threads.
     private volatile PartitionMap _map = new();
     private int _lastClient;
     private long _lastDirect;
@@ -32,10 +33,12 @@ internal abstract class MapActor(GroupAccess groups) : UntypedActor, IWithTimers
 
     public ITimerScheduler Timers { get; set; } = null!;
 
-    /// <summary>The newest map that this actor has seen.</summary>
+    /// <summary>The newest partition map that this actor has received.</summary>
     protected PartitionMap Map => _map;
 
-    /// <summary>The identity of the cached map; null until a map has been read.</summary>
+    /// <summary>
+    /// The identity of the Raft group that the cached partition map came from; null until a map has been read.
+    /// </summary>
     protected string? Identity => Map.Identity.Length > 0 ? Map.Identity : null;
 
     protected GroupAccess Groups => groups;
@@ -72,13 +75,21 @@ internal abstract class MapActor(GroupAccess groups) : UntypedActor, IWithTimers
         }
     }
 
-    /// <summary>Continues a step with the result of its request.</summary>
+    /// <summary>
+    /// Handles the result of a request. The step is the continuation value that was passed with the request.
+    /// </summary>
     protected abstract void OnResult(object step, object result);
 
-    /// <summary>Continues a step whose command, query, change or refresh has failed.</summary>
+    /// <summary>
+    /// Handles the failure of a <see cref="Command"/>, <see cref="Query"/>, <see cref="Change"/> or <see cref="Refresh"/>
+    /// call. The step is the continuation value that was passed to it.
+    /// </summary>
     protected abstract void OnFailure(object step, string reason);
 
-    /// <summary>Sends a request to a group. The result is the request's own response, or a <see cref="RaftFailure"/>.</summary>
+    /// <summary>
+    /// Sends a request to a partition or to the map's group. <see cref="OnResult"/> receives the undecoded response, or a
+    /// <see cref="RaftFailure"/>.
+    /// </summary>
     protected void Ask(int partition, ClientRequest request, object step) => Send(partition, request, step, ResultKind.Any);
 
     /// <summary>Sends a request to one server, without retries. The result is as for <see cref="Ask"/>.</summary>
@@ -99,14 +110,15 @@ internal abstract class MapActor(GroupAccess groups) : UntypedActor, IWithTimers
         partition, new Read(PartitionJson.Write(query)), step, query is ReadSlotChunk ? ResultKind.Chunk : ResultKind.Members);
 
     /// <summary>
-    /// Applies a command to the map. When the step continues, <see cref="Map"/> contains the change, or the newer state that
-    /// made it obsolete.
+    /// Applies a command to the partition map. By the time <see cref="OnResult"/> is called, <see cref="Map"/> contains the
+    /// change, or a newer state that made it obsolete.
     /// </summary>
     protected void Change(MapCommand command, object step) =>
         SendIdempotent(Partition.MapId, new Apply(PartitionJson.Write(command)), step, ResultKind.Map);
 
     /// <summary>
-    /// Reads the map. When the step continues, <see cref="Map"/> reflects all changes that completed before this call.
+    /// Reads the partition map linearizably. By the time <see cref="OnResult"/> is called, <see cref="Map"/> reflects all
+    /// changes that completed before this call.
     /// </summary>
     protected void Refresh(object step) =>
         SendIdempotent(Partition.MapId, new Read(PartitionJson.Write(ConditionalRead)), step, ResultKind.Map, ConditionalRead);
@@ -172,7 +184,7 @@ internal abstract class MapActor(GroupAccess groups) : UntypedActor, IWithTimers
             if (isOtherIncarnation)
             {
                 Log.Warning(
-                    "The map of {State} was bootstrapped again: its identity changed from {Old} to {New}",
+                    "The map of {Group} was bootstrapped again: its identity changed from {OldIdentity} to {NewIdentity}",
                     Name, Map.Identity, map.Identity);
             }
 
@@ -226,7 +238,8 @@ internal abstract class MapActor(GroupAccess groups) : UntypedActor, IWithTimers
         public bool IsRetired { get; set; }
     }
 
-    // Both requests record the actor instance that sent them, so that a restarted actor ignores the steps of its predecessor.
+    // Both request types record the actor instance that sent them, so that a restarted actor ignores responses to its
+    // predecessor's requests.
     private sealed record GroupRequest(
         MapActor Requester, GroupClient Client, object Step, ResultKind Kind, ReadMap? ConditionalRead);
 

@@ -5,19 +5,22 @@ using Raft.Partitions.Model;
 
 namespace Raft.Partitions.Client;
 
-/// <summary>A request for a slot. A bare <see cref="ClientRequest"/> goes to the map's group instead.</summary>
+/// <summary>
+/// A client request addressed to one hash slot. A bare <see cref="ClientRequest"/> goes to the group that replicates the
+/// partition map instead.
+/// </summary>
 internal sealed record SlotRequest(int Slot, ClientRequest Request) : INoSerializationVerificationNeeded;
 
 /// <summary>
-/// A request for one replica of a slot's partition, selected by its position in the map. It is dropped if there is no such
-/// replica.
+/// A request for one replica of the partition that owns a hash slot, selected by its position in the partition's replica
+/// list. It is dropped if there is no such replica.
 /// </summary>
 internal sealed record ReplicaRequest(int Slot, int Position, object Request) : INoSerializationVerificationNeeded;
 
 /// <summary>
-/// Routes each request to its slot's partition. A command is retried at that partition, within a session there, until its log
-/// entry yields a result. It is rerouted only if that result is a refusal of the slot. Sessions therefore never move between
-/// partitions, and no command is applied twice.
+/// Routes each request to the partition that owns its hash slot. A command is retried at that partition, within a session
+/// there, until its log entry yields a result. It is rerouted only if that result says that the partition does not serve the
+/// slot. Sessions therefore never move between partitions, and no command is applied twice.
 /// </summary>
 internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapActor(groups)
 {
@@ -92,7 +95,7 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
         }
     }
 
-    // Only a refresh ends up here. Other requests deliver their failure as their result.
+    // Only a failed refresh of the partition map reaches this method. Failures of other requests are delivered to OnResult.
     protected override void OnFailure(object step, string reason) => OnRefreshed(reason);
 
     private Partition? BootstrappedPartitionOf(int slot) =>
@@ -193,7 +196,8 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
 
         var signal = new ReadChanges(result.Index + 1, SlotEnvelope.Wrap(call.Slot, [])) { Wait = watch.Wait };
 
-        // The signal only avoids busy polling. If it fails, the next read returns the changes or the error.
+        // Waiting for the slot's change signal only avoids busy polling. If the wait fails, the next read returns the changes
+        // or the error.
         var timeout = remaining < 2 * watch.Wait ? remaining : 2 * watch.Wait;
         Ask(partition, new ClientRequest(signal, timeout), new SignalWait(call, read));
     }
@@ -250,10 +254,10 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
     {
         public int Refusals { get; init; }
 
-        /// <summary>The caller's request, if it is a watch poll.</summary>
+        /// <summary>The caller's original request if it polls for changes; otherwise null.</summary>
         public ReadChanges? Watch { get; init; }
 
-        /// <summary>Whether the response must carry the map's identity.</summary>
+        /// <summary>Whether the request is a watch poll, whose response must carry the partition map's identity.</summary>
         public bool IsPoll { get; init; }
     }
 }

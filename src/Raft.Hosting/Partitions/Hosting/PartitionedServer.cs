@@ -13,10 +13,13 @@ using Raft.Partitions.State;
 
 namespace Raft.Partitions.Hosting;
 
-/// <summary>Starts a server of a partitioned group: the map's node, and the actors that manage the partitions.</summary>
+/// <summary>
+/// Starts a server of a partitioned group: the Raft node that replicates the partition map, and the actors that manage the
+/// partitions.
+/// </summary>
 internal sealed class PartitionedServer
 {
-    // A group name has at most 64 characters, and a partition appends its ID.
+    // A group name has at most 64 characters, and a partition's group name appends the partition ID to this name.
     private const int MaxNameLength = 52;
     private const int MaxChunkBytes = 256 * 1024;
 
@@ -58,7 +61,8 @@ internal sealed class PartitionedServer
         RaftSettings settings, PayloadCodec codec);
 
     /// <summary>
-    /// Creates a server with fixed partitions. Each partition has one durable state machine and one change feed.
+    /// Creates a server with fixed partitions, which cannot be split or merged. Each partition has one durable state machine
+    /// and one change feed.
     /// </summary>
     /// <exception cref="RaftConfigurationException">
     /// A setting is invalid, or the storage does not support partitioning.

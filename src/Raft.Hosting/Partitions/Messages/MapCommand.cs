@@ -44,14 +44,16 @@ internal sealed record SetZone(string Server, string Zone) : ServerChange(Server
 
 internal sealed record ConfirmDiscards(string Server, long Ordered) : ServerChange(Server);
 
-/// <summary>A change that applies only if the partition's last change was in generation <c>Changed</c>.</summary>
+/// <summary>
+/// A change to one partition in the map. It applies only if the partition was last changed in map generation <c>Changed</c>.
+/// </summary>
 internal abstract record PartitionChange(int Id, long Changed) : MapCommand;
 
 internal sealed record WantReplicas(int Id, long Changed, ImmutableArray<string> Servers) : PartitionChange(Id, Changed);
 
 /// <summary>
-/// Records that the wanted servers are the partition's committed configuration, so that the other servers may delete their
-/// replicas.
+/// Records that a partition's target servers (<see cref="Partition.Wanted"/>) are now its committed Raft configuration, so
+/// that other servers may delete their replicas of it.
 /// </summary>
 internal sealed record ConfirmReplicas(int Id, long Changed) : PartitionChange(Id, Changed);
 
@@ -68,9 +70,7 @@ internal sealed record DecideMove(long Move, bool Commits) : MapCommand;
 
 internal sealed record EndMove(long Move) : MapCommand;
 
-/// <summary>
-/// The only query of the map's group. The result contains the map only if it differs from the caller's cached one.
-/// </summary>
+/// <summary>Reads the partition map. The result contains the map only if it differs from the caller's cached one.</summary>
 /// <param name="Known">The generation of the cached map.</param>
 internal sealed record ReadMap(long Known)
 {
@@ -79,7 +79,8 @@ internal sealed record ReadMap(long Known)
     public string? Identity { get; init; }
 
     /// <summary>
-    /// Whether a map differs from the cached one. Its generation can be lower, if its group was recovered from older data.
+    /// Whether a partition map differs from the cached one. A newer map can have a lower generation if its Raft group was
+    /// recovered from older data.
     /// </summary>
     public bool Differs(PartitionMap map) => map.Generation != Known || IsOtherIncarnation(map);
 

@@ -13,12 +13,12 @@ namespace Raft.Partitions.Messages;
 [JsonDerivedType(typeof(RunTimedCommand), "timed")]
 internal abstract record PartitionCommand;
 
-/// <summary>Assigns a new partition its initial, empty slots.</summary>
+/// <summary>Assigns a new partition its initial hash slots, which have no state yet.</summary>
 internal sealed record OpenPartition(ImmutableArray<int> Slots) : PartitionCommand
 {
     /// <summary>
-    /// The map's identity, for a fixed partition. It distinguishes this group's backups from those of another partitioned
-    /// group.
+    /// The partition map's identity; set only for a fixed partition. It distinguishes this group's backups from those of
+    /// another partitioned group.
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public string? Map { get; init; }
@@ -28,18 +28,24 @@ internal sealed record OpenPartition(ImmutableArray<int> Slots) : PartitionComma
 internal sealed record FreezeSlots(long Move, ImmutableArray<int> Slots) : PartitionCommand;
 
 /// <summary>
-/// Delivers one chunk of the moving slots to the target partition. The step is done when the target has the complete copy.
+/// Delivers one chunk of the moving slots' serialized state to the target partition. The result is
+/// <see cref="StepResult.IsDone"/> once the target has the complete copy.
 /// </summary>
 internal sealed record InstallSlotChunk([property: JsonPropertyName("Piece")] SlotChunk Chunk) : PartitionCommand;
 
-/// <summary>Delivers the map's commit or abort decision to the source or the target.</summary>
+/// <summary>
+/// Delivers the decision to commit or abort a slot move, as recorded in the partition map, to the source or the target
+/// partition.
+/// </summary>
 internal sealed record ConcludeMove(long Move, bool IsCommitted) : PartitionCommand;
 
 internal sealed record RunTimedCommand(int Slot, ReadOnlyMemory<byte> Bytes) : PartitionCommand;
 
 /// <summary>The result of a <see cref="PartitionCommand"/>.</summary>
 /// <param name="IsDone">Whether the partition has reached the state that the command asked for.</param>
-/// <param name="Taken">After a chunk, the number of bytes of that copy that the target has received.</param>
+/// <param name="Taken">
+/// For <see cref="InstallSlotChunk"/>, the number of bytes of the slot copy that the target partition has received so far.
+/// </param>
 internal sealed record StepResult(bool IsDone, int Taken = 0);
 
 [JsonDerivedType(typeof(ReadSlotChunk), "piece")]
@@ -48,20 +54,23 @@ internal sealed record StepResult(bool IsDone, int Taken = 0);
 internal abstract record PartitionQuery;
 
 /// <summary>
-/// Reads the changes of one slot, like <see cref="ReadChanges"/> but with the slot's own indexes. See
-/// <see cref="SlotChanges"/>.
+/// Reads the change feed of one hash slot, like <see cref="ReadChanges"/> but with slot-local indexes instead of the
+/// partition's log indexes. See <see cref="SlotChanges"/>.
 /// </summary>
 internal sealed record ReadSlotChanges(int Slot, long From, ReadOnlyMemory<byte> Prefix) : PartitionQuery;
 
-/// <summary>Reads a chunk of the frozen slots from the source partition. The result is a <see cref="SlotChunk"/>.</summary>
+/// <summary>
+/// Reads a chunk of the serialized state of the slots that the source partition has frozen for a move. The result is a
+/// <see cref="SlotChunk"/>.
+/// </summary>
 internal sealed record ReadSlotChunk(long Move, int Offset, int MaxBytes) : PartitionQuery;
 
 /// <summary>Reads a partition's <see cref="Members"/>. Unlike a server's status, this read is linearizable.</summary>
 internal sealed record ReadMembers : PartitionQuery;
 
 /// <summary>
-/// Identifies a serialized copy of frozen slots. The hash is needed because two replicas may serialize the same state
-/// differently.
+/// Identifies a serialized copy of the slots that are frozen for a move. The hash is needed because two replicas may
+/// serialize the same state differently.
 /// </summary>
 /// <param name="Move">The ID of the move.</param>
 /// <param name="Length">The length in bytes.</param>

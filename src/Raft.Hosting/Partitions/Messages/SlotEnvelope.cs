@@ -4,14 +4,15 @@ using Raft.Actors.Serialization;
 namespace Raft.Partitions.Messages;
 
 /// <summary>
-/// Tags application requests with their slot, and application results so that they differ from a refusal. A command's slot is
-/// prepended to its extensions instead of its payload, so that the leader can still check the payload's type.
+/// Tags application requests with their hash slot, and tags application results to distinguish them from a partition's
+/// <see cref="Refusal"/>. A command's slot is prepended to its extensions instead of its payload, so that the leader can
+/// still check the payload's type.
 /// </summary>
 internal static class SlotEnvelope
 {
     public const int Length = 3;
 
-    // Neither byte can start a JSON document.
+    // Neither tag byte can start a JSON document, so an envelope is never mistaken for a partition control message.
     private const byte ApplicationTag = 0xF5;
     private const byte RefusalTag = 0xF6;
 

@@ -3,14 +3,14 @@ using System.Text.Json.Serialization;
 namespace Raft.Partitions.Model;
 
 /// <summary>
-/// The assignment of slots to partitions, and of partitions to servers. A dedicated Raft group replicates it. Immutable.
+/// The assignment of hash slots to partitions, and of partitions to servers. A dedicated Raft group replicates it. Immutable.
 /// </summary>
 public sealed record PartitionMap
 {
     /// <summary>The maximum number of partitions in a partitioned group.</summary>
     public const int MaxPartitions = 256;
 
-    /// <summary>The identity of the map's group.</summary>
+    /// <summary>The identity of the Raft group that replicates this map.</summary>
     public string Identity { get; init; } = string.Empty;
 
     /// <summary>The map's version, which increases with each change.</summary>
@@ -19,7 +19,9 @@ public sealed record PartitionMap
     /// <summary>The highest partition ID assigned so far. IDs are never reused.</summary>
     public int LastId { get; init; }
 
-    /// <summary>The members of the map's group, and former members that still have replicas.</summary>
+    /// <summary>
+    /// The members of the Raft group that replicates this map, and former members that still host partition replicas.
+    /// </summary>
     public ImmutableArray<PartitionServer> Servers { get; init; } = [];
 
     /// <summary>The partitions, ordered by ID.</summary>
@@ -59,11 +61,11 @@ public sealed record PartitionMap
         [.. servers.Select(id => FindServer(id)!.Address)];
 }
 
-/// <summary>A Raft group that serves a subset of the slots.</summary>
+/// <summary>A Raft group that serves a subset of a partitioned group's hash slots.</summary>
 /// <param name="Id">The partition's ID, starting at 1.</param>
 public sealed record Partition(int Id)
 {
-    /// <summary>The pseudo partition ID of the map's own group.</summary>
+    /// <summary>The reserved partition ID that denotes the Raft group of the partition map itself.</summary>
     internal const int MapId = 0;
 
     /// <summary>The IDs of the servers that run a replica; empty until the partition is placed.</summary>
@@ -94,13 +96,16 @@ public sealed record Partition(int Id)
 /// <param name="Address">The address of its actor system.</param>
 public sealed record PartitionServer(string Id, string Address)
 {
-    /// <summary>Whether the server is a member of the map's group. Replicas are moved off servers that are not.</summary>
+    /// <summary>
+    /// Whether the server is a member of the Raft group that replicates the partition map. Replicas are moved off servers
+    /// that are not.
+    /// </summary>
     public bool IsMember { get; init; } = true;
 
     /// <summary>The server's rack or zone; null until the server has reported it, and empty if it has none.</summary>
     public string? Zone { get; init; }
 
-    /// <summary>The roles that an operator allows the server to have.</summary>
+    /// <summary>Whether an operator allows the server to host replicas and to lead partitions.</summary>
     public ServerUse Use { get; init; }
 
     /// <summary>
@@ -133,7 +138,7 @@ public enum ServerUse
 public sealed record Reshaping(int From, int To, ImmutableArray<int> Slots);
 
 /// <summary>
-/// The move of one batch of slots: a two-phase commit between two partitions, with the map as the coordinator.
+/// The move of one batch of hash slots: a two-phase commit between two partitions, coordinated through the partition map.
 /// </summary>
 /// <param name="Id">The map generation in which the move started.</param>
 /// <param name="From">The ID of the source partition.</param>

@@ -14,7 +14,10 @@ internal sealed record PartitionSettings
     /// <summary>This server's rack or zone, up to 64 characters. A partition's replicas are spread across zones.</summary>
     public string Zone { get; init; } = string.Empty;
 
-    /// <summary>The interval at which servers read the map and the planner polls the status of all replicas.</summary>
+    /// <summary>
+    /// The interval at which servers read the partition map, and at which the <see cref="Serving.PlannerActor"/> polls the
+    /// status of all replicas.
+    /// </summary>
     public TimeSpan Interval { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary>How long a server may be unreachable before its replicas are re-created on other servers.</summary>
@@ -29,16 +32,18 @@ internal sealed record PartitionSettings
     public TimeSpan RetireAfter { get; init; } = TimeSpan.FromMinutes(1);
 
     /// <summary>
-    /// The number of slots moved per batch. During the move their requests wait, and three copies of their state are in
-    /// memory.
+    /// The number of hash slots that a split or merge moves per batch. While a batch moves, requests for its slots wait, and
+    /// three copies of their state are in memory.
     /// </summary>
     public int SlotsPerMove { get; init; } = 8;
 
     /// <summary>
-    /// The bandwidth limit for moving slots. The same limit applies separately to catching up a new replica.
+    /// The bandwidth limit for moving slots between partitions, in bytes per second. The same limit applies separately to
+    /// catching up a new replica.
     /// </summary>
     public long MaxBytesPerSecond { get; init; } = 32 * 1024 * 1024;
 
+    /// <summary>Reads and validates the settings.</summary>
     /// <param name="config">A group's configuration, with this package's reference.conf as a fallback.</param>
     /// <exception cref="RaftConfigurationException">A setting is invalid.</exception>
     public static PartitionSettings Read(Config config)

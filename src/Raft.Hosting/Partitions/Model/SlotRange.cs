@@ -1,11 +1,16 @@
 namespace Raft.Partitions.Model;
 
-/// <summary>The contiguous range of slots that a partition starts with. A fixed partition keeps it forever.</summary>
+/// <summary>
+/// The contiguous range of hash slots that a partition initially owns. A fixed partition, which cannot be split or merged,
+/// keeps it forever.
+/// </summary>
 internal readonly record struct SlotRange(int First, int Count)
 {
     public bool Contains(int slot) => slot >= First && slot < First + Count;
 
-    /// <summary>Returns the zero-based position of a slot's partition, for the given number of partitions.</summary>
+    /// <summary>
+    /// Returns the zero-based index of the partition that initially owns a slot, for the given number of partitions.
+    /// </summary>
     public static int PositionOf(int slot, int partitions) => slot * partitions / Slots.Count;
 
     /// <summary>Returns the slots of the partition at a zero-based position.</summary>
@@ -17,7 +22,7 @@ internal readonly record struct SlotRange(int First, int Count)
     }
 }
 
-/// <summary>The identity of a fixed partition.</summary>
-/// <param name="Map">The identity of its map, which is the same for all partitions of the group.</param>
+/// <summary>The identity of a fixed partition: one whose slots never move.</summary>
+/// <param name="Map">The identity of the partition map, which is the same for all partitions of the group.</param>
 /// <param name="Slots">The partition's slots.</param>
 internal sealed record FixedPartition(string Map, SlotRange Slots);

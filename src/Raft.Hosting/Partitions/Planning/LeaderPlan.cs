@@ -3,13 +3,14 @@ using Raft.Partitions.Model;
 namespace Raft.Partitions.Planning;
 
 /// <summary>
-/// A proposed leadership transfer. The partition's leader decides, and transfers once the target has its entire log.
+/// A proposed leadership transfer for a partition. The current leader carries it out once the target has replicated the whole
+/// log.
 /// </summary>
 internal sealed record PlannedTransfer(int Partition, string From, string To, string Reason);
 
 /// <summary>
-/// Balances leaders across servers: first off draining or slow servers, then by leader count, then by load. A plan transfers
-/// each partition at most once.
+/// Plans leadership transfers. It first moves leaders off draining or slow servers, then evens out the leader counts, and
+/// then the load. A plan transfers each partition at most once.
 /// </summary>
 internal sealed class LeaderPlan
 {
@@ -85,8 +86,8 @@ internal sealed class LeaderPlan
     }
 
     /// <summary>
-    /// Finds the shortest chain of transfers to a server with at least two fewer leaders. The two servers need not share a
-    /// partition.
+    /// Finds the shortest sequence of leadership transfers that leads from a server to one with at least two fewer leaders.
+    /// The two servers need not share a partition.
     /// </summary>
     private ImmutableList<(Leadership Leader, string To)> ChainFrom(string first)
     {

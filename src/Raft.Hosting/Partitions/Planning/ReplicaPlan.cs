@@ -50,8 +50,8 @@ internal sealed class ReplicaPlan(PartitionMap map, Survey survey, PartitionSett
     }
 
     /// <summary>
-    /// Returns the next membership change toward the wanted servers, or null if there is none left. No voter is removed until
-    /// all wanted servers are voters, so the replication factor never drops.
+    /// Returns the next membership change toward a partition's target servers, or null if there is none left. No voter is
+    /// removed until all target servers are voters, so the replication factor never drops.
     /// </summary>
     public MembershipRequest? NextMembershipChange(Partition partition, Members members)
     {

@@ -21,10 +21,13 @@ internal sealed class Survey(TimeSpan startedAt)
     private Dictionary<int, Leadership> _leaders = [];
     private TimeSpan? _now;
 
-    /// <summary>The time at which the last round ended.</summary>
+    /// <summary>The time at which the last polling round ended.</summary>
     public TimeSpan Now => _now ?? startedAt;
 
-    /// <summary>Returns the replicas to poll in a round. Those of the map's group show which servers are up.</summary>
+    /// <summary>
+    /// Returns the replicas to poll in a round. The replicas of the partition map's group are included, because their
+    /// responses show which servers are up.
+    /// </summary>
     public static IEnumerable<(int Partition, string Address)> ReplicasOf(PartitionMap map) =>
         map.Servers.Select(static server => (Partition.MapId, server.Address)).Concat(
             map.Partitions.SelectMany(one => map.AddressesOf(one.Replicas), static (one, address) => (one.Id, address)));
@@ -55,7 +58,7 @@ internal sealed class Survey(TimeSpan startedAt)
     public TimeSpan TimeSinceLastSeen(string server) => Now - _lastSeen.GetValueOrDefault(server, startedAt);
 
     /// <summary>
-    /// Whether a server's disk or one of its state machines lagged by a full round, several rounds in a row.
+    /// Whether a server's disk or one of its state machines lagged by a full polling round, several rounds in a row.
     /// </summary>
     public bool IsSlow(string server) => _slowRounds.GetValueOrDefault(server) >= RoundsUntilSlow;
 
@@ -65,14 +68,15 @@ internal sealed class Survey(TimeSpan startedAt)
 
     public bool IsRunning(int partition, string server) => _lastRound.GetValueOrDefault((partition, server)) is not null;
 
-    /// <summary>Whether a replica is a voter and has applied everything that was committed one round ago.</summary>
+    /// <summary>Whether a replica is a voter and has applied everything that was committed one polling round ago.</summary>
     public bool CouldLead(int partition, string server) =>
         LeaderOf(partition) is { } leadership && leadership.Status.Configuration.IsVoter(new ServerId(server))
         && _lastRound.GetValueOrDefault((partition, server)) is { NotServing: null } status
         && status.LastApplied >= leadership.CommittedBefore;
 
     /// <summary>
-    /// Records a transfer attempt. A failed transfer stalls commands too, so it counts like a successful one.
+    /// Records an attempt to transfer a partition's leadership. A failed transfer stalls commands too, so it delays the next
+    /// one just as a successful transfer does.
     /// </summary>
     public void RecordTransfer(int partition) => _leaders[partition] = _leaders[partition] with { Since = Now };
 
@@ -123,6 +127,6 @@ internal sealed record Leadership(
 {
     public string Server => Status.ServerId.Value;
 
-    /// <summary>Whether a lagging nonvoter made progress in the last round.</summary>
+    /// <summary>Whether a lagging nonvoter made progress in the last polling round.</summary>
     public bool HasCatchingUpReplica { get; init; }
 }

@@ -2,7 +2,10 @@ using Raft.Partitions.Model;
 
 namespace Raft.Partitions.Planning;
 
-/// <summary>Builds the operator's report from a survey, including the steps that the planner would take next.</summary>
+/// <summary>
+/// Builds a <see cref="PartitionReport"/> from the polled replica statuses, including the placement and leadership changes
+/// that would be planned next.
+/// </summary>
 internal static class SurveyReport
 {
     public static PartitionReport Of(PartitionMap map, Survey survey)

@@ -23,8 +23,8 @@ internal sealed class LocalReplicas : IReplicas
     private readonly Lock _gate = new();
     private readonly Dictionary<int, GroupStorage> _running = [];
 
-    // A supervisor outlives its replica until the partition is retired, because it redirects clients immediately and the
-    // replica may return.
+    // A supervisor actor outlives its deleted replica until the partition is retired. It redirects clients without a timeout,
+    // and is reused if the replica is placed on this server again.
     private readonly Dictionary<int, IActorRef> _supervisors = [];
     private volatile PartitionMap _map = new();
     private bool _isShuttingDown;
@@ -143,8 +143,8 @@ internal sealed class LocalReplicas : IReplicas
     }
 
     /// <summary>
-    /// Resolves peers by their addresses in the map, which is the first to be updated. A partition whose servers have all
-    /// changed address could not update its own configuration.
+    /// Resolves peers by their addresses in the partition map, which is updated before the partitions' own configurations.
+    /// Otherwise, a partition whose servers have all changed address could never commit the new addresses.
     /// </summary>
     private sealed class MapPeerResolver(LocalReplicas replicas, IPeerResolver peers) : IPeerResolver
     {

@@ -5,12 +5,13 @@ using Raft.Partitions.Model;
 
 namespace Raft.Partitions.Serving;
 
-/// <summary>Notifies the mover that the map has a split or merge in progress.</summary>
+/// <summary>Notifies the <see cref="MoverActor"/> that the partition map has a split or merge in progress.</summary>
 internal sealed record ReshapingDue : INoSerializationVerificationNeeded;
 
 /// <summary>
-/// Executes splits and merges in batches of slots: freeze, copy, decide, conclude. All progress is recorded in the Raft
-/// groups, so the actor may crash at any step, and the movers of an old and a new leader may run concurrently.
+/// Executes splits and merges by moving hash slots in batches: freeze them at the source, copy them to the target, record the
+/// decision in the partition map, and deliver it to both partitions. All progress is recorded in the Raft groups, so the
+/// actor may crash at any step, and its instances on an old and a new leader may run concurrently.
 /// </summary>
 internal sealed class MoverActor(ServerEnvironment environment) : MapActor(environment.Groups)
 {
@@ -23,13 +24,13 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
 
     private enum Step
     {
-        /// <summary>Takes the next action that the current map requires.</summary>
+        /// <summary>Takes the next action that the current partition map requires.</summary>
         Continue,
 
-        /// <summary>The target has responded, so the next batch of slots may move.</summary>
+        /// <summary>The target partition has responded, so the next batch of slots may move.</summary>
         BeginMove,
 
-        /// <summary>The move has ended.</summary>
+        /// <summary>A batch of slots has finished moving; wait before starting the next.</summary>
         Pause,
     }
 
@@ -162,7 +163,9 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
         Change(new DecideMove(move.Id, Commits: false), Step.Continue);
     }
 
-    /// <summary>A step before the map has decided the move. If it fails, the move is aborted.</summary>
+    /// <summary>
+    /// A step of a slot move that precedes the commit or abort decision. If the step fails, the move is aborted.
+    /// </summary>
     private abstract record Undecided(SlotMove Move);
 
     private sealed record Freezing(SlotMove Move) : Undecided(Move);
@@ -171,6 +174,6 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
 
     private sealed record Writing(SlotMove Move, SlotChunk Chunk) : Undecided(Move);
 
-    /// <summary>Delivers the decision to one partition, and then to the next one, if any.</summary>
+    /// <summary>Delivers a slot move's commit or abort decision to one partition, and then to the next one, if any.</summary>
     private sealed record Concluding(SlotMove Move, ConcludeMove Command, int Partition, int? Next);
 }

@@ -8,8 +8,9 @@ using Raft.Partitions.Planning;
 namespace Raft.Partitions.Serving;
 
 /// <summary>
-/// Places and balances partitions while this server leads the map's group. In each round it polls all replicas, and starts
-/// the next steps toward the state that the map and the plans require. A failed step is planned again in a later round.
+/// Places and balances partitions while this server leads the Raft group of the partition map. In each round it polls all
+/// replicas, and starts the next bootstraps, replica moves and leadership transfers that are needed. A failed step is planned
+/// again in a later round.
 /// </summary>
 internal sealed class PlannerActor(ServerEnvironment environment) : MapActor(environment.Groups)
 {
@@ -75,8 +76,8 @@ internal sealed class PlannerActor(ServerEnvironment environment) : MapActor(env
                 Change(opening.Confirmation, new LastStep(opening.Job));
                 break;
             case (ReadingMembers reading, Members members):
-                // Read the map again. If the partition is unchanged, the map and the members were both current at the same
-                // moment.
+                // Read the partition map again. If the partition's entry is unchanged, that entry and the Raft configuration
+                // just read were both current at the same moment.
                 Refresh(new RereadingMap(reading.Job, reading.Survey, reading.Partition, members));
                 break;
             case (RereadingMap rereading, _):
@@ -156,7 +157,9 @@ internal sealed class PlannerActor(ServerEnvironment environment) : MapActor(env
         }
     }
 
-    /// <summary>Returns a new job, or null if the same one is in progress.</summary>
+    /// <summary>
+    /// Registers and returns a new job; returns null if a job with the same name and partition is already running.
+    /// </summary>
     private Job? TryBegin(string name, int partition) =>
         new Job(name, partition) is var job && _runningJobs.Add(job) ? job : null;
 
@@ -245,7 +248,8 @@ internal sealed class PlannerActor(ServerEnvironment environment) : MapActor(env
             _runningJobs.Remove(job);
         }
 
-        // A partition keeps its turn while its new replica is catching up, because that uses the bandwidth budget.
+        // A partition keeps its round-robin turn while its new replica is catching up, because the catch-up already uses the
+        // available bandwidth.
         bool HasCatchingUpReplica(Partition one) => survey.LeaderOf(one.Id)!.HasCatchingUpReplica;
 
         bool CanProceed(Partition one) => one.IsBootstrapped && survey.LeaderOf(one.Id) is { } leader
@@ -290,7 +294,7 @@ internal sealed class PlannerActor(ServerEnvironment environment) : MapActor(env
 
         foreach (var (id, from, to, reason) in LeaderPlan.Of(Map, survey, Settings.MinLeadership).Take(MaxTransfersPerRound))
         {
-            // The next rounds may still show the old leaders.
+            // Pause further transfers, because the next polling rounds may still report the old leaders.
             _noTransfersUntil = Now + (2.5 * Settings.Interval);
             survey.RecordTransfer(id);
             Log.Info(
@@ -303,8 +307,8 @@ internal sealed class PlannerActor(ServerEnvironment environment) : MapActor(env
         }
     }
 
-    // Sends a request once, to the leader that responded last. A client would retry a refused request, which would be stale
-    // by then.
+    // Sends a request once, to the partition's last observed leader. A RaftClient would retry a refused request, which would
+    // be stale by then.
     private void Request(int partition, IRaftRequest request, Job job)
     {
         if (_survey?.LeaderOf(partition) is not { } leader || Map.FindServer(leader.Server) is not { } server)

@@ -7,8 +7,8 @@ using Raft.Partitions.Model;
 namespace Raft.Partitions.Serving;
 
 /// <summary>
-/// Manages the data directories of one server of a partitioned group. Empty marker files record which map the data belongs
-/// to.
+/// Manages the data directories of one server of a partitioned group. Empty marker files record which partition map the data
+/// belongs to.
 /// </summary>
 internal sealed class ReplicaDirectories(RaftSettings server, RaftStorageSettings storage)
 {
@@ -17,8 +17,8 @@ internal sealed class ReplicaDirectories(RaftSettings server, RaftStorageSetting
     private readonly string _root = Path.GetFullPath(storage.Directory);
 
     /// <summary>
-    /// Marks the group's directory as holding a partition map. Call this before the map's node starts, which would otherwise
-    /// skip over an ordinary group's log and compact it.
+    /// Marks the group's directory as holding a partition map. Call this before the map's Raft node starts: if the directory
+    /// held an ordinary group's log, the node would ignore those commands and then compact them away.
     /// </summary>
     /// <exception cref="RaftConfigurationException">
     /// The storage provider is unsupported, or the directory holds another kind of group.
@@ -63,7 +63,8 @@ internal sealed class ReplicaDirectories(RaftSettings server, RaftStorageSetting
 
     public void Delete(PartitionMap map, int partition)
     {
-        // Rename before deleting. If the marker were deleted before the data, a crash would leave data without an owner.
+        // Rename the directory before deleting it. Otherwise a crash could leave the data without the marker file that names
+        // its partition map.
         var directory = DirectoryOf(partition);
         var tombstone = directory + "~deleted";
         if (Directory.Exists(directory))

@@ -8,8 +8,8 @@ namespace Raft.Partitions.Serving;
 /// <summary>Checks the health of this server's replicas.</summary>
 internal sealed class ReplicaHealth(ActorSystem system, RaftSettings settings)
 {
-    // The partitions whose local replica has not caught up yet; null until the map is known. Checks may overlap, which at
-    // worst queries a replica twice.
+    // The partitions whose local replica has not caught up yet; null until the partition map has been read. Health checks may
+    // overlap, which at worst queries a replica twice.
     private volatile int[]? _behind;
 
     /// <summary>
@@ -54,8 +54,9 @@ internal sealed class ReplicaHealth(ActorSystem system, RaftSettings settings)
     }
 
     /// <summary>
-    /// Reports the partitions whose majority was removed by force, and those whose local replica is down or is a voter
-    /// without a leader. Returns null if there are none, or if the map is not known yet, which the readiness check reports.
+    /// Reports partitions that have at least half of their replicas on removed servers, or whose local replica is down or is
+    /// a voter without a leader. Returns null if there are none, or if the partition map is unavailable; the readiness check
+    /// reports that case.
     /// </summary>
     public async Task<string?> FindReplicationProblemAsync(TimeSpan timeout, CancellationToken cancellationToken)
     {

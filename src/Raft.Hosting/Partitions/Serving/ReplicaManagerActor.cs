@@ -55,8 +55,8 @@ internal sealed class ReplicaManagerActor(ServerEnvironment environment) : MapAc
 
     private void Reconcile()
     {
-        // No partition is placed until this server reports its zone. Checking the disk first prevents a new map from
-        // bootstrapping empty partitions next to the data of a lost map.
+        // Verify the data on disk before reporting this server's zone, because no partition is placed until then. This
+        // prevents a new partition map from bootstrapping empty partitions next to the data of a lost map.
         if (Map.FindServer(environment.Self) is not { } self
             || (self.Zone is null && !Try("use", Partition.MapId, () => environment.Replicas.VerifyOwnership(Map))))
         {

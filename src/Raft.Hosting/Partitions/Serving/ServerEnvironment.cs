@@ -4,17 +4,17 @@ using Raft.Partitions.Model;
 namespace Raft.Partitions.Serving;
 
 /// <summary>
-/// The dependencies of a partitioned server's replica manager, planner and mover, so that the same actors run in production
-/// and in the simulation.
+/// The dependencies of <see cref="ReplicaManagerActor"/>, <see cref="PlannerActor"/> and <see cref="MoverActor"/>, injected
+/// so that the same actors run in production and in the simulation.
 /// </summary>
 /// <param name="Self">The server's ID.</param>
 /// <param name="Address">The server's address.</param>
 /// <param name="Partitions">The initial number of partitions.</param>
 /// <param name="Settings">The placement settings.</param>
-/// <param name="Groups">Provides access to the map's group and the partitions.</param>
+/// <param name="Groups">Provides access to the partition map's group and the partitions.</param>
 /// <param name="Replicas">This server's replicas.</param>
 /// <param name="ChunkBytes">
-/// The chunk size for moving slots. JSON encoding adds a third, and the result must fit in a command.
+/// The chunk size for moving slots. Base64 encoding in JSON adds a third, and the encoded chunk must fit in a command.
 /// </param>
 internal sealed record ServerEnvironment(
     string Self, string Address, int Partitions, PartitionSettings Settings, GroupAccess Groups, IReplicas Replicas,
@@ -27,7 +27,7 @@ internal sealed record ServerEnvironment(
 /// <summary>The partition replicas of one server. Calls may block on disk I/O, and are retried after an exception.</summary>
 internal interface IReplicas
 {
-    /// <summary>Throws if the disk holds a replica that belongs to another map.</summary>
+    /// <summary>Throws if the disk holds a replica that belongs to a different partition map.</summary>
     void VerifyOwnership(PartitionMap map);
 
     /// <summary>Starts a replica from its data on disk, unless it is already running.</summary>

@@ -14,7 +14,8 @@ internal sealed class BlockSnapshot(IEnumerable<ReadOnlyMemory<byte>> first, ISt
     public void Dispose() => inner?.Dispose();
 
     /// <summary>
-    /// Wraps this snapshot as a canonical one, which replicas can compare. Both functions run on a background thread.
+    /// Wraps this snapshot as an <see cref="ICanonicalSnapshot"/>, so that replicas can compare their state. Both callbacks
+    /// run on a background thread.
     /// </summary>
     public ICanonicalSnapshot AsCanonical(Func<string> format, Func<IEnumerable<ReadOnlyMemory<byte>>> blocks) =>
         new CanonicalView(this, format, blocks);

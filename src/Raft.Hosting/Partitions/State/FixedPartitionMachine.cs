@@ -7,14 +7,15 @@ using Raft.Partitions.Model;
 namespace Raft.Partitions.State;
 
 /// <summary>
-/// The state machine of a fixed partition, which wraps a single durable state machine for all its slots. The slots never
-/// move. A request is routed by one slot, but may access any slot of the partition. The wrapper's own state is stored as a
-/// header before the bookmark and before each snapshot.
+/// The state machine of a fixed partition, whose hash slots never move. It wraps a single durable state machine for all its
+/// slots, so a request is routed by one slot but may access any slot of the partition. The wrapper's own state is prepended
+/// as a header to each snapshot, and to the bookmark (the record of the last applied entry that each commit stores).
 /// </summary>
 internal sealed class FixedPartitionMachine(IDurableStateMachine state, PayloadCodec codec)
     : IDurableStateMachine, IConfigurationObserver, IVersionedStateMachine, IRestoreObserver, IStateMachineWrapper
 {
-    // Cannot be confused with the library's bookmarks, which start with a small format number.
+    // The header's first byte. It cannot be confused with a bookmark without a header, which starts with a small format
+    // number.
     private const byte HeaderTag = 0xF7;
     private const int HeaderOffset = 1 + sizeof(int);
 
@@ -25,7 +26,8 @@ internal sealed class FixedPartitionMachine(IDurableStateMachine state, PayloadC
     public int SupportedVersion => (state as IVersionedStateMachine)?.SupportedVersion ?? 0;
 
     /// <summary>
-    /// Returns the partition that stored a bookmark; null for an ordinary group, or for a partition that is not open yet.
+    /// Returns the partition identity from the bookmark that a durable state machine stored with its last commit; null for an
+    /// unpartitioned group, or for a partition that has no slots yet.
     /// </summary>
     public static FixedPartition? PartitionOf(ReadOnlyMemory<byte> bookmark) => ReadHeader(ref bookmark)?.Partition;
 
@@ -90,7 +92,8 @@ internal sealed class FixedPartitionMachine(IDurableStateMachine state, PayloadC
         var (header, view) = (_header, state.TakeSnapshot());
         var snapshot = new BlockSnapshot([PartitionJson.Write(header)], view);
 
-        // The members are excluded from the comparison, because they only mirror the log's configuration.
+        // The member list is excluded from the comparison between replicas, because it only mirrors the Raft configuration in
+        // the log.
         return view is ICanonicalSnapshot canonical
             ? snapshot.AsCanonical(
                 () => $"fixed-partition/1 {canonical.Format}",
@@ -107,7 +110,9 @@ internal sealed class FixedPartitionMachine(IDurableStateMachine state, PayloadC
 
     public void Dispose() => state.Dispose();
 
-    /// <summary>Removes the header from a stored bookmark and returns it; null if there is none.</summary>
+    /// <summary>
+    /// Strips the partition header from the bookmark stored with a commit, and returns the header; null if there is none.
+    /// </summary>
     private static Header? ReadHeader(ref ReadOnlyMemory<byte> bookmark)
     {
         if (bookmark.Length < HeaderOffset || bookmark.Span[0] != HeaderTag)

@@ -14,7 +14,9 @@ internal static class MapRules
 
     private static readonly MapResult Outdated = Refuse("the map has changed meanwhile");
 
-    /// <summary>Applies a command. Returns the new map, or a refusal without a map.</summary>
+    /// <summary>
+    /// Applies a command to the partition map. The result holds either the new map or the reason for refusing the command.
+    /// </summary>
     public static MapResult Apply(PartitionMap before, MapCommand? command)
     {
         var map = before with { Generation = before.Generation + 1 };
@@ -49,8 +51,8 @@ internal static class MapRules
     }
 
     /// <summary>
-    /// Updates the map's servers from the configuration of the map's group, so that one membership change propagates to all
-    /// partitions.
+    /// Updates the partition map's server list from the Raft configuration of its own group, so that one membership change
+    /// propagates to all partitions.
     /// </summary>
     public static PartitionMap ApplyConfiguration(PartitionMap map, Configuration configuration)
     {
@@ -160,8 +162,9 @@ internal static class MapRules
         _ => Outdated,
     };
 
-    // The initial servers never change before bootstrap, because two different lists could bootstrap two groups. A server
-    // with a pending discard is excluded, because it would delete a replica that is needed again.
+    // A partition's initial servers never change before it is bootstrapped, because two different lists could bootstrap two
+    // groups. A server that must still delete its old replica of the partition is rejected, because it would delete the new
+    // one.
     private static bool IsValidPlacement(PartitionMap map, Partition partition, ImmutableArray<string> servers) =>
         (partition.IsBootstrapped || partition.Replicas.IsEmpty)
         && !servers.IsEmpty && servers.Distinct().Count() == servers.Length

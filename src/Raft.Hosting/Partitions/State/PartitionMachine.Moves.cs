@@ -13,7 +13,8 @@ internal sealed partial class PartitionMachine
     private Frozen? _frozen;
     private SlotCopy? _incoming;
 
-    // Not replicated state: only the replica that serves the chunk reads builds this copy.
+    // The serialized copy of the frozen slots. It is not replicated state: only the replica that serves the chunk reads
+    // builds it.
     private SlotCopy? _outgoing;
 
     /// <summary>
@@ -93,7 +94,8 @@ internal sealed partial class PartitionMachine
         }
         else if (conclude.IsCommitted)
         {
-            // Reject the commit if the copy is missing. The source keeps its data until the target has acknowledged.
+            // Reject the commit if this target partition lacks a complete copy of the slots. The source keeps its data until
+            // the target has acknowledged the commit.
             if (!HasCopyOf(conclude.Move))
             {
                 return false;

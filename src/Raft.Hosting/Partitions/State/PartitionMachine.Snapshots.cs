@@ -22,9 +22,9 @@ internal sealed partial class PartitionMachine
         var slots = new SlotSnapshot(Numbered(_slots), _blank);
         var snapshot = new BlockSnapshot(blocks, slots);
 
-        // The members are excluded from the comparison, because they only mirror the log's configuration. An incoming copy is
-        // included, because its bytes come from the log. Frozen slots are compared like all others, and not through the
-        // outgoing copy, whose bytes are specific to one replica.
+        // The member list is excluded from the comparison between replicas, because it only mirrors the Raft configuration in
+        // the log. An incoming slot copy is included, because its bytes come from the log. Frozen slots are compared like all
+        // others, and not through the outgoing copy, whose bytes are specific to one replica.
         return slots.IsCanonical
             ? snapshot.AsCanonical(
                 () => $"partition/1 {slots.Format}",

@@ -16,12 +16,13 @@ internal sealed partial class PartitionMachine
     private readonly Func<IStateMachine> _factory;
     private readonly PayloadCodec _codec;
 
-    // Serves queries for slots that have no state yet. It never receives a command.
+    // An empty state machine that serves queries for slots that have no state yet. It never receives a command.
     private readonly IStateMachine _blank;
     private Slot?[] _slots = new Slot?[Slots.Count];
     private Members _members = new(0, []);
     private bool _isOpen;
 
+    /// <summary>Creates a partition whose slots each get their own state machine from the factory.</summary>
     /// <exception cref="RaftConfigurationException">The state machine does not support partitioning.</exception>
     public PartitionMachine(Func<IStateMachine> factory, PayloadCodec codec)
     {

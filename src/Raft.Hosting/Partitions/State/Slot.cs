@@ -3,12 +3,12 @@ using Raft.Actors.StateMachine;
 namespace Raft.Partitions.State;
 
 /// <summary>
-/// A slot's own instance of the application's state machine. Its snapshot is the unit that moves, so any state machine can be
-/// partitioned. After a move, the slot's index and log time continue from their values in the previous partition, because
-/// fencing tokens and expiry times depend on them.
+/// One hash slot's own instance of the application's state machine. A slot moves between partitions as a snapshot, so any
+/// in-memory state machine can be partitioned. After a move, the slot's index and log time continue from their values in the
+/// previous partition, because fencing tokens and expiry times depend on them.
 /// </summary>
 /// <param name="Machine">The state machine; null until the slot's first command.</param>
-/// <param name="IndexOffset">The slot's index minus the partition's.</param>
+/// <param name="IndexOffset">The slot-local index minus the partition's log index.</param>
 /// <param name="TimeOffset">The slot's log time minus the partition's.</param>
 internal sealed record Slot(IStateMachine? Machine, long IndexOffset, long TimeOffset)
 {

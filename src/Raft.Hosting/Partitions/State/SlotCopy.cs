@@ -7,7 +7,8 @@ using Raft.Partitions.Messages;
 namespace Raft.Partitions.State;
 
 /// <summary>
-/// A complete or partial serialized copy of frozen slots: the blocks of their snapshot, each prefixed with its length.
+/// A complete or partial serialized copy of the slots that are moving between partitions: the blocks of their snapshot, each
+/// prefixed with its length.
 /// </summary>
 internal sealed class SlotCopy(SlotCopyId name, ArrayBufferWriter<byte> bytes)
 {

@@ -6,8 +6,9 @@ using Raft.Partitions.Messages;
 namespace Raft.Partitions.State;
 
 /// <summary>
-/// The change feeds of one replica's slots. Each slot has its own feed with its own indexes, which is read by a query. The
-/// replica's feed only signals which slot received a command, so that a watcher can wait instead of polling.
+/// The change feeds of one partition replica. Each hash slot has its own feed with slot-local indexes, which watchers read by
+/// a query. An additional feed, <see cref="Signals"/>, reports only which slot received a command, so that a watcher can wait
+/// instead of polling.
 /// </summary>
 /// <param name="factory">Creates a slot's state machine with its feed.</param>
 /// <param name="maxBytes">
@@ -21,7 +22,8 @@ internal sealed class SlotFeeds(Func<ChangeFeed, IStateMachine> factory, long ma
     private readonly ConditionalWeakTable<IStateMachine, ChangeFeed> _feeds = [];
 
     /// <summary>
-    /// The replica's signal feed. Its keys are <see cref="SlotEnvelope"/>s, and its indexes are the partition's.
+    /// The feed that reports which slot received a command. Each key is a <see cref="SlotEnvelope"/> with the slot number,
+    /// and the indexes are the partition's log indexes.
     /// </summary>
     public ChangeFeed Signals { get; } = new(maxBytes / FeedSizeDivisor);
 

@@ -16,6 +16,7 @@ internal sealed class SlotSnapshot : IStateMachineSnapshot
     private readonly List<(Filled Slot, IStateMachineSnapshot View)> _views = [];
     private readonly IStateMachineSnapshot? _blankView;
 
+    /// <summary>Takes a snapshot of each slot that has state.</summary>
     /// <param name="slots">The slots, in ascending order.</param>
     /// <param name="blank">An empty state machine, which determines <see cref="Format"/> if no slot has state.</param>
     public SlotSnapshot(IEnumerable<(int Number, Slot Slot)> slots, IStateMachine? blank = null)
@@ -44,7 +45,10 @@ internal sealed class SlotSnapshot : IStateMachineSnapshot
         }
     }
 
-    /// <summary>Whether the application's snapshots are canonical.</summary>
+    /// <summary>
+    /// Whether all of the application's snapshots implement <see cref="ICanonicalSnapshot"/>, so that replicas can be
+    /// compared.
+    /// </summary>
     public bool IsCanonical => AllViews.All(static view => view is ICanonicalSnapshot);
 
     /// <summary>The distinct formats of the application's snapshots. Requires <see cref="IsCanonical"/>.</summary>
@@ -57,7 +61,8 @@ internal sealed class SlotSnapshot : IStateMachineSnapshot
     /// <summary>Returns the list of slots, then each slot's canonical bytes and their length.</summary>
     public IEnumerable<ReadOnlyMemory<byte>> CanonicalBlocks()
     {
-        // A replica that restored a snapshot of an earlier release does not know LastIndex until the slot's next command.
+        // LastIndex is excluded from the comparison, because a replica that restored a snapshot of an earlier release lacks
+        // it until the slot's next command.
         yield return PartitionJson.Write(
             new Contents([.. _empty], [.. _views.Select(static view => view.Slot with { LastIndex = 0 })]));
         foreach (var (_, view) in _views)

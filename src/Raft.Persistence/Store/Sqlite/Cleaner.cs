@@ -1,9 +1,9 @@
 namespace Raft.Persistence.Store.Sqlite;
 
 /// <summary>
-/// Incrementally removes the rows of deleted events and of replaced states, a batch per commit. Queries cannot see these
-/// rows, so each server cleans at its own pace. An entity's oldest rows are removed first, because they are reachable only
-/// through the newer ones.
+/// Incrementally removes the rows of deleted events, and the old tables that a full state transfer replaced, a batch per
+/// commit. Queries cannot see these rows, so each server cleans at its own pace. An entity's oldest rows are removed first,
+/// because they are reachable only through the newer ones.
 /// </summary>
 internal sealed class Cleaner(SqliteRows rows)
 {
@@ -18,14 +18,14 @@ internal sealed class Cleaner(SqliteRows rows)
         _database["INSERT OR REPLACE INTO garbage VALUES (?, ?)"].With(head.Id).With(head.DeletedTo).Run();
         if (head.DeletedTo > before.Highest && before.Last > 0)
         {
-            // A state transfer omits deleted events, so no newer row links to the existing rows. Add a milestone to keep them
-            // reachable.
+            // A state transfer omits deleted events, so no newer row links to the entity's existing rows. Add the newest of
+            // them to the sparse index (the milestone table), so that the cleanup can still find them.
             _database["INSERT OR IGNORE INTO milestone VALUES (?, ?, ?)"]
                 .With(head.Id).With(before.Highest).With(before.Last).Run();
         }
     }
 
-    /// <summary>Processes rows up to approximately the given total weight, in bytes.</summary>
+    /// <summary>Removes obsolete rows until their estimated read cost reaches the given budget, in bytes.</summary>
     public void Clean(long weight)
     {
         while (weight > 0 && (CleanStretch() ?? CleanRetired()) is { } done)

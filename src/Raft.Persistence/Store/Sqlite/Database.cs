@@ -32,7 +32,8 @@ internal sealed class Database : IDisposable
             }
         }
 
-        // Without this, VACUUM reports a failed checksum as a plain I/O error, even through sqlite3_extended_errcode.
+        // Without extended result codes, VACUUM reports a failed checksum as a plain I/O error, even through
+        // sqlite3_extended_errcode.
         Check(raw.sqlite3_extended_result_codes(_handle, 1));
         SetBusyTimeout(TimeSpan.FromMinutes(1));
     }

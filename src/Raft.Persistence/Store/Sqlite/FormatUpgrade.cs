@@ -19,7 +19,7 @@ internal sealed class FormatUpgrade(string directory, StoreLimits limits)
     private readonly string _path = Path.Combine(directory, Schema.FileName);
     private readonly string _folder = Path.Combine(directory, Folder);
 
-    /// <summary>The total weight of the rows copied per commit, in bytes.</summary>
+    /// <summary>The approximate size of the rows copied per commit, in bytes.</summary>
     public long BatchWeight { get; init; } = 16 << 20;
 
     public Func<long> FreeBytes { get; init; } = () => FreeBytesOf(directory);
@@ -93,7 +93,7 @@ internal sealed class FormatUpgrade(string directory, StoreLimits limits)
             }
         }
 
-        // The previous version crashed before it created its tables.
+        // The database is empty, because the previous release crashed before it created the tables. Start with a new file.
         File.Delete(_path);
         return false;
     }
@@ -106,7 +106,8 @@ internal sealed class FormatUpgrade(string directory, StoreLimits limits)
         }
         catch (StateDamagedException damage) when (damage.Message.Contains(NewPath, StringComparison.Ordinal))
         {
-            // Only the temporary copy is corrupt. The state itself is intact and must not be isolated as damaged.
+            // Only the temporary copy is corrupt. Throw a plain I/O error, so that the server does not treat its intact state
+            // as damaged.
             steps.Dispose();
             DeleteFolder();
             throw new IOException($"The upgrade of {_path} starts over at the next attempt: {damage.Message}", damage);
@@ -147,7 +148,9 @@ internal sealed class FormatUpgrade(string directory, StoreLimits limits)
         yield return target.Totals;
     }
 
-    /// <summary>Opens the new file. Its totals identify the last head, part and event copied so far.</summary>
+    /// <summary>
+    /// Opens the new database file. Its counters identify the last entity, snapshot part and event copied so far.
+    /// </summary>
     private SqliteEventStore OpenTarget(byte[] bookmark)
     {
         Directory.CreateDirectory(_folder);
@@ -165,7 +168,7 @@ internal sealed class FormatUpgrade(string directory, StoreLimits limits)
             throw;
         }
 
-        // The previous version has run since the interruption, so the copy is outdated.
+        // The previous release has modified the old file since the upgrade was interrupted, so the partial copy is outdated.
         target.Dispose();
         DeleteFolder();
         return OpenTarget(bookmark);

@@ -16,15 +16,15 @@ internal sealed class ReaderPool(string path) : IDisposable
     public EventView TakeLong(RecentHeads recent) => Begin(Connect(), _ => recent, static rows => rows.Dispose());
 
     /// <summary>
-    /// Opens a short-lived view for one query. <paramref name="head"/> is a cached head, if any, that was newer than its row
-    /// in the given generation of the state.
+    /// Opens a short-lived view for one query. <paramref name="head"/> is the queried entity's cached metadata if that is
+    /// newer than its row; it is used only if the state still has the given <see cref="StateRow.Generation"/>.
     /// </summary>
     public EventView TakeShort(EntityHead? head, long generation)
     {
         return Begin(_idle.TryPop(out var idle) ? idle : Connect(), StillRecent, ReturnToPool);
 
-        // The view may see a later commit. If the row has been written since, prefer it, because it reflects deletions that
-        // the cached head does not.
+        // The view may see a later commit. If the entity's row has been written since, prefer it, because it reflects
+        // deletions that the cached metadata does not.
         RecentHeads StillRecent(SqliteRows rows)
         {
             rows.Recent = new RecentHeads();

@@ -1,14 +1,15 @@
 namespace Raft.Persistence.Store.Sqlite;
 
 /// <summary>
-/// A write-back cache of the entity heads that are newer than their rows. Writing each head immediately would cost one page
-/// write per event. After a crash, the cache is rebuilt from the events after <see cref="StateRow.HeadsTo"/>.
+/// A write-back cache of entity metadata (<see cref="EntityHead"/>) that is newer than its database row. Writing the row
+/// immediately would cost one page write per event. After a crash, the cache is rebuilt from the events after
+/// <see cref="StateRow.HeadsTo"/>.
 /// </summary>
 internal sealed class RecentHeads
 {
     private Dictionary<string, EntityHead> _heads = [];
 
-    /// <summary>The approximate memory used by the cached heads, in bytes.</summary>
+    /// <summary>The approximate memory used by the cache, in bytes.</summary>
     public long Bytes { get; private set; }
 
     public EntityHead? Find(string name) => _heads.GetValueOrDefault(name);
@@ -24,7 +25,7 @@ internal sealed class RecentHeads
 
     public RecentHeads Copy() => new() { _heads = new(_heads), Bytes = Bytes };
 
-    /// <summary>Writes the cached heads to the database in page order, and clears the cache.</summary>
+    /// <summary>Writes the cached entity metadata to the database in page order, and clears the cache.</summary>
     public void FlushTo(Database database)
     {
         var update = database["UPDATE entity SET last = ?, highest = ?, stretch = ? WHERE id = ?"];

@@ -47,7 +47,8 @@ internal static class Schema
     /// <exception cref="StateDamagedException">The file was truncated.</exception>
     public static void ThrowIfTruncated(string path)
     {
-        // SQLite treats a file of one byte as empty. A checkpoint implies a database that was synced before.
+        // SQLite also treats a one-byte file as empty. If the checkpoint progress file exists, the database was fsynced
+        // earlier and cannot legitimately be empty.
         if (new FileInfo(path) is { Exists: true, Length: <= 1 } && File.Exists(path + CheckpointMark.Suffix))
         {
             throw new StateDamagedException($"{path} is damaged: it is empty, although a checkpoint has written to it.");

@@ -44,7 +44,8 @@ internal sealed class SqliteEventStore(StoreLimits limits) : IEventStore
         database.Execute($"{Schema.SyncPragmas} PRAGMA cache_size = -32768; PRAGMA temp_store = MEMORY");
         Schema.Prepare(database);
 
-        // The first read recovers the WAL. Rows from a WAL that is too short must not be interpreted.
+        // The first read triggers WAL recovery. Verify the WAL before loading any rows, because a truncated WAL would yield
+        // pages from different commits.
         var bookmark = StateRow.ReadBookmark(database);
         database.VerifyWal();
         _rows.Load();

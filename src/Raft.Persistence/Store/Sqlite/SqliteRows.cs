@@ -2,7 +2,7 @@ using Raft.Persistence.Messages;
 
 namespace Raft.Persistence.Store.Sqlite;
 
-/// <summary>Reads the tables through one connection, which it owns.</summary>
+/// <summary>Reads the entity store's tables through one SQLite connection, which it owns.</summary>
 internal sealed class SqliteRows(Database database) : IEventRows, IDisposable
 {
     private const string IsDeleted = "e.number <= coalesce((SELECT deleted_to FROM garbage g WHERE g.entity = e.entity), 0)";
@@ -16,14 +16,16 @@ internal sealed class SqliteRows(Database database) : IEventRows, IDisposable
 
     public StateRow State { get; set; }
 
-    /// <summary>The cached heads, which take precedence over their rows.</summary>
+    /// <summary>The cached entity metadata, which takes precedence over the rows of the <c>entity</c> table.</summary>
     public RecentHeads Recent { get; set; } = new();
 
     public Totals Totals => State.Totals;
 
     public long Bytes => database["SELECT page_count * page_size FROM pragma_page_count, pragma_page_size"].Scalar() ?? 0;
 
-    /// <summary>Loads the state of the last commit, and rebuilds the cached heads from the most recent events.</summary>
+    /// <summary>
+    /// Loads the state of the last commit, and rebuilds the cache of entity metadata from the most recent events.
+    /// </summary>
     public void Load()
     {
         Strings.ClearCache();
@@ -83,8 +85,8 @@ internal sealed class SqliteRows(Database database) : IEventRows, IDisposable
         database["SELECT number FROM event WHERE position = ?"].With(head.Last).Scalar() == head.Highest;
 
     /// <summary>
-    /// Returns the position of an entity's first milestone after a sequence number, or of its newest event if there is no
-    /// such milestone.
+    /// Returns the position of an entity's first event in the sparse index (the <c>milestone</c> table) after a sequence
+    /// number, or of its newest event if there is none.
     /// </summary>
     public long EndOfStretch(EntityHead head, long after) => Math.Min(
         head.Last,

@@ -3,11 +3,11 @@ namespace Raft.Persistence.Store.Sqlite;
 /// <summary>The single row of the <c>state</c> table, which every commit updates.</summary>
 /// <param name="Totals">The state's counters.</param>
 /// <param name="Generation">The number of times this server's entire state has been replaced.</param>
-/// <param name="HeadsTo">The position up to which the <c>entity</c> table reflects all events.</param>
-/// <param name="Backlog">The total weight of the events after that position, which must be read at startup.</param>
+/// <param name="HeadsTo">The event position up to which the <c>entity</c> table reflects all events.</param>
+/// <param name="Backlog">The estimated cost, in bytes, of reading the events after that position at startup.</param>
 /// <param name="Hash">
-/// The sum of the <see cref="RowHash"/> of all rows, including deleted events that await cleanup. Cached heads are counted
-/// instead of their rows. Format 1 has no hash, and it is read as 0.
+/// The sum of the <see cref="RowHash"/> of all rows, including deleted events that await cleanup. Cached entity metadata is
+/// hashed instead of its stale rows. File format 1 has no hash, and it is read as 0.
 /// </param>
 internal readonly record struct StateRow(Totals Totals, long Generation, long HeadsTo, long Backlog, ulong Hash)
 {

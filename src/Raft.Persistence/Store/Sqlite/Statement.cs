@@ -72,7 +72,7 @@ internal sealed class Statement(Database database, sqlite3_stmt handle) : IDispo
         _bound = 0;
         if (!handle.IsClosed)
         {
-            // The return code only repeats that of the last step, which has already thrown.
+            // Ignore the return code: sqlite3_reset only repeats the error of the last step, which has already been thrown.
             _ = raw.sqlite3_reset(handle);
         }
     }

@@ -19,7 +19,10 @@ internal readonly record struct CheckpointMark(ulong Salt, uint Frames, bool IsC
     private const int ContentBytes = 13;
     private const int FileBytes = ContentBytes + sizeof(uint);
 
-    /// <summary>Checks a recovered WAL against the database's mark. A missing or torn mark imposes no requirement.</summary>
+    /// <summary>
+    /// Checks a recovered WAL against the progress that the last checkpoint recorded. If that record is missing or torn, any
+    /// WAL is accepted.
+    /// </summary>
     /// <returns>A description of the damage, or null.</returns>
     public static string? FindDamage(string database, ulong salt, uint frames)
     {
@@ -45,7 +48,8 @@ internal readonly record struct CheckpointMark(ulong Salt, uint Frames, bool IsC
         using var file = File.OpenHandle(database + Suffix, FileMode.OpenOrCreate, FileAccess.Write, FileShare.ReadWrite);
         RandomAccess.Write(file, bytes, 0);
 
-        // After a power failure, a stale incomplete mark would require a WAL that has legitimately been deleted or restarted.
+        // Fsync the record of a completed checkpoint. Otherwise a power failure could revert it to an incomplete one, and
+        // recovery would demand a WAL that was legitimately deleted or restarted.
         if (IsComplete)
         {
             DurableFile.Sync(file, database + Suffix);

@@ -68,7 +68,8 @@ internal static unsafe class ChecksumVfs
     public static bool HasChecksums(sqlite3 connection) => ShimOf(FileOf(connection))->HasChecksums;
 
     /// <summary>
-    /// Checks a recovered WAL against the checkpoint mark. The connection must already have performed a read in WAL mode.
+    /// Checks a recovered WAL against the progress recorded in the <see cref="CheckpointMark"/> file. The connection must
+    /// already have performed a read in WAL mode.
     /// </summary>
     /// <returns>A description of the damage, or null.</returns>
     public static string? FindWalDamage(sqlite3 connection) => FindWalDamage(FileOf(connection));
@@ -233,8 +234,8 @@ internal static unsafe class ChecksumVfs
     [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
     private static int FileControl(VfsFile* file, int operation, void* argument)
     {
-        // SQLite ignores the result of this notification, so the mark is stored by the checkpoint's first write, which can
-        // report a failure.
+        // SQLite ignores the result of this notification, so the checkpoint progress file is written during the checkpoint's
+        // first page write, which can report a failure.
         if (operation == CheckpointStart)
         {
             ShimOf(file)->Checkpoint = CheckpointPhase.Starting;
@@ -244,8 +245,8 @@ internal static unsafe class ChecksumVfs
     }
 
     /// <summary>
-    /// Fsyncs the file and, during a checkpoint, marks it complete: a checkpoint fsyncs the database only after copying the
-    /// whole WAL.
+    /// Fsyncs the file and, during a checkpoint, records the checkpoint as complete. SQLite fsyncs the database only after
+    /// copying the whole WAL.
     /// </summary>
     [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
     private static int Sync(VfsFile* file, int flags)
@@ -265,7 +266,8 @@ internal static unsafe class ChecksumVfs
     {
         try
         {
-            // Closing a damaged database also runs a checkpoint, which must not overwrite the mark that proves the damage.
+            // Closing a damaged database also runs a checkpoint, which must not overwrite the checkpoint progress file that
+            // proves the damage.
             if (FindWalDamage(file) is { } damage)
             {
                 return Fail(DataError, damage);
