@@ -113,7 +113,7 @@ public sealed class RaftExtension : IExtension
         var environment = new RaftEnvironment(settings, resolver, CreateStateMachine, _codec, NewSeed())
         {
             Changes = changes,
-            CoalescedHeartbeat = GetHeartbeatCoalescer(settings),
+            HeartbeatCoalescer = GetHeartbeatCoalescer(settings),
             Elections = Elections,
             StateDirectory = () => RaftStorage.CreateStateDirectory(_system.Settings.Config, settings.Group, settings.ServerId),
             ArePeersAuthenticated = ArePeersAuthenticated(),
@@ -139,7 +139,7 @@ public sealed class RaftExtension : IExtension
         {
             Changes = changes,
         };
-        ImmutableInterlocked.Update(ref _servers, known => known.Add(started));
+        ImmutableInterlocked.Update(ref _servers, servers => servers.Add(started));
         return supervisor;
 
         IStateMachine CreateStateMachine()

@@ -48,10 +48,10 @@ internal sealed class CommandBatch
             {
                 stateMachine.ApplyBatch(_commands.AsSpan(first, length), _results.AsSpan(first, length));
             }
-            catch (Exception thrown)
+            catch (Exception exception)
             {
                 var last = _commands[first + length - 1].Index;
-                return new StateMachineFault(_commands[first].Index, _commands[first].Term, last, thrown);
+                return new StateMachineFault(_commands[first].Index, _commands[first].Term, last, exception);
             }
         }
 

@@ -59,8 +59,8 @@ internal sealed partial class StateMachineActor
             case SendState send:
                 OnSendState(send);
                 break;
-            case Terminated ended:
-                _senders.RemoveAll(sender => sender.Actor.Equals(ended.ActorRef));
+            case Terminated terminated:
+                _senders.RemoveAll(sender => sender.Actor.Equals(terminated.ActorRef));
                 break;
             default:
                 Unhandled(message);
@@ -88,14 +88,14 @@ internal sealed partial class StateMachineActor
             IsolateDamaged(damage.Message);
             return;
         }
-        catch (Exception thrown)
+        catch (Exception exception)
         {
             // Akka does not call PostStop on an actor that failed to start.
             disk.Dispose();
             throw new InvalidOperationException(
                 $"{settings.PersistenceId} failed to open its on-disk state (docs/guide/state-machines.md, Failures): "
-                    + $"{thrown.Message}",
-                thrown);
+                    + $"{exception.Message}",
+                exception);
         }
 
         // An empty state, such as one that an operator has cleared, does not need to be quarantined.

@@ -97,13 +97,13 @@ internal sealed partial class StateMachineActor
                 _areMarksStored = true;
             }
         }
-        catch (Exception unwritable) when (unwritable is IOException or UnauthorizedAccessException)
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
             // A server whose journal is in a database may have no writable directory. Each consistency check retries the
             // write.
             Context.GetLogger().Warning(
                 "{Server} failed to store its integrity marks in raft.storage.directory: {Reason}",
-                settings.PersistenceId, unwritable.Message);
+                settings.PersistenceId, exception.Message);
         }
     }
 
@@ -217,10 +217,10 @@ internal sealed partial class StateMachineActor
 
             return snapshot as ICanonicalSnapshot;
         }
-        catch (Exception thrown)
+        catch (Exception exception)
         {
             isHashable = null;
-            OnReadFailed("hash", thrown);
+            OnReadFailed("hash", exception);
             return null;
         }
     }
@@ -256,9 +256,9 @@ internal sealed partial class StateMachineActor
         {
             _scrubber = StartReader(_disk!.Scrub(), null, settings.Integrity.ScrubBytesPerSecond);
         }
-        catch (Exception thrown)
+        catch (Exception exception)
         {
-            OnScrubEnded(thrown);
+            OnScrubEnded(exception);
         }
     }
 
@@ -395,12 +395,12 @@ internal sealed partial class StateMachineActor
             _mustQuarantineState = false;
             Context.GetLogger().Warning("{Server} moved its old state to {Path}", settings.PersistenceId, target);
         }
-        catch (Exception immovable) when (immovable is IOException or UnauthorizedAccessException)
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
             Context.GetLogger().Error(
                 "{Server} failed to move its old state to the quarantine: {Reason}. Stop the server, empty its state "
                     + "directory, and start it again",
-                settings.PersistenceId, immovable.Message);
+                settings.PersistenceId, exception.Message);
         }
     }
 }

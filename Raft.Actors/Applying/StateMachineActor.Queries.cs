@@ -15,11 +15,11 @@ internal sealed partial class StateMachineActor
     /// Converts a query's exception to a failure. Damaged state is reported as <see cref="Unavailable"/>, so that the client
     /// retries on another server.
     /// </summary>
-    private static RaftFailure ToQueryFailure(Exception thrown, IActorRef self)
+    private static RaftFailure ToQueryFailure(Exception exception, IActorRef self)
     {
-        if (thrown is not StateDamagedException damage)
+        if (exception is not StateDamagedException damage)
         {
-            return new StateMachineFailed(0, thrown.Message, Outcome.NotDone);
+            return new StateMachineFailed(0, exception.Message, Outcome.NotDone);
         }
 
         self.Tell(damage);
@@ -37,9 +37,9 @@ internal sealed partial class StateMachineActor
             {
                 return response with { Result = work() };
             }
-            catch (Exception thrown)
+            catch (Exception exception)
             {
-                return ToQueryFailure(thrown, self);
+                return ToQueryFailure(exception, self);
             }
         }
     }
@@ -84,9 +84,9 @@ internal sealed partial class StateMachineActor
                 CreateQueryWork(work, new ReadResult(_lastApplied, null) { Staleness = request.Staleness }, request.Client));
             return null;
         }
-        catch (Exception thrown)
+        catch (Exception exception)
         {
-            return ToQueryFailure(thrown, Self);
+            return ToQueryFailure(exception, Self);
         }
     }
 
@@ -99,10 +99,10 @@ internal sealed partial class StateMachineActor
         {
             Commit();
         }
-        catch (Exception thrown)
+        catch (Exception exception)
         {
             _startedQueries.ForEach(
-                work => work.Receiver.Tell(new Unavailable($"it failed to commit its state: {thrown.Message}")));
+                work => work.Receiver.Tell(new Unavailable($"it failed to commit its state: {exception.Message}")));
             _startedQueries.Clear();
             throw;
         }

@@ -57,11 +57,11 @@ internal sealed partial class StateMachineActor
             Context.Parent.Tell(new ViewTaken(
                 take.Number, _lastApplied, _lastAppliedTerm, SessionBlocks.Write(_sessions), _replacement.Write(), view));
         }
-        catch (Exception thrown)
+        catch (Exception exception)
         {
             Context.Parent.Tell(
-                new SnapshotFailed(take.Number, $"the state machine failed to take a snapshot: {thrown.Message}"));
-            if (thrown is StateDamagedException damage)
+                new SnapshotFailed(take.Number, $"the state machine failed to take a snapshot: {exception.Message}"));
+            if (exception is StateDamagedException damage)
             {
                 ReportDamage(damage);
             }
@@ -99,10 +99,10 @@ internal sealed partial class StateMachineActor
 
             return true;
         }
-        catch (Exception thrown)
+        catch (Exception exception)
         {
             response = null;
-            Fault(entry.Index, entry.Term, entry.Index, thrown);
+            Fault(entry.Index, entry.Term, entry.Index, exception);
             return false;
         }
     }
@@ -156,11 +156,11 @@ internal sealed partial class StateMachineActor
         {
             isDone = restoration.AddChunk(loaded);
         }
-        catch (Exception thrown)
+        catch (Exception exception)
         {
             // AddChunk also runs the application's restore code. After any exception the snapshot is unusable and the state
             // is unchanged.
-            FailRestore(restoration.Snapshot, thrown.Message);
+            FailRestore(restoration.Snapshot, exception.Message);
             return;
         }
 
@@ -214,9 +214,9 @@ internal sealed partial class StateMachineActor
                 (_stateMachine as IRestoreObserver)?.OnRestored(restoration.Snapshot.Content.Index);
             }
         }
-        catch (Exception thrown)
+        catch (Exception exception)
         {
-            Fault(_lastApplied, _lastAppliedTerm, _lastApplied, thrown);
+            Fault(_lastApplied, _lastAppliedTerm, _lastApplied, exception);
         }
     }
 

@@ -28,10 +28,10 @@ internal sealed partial class StateMachineActor
     private void OnSendState(SendState send)
     {
         var (follower, wanted) = (send.Link.Follower, send.Request);
-        var sender = _senders.Find(known => known.Follower == follower && known.Stream == wanted.Stream).Actor;
+        var sender = _senders.Find(existing => existing.Follower == follower && existing.Stream == wanted.Stream).Actor;
         if (sender is null && wanted.Offset == 0 && _disk is not null && !IsStateUnavailable && TryReachCommitBoundary())
         {
-            _senders.FindAll(known => known.Follower == follower).ForEach(static known => Context.Stop(known.Actor));
+            _senders.FindAll(existing => existing.Follower == follower).ForEach(static existing => Context.Stop(existing.Actor));
             sender = StartSender(send);
         }
 
@@ -52,11 +52,11 @@ internal sealed partial class StateMachineActor
             ReportDamage(damage);
             return null;
         }
-        catch (Exception thrown)
+        catch (Exception exception)
         {
             Context.GetLogger().Warning(
                 "{Server} failed to open a snapshot for follower {Follower}: {Reason}",
-                settings.PersistenceId, link.Follower, thrown.Message);
+                settings.PersistenceId, link.Follower, exception.Message);
             return null;
         }
 
@@ -186,10 +186,10 @@ internal sealed partial class StateMachineActor
                 return;
             }
         }
-        catch (Exception thrown) when (thrown is not StateDamagedException)
+        catch (Exception exception) when (exception is not StateDamagedException)
         {
             // Accept also runs the application's restore code. After any exception the state is unchanged.
-            FailFetch(thrown.Message);
+            FailFetch(exception.Message);
             return;
         }
 

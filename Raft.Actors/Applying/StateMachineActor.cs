@@ -133,17 +133,17 @@ internal sealed partial class StateMachineActor(
             return;
         }
 
-        var reply = 0;
+        var nextReply = 0;
         try
         {
-            ApplyBatches(committed, ref reply);
+            ApplyBatches(committed, ref nextReply);
         }
         catch (StateDamagedException damage)
         {
             IsolateDamaged(damage.Message);
         }
 
-        foreach (var pending in committed.Replies.AsSpan()[reply..])
+        foreach (var pending in committed.Replies.AsSpan()[nextReply..])
         {
             // These entries were not applied: the state machine failed earlier, or a skip of an earlier entry is still
             // undecided.
@@ -152,7 +152,7 @@ internal sealed partial class StateMachineActor(
         }
     }
 
-    private void ApplyBatches(ApplyCommitted committed, ref int reply)
+    private void ApplyBatches(ApplyCommitted committed, ref int nextReply)
     {
         while (_lastApplied < committed.CommitIndex && _fault is null && _isolation is null)
         {
@@ -167,15 +167,15 @@ internal sealed partial class StateMachineActor(
                 throw new InvalidOperationException($"entry {lastIndex + 1} is waiting for a result that will never be produced");
             }
 
-            var result = 0;
+            var nextResult = 0;
             for (var index = _lastApplied + 1; index <= lastIndex; index++)
             {
                 var entry = committed.Log[index];
-                var response = _responses[index - _lastApplied - 1] ?? Complete(entry, _batch.Results[result++]);
-                if (reply < committed.Replies.Length && committed.Replies[reply].Index == index)
+                var response = _responses[index - _lastApplied - 1] ?? Complete(entry, _batch.Results[nextResult++]);
+                if (nextReply < committed.Replies.Length && committed.Replies[nextReply].Index == index)
                 {
-                    committed.Replies[reply].Client.Tell(GetFilterRejection(entry) ?? _decoder.DecodeResponse(response, entry));
-                    reply++;
+                    committed.Replies[nextReply].Client.Tell(GetFilterRejection(entry) ?? _decoder.DecodeResponse(response, entry));
+                    nextReply++;
                 }
             }
 
@@ -303,9 +303,9 @@ internal sealed partial class StateMachineActor(
             observer.OnConfiguration(entry.Index, ConfigurationCodec.Decode(entry.Data));
             return true;
         }
-        catch (Exception thrown)
+        catch (Exception exception)
         {
-            Fault(entry.Index, entry.Term, entry.Index, thrown);
+            Fault(entry.Index, entry.Term, entry.Index, exception);
             return false;
         }
     }
@@ -343,9 +343,9 @@ internal sealed partial class StateMachineActor(
             _batch.Add(_decoder.DecodeCommand(entry, _version) with { LogTime = _sessions.Time });
             return true;
         }
-        catch (PayloadException unreadable)
+        catch (PayloadException exception)
         {
-            Fault(entry.Index, entry.Term, entry.Index, unreadable);
+            Fault(entry.Index, entry.Term, entry.Index, exception);
             return false;
         }
     }

@@ -133,14 +133,14 @@ internal sealed class ClientCall(long number, IRaftRequest request, SendMode mod
     /// outcome becomes unknown if another attempt may have been applied. The exception is a skipped command in a session,
     /// where the skip covers all attempts.
     /// </summary>
-    public RaftFailure OnLastFailure(RaftFailure failure) =>
+    public RaftFailure ToFinalFailure(RaftFailure failure) =>
         failure.Outcome == Outcome.NotDone && MayHaveBeenApplied
             && !(failure is CommandSkipped && Request is Apply { Session: not null })
             ? failure with { Outcome = Outcome.Unknown }
             : failure;
 
     /// <summary>Creates the failure to report when the deadline has passed.</summary>
-    public DeadlineExceeded OnDeadline()
+    public DeadlineExceeded CreateDeadlineFailure()
     {
         var reason = _lastFailure?.Message ?? (Attempts > 0 ? "no server responded"
             : mode == SendMode.InSession ? "no session was available, or the session had too many commands in flight"

@@ -88,7 +88,7 @@ internal sealed class KnownServers(Func<ImmutableArray<string>> contacts, int ne
     /// <summary>Records that a server has not responded within the attempt timeout.</summary>
     public void RecordTimeout(string address, TimeSpan now)
     {
-        foreach (var expired in _avoidedUntil.Keys.Where(known => !IsAvoided(known, now)).ToArray())
+        foreach (var expired in _avoidedUntil.Keys.Where(server => !IsAvoided(server, now)).ToArray())
         {
             _avoidedUntil.Remove(expired);
         }

@@ -39,10 +39,10 @@ public sealed partial class RaftClient
                 }
             }
         }
-        catch (OperationCanceledException late) when (!cancellationToken.IsCancellationRequested)
+        catch (OperationCanceledException exception) when (!cancellationToken.IsCancellationRequested)
         {
             var reason = $"the check at index {started.Index} has no result yet; it will appear in the servers' status";
-            throw new RaftRequestException(new DeadlineExceeded(Outcome.Unknown, 1, reason), late);
+            throw new RaftRequestException(new DeadlineExceeded(Outcome.Unknown, 1, reason), exception);
         }
     }
 }

@@ -61,11 +61,11 @@ public sealed partial class RaftClient
             {
                 read = await AskAsync<ChangesRead>(cursor.NextRequest(wait), cancellationToken).ConfigureAwait(false);
             }
-            catch (RaftRequestException failed)
+            catch (RaftRequestException exception)
             {
-                if (cursor.OnFailure(failed.Failure) is { } final)
+                if (cursor.OnFailure(exception.Failure) is { } final)
                 {
-                    throw new RaftRequestException(final, failed.InnerException);
+                    throw new RaftRequestException(final, exception.InnerException);
                 }
 
                 await Task.Delay(Settings.MinBackoff, cancellationToken).ConfigureAwait(false);

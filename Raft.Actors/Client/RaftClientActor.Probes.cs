@@ -46,7 +46,7 @@ internal sealed partial class RaftClientActor
     /// Marks the client's view of the group as possibly stale. All servers are then probed at each check interval, until a
     /// leader reports its status.
     /// </summary>
-    private void SuspectView()
+    private void MarkViewSuspect()
     {
         _isViewSuspect = true;
         ScheduleCheck();
@@ -129,7 +129,7 @@ internal sealed partial class RaftClientActor
 
         if (wasLeader && _servers.Leader is null)
         {
-            SuspectView();
+            MarkViewSuspect();
         }
     }
 

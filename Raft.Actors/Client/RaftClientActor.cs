@@ -18,7 +18,7 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
     private static readonly TimeSpan MinTimerDelay = TimeSpan.FromMilliseconds(1);
 
     private static readonly IComparer<ClientCall> ArrivalOrder =
-        Comparer<ClientCall>.Create(static (one, other) => one.Number.CompareTo(other.Number));
+        Comparer<ClientCall>.Create(static (left, right) => left.Number.CompareTo(right.Number));
 
     private readonly RaftClientSettings _settings;
     private readonly Func<string, IActorRef> _resolve;
@@ -184,9 +184,9 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
     /// <summary>Sends a call's next attempt, or queues the call if its in-flight limit is reached.</summary>
     private void Send(ClientCall call)
     {
-        if (call.Session is { } old && old.SessionId != _session.Id)
+        if (call.Session is { } previousSession && previousSession.SessionId != _session.Id)
         {
-            Finish(call, new SessionExpired(old.SessionId));
+            Finish(call, new SessionExpired(previousSession.SessionId));
             return;
         }
 
@@ -197,7 +197,7 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
                 Register();
                 return;
             case SendMode.InSession:
-                call.Session = call.Session is { } known ? _session.Stamp(known) : _session.Next();
+                call.Session = call.Session is { } session ? _session.Stamp(session) : _session.Next();
                 break;
             case SendMode.Plain when call.Attempts == 0 && _inFlight >= MaxInFlight:
                 Enqueue(call, _queued);
@@ -260,8 +260,8 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
         if (next < _timerDueAt)
         {
             _timerDueAt = next;
-            var pause = next - Now;
-            Timers.StartSingleTimer(Tick.Due, Tick.Due, pause > MinTimerDelay ? pause : MinTimerDelay);
+            var delay = next - Now;
+            Timers.StartSingleTimer(Tick.Due, Tick.Due, delay > MinTimerDelay ? delay : MinTimerDelay);
         }
     }
 
@@ -276,7 +276,7 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
                 // The call may have timed out before the periodic check noticed that it was overdue, so mark the view as
                 // stale here.
                 _isViewSuspect |= call.IsAwaitingResponse;
-                Finish(call, call.OnDeadline());
+                Finish(call, call.CreateDeadlineFailure());
             }
             else if (call.IsBackingOff)
             {
@@ -339,7 +339,7 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
         _servers.RecordFailure(call.Address, failure);
         if (failure is NotLeader or Unavailable or ShuttingDown or LeadershipLost)
         {
-            SuspectView();
+            MarkViewSuspect();
         }
 
         if (failure is SessionExpired expired && call is { Mode: SendMode.InSession, Attempts: 1 })
@@ -355,13 +355,13 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
             _session.OnRefused(refused);
         }
 
-        if (call.OnFailure(failure, _settings, _random) is not { } pause)
+        if (call.OnFailure(failure, _settings, _random) is not { } delay)
         {
-            Finish(call, call.OnLastFailure(failure));
+            Finish(call, call.ToFinalFailure(failure));
         }
-        else if (pause > TimeSpan.Zero)
+        else if (delay > TimeSpan.Zero)
         {
-            Schedule(call, Now + pause);
+            Schedule(call, Now + delay);
         }
         else
         {

@@ -25,12 +25,12 @@ internal static class SnapshotUpload
     /// <exception cref="RaftRequestException">
     /// The group stored fewer bytes than were sent. The state is unchanged.
     /// </exception>
-    public static async Task<TQueryResult> SendAsync<TQueryResult>(
+    public static async Task<TResponse> SendAsync<TResponse>(
         Stream content,
         long bytes,
         uint checksum,
-        Func<RestoreRequest, Task<TQueryResult>> send,
-        Func<TQueryResult, IRaftReply?> getReply,
+        Func<RestoreRequest, Task<TResponse>> send,
+        Func<TResponse, IRaftReply?> getReply,
         CancellationToken cancellationToken = default)
     {
         var response = await send(new BeginRestore(bytes, checksum)).ConfigureAwait(false);

@@ -82,8 +82,8 @@ internal sealed class WatchActor(Watch watch, RaftClientSettings settings)
                     CompactedIndex = compacted.CompactedIndex,
                 });
                 break;
-            case DeadlineExceeded late:
-                End(new WatchEnded(_cursor.Next, WatchEnd.TimedOut, late.Reason));
+            case DeadlineExceeded timeout:
+                End(new WatchEnded(_cursor.Next, WatchEnd.TimedOut, timeout.Reason));
                 break;
             case var refusal:
                 End(new WatchEnded(_cursor.Next, WatchEnd.Refused, (refusal as InvalidRequest)?.Reason ?? refusal.Message));

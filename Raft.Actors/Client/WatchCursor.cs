@@ -36,7 +36,7 @@ internal sealed class WatchCursor(long from, ReadOnlyMemory<byte> prefix, RaftCl
         ChangesCompacted or InvalidRequest when ++_refusals < ServersToTry => null,
         Overloaded when (_overloadedFor += settings.MinBackoff) < settings.WatchTimeout => null,
         Overloaded => TimedOut(0, $"the client has reached its {nameof(settings.MaxRequests)} limit"),
-        DeadlineExceeded late => TimedOut(late.Attempts, late.Reason),
+        DeadlineExceeded timeout => TimedOut(timeout.Attempts, timeout.Reason),
         _ => failure,
     };
 

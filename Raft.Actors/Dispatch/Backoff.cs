@@ -10,7 +10,7 @@ internal static class Backoff
     public static TimeSpan Exponential(TimeSpan min, TimeSpan max, int failures, Random random)
     {
         var doublings = Math.Min(failures - 1, 30);
-        var pause = Math.Pow(2, doublings) < max / min ? min * Math.Pow(2, doublings) : max;
-        return pause * (1 - (random.NextDouble() / 5));
+        var delay = Math.Pow(2, doublings) < max / min ? min * Math.Pow(2, doublings) : max;
+        return delay * (1 - (random.NextDouble() / 5));
     }
 }

@@ -177,10 +177,10 @@ internal sealed class DedicatedThreadScheduler : SchedulerBase, IDisposable
                 // looking for more.
                 WorkChain.Run(static action => action(), timer.Action);
             }
-            catch (Exception thrown)
+            catch (Exception exception)
             {
                 // As in Akka's scheduler, one failing timer must not stop the others.
-                Log.Error(thrown, "a scheduled action threw an exception");
+                Log.Error(exception, "a scheduled action threw an exception");
             }
         }
     }

@@ -52,7 +52,7 @@ internal static class EarlyCompilation
         Type[] oneOfEachAssembly = [typeof(EarlyCompilation), typeof(Akka.Remote.RemoteActorRef), typeof(IActorRef)];
         var methods = oneOfEachAssembly
             .SelectMany(static type => type.Assembly.GetTypes())
-            .Where(IsUsed)
+            .Where(ShouldCompile)
             .SelectMany(static type => type.GetMembers(DeclaredMembers))
             .OfType<MethodBase>()
             .Where(static method => !method.IsAbstract && !method.ContainsGenericParameters && !Unused.Contains(method.Name));
@@ -64,17 +64,17 @@ internal static class EarlyCompilation
                 RuntimeHelpers.PrepareMethod(method.MethodHandle);
                 compiled++;
             }
-            catch (Exception refused)
+            catch (Exception exception)
             {
                 // .NET compiles the method on its first call instead, and reports any error then.
-                log.Debug("failed to precompile {Type}.{Method}: {Reason}", method.DeclaringType, method.Name, refused.Message);
+                log.Debug("failed to precompile {Type}.{Method}: {Reason}", method.DeclaringType, method.Name, exception.Message);
             }
         }
 
         return compiled;
     }
 
-    private static bool IsUsed(Type type) =>
+    private static bool ShouldCompile(Type type) =>
         !type.ContainsGenericParameters
         && !type.IsInterface
         && !type.IsSubclassOf(typeof(Delegate))

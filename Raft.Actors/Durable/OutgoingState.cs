@@ -33,14 +33,14 @@ internal sealed class OutgoingState(
     /// <summary>
     /// Returns the chunks to send for a follower's request. The snapshot is read lazily, and its exceptions propagate.
     /// </summary>
-    public IEnumerable<StateChunk> ChunksFor(StateTransferRequest wanted)
+    public IEnumerable<StateChunk> ChunksFor(StateTransferRequest request)
     {
-        while (_unacknowledged.TryPeek(out var oldest) && oldest.Offset < wanted.Offset)
+        while (_unacknowledged.TryPeek(out var oldest) && oldest.Offset < request.Offset)
         {
             _unacknowledged.Dequeue();
         }
 
-        if (wanted.IsRepeated)
+        if (request.IsRepeated)
         {
             foreach (var chunk in _unacknowledged)
             {

@@ -24,8 +24,8 @@ internal sealed class StateSender(SendState firstRequest, OutgoingState state, R
     {
         switch (message)
         {
-            case StateTransferRequest wanted:
-                Send(wanted);
+            case StateTransferRequest request:
+                Send(request);
                 break;
             case Terminated or ReceiveTimeout:
                 Context.Stop(Self);
@@ -38,25 +38,25 @@ internal sealed class StateSender(SendState firstRequest, OutgoingState state, R
 
     protected override void PostStop() => state.Dispose();
 
-    private void Send(StateTransferRequest wanted)
+    private void Send(StateTransferRequest request)
     {
         try
         {
-            foreach (var chunk in state.ChunksFor(wanted))
+            foreach (var chunk in state.ChunksFor(request))
             {
                 firstRequest.Link.Peer.Tell(chunk, firstRequest.Transfer);
             }
         }
-        catch (Exception thrown)
+        catch (Exception exception)
         {
             // Producing chunks runs the application's snapshot code. An exception fails only this attempt, and the follower
             // retries.
             Context.GetLogger().Warning(
                 "{Server} failed to read its state for follower {Follower}: {Reason}",
-                settings.PersistenceId, firstRequest.Link.Follower, thrown.Message);
-            if (thrown is StateDamagedException)
+                settings.PersistenceId, firstRequest.Link.Follower, exception.Message);
+            if (exception is StateDamagedException)
             {
-                Context.Parent.Tell(thrown);
+                Context.Parent.Tell(exception);
             }
 
             Context.Stop(Self);

@@ -25,7 +25,7 @@ internal static class TermLimits
     public const int ElectionBits = 20;
 
     /// <summary>Returns whether the group was forcibly recovered from a single server between two terms.</summary>
-    public static bool IsRecoveryBetween(long one, long other) => one >> ElectionBits != other >> ElectionBits;
+    public static bool IsRecoveryBetween(long term, long otherTerm) => term >> ElectionBits != otherTerm >> ElectionBits;
 
     /// <summary>Returns the reason why a message's term is implausible, or null if it is valid.</summary>
     /// <param name="term">The message's term.</param>

@@ -23,9 +23,9 @@ internal static class HealthRules
             .Where(follower => follower.Lag > limit)
             .Select(static follower => $"{follower.ServerId} is {follower.Lag} entries behind")
             .ToList();
-        if (status.CommitIndex - status.LastApplied is var waiting && waiting > limit)
+        if (status.CommitIndex - status.LastApplied is var unapplied && unapplied > limit)
         {
-            behind.Add($"{waiting} committed entries are waiting to be applied");
+            behind.Add($"{unapplied} committed entries are waiting to be applied");
         }
 
         return behind.Count == 0 ? null : string.Join("; ", behind);
@@ -37,7 +37,7 @@ internal static class HealthRules
     /// <param name="threshold">The number of entries after which a snapshot is due.</param>
     /// <param name="limit">The maximum age of the newest snapshot while another is overdue.</param>
     public static string? FindSnapshotProblem(RaftStatus status, TimeSpan? age, long threshold, TimeSpan limit) =>
-        status.LastApplied - status.Snapshot.Index is var since && since > 2 * threshold && !(age <= limit)
-            ? $"no snapshot has been taken for {since} entries; check the server's log for the cause"
+        status.LastApplied - status.Snapshot.Index is var entriesSinceSnapshot && entriesSinceSnapshot > 2 * threshold && !(age <= limit)
+            ? $"no snapshot has been taken for {entriesSinceSnapshot} entries; check the server's log for the cause"
             : null;
 }

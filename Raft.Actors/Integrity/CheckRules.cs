@@ -66,7 +66,7 @@ internal static class CheckRules
             : CheckOutcome.Inconclusive;
         return new ConsistencyCheck(index, outcome, replicas) { Source = usedSource ? source : default };
 
-        bool Has(ReplicaOutcome wanted) => replicas.Any(replica => replica.Outcome == wanted);
+        bool Has(ReplicaOutcome replicaOutcome) => replicas.Any(replica => replica.Outcome == replicaOutcome);
     }
 
     private static ulong FormatOf(CheckedMember member) => member.Check.Hash!.Value.Format;

@@ -34,19 +34,19 @@ internal sealed class PacedReader(IEnumerable<long> steps, IDisposable? resource
             {
                 End(null);
             }
-            else if (_budget.GetDelay(Now) is { } pause)
+            else if (_budget.GetDelay(Now) is { } delay)
             {
-                Timers.StartSingleTimer(Tick.Read, Tick.Read, pause);
+                Timers.StartSingleTimer(Tick.Read, Tick.Read, delay);
             }
             else
             {
                 Self.Tell(Tick.Read);
             }
         }
-        catch (Exception thrown)
+        catch (Exception exception)
         {
             // The steps run application code. The parent decides how to handle an exception.
-            End(thrown);
+            End(exception);
         }
     }
 

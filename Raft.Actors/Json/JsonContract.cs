@@ -82,12 +82,12 @@ internal sealed class JsonContract
     public IReadOnlyCollection<string> DiscriminatorsIn(Type type)
     {
         // Types may reference each other in a cycle.
-        var (reached, open) = (new HashSet<Type> { type }, new Queue<Type>([type]));
-        while (open.TryDequeue(out var next))
+        var (reached, pending) = (new HashSet<Type> { type }, new Queue<Type>([type]));
+        while (pending.TryDequeue(out var next))
         {
             foreach (var part in _parts[next].Where(reached.Add))
             {
-                open.Enqueue(part);
+                pending.Enqueue(part);
             }
         }
 
@@ -116,7 +116,7 @@ internal sealed class JsonContract
         var info = GetTypeInfo(type);
         (Type Type, string Path)[] parts =
         [
-            .. (info.PolymorphismOptions?.DerivedTypes ?? []).Select(static one => (one.DerivedType, one.DerivedType.ToString())),
+            .. (info.PolymorphismOptions?.DerivedTypes ?? []).Select(static derived => (derived.DerivedType, derived.DerivedType.ToString())),
             .. info.Properties.Select(property => (property.PropertyType, $"{type}.{property.Name}")),
             .. new[] { info.KeyType, info.ElementType, Nullable.GetUnderlyingType(type) }.OfType<Type>()
                 .Select(part => (part, path)),
@@ -216,7 +216,7 @@ internal sealed class JsonContract
 
         try
         {
-            _ = Empty(info.Type, _options);
+            _ = GetEmptyValue(info.Type, _options);
             return null;
         }
         catch (NotSupportedException cause)
@@ -299,7 +299,7 @@ internal sealed class JsonContract
             {
                 if (IsMissing(property.Get!(read)))
                 {
-                    property.Set!(read, Empty(property.PropertyType, info.Options));
+                    property.Set!(read, GetEmptyValue(property.PropertyType, info.Options));
                 }
             }
 
@@ -322,7 +322,7 @@ internal sealed class JsonContract
     /// Returns an empty value of a type. A short message may omit many properties, so immutable values are cached and the
     /// others are created as cheaply as possible.
     /// </summary>
-    private static object? Empty(Type type, JsonSerializerOptions options) =>
+    private static object? GetEmptyValue(Type type, JsonSerializerOptions options) =>
         type == typeof(string) ? string.Empty
         : type.IsArray || type.Namespace == typeof(ImmutableArray).Namespace
             ? ImmutableEmptyValues.GetOrAdd(type, static (type, options) => NewEmpty(type, options), options)

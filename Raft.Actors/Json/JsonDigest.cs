@@ -85,9 +85,9 @@ internal sealed class JsonDigest
         }
 
         var tail = 0UL;
-        foreach (var one in bytes)
+        foreach (var octet in bytes)
         {
-            tail = (tail << 8) | one;
+            tail = (tail << 8) | octet;
         }
 
         return Mix(hash ^ tail);

@@ -90,19 +90,19 @@ internal sealed class JsonShape
     /// </summary>
     public static string Fingerprint<T>() => OfType<T>.Fingerprint.Value;
 
-    private static JsonShape Build(JsonTypeInfo info, Dictionary<Type, JsonShape> known)
+    private static JsonShape Build(JsonTypeInfo info, Dictionary<Type, JsonShape> shapes)
     {
         if (Nullable.GetUnderlyingType(info.Type) is { } underlying)
         {
             return ShapeOf(underlying);
         }
 
-        if (known.TryGetValue(info.Type, out var shape))
+        if (shapes.TryGetValue(info.Type, out var shape))
         {
             return shape;
         }
 
-        shape = known[info.Type] = new JsonShape(KindOf(info));
+        shape = shapes[info.Type] = new JsonShape(KindOf(info));
         shape.Key = info.KeyType is { } key ? ShapeOf(key) : Opaque;
         shape.Element = info.ElementType is { } element ? ShapeOf(element) : Opaque;
 
@@ -124,7 +124,7 @@ internal sealed class JsonShape
 
         return shape;
 
-        JsonShape ShapeOf(Type type) => Build(info.Options.GetTypeInfo(type), known);
+        JsonShape ShapeOf(Type type) => Build(info.Options.GetTypeInfo(type), shapes);
     }
 
     private static JsonShapeKind KindOf(JsonTypeInfo info) => info.Kind switch
@@ -166,20 +166,20 @@ internal sealed class JsonShape
     private string ComputeFingerprint()
     {
         var children = new Dictionary<JsonShape, (string Label, JsonShape Shape)[]>();
-        for (var open = new Stack<JsonShape>([this]); open.TryPop(out var shape);)
+        for (var pending = new Stack<JsonShape>([this]); pending.TryPop(out var shape);)
         {
             if (children.TryAdd(shape, [.. shape.Children]))
             {
-                Array.ForEach(children[shape], child => open.Push(child.Shape));
+                Array.ForEach(children[shape], child => pending.Push(child.Shape));
             }
         }
 
         var hashes = children.Keys.ToDictionary(static shape => shape, static _ => string.Empty);
         for (var round = 0; round < FingerprintDepth; round++)
         {
-            var before = hashes;
+            var previousHashes = hashes;
             hashes = children.ToDictionary(static shape => shape.Key, shape => Hash(
-                $"{shape.Key.Kind}{string.Concat(shape.Value.Select(child => $"\n{child.Label}={before[child.Shape]}"))}"));
+                $"{shape.Key.Kind}{string.Concat(shape.Value.Select(child => $"\n{child.Label}={previousHashes[child.Shape]}"))}"));
         }
 
         return hashes[this];

@@ -22,7 +22,7 @@ internal sealed class LogRateLimiter(TimeSpan interval)
     public bool ShouldLog(TimeSpan now, out long suppressed)
     {
         suppressed = _suppressed;
-        if (_lastLoggedAt is { } before && now - before < interval)
+        if (_lastLoggedAt is { } lastLoggedAt && now - lastLoggedAt < interval)
         {
             _suppressed++;
             return false;

@@ -19,7 +19,7 @@ internal sealed class RemoteWarnings
 
     private readonly Dictionary<string, Kind> _kinds = new(StringComparer.Ordinal);
 
-    public static string Text(LogEvent log)
+    public static string GetText(LogEvent log)
     {
         // Akka.Remote includes the stack trace of a lost connection in its message. Keep only the first line, plus the second
         // if the first ends with a colon, as it does for a rejected certificate.
@@ -69,7 +69,7 @@ internal sealed class RemoteWarnings
             return false;
         }
 
-        var text = StripConnectionDetails(Text(log));
+        var text = StripConnectionDetails(GetText(log));
         var template = (log.Message as LogMessage)?.Format ?? text;
         return ShouldLog(template, text, log.Timestamp, out suppressed);
     }
@@ -120,11 +120,11 @@ internal sealed class RemoteWarnings
 
             if (_texts.Count >= MaxMessagesPerTemplate)
             {
-                foreach (var (old, since) in _texts.ToArray())
+                foreach (var (loggedText, loggedAt) in _texts.ToArray())
                 {
-                    if (now - since >= Interval)
+                    if (now - loggedAt >= Interval)
                     {
-                        _texts.Remove(old);
+                        _texts.Remove(loggedText);
                     }
                 }
             }

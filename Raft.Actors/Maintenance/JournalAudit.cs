@@ -48,9 +48,9 @@ internal sealed class JournalAudit
         {
             Replay(row.SequenceNr, Read(row));
         }
-        catch (MalformedMessageException unreadable)
+        catch (MalformedMessageException exception)
         {
-            AddProblem(row.SequenceNr, unreadable.Message);
+            AddProblem(row.SequenceNr, exception.Message);
         }
     }
 
@@ -247,9 +247,9 @@ internal sealed class JournalAudit
         {
             _configurations.Add(new StoredConfiguration(entry.Index, ConfigurationCodec.Decode(entry.Data)));
         }
-        catch (MalformedMessageException unreadable)
+        catch (MalformedMessageException exception)
         {
-            AddProblem(sequenceNr, $"the configuration of entry {entry.Index}: {unreadable.Message}");
+            AddProblem(sequenceNr, $"the configuration of entry {entry.Index}: {exception.Message}");
         }
     }
 

@@ -114,7 +114,7 @@ public sealed record RecoveryPlan
             before.Identity,
             before.StateMachineVersion);
 
-        JournalIdentity JournalOf(ServerId known) => known == server ? journal : before.Find(known)?.Journal ?? default;
+        JournalIdentity JournalOf(ServerId id) => id == server ? journal : before.Find(id)?.Journal ?? default;
     }
 
     /// <summary>Returns the server's highest term, ignoring a current term that exceeds the valid range.</summary>

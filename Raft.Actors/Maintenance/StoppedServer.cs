@@ -93,12 +93,12 @@ public sealed class StoppedServer : IDisposable
                     break;
                 }
             }
-            catch (Exception unreadable) when (
+            catch (Exception exception) when (
                 // In a damaged database, any typed column read may throw.
-                unreadable is System.Data.Common.DbException or InvalidDataException or InvalidCastException
+                exception is System.Data.Common.DbException or InvalidDataException or InvalidCastException
                     or InvalidOperationException or OverflowException or FileNotFoundException or MalformedMessageException)
             {
-                audit.RecordUnreadableTail(unreadable.Message);
+                audit.RecordUnreadableTail(exception.Message);
                 break;
             }
 

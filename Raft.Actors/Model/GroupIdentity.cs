@@ -23,14 +23,14 @@ public readonly record struct GroupIdentity(UInt128 Value)
     /// Derives a new group's identity from its initial voters' journal identities. It is deterministic, so a server that
     /// crashes before its first entry is durable derives the same identity again.
     /// </summary>
-    internal static GroupIdentity Of(Configuration first)
+    internal static GroupIdentity Of(Configuration initialConfiguration)
     {
-        ArgumentNullException.ThrowIfNull(first);
+        ArgumentNullException.ThrowIfNull(initialConfiguration);
         const ulong offset = 14695981039346656037;
         const ulong prime = 1099511628211;
         var hash = offset;
         var firstJournal = 0UL;
-        foreach (var server in first.Servers)
+        foreach (var server in initialConfiguration.Servers)
         {
             firstJournal = firstJournal == 0 ? server.Journal.Value : firstJournal;
             foreach (var octet in BitConverter.GetBytes(server.Journal.Value))

@@ -21,14 +21,14 @@ internal sealed class Campaign(NodeState state, Outbox outbox)
     public void Start(ImmutableArray<ServerId> voters) => (_ballot, HasStarted) = (new Ballot(voters), true);
 
     /// <summary>Sends a request to every other voter, except <paramref name="leader"/> if one is given.</summary>
-    public void Broadcast(string requestName, Func<ServerId, IPeerMessage> message, ServerId? leader = null)
+    public void Broadcast(string requestName, Func<ServerId, IPeerMessage> createMessage, ServerId? leader = null)
     {
         var sender = _responseEndpoint.Open(requestName);
         foreach (var server in state.Configuration.Servers)
         {
             if (server.Suffrage == Suffrage.Voter && server.Id != state.Self && server.Id != leader)
             {
-                outbox.Resolve(server).Tell(message(server.Id), sender);
+                outbox.Resolve(server).Tell(createMessage(server.Id), sender);
             }
         }
     }

@@ -77,13 +77,13 @@ internal sealed class JournalRecovery(NodeState state, Outbox outbox, RetainedSn
     /// <param name="isEmpty">Whether the server has never been part of a group.</param>
     public void LogResult(bool isEmpty)
     {
-        var (log, first) = (state.Log, state.Settings.InitialConfiguration);
-        if (isEmpty && first.IsVoter(state.Self))
+        var (log, initialConfiguration) = (state.Log, state.Settings.InitialConfiguration);
+        if (isEmpty && initialConfiguration.IsVoter(state.Self))
         {
             outbox.Logger.Info(
                 "{Server} started with an empty journal: the group will bootstrap with configuration {Configuration} once "
                     + "every voter has confirmed that it is empty",
-                state.Name, first);
+                state.Name, initialConfiguration);
         }
         else if (log.LastIndex > 0 || state.Term > 0)
         {

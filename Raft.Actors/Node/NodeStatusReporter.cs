@@ -32,7 +32,7 @@ internal sealed class NodeStatusReporter(
         state.Configuration,
         proposals.InFlight,
         leader is null ? state.Leader.TimeSinceContact(state.Now) : null,
-        leader is null ? [] : [.. leader.Reports.Statuses()])
+        leader is null ? [] : [.. leader.Monitor.Statuses()])
     {
         Snapshot = retained.Newest?.Content is { } snapshot
             ? new SnapshotStatus(snapshot.Index, snapshot.Term, snapshot.Bytes)

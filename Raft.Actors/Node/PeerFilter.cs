@@ -96,22 +96,22 @@ internal sealed class PeerFilter(string group, ServerId self, GroupKind groupKin
     /// Returns whether the peer runs a different kind of group (<see cref="GroupKind"/>). A partition map server of release
     /// 0.1.0 does not send its kind, so once the group is bootstrapped a matching group identity is enough.
     /// </summary>
-    private bool IsDifferentGroupKind(PeerIdentity peer, GroupIdentity own) =>
-        peer.Kind != groupKind && (peer.Kind != GroupKind.Ordinary || own.IsNone || peer.Group != own);
+    private bool IsDifferentGroupKind(PeerIdentity peer, GroupIdentity localGroup) =>
+        peer.Kind != groupKind && (peer.Kind != GroupKind.Ordinary || localGroup.IsNone || peer.Group != localGroup);
 
-    private static string? CheckGroupIdentity(IPeerMessage message, GroupIdentity own)
+    private static string? CheckGroupIdentity(IPeerMessage message, GroupIdentity localGroup)
     {
         var peer = message.Header.Identity?.Group ?? default;
         if (peer.IsNone)
         {
             return message is IPeerResponse or RequestBootstrap
                 ? null
-                : $"its sender does not have this group's identity ({own}): is its journal empty?";
+                : $"its sender does not have this group's identity ({localGroup}): is its journal empty?";
         }
 
-        return own.IsNone || own == peer
+        return localGroup.IsNone || localGroup == peer
             ? null
-            : $"it belongs to another group of this name (identity {peer}; this server's is {own}): one of the groups was "
+            : $"it belongs to another group of this name (identity {peer}; this server's is {localGroup}): one of the groups was "
                 + $"bootstrapped again, or a server has another group's data";
     }
 

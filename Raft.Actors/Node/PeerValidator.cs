@@ -61,19 +61,19 @@ internal sealed class PeerValidator(NodeState state, Outbox outbox)
     /// anyone could then force it out of the group with a forged message. If the message contradicts committed entries, this
     /// server stops serving clients until the leader sends entries that match them.
     /// </summary>
-    public void RejectContradiction(IPeerMessage message, SafetyBrokenException broken)
+    public void RejectContradiction(IPeerMessage message, SafetyBrokenException violation)
     {
-        if (broken.AffectsCommitted)
+        if (violation.AffectsCommitted)
         {
-            state.Safety.RecordContradiction(broken.Message);
+            state.Safety.RecordContradiction(violation.Message);
         }
 
-        if (outbox.ShouldLog(message.Header.From, broken.AffectsCommitted ? "contradiction" : "second leader"))
+        if (outbox.ShouldLog(message.Header.From, violation.AffectsCommitted ? "contradiction" : "second leader"))
         {
             outbox.Logger.Error(
                 "{Server} rejected {MessageType}: {Reason}. Either the message was forged, or the group's safety is broken "
                 + "(docs/operations/troubleshooting.md, Broken safety)",
-                state.Name, message.GetType().Name, broken.Message);
+                state.Name, message.GetType().Name, violation.Message);
         }
     }
 
@@ -86,8 +86,8 @@ internal sealed class PeerValidator(NodeState state, Outbox outbox)
                 "it is an unsolicited response: it was forged, or a server runs a different version");
         }
 
-        var own = new LocalIdentity(state.Identity.Group, state.Log.LastIndex > 0, state.Term);
-        return _filter.GetRejection(message, state.Configuration, state.Leader.Id, state.HasLiveLeader, own)
+        var local = new LocalIdentity(state.Identity.Group, state.Log.LastIndex > 0, state.Term);
+        return _filter.GetRejection(message, state.Configuration, state.Leader.Id, state.HasLiveLeader, local)
             ?? CheckStateMachineName(message.Header)
             ?? (message is AppendEntries append && EntryRules.GetValidationError(append) is { } invalidReason
                 ? new PeerRefusal(PeerRefusalKind.Malformed, invalidReason)
@@ -95,11 +95,11 @@ internal sealed class PeerValidator(NodeState state, Outbox outbox)
     }
 
     private PeerRefusal? CheckStateMachineName(PeerHeader header) =>
-        state.Identity.Build is { } own && header.Identity is { StateMachine: not 0 and var peerStateMachine }
+        state.Identity.Build is { } localBuild && header.Identity is { StateMachine: not 0 and var peerStateMachine }
         && peerStateMachine != state.Identity.StateMachine
             ? new PeerRefusal(
                 PeerRefusalKind.Group,
-                $"server {header.From} runs a different state machine than '{own.StateMachine}'; its status shows which. If "
+                $"server {header.From} runs a different state machine than '{localBuild.StateMachine}'; its status shows which. If "
                 + $"you renamed the class, set raft.state-machine.name to the old name")
             : null;
 

@@ -29,7 +29,7 @@ internal sealed record RaftEnvironment(
     public Watching.ChangeFeed? Changes { get; init; }
 
     /// <summary>The process's <see cref="Quiescence.CoalescedHeartbeatActor"/>; null if the group never quiesces.</summary>
-    public IActorRef? CoalescedHeartbeat { get; init; }
+    public IActorRef? HeartbeatCoalescer { get; init; }
 
     /// <summary>The election rate limiter shared by the process's groups; null if this group is not limited.</summary>
     public Elections.ElectionRateLimiter? Elections { get; init; }

@@ -61,15 +61,15 @@ internal sealed partial class RaftNode
                 Unhandled(message);
             }
         }
-        catch (SafetyBrokenException broken)
+        catch (SafetyBrokenException violation)
         {
             if (peerMessage is null || _environment.ArePeersAuthenticated)
             {
-                Exclude(broken.Message);
+                Exclude(violation.Message);
             }
             else
             {
-                _peerValidator.RejectContradiction(peerMessage, broken);
+                _peerValidator.RejectContradiction(peerMessage, violation);
             }
         }
     }
@@ -109,7 +109,7 @@ internal sealed partial class RaftNode
                 OnQuiesce(quiesce);
                 return true;
             case QuiescenceExpired ended:
-                _quiescence.OnEnded(ended);
+                _quiescence.OnExpired(ended);
                 return true;
             case TimeoutNow timeout:
                 OnTimeoutNow(timeout);
@@ -161,8 +161,8 @@ internal sealed partial class RaftNode
             case StateOpened opened:
                 _machine.OnOpened(opened);
                 return true;
-            case StateInvalidated rejected:
-                OnStateRejected(rejected);
+            case StateInvalidated invalidated:
+                OnStateInvalidated(invalidated);
                 return true;
             case ReadingEnded ended:
                 _exports.OnReaderStopped(ended);

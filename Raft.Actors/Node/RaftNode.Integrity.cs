@@ -58,10 +58,10 @@ internal sealed partial class RaftNode
 
     private void OnCheckConcluded(ConsistencyCheck check)
     {
-        var before = _machine.Integrity.LastCheck?.Outcome;
+        var previousOutcome = _machine.Integrity.LastCheck?.Outcome;
         _machine.OnCheckConcluded(check);
         var level = check.Outcome is CheckOutcome.Outvoted or CheckOutcome.NoMajority ? LogLevel.ErrorLevel
-            : check.Outcome != before ? LogLevel.InfoLevel
+            : check.Outcome != previousOutcome ? LogLevel.InfoLevel
             : LogLevel.DebugLevel;
         _logger.Log(level, null, "{Server} applied the result of a consistency check: {Result}", PersistenceId, check.Summary);
     }

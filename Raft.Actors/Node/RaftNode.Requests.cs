@@ -115,9 +115,9 @@ internal sealed partial class RaftNode
     private void OnFault(StateMachineFault fault)
     {
         _faults.OnFault(fault);
-        if (_machine.FaultDescription is { } stopped)
+        if (_machine.FaultDescription is { } description)
         {
-            RefuseWaiting(new Unavailable(stopped));
+            RefuseWaiting(new Unavailable(description));
         }
     }
 
@@ -125,11 +125,11 @@ internal sealed partial class RaftNode
     /// Discards an on-disk state that does not match the log. Only a leader can supply a new state, so this server steps
     /// down.
     /// </summary>
-    private void OnStateRejected(StateInvalidated rejected)
+    private void OnStateInvalidated(StateInvalidated invalidated)
     {
         _logger.Error(
             "{Server} discarded its on-disk state and waits for the leader's: {Reason} (docs/guide/state-machines.md, Failures)",
-            PersistenceId, rejected.Reason);
+            PersistenceId, invalidated.Reason);
         _machine.MarkStateMissing();
         if (_state.Role != RaftRole.Follower)
         {

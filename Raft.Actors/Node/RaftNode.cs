@@ -197,8 +197,8 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
 
         public override IActorRef Supervisor => context.Parent;
 
-        public override IActorRef? CoalescedHeartbeat =>
-            node._state.Settings.QuiesceAfter > TimeSpan.Zero ? node._environment.CoalescedHeartbeat : null;
+        public override IActorRef? HeartbeatCoalescer =>
+            node._state.Settings.QuiesceAfter > TimeSpan.Zero ? node._environment.HeartbeatCoalescer : null;
 
         public override ILoggingAdapter Logger => node._logger;
 

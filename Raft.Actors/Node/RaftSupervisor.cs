@@ -76,7 +76,7 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
         DeadLetterRouter.Of(Context.System).Add(Self);
         WatchJournal();
         StartNode();
-        StartChanges();
+        StartChangesActor();
     }
 
     /// <inheritdoc />
@@ -86,7 +86,7 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
         DeadLetterRouter.Of(Context.System).Remove(Self);
     }
 
-    private void StartChanges()
+    private void StartChangesActor()
     {
         if (_environment.Changes is { } feed)
         {
@@ -129,7 +129,7 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
                 OnJournalTerminated();
                 break;
             case Terminated terminated when terminated.ActorRef.Equals(_changes):
-                StartChanges();
+                StartChangesActor();
                 break;
             case RaftObservation observation:
                 _observers.Publish(observation, Self);
@@ -238,9 +238,9 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
         {
             _environment = _environment with { Settings = reload.ApplyTo(Settings) };
         }
-        catch (RaftConfigurationException misfit)
+        catch (RaftConfigurationException exception)
         {
-            Sender.Tell(new SettingsRefused(misfit.Message), Self);
+            Sender.Tell(new SettingsRefused(exception.Message), Self);
             return;
         }
 
@@ -284,10 +284,10 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
         {
             _journal = Context.Watch(Persistence.Instance.Apply(Context.System).JournalFor(Settings.Journal.Plugin));
         }
-        catch (Exception unusable)
+        catch (Exception exception)
         {
             // The node needs the journal too, and reports the problem on every start, so a debug message is enough here.
-            _logger.Debug("{Server} failed to watch its journal: {Reason}", Settings.PersistenceId, unusable.Message);
+            _logger.Debug("{Server} failed to watch its journal: {Reason}", Settings.PersistenceId, exception.Message);
         }
     }
 

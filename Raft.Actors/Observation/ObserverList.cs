@@ -26,7 +26,7 @@ internal sealed class ObserverList(string group, ServerId server, int limit, Ser
             return $"{request.Observer.Path} is in another process";
         }
 
-        var index = _observers.FindIndex(known => known.Observer.Equals(request.Observer));
+        var index = _observers.FindIndex(subscription => subscription.Observer.Equals(request.Observer));
         if (index >= 0)
         {
             _observers[index] = (request.Observer, request.Kinds);
@@ -42,7 +42,7 @@ internal sealed class ObserverList(string group, ServerId server, int limit, Ser
         return null;
     }
 
-    public void Remove(IActorRef observer) => _observers.RemoveAll(known => known.Observer.Equals(observer));
+    public void Remove(IActorRef observer) => _observers.RemoveAll(subscription => subscription.Observer.Equals(observer));
 
     /// <summary>Updates the state with an event, and sends the event to the observers subscribed to its kind.</summary>
     public void Publish(RaftObservation observation, IActorRef sender)

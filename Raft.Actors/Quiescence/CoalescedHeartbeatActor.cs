@@ -114,9 +114,9 @@ internal sealed class CoalescedHeartbeatActor(Func<Address, IActorRef> resolve) 
         var now = Now;
         WakeExpired(now, timeSinceLastSend: now - _lastTick);
         _lastTick = now;
-        foreach (var (tokens, coalescedHeartbeat) in _processes.Values)
+        foreach (var (tokens, remoteActor) in _processes.Values)
         {
-            coalescedHeartbeat.Tell(tokens.CreateHeartbeat(), Self);
+            remoteActor.Tell(tokens.CreateHeartbeat(), Self);
         }
 
         if (_processes.Count == 0)

@@ -55,9 +55,9 @@ public static class RaftRemoting
         {
             RequireCertificate(systemConfig, IdentitySettings.Create(systemConfig));
         }
-        catch (ConfigurationException wrong)
+        catch (ConfigurationException exception)
         {
-            throw new RaftConfigurationException(wrong.Message, wrong);
+            throw new RaftConfigurationException(exception.Message, exception);
         }
     }
 
@@ -95,7 +95,7 @@ public static class RaftRemoting
                 : IPAddress.TryParse(host.Trim('[', ']'), out var literal) ? [literal] : Dns.GetHostAddresses(host);
             return addresses.All(IPAddress.IsLoopback);
         }
-        catch (Exception unknown) when (unknown is SocketException or ArgumentException)
+        catch (Exception exception) when (exception is SocketException or ArgumentException)
         {
             return true;
         }
@@ -111,23 +111,23 @@ public static class RaftRemoting
         if (!systemConfig.GetBoolean($"{Tcp}.ssl.certificate.use-thumbprint-over-file", false))
         {
             var section = systemConfig.GetConfig($"{Tcp}.ssl.certificate") ?? Config.Empty;
-            var own = SocketTransport.ReadCertificate(section);
+            var certificate = SocketTransport.ReadCertificate(section);
             if (identity.Mode == IdentityMode.On)
             {
                 foreach (var group in GroupSections.Names(systemConfig))
                 {
                     RequireOwnIdentity(
-                        identity, own, section.GetString("path"),
+                        identity, certificate, section.GetString("path"),
                         GroupSections.ForGroup(systemConfig, group).WithFallback(RaftSettings.DefaultConfig()));
                 }
             }
         }
     }
 
-    private static void RequireOwnIdentity(IdentitySettings identity, X509Certificate2 own, string path, Config config)
+    private static void RequireOwnIdentity(IdentitySettings identity, X509Certificate2 certificate, string path, Config config)
     {
         var server = new PrincipalName(config.GetString("raft.group"), config.GetString("raft.server-id"));
-        var holder = CertificateIdentity.Of(own, identity.ListedCertificates);
+        var holder = CertificateIdentity.Of(certificate, identity.ListedCertificates);
         if (server.Name.Length > 0 && !holder.Servers.Contains(server))
         {
             throw new RaftConfigurationException(

@@ -58,7 +58,7 @@ internal sealed class RaftTransport : Transport
         filter.SetLocalAddress(address);
         var listener = new TaskCompletionSource<IAssociationEventListener>();
         _ = listener.Task.ContinueWith(
-            given => inner.TrySetResult(filter.WrapListener(given.Result)),
+            listenerTask => inner.TrySetResult(filter.WrapListener(listenerTask.Result)),
             CancellationToken.None,
             TaskContinuationOptions.OnlyOnRanToCompletion | TaskContinuationOptions.ExecuteSynchronously,
             TaskScheduler.Default);
@@ -122,9 +122,9 @@ internal sealed class RaftTransport : Transport
         {
             return new SocketTransport(system, config, new GroupCertificatePolicy(identity));
         }
-        catch (ConfigurationException wrong)
+        catch (ConfigurationException exception)
         {
-            throw new RaftConfigurationException(wrong.Message, wrong);
+            throw new RaftConfigurationException(exception.Message, exception);
         }
     }
 

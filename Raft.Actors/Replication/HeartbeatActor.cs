@@ -41,8 +41,8 @@ internal sealed class HeartbeatActor(
                 _round = Math.Max(_round, begin.Round);
                 Send();
                 break;
-            case HeartbeatTiming pace:
-                (interval, silenceThreshold) = (pace.Interval, pace.SilenceThreshold);
+            case HeartbeatTiming timing:
+                (interval, silenceThreshold) = (timing.Interval, timing.SilenceThreshold);
                 Timers.StartPeriodicTimer(Tick.Interval, Tick.Interval, interval);
                 Send();
                 break;

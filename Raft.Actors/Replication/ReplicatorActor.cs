@@ -176,12 +176,12 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
     /// </summary>
     private void CheckJournalIdentity(JournalIdentity journal)
     {
-        if (_journal is { } known && known != journal)
+        if (_journal is { } previousJournal && previousJournal != journal)
         {
             _logger.Warning(
                 "{Follower} responded with journal {Journal} instead of {PreviousJournal}: restarted its replication from "
                     + "scratch",
-                _link.Follower, journal, known);
+                _link.Follower, journal, previousJournal);
             _progress.Reset(_log.LastIndex + 1);
             _probeIsDue = true;
         }
@@ -307,7 +307,7 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
         // Cap the commit index, so that a follower cannot apply a skipped entry before it has received the skip.
         var commitIndex = SkippedEntries.GetApplyLimit(_skips, previous + entries.Length, _commitIndex);
         var message = new AppendEntries(_link.Header, sequence, previous, previousTerm, entries, commitIndex);
-        _link.Peer.Tell(Traces.LastTraceParent(entries) is { } cause ? message with { TraceParent = cause } : message, Self);
+        _link.Peer.Tell(Traces.LastTraceParent(entries) is { } traceParent ? message with { TraceParent = traceParent } : message, Self);
         if (!Timers.IsTimerActive(Tick.ResponseDeadline))
         {
             Timers.StartSingleTimer(Tick.ResponseDeadline, Tick.ResponseDeadline, _settings.ResponseTimeout);

@@ -23,6 +23,6 @@ internal static class BootstrapFormat
     public static void Write(ref WireWriter writer, BootstrapEntryWritten message) =>
         ConfigurationCodec.Write(ref writer, message.Configuration);
 
-    public static BootstrapEntryWritten ReadBeginGroup(ref WireReader reader, PeerHeader header) =>
+    public static BootstrapEntryWritten ReadBootstrapEntryWritten(ref WireReader reader, PeerHeader header) =>
         new(header, ConfigurationCodec.Read(ref reader));
 }

@@ -8,9 +8,9 @@ internal static class CapabilitiesFormat
 {
     public static void Write(ref WireWriter writer, Heartbeat message)
     {
-        if (message.KnownCapabilities is { } known)
+        if (message.KnownCapabilities is { } knownDigest)
         {
-            writer.Hash(known);
+            writer.Hash(knownDigest);
             if (message.KnownReport is { } revision)
             {
                 writer.Hash(revision);

@@ -127,8 +127,8 @@ internal sealed class JsonFormat : IObjectFormat
             return $"{type.GetGenericTypeDefinition().FullName}<{string.Join(',', type.GetGenericArguments().Select(NameOf))}>";
         }
 
-        var own = type.GetCustomAttributes(typeof(PayloadNameAttribute), inherit: false).Cast<PayloadNameAttribute>();
-        var name = own.FirstOrDefault()?.Name ?? type.FullName!;
+        var nameAttributes = type.GetCustomAttributes(typeof(PayloadNameAttribute), inherit: false).Cast<PayloadNameAttribute>();
+        var name = nameAttributes.FirstOrDefault()?.Name ?? type.FullName!;
         return name.Length is > 0 and <= MaxNameLength / 2 && !name.Any(char.IsWhiteSpace)
             ? name
             : throw new NotSupportedException(

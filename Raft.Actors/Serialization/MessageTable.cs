@@ -52,7 +52,7 @@ internal static class MessageTable
         Peer<RequestBootstrap>("p.rf", BootstrapFormat.Write, BootstrapFormat.ReadRequestBootstrap),
         Peer<RequestBootstrapVote>("p.rp", BootstrapFormat.Write, BootstrapFormat.ReadRequestBootstrapVote),
         Peer<BootstrapVoteResponse>("p.rpr", BootstrapFormat.Write, BootstrapFormat.ReadBootstrapVoteResponse),
-        Peer<BootstrapEntryWritten>("p.bg", BootstrapFormat.Write, BootstrapFormat.ReadBeginGroup),
+        Peer<BootstrapEntryWritten>("p.bg", BootstrapFormat.Write, BootstrapFormat.ReadBootstrapEntryWritten),
         PeerWithOptionalFields<Heartbeat>(
             "p.hb", PeerFormat.Write, PeerFormat.ReadHeartbeat, CapabilitiesFormat.Write, CapabilitiesFormat.ReadHeartbeatFields),
         PeerWithOptionalFields<HeartbeatResponse>(

@@ -168,11 +168,11 @@ internal sealed class PayloadCodec
 
     private IObjectFormat? Find(PayloadFormat name)
     {
-        foreach (var known in _formats)
+        foreach (var candidate in _formats)
         {
-            if (known.Name == name)
+            if (candidate.Name == name)
             {
-                return known.Format;
+                return candidate.Format;
             }
         }
 

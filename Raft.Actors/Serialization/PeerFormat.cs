@@ -30,9 +30,9 @@ internal static class PeerFormat
     {
         if (identity is not null)
         {
-            var hasName = identity.StateMachine != 0;
-            var hasKind = hasName || identity.Kind != GroupKind.Ordinary;
-            writer.Index(IdentitySize + (hasKind ? 1 : 0) + (hasName ? sizeof(ulong) : 0));
+            var hasStateMachineHash = identity.StateMachine != 0;
+            var hasKind = hasStateMachineHash || identity.Kind != GroupKind.Ordinary;
+            writer.Index(IdentitySize + (hasKind ? 1 : 0) + (hasStateMachineHash ? sizeof(ulong) : 0));
             writer.Group(identity.Group);
             writer.Journal(identity.Sender);
             writer.Journal(identity.Receiver);
@@ -41,7 +41,7 @@ internal static class PeerFormat
                 writer.Byte((byte)identity.Kind);
             }
 
-            if (hasName)
+            if (hasStateMachineHash)
             {
                 writer.Hash(identity.StateMachine);
             }

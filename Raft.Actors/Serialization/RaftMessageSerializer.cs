@@ -63,10 +63,10 @@ internal sealed class RaftMessageSerializer : SerializerWithStringManifest
         {
             return Read(bytes, manifest);
         }
-        catch (Exception unreadable) when (
-            unreadable is MalformedMessageException or PayloadException && MessageTable.IsWireManifest(manifest.AsSpan()))
+        catch (Exception exception) when (
+            exception is MalformedMessageException or PayloadException && MessageTable.IsWireManifest(manifest.AsSpan()))
         {
-            return _malformed.Report(manifest, unreadable.Message);
+            return _malformed.Report(manifest, exception.Message);
         }
     }
 

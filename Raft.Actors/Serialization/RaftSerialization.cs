@@ -27,32 +27,32 @@ internal static class RaftSerialization
         }
 
         var bound = system.Serialization.FindSerializerForType(typeof(IJournalEvent));
-        if (bound is not RaftMessageSerializer own)
+        if (bound is not RaftMessageSerializer serializer)
         {
             throw new RaftConfigurationException(
                 $"akka.actor.serializers.raft = '{bound.GetType()}': this name is reserved by the library; rename your "
                     + $"serializer");
         }
 
-        RequireUniqueIdentifier(system, own);
+        RequireUniqueIdentifier(system, serializer);
     }
 
     // Akka.NET has no API to look up a serializer by ID, so test with a round trip. Another serializer may throw any
     // exception on these bytes.
-    private static void RequireUniqueIdentifier(ActorSystem system, RaftMessageSerializer own)
+    private static void RequireUniqueIdentifier(ActorSystem system, RaftMessageSerializer serializer)
     {
         var conflictMessage =
-            $"akka.actor.serializers: another serializer has the Identifier {own.Identifier}, which is reserved by the "
+            $"akka.actor.serializers: another serializer has the Identifier {serializer.Identifier}, which is reserved by the "
                 + $"library; change its Identifier";
         var sample = new GetLeader();
         object read;
         try
         {
-            read = system.Serialization.Deserialize(own.ToBinary(sample), own.Identifier, own.Manifest(sample));
+            read = system.Serialization.Deserialize(serializer.ToBinary(sample), serializer.Identifier, serializer.Manifest(sample));
         }
-        catch (Exception foreign)
+        catch (Exception exception)
         {
-            throw new RaftConfigurationException(conflictMessage, foreign);
+            throw new RaftConfigurationException(conflictMessage, exception);
         }
 
         if (read is not GetLeader)

@@ -140,9 +140,9 @@ internal ref struct WireReader
         {
             return StrictUtf8.GetString(bytes);
         }
-        catch (DecoderFallbackException cause)
+        catch (DecoderFallbackException exception)
         {
-            throw new MalformedMessageException("a string is not valid UTF-8", cause);
+            throw new MalformedMessageException("a string is not valid UTF-8", exception);
         }
     }
 
@@ -160,7 +160,7 @@ internal ref struct WireReader
     /// Reads an optional trailing W3C <c>traceparent</c>. A string of the wrong length is discarded, because no size limit
     /// would otherwise bound the memory that it retains.
     /// </summary>
-    public string? TraceParent() => Remaining > 0 && OptionalText() is { Length: Traces.TraceParentLength } cause ? cause : null;
+    public string? TraceParent() => Remaining > 0 && OptionalText() is { Length: Traces.TraceParentLength } traceParent ? traceParent : null;
 
     /// <summary>Reads a server ID; the empty string yields the default value, which means no server.</summary>
     public ServerId Server()

@@ -61,7 +61,7 @@ internal sealed class ClientSession(long id, long timeout)
     /// </summary>
     public void Complete(long sequence, RetainedResult result)
     {
-        if (_results.TryGetValue(sequence, out var known) && known is null)
+        if (_results.TryGetValue(sequence, out var existing) && existing is null)
         {
             _results[sequence] = result;
             Bytes += result.Size;

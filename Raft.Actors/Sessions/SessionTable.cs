@@ -5,7 +5,7 @@ namespace Raft.Actors.Sessions;
 /// <summary>The session table's decision on a log entry that belongs to a client session.</summary>
 /// <param name="Kind">The action to take.</param>
 /// <param name="Response">
-/// For <see cref="SessionVerdictKind.Response"/>, the response to the waiting client. A retained result is in its encoded form.
+/// For <see cref="SessionVerdictKind.Respond"/>, the response to the waiting client. A retained result is in its encoded form.
 /// </param>
 internal readonly record struct SessionVerdict(SessionVerdictKind Kind, IRaftReply? Response = null)
 {
@@ -13,7 +13,7 @@ internal readonly record struct SessionVerdict(SessionVerdictKind Kind, IRaftRep
 
     public static readonly SessionVerdict Wait = new(SessionVerdictKind.Wait);
 
-    public static SessionVerdict Reply(IRaftReply response) => new(SessionVerdictKind.Response, response);
+    public static SessionVerdict Reply(IRaftReply response) => new(SessionVerdictKind.Respond, response);
 }
 
 internal enum SessionVerdictKind
@@ -22,7 +22,7 @@ internal enum SessionVerdictKind
     Apply,
 
     /// <summary>Do not apply the entry; send the verdict's response to the client.</summary>
-    Response,
+    Respond,
 
     /// <summary>
     /// The entry cannot be decided yet, and the table is unchanged. Call <see cref="SessionTable.Decide"/> again after the

@@ -60,29 +60,29 @@ internal static class ConfigurationKeys
     {
         RenamedSettings.Reject(config);
         var reference = (extensions ?? Config.Empty).WithFallback(RaftSettings.DefaultConfig());
-        var known = reference.GetValue("raft").GetObject();
+        var defined = reference.GetValue("raft").GetObject();
         return FindUnknownInSection(config, reference, "raft", UncheckedSections)
             .AddRange(config.HasPath("raft.servers") ? FindUnknownInServers(config.GetValue("raft.servers"), "raft.servers") : [])
-            .AddRange(GroupSections.Sections(config).SelectMany(group => FindUnknownInGroup(group.Key, group.Value, known)));
+            .AddRange(GroupSections.Sections(config).SelectMany(group => FindUnknownInGroup(group.Key, group.Value, defined)));
     }
 
-    private static IEnumerable<UnknownKey> FindUnknownInGroup(string group, HoconValue section, HoconObject known)
+    private static IEnumerable<UnknownKey> FindUnknownInGroup(string group, HoconValue section, HoconObject defined)
     {
         var groupKeys = new HoconObject();
-        foreach (var (name, value) in known.Items.Where(static item => !SharedKeys.Contains(item.Key)))
+        foreach (var (name, value) in defined.Items.Where(static item => !SharedKeys.Contains(item.Key)))
         {
             groupKeys.Items.Add(name, value);
         }
 
-        var (given, path) = (section.GetObject(), $"{GroupSections.Path}.{GroupSections.Quoted(group)}");
+        var (configured, path) = (section.GetObject(), $"{GroupSections.Path}.{GroupSections.Quoted(group)}");
         var unknown = new List<string>();
-        Collect(given, groupKeys, path, [], unknown);
+        Collect(configured, groupKeys, path, [], unknown);
         var candidates = Paths(groupKeys, path, []).ToArray();
         return unknown
             .Select(key => new UnknownKey(key, IsShared(key[(path.Length + 1)..])
                 ? $"raft{key[path.Length..]}"
                 : Nearest(key, candidates)))
-            .Concat(given.Items.TryGetValue("servers", out var servers) ? FindUnknownInServers(servers, $"{path}.servers") : []);
+            .Concat(configured.Items.TryGetValue("servers", out var servers) ? FindUnknownInServers(servers, $"{path}.servers") : []);
     }
 
     /// <summary>Returns whether all groups of an actor system share a key, given without the <c>raft.</c> prefix.</summary>
@@ -119,16 +119,16 @@ internal static class ConfigurationKeys
             return [];
         }
 
-        var known = reference.GetValue(section).GetObject();
+        var defined = reference.GetValue(section).GetObject();
         var unknown = new List<string>();
-        Collect(config.GetValue(section).GetObject(), known, section, uncheckedSections, unknown);
+        Collect(config.GetValue(section).GetObject(), defined, section, uncheckedSections, unknown);
         if (unknown.Count == 0)
         {
             return [];
         }
 
         // The candidates include sections, so a section that was assigned a plain value is its own closest match.
-        var all = Paths(known, section, uncheckedSections).ToArray();
+        var all = Paths(defined, section, uncheckedSections).ToArray();
         return [.. unknown.Select(key => new UnknownKey(key, Nearest(key, all)))];
     }
 
@@ -136,9 +136,9 @@ internal static class ConfigurationKeys
         candidates.MinBy(candidate => (Distance(key, candidate), candidate.Length))!;
 
     private static void Collect(
-        HoconObject given, HoconObject known, string prefix, ImmutableArray<string> uncheckedSections, List<string> unknown)
+        HoconObject configured, HoconObject defined, string prefix, ImmutableArray<string> uncheckedSections, List<string> unknown)
     {
-        foreach (var (name, value) in given.Items)
+        foreach (var (name, value) in configured.Items)
         {
             var path = $"{prefix}.{name}";
             if (uncheckedSections.Contains(path))
@@ -146,7 +146,7 @@ internal static class ConfigurationKeys
                 continue;
             }
 
-            if (!known.Items.TryGetValue(name, out var reference))
+            if (!defined.Items.TryGetValue(name, out var reference))
             {
                 if (!value.IsObject() || !IsDispatcherOrMailbox(value.GetObject()))
                 {

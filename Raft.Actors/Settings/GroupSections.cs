@@ -67,10 +67,10 @@ internal static partial class GroupSections
         {
             return read(groupConfig);
         }
-        catch (RaftConfigurationException wrong) when (
-            wrong.GetType() == typeof(RaftConfigurationException) && !Sections(config).IsEmpty)
+        catch (RaftConfigurationException exception) when (
+            exception.GetType() == typeof(RaftConfigurationException) && !Sections(config).IsEmpty)
         {
-            throw new RaftConfigurationException(QualifyMessage(wrong.Message, group, Sections(config)[group]), wrong);
+            throw new RaftConfigurationException(QualifyMessage(exception.Message, group, Sections(config)[group]), exception);
         }
     }
 

@@ -18,7 +18,7 @@ internal static class OptionalPackage
         {
             return (T)Activator.CreateInstance(Type.GetType($"{package}.{type}, {package}", throwOnError: true)!)!;
         }
-        catch (FileNotFoundException missing) when (missing.FileName?.Split(',')[0] == package)
+        catch (FileNotFoundException exception) when (exception.FileName?.Split(',')[0] == package)
         {
             return null;
         }

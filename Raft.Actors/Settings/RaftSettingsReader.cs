@@ -184,9 +184,9 @@ internal static class RaftSettingsReader
         {
             return new Configuration(servers.ToImmutable());
         }
-        catch (ArgumentException duplicate)
+        catch (ArgumentException exception)
         {
-            throw new RaftConfigurationException($"raft.servers: {duplicate.Message}", duplicate);
+            throw new RaftConfigurationException($"raft.servers: {exception.Message}", exception);
         }
     }
 
@@ -219,9 +219,9 @@ internal static class RaftSettingsReader
         {
             return new ServerId(text);
         }
-        catch (ArgumentException invalid)
+        catch (ArgumentException exception)
         {
-            throw new RaftConfigurationException($"{setting}: {invalid.Message}", invalid);
+            throw new RaftConfigurationException($"{setting}: {exception.Message}", exception);
         }
     }
 

@@ -82,7 +82,7 @@ internal sealed class CompactionPlanner(int maxEventsPerDelete)
     /// backlog; otherwise the journal could grow without bound (found by a randomized test, seed 330003659).
     /// </remarks>
     public long? NextDeleteTo(long belowIndex) =>
-        CountDeletableSlices(belowIndex) is > 0 and var due ? _slices[(due - 1) / BacklogDivisor].LastSequenceNr : null;
+        CountDeletableSlices(belowIndex) is > 0 and var deletable ? _slices[(deletable - 1) / BacklogDivisor].LastSequenceNr : null;
 
     /// <summary>
     /// Returns the highest journal sequence number up to which events can be deleted if no trailing entries are kept, or 0 if
@@ -91,7 +91,7 @@ internal sealed class CompactionPlanner(int maxEventsPerDelete)
     /// </summary>
     public long MaxDeletable() =>
         _isLogCovered ? CompletedSequenceNr - 1
-        : CountDeletableSlices(_completedIndex) is > 0 and var due ? _slices[due - 1].LastSequenceNr
+        : CountDeletableSlices(_completedIndex) is > 0 and var deletable ? _slices[deletable - 1].LastSequenceNr
         : 0;
 
     /// <summary>Records that the journal deleted the events up to a sequence number.</summary>
@@ -103,13 +103,13 @@ internal sealed class CompactionPlanner(int maxEventsPerDelete)
 
     private int CountDeletableSlices(long belowIndex)
     {
-        var due = 0;
-        while (due < _slices.Count && _slices[due].LastIndex < belowIndex && _slices[due].LastSequenceNr < CompletedSequenceNr)
+        var deletable = 0;
+        while (deletable < _slices.Count && _slices[deletable].LastIndex < belowIndex && _slices[deletable].LastSequenceNr < CompletedSequenceNr)
         {
-            due++;
+            deletable++;
         }
 
-        return due;
+        return deletable;
     }
 
     private void Merge()
@@ -117,8 +117,8 @@ internal sealed class CompactionPlanner(int maxEventsPerDelete)
         _eventsPerSlice *= 2;
         for (var i = 0; i < _slices.Count / 2; i++)
         {
-            var (one, other) = (_slices[2 * i], _slices[(2 * i) + 1]);
-            _slices[i] = new Slice(other.LastSequenceNr, Math.Max(one.LastIndex, other.LastIndex), one.Events + other.Events);
+            var (earlier, later) = (_slices[2 * i], _slices[(2 * i) + 1]);
+            _slices[i] = new Slice(later.LastSequenceNr, Math.Max(earlier.LastIndex, later.LastIndex), earlier.Events + later.Events);
         }
 
         _slices.RemoveRange(_slices.Count / 2, _slices.Count - (_slices.Count / 2));

@@ -17,18 +17,18 @@ internal static class HeldEntries
     public static long Boundary(long index, long baseIndex, IEnumerable<long> needed, long limit, Func<long, long> sizeOf)
     {
         // Ignore followers that need entries that were already compacted.
-        var wanted = needed.Where(from => from >= baseIndex && from < index).Order().ToArray();
-        if (wanted.Length == 0)
+        var neededIndexes = needed.Where(from => from >= baseIndex && from < index).Order().ToArray();
+        if (neededIndexes.Length == 0)
         {
             return index;
         }
 
         var (lowestRetainable, bytes) = (index, 0L);
-        while (lowestRetainable > wanted[0] && (bytes += sizeOf(lowestRetainable)) <= limit)
+        while (lowestRetainable > neededIndexes[0] && (bytes += sizeOf(lowestRetainable)) <= limit)
         {
             lowestRetainable--;
         }
 
-        return wanted.FirstOrDefault(from => from >= lowestRetainable, index);
+        return neededIndexes.FirstOrDefault(from => from >= lowestRetainable, index);
     }
 }

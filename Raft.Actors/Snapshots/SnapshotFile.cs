@@ -69,9 +69,9 @@ public static class SnapshotFile
             head.End();
             return new SnapshotFileHead(group, content);
         }
-        catch (MalformedMessageException malformed)
+        catch (MalformedMessageException exception)
         {
-            throw new InvalidDataException($"the header of the snapshot file is damaged: {malformed.Message}", malformed);
+            throw new InvalidDataException($"the header of the snapshot file is damaged: {exception.Message}", exception);
         }
     }
 

@@ -49,9 +49,9 @@ internal sealed class SnapshotReadBack : UntypedActor
         {
             _reader.Accept(loaded);
         }
-        catch (MalformedMessageException wrong)
+        catch (MalformedMessageException exception)
         {
-            End(wrong.Message);
+            End(exception.Message);
             return;
         }
 

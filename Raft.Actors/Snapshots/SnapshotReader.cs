@@ -89,9 +89,9 @@ internal sealed class SnapshotReader : UntypedActor
             var number = -_chunk.Number;
             _chunk = (number, ChunkReader.BytesOf(_snapshot, number, loaded));
         }
-        catch (Serialization.MalformedMessageException missing)
+        catch (Serialization.MalformedMessageException exception)
         {
-            FailWaiting(missing.Message);
+            FailWaiting(exception.Message);
             return;
         }
 

@@ -148,11 +148,11 @@ internal sealed class Snapshotter : UntypedActor
                 ReadBack(input.Describe());
             }
         }
-        catch (Exception thrown)
+        catch (Exception exception)
         {
             // This code enumerates the application's snapshot blocks. An exception from the application fails only this
             // snapshot.
-            Fail(thrown.Message);
+            Fail(exception.Message);
         }
     }
 

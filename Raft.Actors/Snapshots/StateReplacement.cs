@@ -95,10 +95,10 @@ internal sealed class StateReplacement
             isValidated = true;
             return null;
         }
-        catch (Exception thrown)
+        catch (Exception exception)
         {
             // Any exception is safe to catch: the trial restore has not changed the state.
-            return new RestoreRefused($"the state machine cannot read the snapshot: {thrown.Message}", Outcome.NotDone);
+            return new RestoreRefused($"the state machine cannot read the snapshot: {exception.Message}", Outcome.NotDone);
         }
     }
 
@@ -111,9 +111,9 @@ internal sealed class StateReplacement
     public IRaftReply Complete(LogEntry entry, Func<IStateMachineRestore> begin)
     {
         var step = (CompleteRestore)RestoreFormat.Decode(entry.Kind, entry.Data);
-        if (GetEarlyResponse(step.RestoreId) is { } refusal)
+        if (GetEarlyResponse(step.RestoreId) is { } earlyResponse)
         {
-            return refusal;
+            return earlyResponse;
         }
 
         if (!step.IsChecked)
@@ -251,9 +251,9 @@ internal sealed class StateReplacement
             Read(static _ => { });
             return null;
         }
-        catch (MalformedMessageException malformed)
+        catch (MalformedMessageException exception)
         {
-            return new RestoreRefused($"the data is not a valid snapshot: {malformed.Message}", Outcome.NotDone);
+            return new RestoreRefused($"the data is not a valid snapshot: {exception.Message}", Outcome.NotDone);
         }
     }
 

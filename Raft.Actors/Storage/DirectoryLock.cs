@@ -70,13 +70,13 @@ internal sealed class DirectoryLock : IDisposable
             note = null;
             return new DirectoryLock(new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.Read));
         }
-        catch (IOException held) when (LockedErrorCodes.Contains(held.HResult))
+        catch (IOException exception) when (LockedErrorCodes.Contains(exception.HResult))
         {
             throw InUse(directory, group, server);
         }
-        catch (Exception unlockable) when (unlockable is IOException or UnauthorizedAccessException)
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
-            note = $"{path} cannot be locked ({unlockable.Message}): reading without a lock; if the server starts meanwhile, "
+            note = $"{path} cannot be locked ({exception.Message}): reading without a lock; if the server starts meanwhile, "
                 + $"the data read may be inconsistent";
             return null;
         }
@@ -96,7 +96,7 @@ internal sealed class DirectoryLock : IDisposable
             file = new FileStream(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None);
             return true;
         }
-        catch (IOException held) when (LockedErrorCodes.Contains(held.HResult))
+        catch (IOException exception) when (LockedErrorCodes.Contains(exception.HResult))
         {
             file = null;
             return false;

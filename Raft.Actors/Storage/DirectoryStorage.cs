@@ -110,8 +110,8 @@ internal sealed class DirectoryStorage : GroupStorage
                 return storage;
             }
 
-            var shared = DirectoryLock.AcquireShared(directory, group, server, out var note);
-            return CreateWithLock(settings, databases, group, server, directory, shared, prepare: () =>
+            var sharedLock = DirectoryLock.AcquireShared(directory, group, server, out var note);
+            return CreateWithLock(settings, databases, group, server, directory, sharedLock, prepare: () =>
             {
                 if (JournalConversion.NeedsCompletion(directory))
                 {
@@ -193,9 +193,9 @@ internal sealed class DirectoryStorage : GroupStorage
             {
                 check();
             }
-            catch (RaftConfigurationException refused)
+            catch (RaftConfigurationException exception)
             {
-                refusal = refused.Message;
+                refusal = exception.Message;
             }
 
             if (refusal is not null)
@@ -218,13 +218,13 @@ internal sealed class DirectoryStorage : GroupStorage
             JournalConversion.Run(_directory, kind, _journal, next => OpenJournal(next, kind, isReadOnly: true));
             return true;
         }
-        catch (Exception failed)
-            when (failed is IOException or UnauthorizedAccessException or DbException or InvalidDataException)
+        catch (Exception exception)
+            when (exception is IOException or UnauthorizedAccessException or DbException or InvalidDataException)
         {
             throw new RaftConfigurationException(
-                $"{Location} could not be converted ({failed.Message.TrimEnd('.')}); no data was lost: run the command again, or "
+                $"{Location} could not be converted ({exception.Message.TrimEnd('.')}); no data was lost: run the command again, or "
                 + $"start the server",
-                failed);
+                exception);
         }
     }
 

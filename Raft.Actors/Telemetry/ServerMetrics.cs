@@ -104,7 +104,7 @@ internal sealed class ServerMetrics(string group, ServerId server)
     }
 
     /// <summary>Returns the seconds elapsed since a time, or null if the time is null.</summary>
-    public double? AgeOf(TimeSpan? time) => time is { } known ? Math.Max(0, (Now - known).TotalSeconds) : null;
+    public double? AgeOf(TimeSpan? time) => time is { } instant ? Math.Max(0, (Now - instant).TotalSeconds) : null;
 
     /// <summary>Updates the metrics from an event that is published to observers.</summary>
     /// <param name="observation">The event.</param>

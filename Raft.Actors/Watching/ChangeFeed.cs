@@ -34,7 +34,7 @@ public sealed class ChangeFeed(long maxBytes)
     private long _bytes;
     private long _compactedIndex;
     private long _last;
-    private TaskCompletionSource _more = NewSource();
+    private TaskCompletionSource _more = CreateCompletionSource();
     private Action? _onMore;
 
     /// <summary>The highest log index whose changes are no longer available. All later changes are retained.</summary>
@@ -205,7 +205,7 @@ public sealed class ChangeFeed(long maxBytes)
         callback();
     }
 
-    private static TaskCompletionSource NewSource() => new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private static TaskCompletionSource CreateCompletionSource() => new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     private int Find(long from)
     {
@@ -233,9 +233,9 @@ public sealed class ChangeFeed(long maxBytes)
 
     private void Wake()
     {
-        var (woken, callbacks) = (_more, _onMore);
-        (_more, _onMore) = (NewSource(), null);
-        woken.SetResult();
+        var (waiters, callbacks) = (_more, _onMore);
+        (_more, _onMore) = (CreateCompletionSource(), null);
+        waiters.SetResult();
         callbacks?.Invoke();
     }
 }

@@ -34,7 +34,7 @@ internal sealed class UserList(ImmutableArray<User> users)
     public static UserList Create(Config config)
     {
         var section = config.GetConfig(Section);
-        return new UserList([.. (section is null ? [] : section.AsEnumerable()).Select(static one => Read(one.Key, one.Value))]);
+        return new UserList([.. (section is null ? [] : section.AsEnumerable()).Select(static entry => Read(entry.Key, entry.Value))]);
     }
 
     /// <summary>Returns the user that owns a token, or null.</summary>
@@ -64,13 +64,13 @@ internal sealed class UserList(ImmutableArray<User> users)
                 $"{Section}.{name}: use a name made of A-Z a-z 0-9 . _ - and {{ role = read, token = \"…\" }}");
         }
 
-        var parts = value.GetObject().Items;
-        if (parts.Keys.FirstOrDefault(static key => key is not ("role" or "token" or "token-file")) is { } unknown)
+        var fields = value.GetObject().Items;
+        if (fields.Keys.FirstOrDefault(static key => key is not ("role" or "token" or "token-file")) is { } unknown)
         {
             throw new RaftConfigurationException($"{Section}.{name}.{unknown} is unknown; use role, token or token-file");
         }
 
-        var role = parts.TryGetValue("role", out var given) ? given.GetString() : string.Empty;
+        var role = fields.TryGetValue("role", out var setting) ? setting.GetString() : string.Empty;
         return new User(
             name,
             role switch
@@ -80,23 +80,23 @@ internal sealed class UserList(ImmutableArray<User> users)
                 "operate" => Role.Operate,
                 _ => throw new RaftConfigurationException($"{Section}.{name}.role = '{role}': use read, write or operate"),
             },
-            TokenHash(name, parts));
+            TokenHash(name, fields));
     }
 
-    private static ImmutableArray<byte> TokenHash(string name, Dictionary<string, HoconValue> parts)
+    private static ImmutableArray<byte> TokenHash(string name, Dictionary<string, HoconValue> fields)
     {
-        var token = parts.TryGetValue("token", out var given) ? given.GetString() : null;
-        if (parts.TryGetValue("token-file", out var file))
+        var token = fields.TryGetValue("token", out var setting) ? setting.GetString() : null;
+        if (fields.TryGetValue("token-file", out var file))
         {
             try
             {
                 token = File.ReadAllText(file.GetString()).Trim();
             }
-            catch (Exception unreadable) when (unreadable is IOException or UnauthorizedAccessException)
+            catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
             {
                 throw new RaftConfigurationException(
                     $"{Section}.{name}.token-file = '{file.GetString()}': failed to read the file: "
-                        + $"{unreadable.Message}", unreadable);
+                        + $"{exception.Message}", exception);
             }
         }
 

@@ -104,12 +104,12 @@ internal sealed class CertificateDirectory(string directory, string authorityDir
         {
             return X509Certificate2.CreateFromPemFile(AuthorityCertificate, AuthorityKey);
         }
-        catch (CryptographicException malformed)
+        catch (CryptographicException exception)
         {
             throw new HostStartException(
                 $"'{AuthorityCertificate}' and '{AuthorityKey}' are not a certificate authority created by this command: "
-                    + $"{malformed.Message}",
-                malformed);
+                    + $"{exception.Message}",
+                exception);
         }
     }
 

@@ -35,9 +35,9 @@ internal sealed record CertificateOwner(string Name, bool IsServer, ImmutableArr
                 + $"other than 'authority'");
         }
 
-        return hosts.FirstOrDefault(static host => !IsHost(host)) is { } wrong
+        return hosts.FirstOrDefault(static host => !IsHost(host)) is { } invalidHost
             ? throw new FormatException(
-                $"{option}: '{wrong}' is not a host name or an address; "
+                $"{option}: '{invalidHost}' is not a host name or an address; "
                 + $"use {name}=host.example or {name}=host.example+10.0.0.1")
             : new CertificateOwner(name, isServer, [.. hosts]);
     }

@@ -13,7 +13,7 @@ namespace Raft.Host.CommandLine;
 /// <param name="timeout">The timeout for each group.</param>
 internal sealed class AllGroupsMembershipChange(ImmutableArray<Uri> urls, TimeSpan timeout) : IDisposable
 {
-    private const string NoMember = "wasNoMember";
+    private const string NotMemberOutcome = "wasNoMember";
 
     // Limits how many groups replicate their state to a new server at the same time.
     private const int MaxConcurrentGroups = 4;
@@ -23,11 +23,11 @@ internal sealed class AllGroupsMembershipChange(ImmutableArray<Uri> urls, TimeSp
     /// <summary>Sends a request to each group, and prints one line per group.</summary>
     /// <param name="parsed">The parsed command line, which provides the output writers.</param>
     /// <param name="request">The request, with a path relative to a group.</param>
-    /// <param name="isNoMember">Tests whether a leader's error means that the server to remove is not a member.</param>
+    /// <param name="isNotMemberError">Tests whether a leader's error means that the server to remove is not a member.</param>
     /// <param name="asJson">Whether to print a single JSON object at the end instead of one line per group.</param>
     /// <param name="cancellationToken">Cancels the requests.</param>
     public async Task<int> ChangeAsync(
-        ParseResult parsed, (HttpMethod Method, string Path) request, Func<string, bool> isNoMember, bool asJson,
+        ParseResult parsed, (HttpMethod Method, string Path) request, Func<string, bool> isNotMemberError, bool asJson,
         CancellationToken cancellationToken)
     {
         var groups = await GroupsAsync(cancellationToken);
@@ -57,7 +57,7 @@ internal sealed class AllGroupsMembershipChange(ImmutableArray<Uri> urls, TimeSp
                 $"the change is incomplete in {failures} of {groups.Length} groups; repeat the command");
         }
 
-        if (outcomes.All(static group => (string?)group.Value!["outcome"] == NoMember))
+        if (outcomes.All(static group => (string?)group.Value!["outcome"] == NotMemberOutcome))
         {
             await parsed.Error().WriteLineAsync(
                 "the server is not a member of any group; unless it was removed earlier, check its id");
@@ -72,7 +72,7 @@ internal sealed class AllGroupsMembershipChange(ImmutableArray<Uri> urls, TimeSp
                 var (isSuccess, body) = await RequestAsync(request.Method, $"/groups/{group}/{request.Path}", cancellationToken);
                 var error = (string?)body["error"] ?? body.ToJsonString();
                 return isSuccess ? ("done", null)
-                    : isNoMember(error) ? (NoMember, null)
+                    : isNotMemberError(error) ? (NotMemberOutcome, null)
                     : ((string?)body["outcome"] ?? "unknown", error);
             }
             catch (HttpRequestException failure)
@@ -88,7 +88,7 @@ internal sealed class AllGroupsMembershipChange(ImmutableArray<Uri> urls, TimeSp
     {
         var (isSuccess, status) = await RequestAsync(HttpMethod.Get, "status", cancellationToken);
         return !isSuccess ? throw new HttpRequestException($"the server failed to list its groups: {status["error"]}")
-            : status["groups"] is JsonArray several ? [.. several.GetValues<string>()]
+            : status["groups"] is JsonArray groupNames ? [.. groupNames.GetValues<string>()]
             : [(string)status["group"]!];
     }
 

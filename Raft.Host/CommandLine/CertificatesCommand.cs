@@ -72,13 +72,13 @@ internal static class CertificatesCommand
                 .. clients.SelectMany(static text => CertificateOwner.Parse("--clients", text, isServer: false)),
             ];
             var names = owners.GroupBy(static owner => owner.Name, StringComparer.OrdinalIgnoreCase);
-            return names.FirstOrDefault(static same => same.Count() > 1) is { } twice
-                ? throw new UsageException($"'{twice.Key}' is named twice; give each server and client a unique name")
+            return names.FirstOrDefault(static sameName => sameName.Count() > 1) is { } duplicate
+                ? throw new UsageException($"'{duplicate.Key}' is named twice; give each server and client a unique name")
                 : owners;
         }
-        catch (FormatException wrong)
+        catch (FormatException exception)
         {
-            throw new UsageException(wrong.Message, wrong);
+            throw new UsageException(exception.Message, exception);
         }
     }
 
@@ -124,9 +124,9 @@ internal static class CertificatesCommand
                 + $"RAFT_TLS_AUTHORITY=…/authority.pem (docs/operations/security.md, Certificates)");
             return ExitCode.Success;
         }
-        catch (CryptographicException refused)
+        catch (CryptographicException exception)
         {
-            await error.WriteLineAsync(OneLine.Of(refused.Message));
+            await error.WriteLineAsync(OneLine.Of(exception.Message));
             return ExitCode.Failure;
         }
     }

@@ -22,7 +22,7 @@ internal sealed class CommandSet
     private readonly Command[] _local;
 
     /// <summary>Creates the command set from the executable's own commands, followed by the operator commands.</summary>
-    public CommandSet(string description, IReadOnlyDictionary<string, string> environment, params Command[] own)
+    public CommandSet(string description, IReadOnlyDictionary<string, string> environment, params Command[] ownCommands)
     {
         _options = new ServerOptions(environment);
         _root = new RootCommand(description);
@@ -41,7 +41,7 @@ internal sealed class CommandSet
         Array.ForEach(forRunningServers, _options.AddTo);
         _local =
         [
-            .. own,
+            .. ownCommands,
             InspectCommand.Create(environment, _options.AsJson),
             RecoverCommand.Create(environment),
             ReadmitCommand.Create(environment),
@@ -72,9 +72,9 @@ internal sealed class CommandSet
             var parsed = Parse(arguments is ["help", .. var topic] ? [.. topic, "--help"] : arguments);
             return await InvokeAsync(parsed, output, error);
         }
-        catch (UsageException wrong)
+        catch (UsageException exception)
         {
-            await error.WriteLineAsync(OneLine.Of(wrong.Message));
+            await error.WriteLineAsync(OneLine.Of(exception.Message));
             await error.WriteLineAsync($"{_root.Name} --help lists the commands, and {_root.Name} COMMAND --help their options");
             return ExitCode.Usage;
         }

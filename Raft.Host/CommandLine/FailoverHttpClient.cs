@@ -41,9 +41,9 @@ internal sealed class FailoverHttpClient(ImmutableArray<Uri> urls, TimeSpan? tim
             {
                 reasons.Add($"{url} did not respond: {failure.GetBaseException().Message}");
             }
-            catch (TaskCanceledException late) when (late.InnerException is TimeoutException)
+            catch (TaskCanceledException exception) when (exception.InnerException is TimeoutException)
             {
-                throw new HttpRequestException($"{url} did not respond within {_client.Timeout.TotalSeconds:0} s", late);
+                throw new HttpRequestException($"{url} did not respond within {_client.Timeout.TotalSeconds:0} s", exception);
             }
         }
 

@@ -135,7 +135,7 @@ internal static class HostCommand
     {
         foreach (var node in nodes)
         {
-            if (!await node.KnowsLeaderAsync())
+            if (!await node.HasLeaderAsync())
             {
                 return false;
             }

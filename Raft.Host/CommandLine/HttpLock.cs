@@ -173,7 +173,7 @@ internal sealed class HttpLock(HttpClient client, ImmutableArray<Uri> urls, stri
             using var response = JsonDocument.Parse(body);
             return response.RootElement.GetProperty("error").GetString() ?? body;
         }
-        catch (Exception foreign) when (foreign is JsonException or KeyNotFoundException or InvalidOperationException)
+        catch (Exception exception) when (exception is JsonException or KeyNotFoundException or InvalidOperationException)
         {
             // The response did not come from a Raft server.
             return body;

@@ -37,11 +37,11 @@ internal static class InspectionFormatter
             Line(output, $"configuration   entry {configuration.Index}: {configuration.Configuration}");
         }
 
-        if (report.BrokenSafety is { } broken)
+        if (report.BrokenSafety is { } violation)
         {
             Line(
                 output,
-                $"SAFETY VIOLATED {broken.Reason}; the known commit index was {broken.CommitIndex} (see readmit)");
+                $"SAFETY VIOLATED {violation.Reason}; the known commit index was {violation.CommitIndex} (see readmit)");
         }
 
         foreach (var problem in report.Problems)
@@ -103,7 +103,7 @@ internal static class InspectionFormatter
                     Suffrage = member.Suffrage == Suffrage.Voter ? "voter" : "nonvoter",
                 }),
             }),
-            BrokenSafety = report.BrokenSafety is { } broken ? new { broken.CommitIndex, broken.Reason } : null,
+            BrokenSafety = report.BrokenSafety is { } violation ? new { violation.CommitIndex, violation.Reason } : null,
             Problems = report.Problems.Select(static problem => new { Event = problem.SequenceNr, problem.Description }),
             report.Refusals,
             Entries = entries.Select(static entry => new

@@ -40,8 +40,8 @@ internal static class KeyCommands
             var condition = parsed.GetValue(expected) is { } text ? $"&expect={Uri.EscapeDataString(text)}" : string.Empty;
             return await servers.SendAndPrintAsync(
                 parsed, HttpMethod.Put, $"kv?key={parsed.Escaped(key)}{condition}",
-                body: parsed.GetValue(value) is { } given
-                    ? Encoding.UTF8.GetBytes(given)
+                body: parsed.GetValue(value) is { } valueText
+                    ? Encoding.UTF8.GetBytes(valueText)
                     : await ReadStandardInputAsync(cancellationToken),
                 cancellationToken: cancellationToken);
         });

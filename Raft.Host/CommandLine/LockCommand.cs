@@ -38,23 +38,23 @@ internal static class LockCommand
 
             using var client = ServerClient.Create(Timeout.InfiniteTimeSpan);
             var timeToLive = TimeSpan.FromSeconds(parsed.GetValue(ttl) ?? DefaultTimeToLive);
-            var held = new HttpLock(client, options.UrlsOf(parsed), parsed.GetRequiredValue(name), timeToLive);
-            if (await held.TryAcquireAsync(TimeSpan.FromSeconds(parsed.GetValue(wait) ?? 0)) is { } reason)
+            var httpLock = new HttpLock(client, options.UrlsOf(parsed), parsed.GetRequiredValue(name), timeToLive);
+            if (await httpLock.TryAcquireAsync(TimeSpan.FromSeconds(parsed.GetValue(wait) ?? 0)) is { } reason)
             {
                 await parsed.Error().WriteLineAsync(OneLine.Of(reason));
                 return ExitCode.Failure;
             }
 
-            var exit = await RunWhileHeldAsync(held, commandLine, parsed.Error());
-            await held.ReleaseAsync();
+            var exit = await RunWhileHeldAsync(httpLock, commandLine, parsed.Error());
+            await httpLock.ReleaseAsync();
             return exit;
         });
     }
 
-    private static async Task<int> RunWhileHeldAsync(HttpLock held, string[] command, TextWriter error)
+    private static async Task<int> RunWhileHeldAsync(HttpLock httpLock, string[] command, TextWriter error)
     {
         var start = new ProcessStartInfo(command[0], command.Skip(1)) { UseShellExecute = false };
-        start.Environment["RAFT_LOCK_TOKEN"] = held.Token.ToString(CultureInfo.InvariantCulture);
+        start.Environment["RAFT_LOCK_TOKEN"] = httpLock.Token.ToString(CultureInfo.InvariantCulture);
         using var process = new SupervisedProcess(start);
         try
         {
@@ -67,20 +67,20 @@ internal static class LockCommand
         }
 
         // Even if this process is asked to terminate, the lock is released only after the command has exited.
-        using var ended = new CancellationTokenSource();
-        var lost = held.RenewAsync(ended.Token);
+        using var stopRenewal = new CancellationTokenSource();
+        var renewal = httpLock.RenewAsync(stopRenewal.Token);
         var exit = process.WaitForExitAsync();
-        if (await Task.WhenAny(exit, lost) == lost)
+        if (await Task.WhenAny(exit, renewal) == renewal)
         {
             // The command is unsafe to run without the lock, so it gets no grace period.
             process.Kill();
             await exit;
-            await error.WriteLineAsync(OneLine.Of($"{command[0]} was killed: {await lost}"));
+            await error.WriteLineAsync(OneLine.Of($"{command[0]} was killed: {await renewal}"));
             return ExitCode.Failure;
         }
 
-        await ended.CancelAsync();
-        await lost;
+        await stopRenewal.CancelAsync();
+        await renewal;
         return await exit;
     }
 }

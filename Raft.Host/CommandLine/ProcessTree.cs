@@ -54,7 +54,7 @@ internal static class ProcessTree
     /// <summary>Returns the given processes that are still running.</summary>
     public static ImmutableArray<Member> Running(ImmutableArray<Member> members) => members.IsEmpty
         ? []
-        : [.. Read().Where(now => members.Any(then => (then.Id, then.Started) == (now.Id, now.Started)))];
+        : [.. Read().Where(current => members.Any(recorded => (recorded.Id, recorded.Started) == (current.Id, current.Started)))];
 
     /// <summary>Kills the given processes that are still running.</summary>
     public static void Kill(ImmutableArray<Member> members)

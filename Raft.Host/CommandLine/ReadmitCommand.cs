@@ -31,7 +31,7 @@ internal static class ReadmitCommand
     {
         using var server = StoppedServerCommand.Open(config);
         var report = server.Read();
-        if (report.BrokenSafety is not { } broken)
+        if (report.BrokenSafety is not { } violation)
         {
             await error.WriteLineAsync(
                 $"{server.Server} of group {server.Group} has not recorded a safety violation; there is nothing to readmit");
@@ -39,8 +39,8 @@ internal static class ReadmitCommand
         }
 
         await output.WriteLineAsync(
-            $"{server.Server} of group {server.Group} does not participate because of a safety violation: {broken.Reason} "
-            + $"(its known commit index was {broken.CommitIndex})");
+            $"{server.Server} of group {server.Group} does not participate because of a safety violation: {violation.Reason} "
+            + $"(its known commit index was {violation.CommitIndex})");
         if (!isConfirmed)
         {
             await output.WriteLineAsync(Warning);

@@ -90,9 +90,9 @@ internal static class RecoverCommand
                     var other => throw new ArgumentException($"the suffrage '{other}' is unknown, use voter or nonvoter"),
                 }))]);
         }
-        catch (Exception wrong) when (wrong is IOException or UnauthorizedAccessException or JsonException or ArgumentException)
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException or JsonException or ArgumentException)
         {
-            throw new RaftConfigurationException($"the file '{file}': {wrong.Message}", wrong);
+            throw new RaftConfigurationException($"the file '{file}': {exception.Message}", exception);
         }
     }
 

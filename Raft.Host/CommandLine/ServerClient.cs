@@ -58,9 +58,9 @@ internal static class ServerClient
         {
             read(file);
         }
-        catch (Exception unusable) when (unusable is IOException or UnauthorizedAccessException or CryptographicException)
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException or CryptographicException)
         {
-            throw new HttpRequestException($"{variable} = '{file}': {unusable.Message}", unusable);
+            throw new HttpRequestException($"{variable} = '{file}': {exception.Message}", exception);
         }
     }
 

@@ -41,8 +41,8 @@ internal sealed class ServerOptions(IReadOnlyDictionary<string, string> environm
     /// <exception cref="UsageException">A value is not a valid URL.</exception>
     public ImmutableArray<Uri> UrlsOf(ParseResult parsed)
     {
-        var (source, texts) = parsed.All(Urls) is [_, ..] given
-            ? (Urls.Name, given)
+        var (source, texts) = parsed.All(Urls) is [_, ..] optionValues
+            ? (Urls.Name, optionValues)
             : (Variable, environment.GetValueOrDefault(Variable, DefaultUrl).Split(' ', StringSplitOptions.RemoveEmptyEntries));
         return
         [

@@ -49,8 +49,8 @@ internal static class SnapshotCommands
         command.Add(file);
         return command.WithAction(async parsed =>
         {
-            var name = parsed.GetValue(file) is { Length: > 0 } given
-                ? given
+            var name = parsed.GetValue(file) is { Length: > 0 } fileName
+                ? fileName
                 : throw new UsageException("a file name is required");
             try
             {
@@ -188,7 +188,7 @@ internal static class SnapshotCommands
             response.Dispose();
             throw EndpointMissing();
         }
-        catch (HttpRequestException unknown) when (unknown.StatusCode == HttpStatusCode.NotFound)
+        catch (HttpRequestException exception) when (exception.StatusCode == HttpStatusCode.NotFound)
         {
             throw EndpointMissing();
         }

@@ -57,9 +57,9 @@ internal static class StatusCommand
                         ? TableOf(status.RootElement)
                         : new Text(OneLine.Of(status.RootElement.GetProperty("error").GetString()!)));
                 }
-                catch (HttpRequestException silence)
+                catch (HttpRequestException exception)
                 {
-                    live.UpdateTarget(new Text(OneLine.Of(silence.Message)));
+                    live.UpdateTarget(new Text(OneLine.Of(exception.Message)));
                 }
                 catch (OperationCanceledException)
                 {

@@ -23,7 +23,7 @@ internal static class SupportCommands
         level.AcceptOnlyFromAmong("debug", "info", "warning", "error");
         yield return options.WithRequest(
             new("log", "Print the last lines of a server's log, or set its level") { level }, parsed =>
-                parsed.GetValue(level) is { } wanted ? (HttpMethod.Put, $"/log?level={wanted}") : (HttpMethod.Get, "/log"));
+                parsed.GetValue(level) is { } newLevel ? (HttpMethod.Put, $"/log?level={newLevel}") : (HttpMethod.Get, "/log"));
         yield return options.WithRequest(
             new("settings", "Print a server's settings, with secrets hidden"), static _ =>
                 (HttpMethod.Get, "/settings"));
@@ -71,10 +71,10 @@ internal static class SupportCommands
                     using var response = await server.SendAsync(HttpMethod.Get, path, cancellationToken: cancellationToken);
                     await text.WriteAsync(await response.Content.ReadAsStringAsync(cancellationToken));
                 }
-                catch (HttpRequestException silence)
+                catch (HttpRequestException exception)
                 {
                     // Record the failure, because an unreachable server is relevant to the bug report.
-                    await text.WriteLineAsync(silence.Message);
+                    await text.WriteLineAsync(exception.Message);
                 }
             }
         }

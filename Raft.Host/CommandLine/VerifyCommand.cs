@@ -17,17 +17,17 @@ internal static class VerifyCommand
         command.SetAction(async (parsed, cancellationToken) =>
         {
             using var servers = options.ServersOf(parsed);
-            var chosen = parsed.GetValue(source);
-            var query = chosen is null ? null : $"?source={Uri.EscapeDataString(chosen)}";
-            long?[] targets = parsed.GetValue(partition) is { } one ? [one]
-                : chosen is null ? [null, .. await PartitionsAsync(servers, cancellationToken)]
+            var sourceServer = parsed.GetValue(source);
+            var query = sourceServer is null ? null : $"?source={Uri.EscapeDataString(sourceServer)}";
+            long?[] targets = parsed.GetValue(partition) is { } partitionId ? [partitionId]
+                : sourceServer is null ? [null, .. await PartitionsAsync(servers, cancellationToken)]
                 : [null];
             var (results, failures) = (new JsonArray(), 0);
             foreach (var target in targets)
             {
                 var path = target is null ? "verify" : $"partitions/{target}/verify";
                 var result = await RequestAsync(servers, HttpMethod.Post, path + query, cancellationToken);
-                var failure = FailureOf(result, chosen);
+                var failure = FailureOf(result, sourceServer);
                 failures += failure is null ? 0 : 1;
                 (result["partition"], result["failure"]) = (target, failure);
                 results.Add(result);
@@ -62,11 +62,11 @@ internal static class VerifyCommand
             return null;
         }
 
-        var others = replicas.Where(static replica => (string?)replica!["outcome"] != "agrees").ToList();
+        var unverified = replicas.Where(static replica => (string?)replica!["outcome"] != "agrees").ToList();
         return source is not null
                 ? $"{source} was not used as the source: that requires a consistency check in which all voters take part and "
                     + $"no majority agrees, and a source that has caught up"
-            : others.Count > 0 ? $"not verified: {string.Join(", ", others.Select(static replica => replica!["id"]))}"
+            : unverified.Count > 0 ? $"not verified: {string.Join(", ", unverified.Select(static replica => replica!["id"]))}"
             : (string?)result["outcome"] == "consistent" ? null
             : (string?)result["summary"];
     }
@@ -79,10 +79,10 @@ internal static class VerifyCommand
             await output.WriteLineAsync(prefix + result["summary"]);
             foreach (var replica in replicas.OfType<JsonObject>())
             {
-                var copy = (bool?)replica["isCopy"] == true && (string?)replica["outcome"] == "differs";
+                var isDifferingCopy = (bool?)replica["isCopy"] == true && (string?)replica["outcome"] == "differs";
                 await output.WriteLineAsync(
                     $"  {replica["id"]}  {replica["hash"] ?? new string('-', 16)}  {Describe((string?)replica["outcome"])}"
-                    + (copy ? "; its state is a copy of another server's" : null));
+                    + (isDifferingCopy ? "; its state is a copy of another server's" : null));
             }
         }
 

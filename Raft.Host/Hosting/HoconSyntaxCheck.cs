@@ -36,7 +36,7 @@ internal sealed class HoconSyntaxCheck
         check.SkipSpace();
         if (!check.IsAtEnd && check.Next == '{')
         {
-            check.Value("the file");
+            check.ParseValue("the file");
             check.SkipSpace();
             if (!check.IsAtEnd)
             {
@@ -45,14 +45,14 @@ internal sealed class HoconSyntaxCheck
         }
         else
         {
-            check.Members(openingLine: 0);
+            check.ParseMembers(openingLine: 0);
         }
     }
 
     /// <summary>
     /// Parses an object's members up to its closing brace, or up to the end of the file for a root object without braces.
     /// </summary>
-    private void Members(int openingLine)
+    private void ParseMembers(int openingLine)
     {
         while (true)
         {
@@ -78,18 +78,18 @@ internal sealed class HoconSyntaxCheck
                 throw SyntaxError(_line, $"this '{Next}' has no matching opening bracket");
             }
 
-            Member();
+            ParseMember();
         }
     }
 
-    private void Member()
+    private void ParseMember()
     {
         var (line, start) = (_line, _position);
         while (!IsAtEnd && !IsSeparator() && Next is not ('\n' or '}' or ']' or '[' or ',') && !IsComment())
         {
             if (Next == '"')
             {
-                QuotedString();
+                ParseQuotedString();
             }
             else
             {
@@ -127,7 +127,7 @@ internal sealed class HoconSyntaxCheck
         }
 
         _names.Add(name);
-        Value(name);
+        ParseValue(name);
         _names.RemoveAt(_names.Count - 1);
         if (isSection && !IsAtEnd && Next == ',')
         {
@@ -136,23 +136,23 @@ internal sealed class HoconSyntaxCheck
     }
 
     /// <summary>Parses a value, which may be a concatenation of several parts on one line.</summary>
-    private void Value(string name)
+    private void ParseValue(string name)
     {
         while (!IsAtEnd && Next is not ('\n' or ',' or '}' or ']') && !IsComment())
         {
             switch (Next)
             {
                 case '{':
-                    Nested(name, static (check, line) => check.Members(line));
+                    ParseNested(name, static (check, line) => check.ParseMembers(line));
                     break;
                 case '[':
-                    Nested(name, static (check, line) => check.Elements(line));
+                    ParseNested(name, static (check, line) => check.ParseElements(line));
                     break;
                 case '"':
-                    QuotedString();
+                    ParseQuotedString();
                     break;
                 case '$' when _position + 1 < _text.Length && _text[_position + 1] == '{':
-                    Substitution();
+                    ParseSubstitution();
                     break;
                 default:
                     _position++;
@@ -161,7 +161,7 @@ internal sealed class HoconSyntaxCheck
         }
     }
 
-    private void Nested(string name, Action<HoconSyntaxCheck, int> inside)
+    private void ParseNested(string name, Action<HoconSyntaxCheck, int> parseContents)
     {
         if (++_depth > MaxDepth)
         {
@@ -169,11 +169,11 @@ internal sealed class HoconSyntaxCheck
         }
 
         _position++;
-        inside(this, _line);
+        parseContents(this, _line);
         _depth--;
     }
 
-    private void Elements(int openingLine)
+    private void ParseElements(int openingLine)
     {
         while (true)
         {
@@ -189,11 +189,11 @@ internal sealed class HoconSyntaxCheck
                 return;
             }
 
-            Value("a list");
+            ParseValue("a list");
         }
     }
 
-    private void Substitution()
+    private void ParseSubstitution()
     {
         var end = _text.IndexOfAny(['}', '\n'], _position);
         if (end < 0 || _text[end] == '\n')
@@ -219,7 +219,7 @@ internal sealed class HoconSyntaxCheck
         _position = end + 1;
     }
 
-    private void QuotedString()
+    private void ParseQuotedString()
     {
         var line = _line;
         if (_text.AsSpan(_position).StartsWith("\"\"\""))
@@ -245,9 +245,9 @@ internal sealed class HoconSyntaxCheck
         _position++;
     }
 
-    private void SkipSpace(char also = ' ')
+    private void SkipSpace(char separator = ' ')
     {
-        while (!IsAtEnd && (char.IsWhiteSpace(Next) || Next == also || Next == '\uFEFF' || IsComment()))
+        while (!IsAtEnd && (char.IsWhiteSpace(Next) || Next == separator || Next == '\uFEFF' || IsComment()))
         {
             if (IsComment())
             {

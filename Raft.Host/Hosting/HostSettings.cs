@@ -144,9 +144,9 @@ internal sealed record HostSettings
     {
         const string setting = "host.http.allowed-hosts";
         var names = List(config, setting, "use a list, such as [\"raft.example.com\", \"*.raft.svc.cluster.local\"]");
-        return names.FirstOrDefault(static name => !HostNamePattern.IsValid(name)) is { } wrong
+        return names.FirstOrDefault(static name => !HostNamePattern.IsValid(name)) is { } invalidName
             ? throw Invalid(
-                setting, wrong,
+                setting, invalidName,
                 "is not a valid host name; use a name without scheme and port, optionally prefixed with *. (IP addresses are "
                     + "always allowed)")
             : names;

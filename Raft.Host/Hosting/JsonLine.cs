@@ -23,7 +23,7 @@ internal static class JsonLine
             ["level"] = log.LogLevel().ToString().Replace("Level", string.Empty, StringComparison.Ordinal).ToLowerInvariant(),
             ["server"] = server,
             ["source"] = LineLogger.Source(log),
-            ["message"] = Truncate(RemoteWarnings.Text(log)),
+            ["message"] = Truncate(RemoteWarnings.GetText(log)),
         };
         if (log.Message is LogMessage message)
         {

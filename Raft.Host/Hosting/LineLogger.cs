@@ -46,7 +46,7 @@ internal sealed class LineLogger : ReceiveActor, IRequiresMessageQueue<ILoggerMe
             .Append(' ').Append(Level(log.LogLevel()))
             .Append(' ').Append(server)
             .Append(' ').Append(Source(log))
-            .Append(": ").Append(RemoteWarnings.Text(log));
+            .Append(": ").Append(RemoteWarnings.GetText(log));
         if (log.Cause is { } cause && !RemoteWarnings.IsFromRemoting(log))
         {
             line.Append(" | ").Append(

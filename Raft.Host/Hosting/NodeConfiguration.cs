@@ -77,8 +77,8 @@ internal sealed record NodeConfiguration(
         config = WithMachineName(config);
 
         // The default group comes first. It must exist, because it serves the HTTP routes without a group prefix.
-        var main = RaftSettings.Create(config).Group;
-        var names = RaftSettings.GroupsOf(config).OrderBy(group => group != main).ToList();
+        var defaultGroup = RaftSettings.Create(config).Group;
+        var names = RaftSettings.GroupsOf(config).OrderBy(group => group != defaultGroup).ToList();
 
         // The host overrides two settings of every group: forwarding follows host.writes-on-follower, and the journal is
         // always the host's own.
@@ -173,9 +173,9 @@ internal sealed record NodeConfiguration(
             config = ConfigurationFactory.ParseString($"raft.server-id = {name}").WithFallback(config);
         }
 
-        var isUnknown = config.GetString($"{Tcp}.public-hostname", string.Empty).Length == 0
+        var needsPublicHost = config.GetString($"{Tcp}.public-hostname", string.Empty).Length == 0
             && config.GetString($"{Tcp}.hostname", string.Empty) is "" or "0.0.0.0" or "::";
-        return isUnknown
+        return needsPublicHost
             ? ConfigurationFactory.ParseString($"{Tcp}.public-hostname = {name}").WithFallback(config)
             : config;
     }
@@ -188,31 +188,31 @@ internal sealed record NodeConfiguration(
         Config config, ImmutableArray<RaftSettings> groups, HostSettings host, out string bindHost, out int port)
     {
         var raft = groups.FirstOrDefault(static group => OwnAddress(group) is not null) ?? groups[0];
-        var own = OwnAddress(raft);
+        var ownAddress = OwnAddress(raft);
         bindHost = config.GetString($"{Tcp}.hostname", string.Empty);
         var publicHost = config.GetString($"{Tcp}.public-hostname", string.Empty);
         if (bindHost.Length == 0)
         {
-            bindHost = publicHost.Length > 0 ? publicHost : own?.Host ?? throw new RaftConfigurationException(
+            bindHost = publicHost.Length > 0 ? publicHost : ownAddress?.Host ?? throw new RaftConfigurationException(
                 $"{Tcp}.hostname is not set, and raft.servers has no entry for '{raft.ServerId}' to take it from; "
                 + "set it (RAFT_HOST) to the address at which the other servers reach this one");
         }
 
         if (publicHost.Length == 0)
         {
-            publicHost = bindHost is "0.0.0.0" or "::" ? own?.Host ?? throw new RaftConfigurationException(
+            publicHost = bindHost is "0.0.0.0" or "::" ? ownAddress?.Host ?? throw new RaftConfigurationException(
                 $"{Tcp}.hostname = '{bindHost}' is not an address at which others can reach this server; "
                 + "set public-hostname (RAFT_HOST)") : bindHost;
         }
 
-        port = Port(config, $"{Tcp}.port", own?.Port ?? DefaultRemotePort);
+        port = Port(config, $"{Tcp}.port", ownAddress?.Port ?? DefaultRemotePort);
         var publicPort = Port(config, $"{Tcp}.public-port", 0);
         var scheme = config.GetBoolean($"{Tcp}.enable-ssl", false) ? "akka.ssl.tcp" : "akka.tcp";
         var advertised = new Address(scheme, host.SystemName, publicHost, publicPort == 0 ? port : publicPort);
-        if (groups.FirstOrDefault(group => OwnAddress(group) is { } other && other != advertised) is { } wrong)
+        if (groups.FirstOrDefault(group => OwnAddress(group) is { } other && other != advertised) is { } mismatched)
         {
             throw new RaftConfigurationException(
-                $"raft.servers lists '{wrong.ServerId}' at {OwnAddress(wrong)}, but this node would advertise {advertised} "
+                $"raft.servers lists '{mismatched.ServerId}' at {OwnAddress(mismatched)}, but this node would advertise {advertised} "
                 + $"(host.system-name, {Tcp}: hostname, public-hostname, port, public-port, enable-ssl); the two must match");
         }
 
@@ -226,18 +226,18 @@ internal sealed record NodeConfiguration(
     /// Rejects Akka.Cluster seed nodes with a different protocol or system name, as happens when TLS is enabled on top of
     /// hocon/cluster.conf. The server would retry joining forever, while Raft ran without a cluster.
     /// </summary>
-    private static void RequireReachableSeeds(Config config, Address own)
+    private static void RequireReachableSeeds(Config config, Address ownAddress)
     {
         var seeds = config.GetString("akka.actor.provider", string.Empty) == "cluster"
             ? config.GetStringList("akka.cluster.seed-nodes", [])
             : [];
         foreach (var seed in seeds)
         {
-            if (!Address.TryParse(seed, out var address) || address.Protocol != own.Protocol || address.System != own.System)
+            if (!Address.TryParse(seed, out var address) || address.Protocol != ownAddress.Protocol || address.System != ownAddress.System)
             {
                 throw new RaftConfigurationException(
-                    $"akka.cluster.seed-nodes has '{seed}', which this server at {own} could never join; "
-                    + $"write it as {own.Protocol}://{own.System}@host:port, or set RAFT_SEEDS=host:port,...");
+                    $"akka.cluster.seed-nodes has '{seed}', which this server at {ownAddress} could never join; "
+                    + $"write it as {ownAddress.Protocol}://{ownAddress.System}@host:port, or set RAFT_SEEDS=host:port,...");
             }
         }
     }

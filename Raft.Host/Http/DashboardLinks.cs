@@ -14,9 +14,9 @@ internal static class DashboardLinks
     /// </summary>
     public static Uri? UrlOf(Server server, Configuration configuration, HttpApiSettings settings)
     {
-        if (settings.HttpAddresses.TryGetValue(server.Id.Value, out var known))
+        if (settings.HttpAddresses.TryGetValue(server.Id.Value, out var configuredUrl))
         {
-            return known;
+            return configuredUrl;
         }
 
         var host = HostOf(server);

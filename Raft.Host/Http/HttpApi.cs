@@ -60,9 +60,9 @@ internal static class HttpApi
 
         var application = builder.Build();
         var origins = new OriginCheck(settings.AllowedHosts);
-        application.Use((context, next) => WithMemoryAsync(context, next, budget));
+        application.Use((context, next) => TrackMemoryAsync(context, next, budget));
         application.Use(ErrorMiddleware.InvokeAsync);
-        application.Use(ExplainRoutesAsync);
+        application.Use(ExplainRoutingErrorsAsync);
         application.Use(RouteKeys);
         application.Use((context, next) => RejectCrossOrigin(context, next, origins));
         application.UseRouting();
@@ -83,7 +83,7 @@ internal static class HttpApi
             var endpoints = new GroupEndpoints(system, gateway, group.History, settings, process);
             Array.ForEach(
                 RouteBuilders(group == groups[0]), builderForGroup => GroupEndpoints.Map(builderForGroup, _ => endpoints));
-            var data = group.Feed is { } feed
+            var dataEndpoints = group.Feed is { } feed
                 ? KeyEndpoints(group, feed, gateway, settings, application)
                 : [routes => LockEndpoints.Map(routes, _ => new LockEndpoints(gateway, settings))];
 
@@ -92,7 +92,7 @@ internal static class HttpApi
             foreach (var builderForGroup in
                 RouteBuilders(group == groups.First(other => other.Feed is null == group.Feed is null)))
             {
-                Array.ForEach(data, map => map(builderForGroup.WithRequiredRole(Role.Read, Role.Write)));
+                Array.ForEach(dataEndpoints, map => map(builderForGroup.WithRequiredRole(Role.Read, Role.Write)));
             }
 
             IEndpointRouteBuilder[] RouteBuilders(bool includeRoot) => includeRoot ? [groupRoutes, application] : [groupRoutes];
@@ -108,17 +108,17 @@ internal static class HttpApi
     {
         if (isJson)
         {
-            logging.AddJsonConsole(Stamp);
+            logging.AddJsonConsole(UseUtcTimestamps);
             return;
         }
 
         logging.AddSimpleConsole(static console =>
         {
-            Stamp(console);
+            UseUtcTimestamps(console);
             console.SingleLine = true;
         });
 
-        static void Stamp(ConsoleFormatterOptions console)
+        static void UseUtcTimestamps(ConsoleFormatterOptions console)
         {
             console.UseUtcTimestamp = true;
             console.TimestampFormat = "yyyy-MM-ddTHH:mm:ss.fffZ ";
@@ -188,7 +188,7 @@ internal static class HttpApi
     }
 
     /// <summary>Tracks a request's memory reservation, and releases it when the request ends.</summary>
-    private static async Task WithMemoryAsync(HttpContext context, RequestDelegate next, MemoryBudget budget)
+    private static async Task TrackMemoryAsync(HttpContext context, RequestDelegate next, MemoryBudget budget)
     {
         var memory = new RequestMemory(budget);
         context.Features.Set(memory);
@@ -230,16 +230,16 @@ internal static class HttpApi
     private static AccessCheck.Refusal? RefusalOf(Role needed, HttpContext context, AccessCheck access) =>
         access.Check(needed, context.Request.Headers.Authorization.ToString(), context.Connection.ClientCertificate);
 
-    private static async Task ExplainRoutesAsync(HttpContext context, RequestDelegate next)
+    private static async Task ExplainRoutingErrorsAsync(HttpContext context, RequestDelegate next)
     {
         await next(context);
         if (context.Response is { HasStarted: false, ContentType: null, StatusCode: >= StatusCodes.Status400BadRequest })
         {
-            await NoRouteAsync(context);
+            await WriteNoRouteErrorAsync(context);
         }
     }
 
-    private static Task NoRouteAsync(HttpContext context) => JsonResponse.ErrorAsync(
+    private static Task WriteNoRouteErrorAsync(HttpContext context) => JsonResponse.ErrorAsync(
         context,
         context.Response.StatusCode,
         context.Response.StatusCode == StatusCodes.Status405MethodNotAllowed

@@ -14,7 +14,7 @@ namespace Raft.Host.Http;
 /// </summary>
 internal sealed class HttpsCertificates : IDisposable
 {
-    private readonly LocalCertificate _own;
+    private readonly LocalCertificate _certificate;
     private readonly TrustedAuthorities? _authorities;
 
     /// <summary>Loads the certificate files.</summary>
@@ -24,7 +24,7 @@ internal sealed class HttpsCertificates : IDisposable
     public HttpsCertificates(ActorSystem system, bool acceptsClientCertificates)
     {
         var log = Logging.GetLogger(system, "https");
-        _own = TlsSettings.LoadCertificate(system, system.Settings.Config.GetConfig(TlsSettings.Tcp), log);
+        _certificate = TlsSettings.LoadCertificate(system, system.Settings.Config.GetConfig(TlsSettings.Tcp), log);
         _authorities = acceptsClientCertificates
             ? new TrustedAuthorities(
                 "raft.tls.authority", IdentitySettings.Create(system.Settings.Config).AuthorityFiles, log, TimeProvider.System)
@@ -36,7 +36,7 @@ internal sealed class HttpsCertificates : IDisposable
     {
         OnConnection = _ => ValueTask.FromResult(new SslServerAuthenticationOptions
         {
-            ServerCertificateContext = _own.Current,
+            ServerCertificateContext = _certificate.Current,
             ClientCertificateRequired = _authorities is not null,
             CertificateChainPolicy = _authorities?.Policy,
 
@@ -49,7 +49,7 @@ internal sealed class HttpsCertificates : IDisposable
 
     public void Dispose()
     {
-        _own.Dispose();
+        _certificate.Dispose();
         _authorities?.Dispose();
     }
 }

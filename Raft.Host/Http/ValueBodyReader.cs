@@ -7,7 +7,7 @@ namespace Raft.Host.Http;
 /// <summary>Reads a value from a request body, enforcing the maximum value size.</summary>
 internal static class ValueBodyReader
 {
-    private const int InitialBufferBytes = RequestMemory.FreeBytes - 1;
+    private const int InitialBufferBytes = RequestMemory.UnchargedBytes - 1;
 
     // The value is in memory twice: in the body buffer and in the encoded command.
     private const int Copies = 2;
@@ -36,8 +36,8 @@ internal static class ValueBodyReader
         }
 
         var memory = context.Features.GetRequired<RequestMemory>();
-        using var cancellationToken = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted);
-        cancellationToken.CancelAfter(deadline.Remaining);
+        using var timeoutSource = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted);
+        timeoutSource.CancelAfter(deadline.Remaining);
         try
         {
             // One extra byte lets the loop detect the end of the body without growing the buffer.
@@ -45,7 +45,7 @@ internal static class ValueBodyReader
             var filled = 0;
             while (true)
             {
-                var read = await context.Request.Body.ReadAsync(buffer.AsMemory(filled), cancellationToken.Token);
+                var read = await context.Request.Body.ReadAsync(buffer.AsMemory(filled), timeoutSource.Token);
                 if (read == 0)
                 {
                     return buffer.AsMemory(0, filled);

@@ -91,7 +91,7 @@ internal sealed class WatchEndpoint(
         }
 
         // A start index beyond the end of the log comes from a previous log: the group was lost and bootstrapped again.
-        var isBeyond = false;
+        var isBeyondLog = false;
         if (from > feed.Last + 1)
         {
             if (await GetNextIndexAsync(context) is not { } next)
@@ -99,14 +99,14 @@ internal sealed class WatchEndpoint(
                 return;
             }
 
-            isBeyond = from > next;
+            isBeyondLog = from > next;
         }
 
-        if (isBeyond || from <= feed.CompactedIndex)
+        if (isBeyondLog || from <= feed.CompactedIndex)
         {
             throw Refused(
                 StatusCodes.Status410Gone,
-                (isBeyond
+                (isBeyondLog
                     ? $"the log ends before {from}"
                     : $"changes up to {feed.CompactedIndex} are no longer retained on this server")
                 + $"; list the keys, and watch from the list's {KeyValueEndpoints.AppliedHeader} + 1");
@@ -151,11 +151,11 @@ internal sealed class WatchEndpoint(
     {
         for (var hadLeader = true; ;)
         {
-            switch (Fill(context.Response.BodyWriter, watcher, out var more))
+            switch (Fill(context.Response.BodyWriter, watcher, out var moreAvailable))
             {
                 case FillResult.Written:
                     break;
-                case FillResult.NoChanges when await Task.WhenAny(more, Task.Delay(settings.WatchKeepAlive, end)) == more:
+                case FillResult.NoChanges when await Task.WhenAny(moreAvailable, Task.Delay(settings.WatchKeepAlive, end)) == moreAvailable:
                     hadLeader = true;
                     continue;
                 case FillResult.NoChanges:
@@ -193,10 +193,10 @@ internal sealed class WatchEndpoint(
     /// Writes roughly one chunk of pending changes to the connection's buffer. Only the watcher's position is kept between
     /// calls, so a client that stops reading does not prevent the feed from discarding changes.
     /// </summary>
-    private FillResult Fill(PipeWriter output, Watcher watcher, out Task more)
+    private FillResult Fill(PipeWriter output, Watcher watcher, out Task moreAvailable)
     {
         var changes = new List<KeyChange>();
-        var state = feed.Take(watcher.From, watcher.Prefix, ChangeEventWriter.ChunkBytes, changes, out more, out var next);
+        var state = feed.Take(watcher.From, watcher.Prefix, ChangeEventWriter.ChunkBytes, changes, out moreAvailable, out var next);
         if (state == FeedState.Compacted)
         {
             return FillResult.Compacted;

@@ -28,9 +28,9 @@ internal static class DevelopmentGroup
         }
 
         var ports = remotePorts.Concat(httpPorts).GroupBy(static port => port);
-        if (ports.FirstOrDefault(static group => group.Count() > 1) is { } twice)
+        if (ports.FirstOrDefault(static group => group.Count() > 1) is { } duplicate)
         {
-            throw new RaftConfigurationException($"port {twice.Key} is given twice in {RemotePorts} and {HttpPorts}");
+            throw new RaftConfigurationException($"port {duplicate.Key} is given twice in {RemotePorts} and {HttpPorts}");
         }
 
         var system = config.GetString("host.system-name");

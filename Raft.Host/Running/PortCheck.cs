@@ -24,9 +24,9 @@ internal static class PortCheck
         {
             address = IPAddress.TryParse(host, out var literal) ? literal : Dns.GetHostAddresses(host)[0];
         }
-        catch (Exception unknown) when (unknown is SocketException or ArgumentException or IndexOutOfRangeException)
+        catch (Exception exception) when (exception is SocketException or ArgumentException or IndexOutOfRangeException)
         {
-            throw new HostStartException($"the host name '{host}' ({setting}) cannot be resolved: {unknown.Message}", unknown);
+            throw new HostStartException($"the host name '{host}' ({setting}) cannot be resolved: {exception.Message}", exception);
         }
 
         RequireFree(address, port, setting);
@@ -46,14 +46,14 @@ internal static class PortCheck
             listener.Bind(new IPEndPoint(address, port));
             listener.Listen(1);
         }
-        catch (SocketException taken) when (taken.SocketErrorCode == SocketError.AddressAlreadyInUse)
+        catch (SocketException exception) when (exception.SocketErrorCode == SocketError.AddressAlreadyInUse)
         {
             throw new HostStartException(
-                $"port {port} on {address} is in use ({setting}); stop the process that uses it, or set another port", taken);
+                $"port {port} on {address} is in use ({setting}); stop the process that uses it, or set another port", exception);
         }
-        catch (SocketException refused)
+        catch (SocketException exception)
         {
-            throw new HostStartException($"cannot listen on port {port} of {address} ({setting}): {refused.Message}", refused);
+            throw new HostStartException($"cannot listen on port {port} of {address} ({setting}): {exception.Message}", exception);
         }
     }
 }

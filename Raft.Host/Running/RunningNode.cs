@@ -64,10 +64,10 @@ internal sealed class RunningNode
             {
                 await httpApi.StartAsync();
             }
-            catch (IOException refused)
+            catch (IOException exception)
             {
                 throw new HostStartException(
-                    $"failed to serve HTTP on {configuration.Host.Http} (host.http-url): {refused.Message}", refused);
+                    $"failed to serve HTTP on {configuration.Host.Http} (host.http-url): {exception.Message}", exception);
             }
 
             CoordinatedShutdown.Get(system).AddTask(
@@ -87,7 +87,7 @@ internal sealed class RunningNode
     }
 
     /// <summary>Returns whether the node of every group is running and has a known leader.</summary>
-    public async Task<bool> KnowsLeaderAsync()
+    public async Task<bool> HasLeaderAsync()
     {
         try
         {

@@ -109,17 +109,17 @@ public sealed class KnownServersTests
     [Theory]
     [InlineData(2UL, 9)]
     [InlineData(1UL, 4)]
-    public void Leader_of_another_group_or_older_term_is_adopted_only_if_known_members_stay_silent(ulong identity, long term)
+    public void Leader_of_another_group_or_older_term_is_adopted_only_if_known_members_stop_responding(ulong identity, long term)
     {
         const string Member = "akka.tcp://raft@n4:1";
-        var known = Statuses.Of("n4", RaftRole.Leader, 5) with { Identity = new GroupIdentity(1) };
+        var memberStatus = Statuses.Of("n4", RaftRole.Leader, 5) with { Identity = new GroupIdentity(1) };
         var other = Statuses.Of("n1", RaftRole.Leader, term) with { Identity = new GroupIdentity(identity) };
-        _servers.RecordStatus(Member, known, default);
+        _servers.RecordStatus(Member, memberStatus, default);
         foreach (var seconds in new[] { 60, 120 })
         {
             _servers.RecordStatus(Contacts[0], other, TimeSpan.FromSeconds(seconds));
             Assert.Equal(Member, _servers.Leader);
-            _servers.RecordStatus(Member, known, TimeSpan.FromSeconds(seconds));
+            _servers.RecordStatus(Member, memberStatus, TimeSpan.FromSeconds(seconds));
         }
 
         _servers.RecordStatus(Contacts[0], other, TimeSpan.FromSeconds(180));

@@ -416,11 +416,11 @@ public sealed class RaftClientTests : Akka.TestKit.Xunit2.TestKit
         var group = new RaftGroup<byte[], long>(new RaftClient(Start(exactlyOnce: false)));
         var apply = group.ApplyAsync([1]);
         (await NextRequestAsync()).Respond(new Applied(1, 1, "a text"));
-        var wrong = await Assert.ThrowsAsync<RaftRequestException>(() => apply);
-        Assert.Equal(Outcome.Done, wrong.Outcome);
-        Assert.True(wrong.IsPermanent);
+        var exception = await Assert.ThrowsAsync<RaftRequestException>(() => apply);
+        Assert.Equal(Outcome.Done, exception.Outcome);
+        Assert.True(exception.IsPermanent);
         Assert.Equal(
-            "the result is a System.String, but the caller expects a System.Int64; the command was applied", wrong.Message);
+            "the result is a System.String, but the caller expects a System.Int64; the command was applied", exception.Message);
 
         apply = group.ApplyAsync([1]);
         (await NextRequestAsync()).Respond(new Applied(2, 1, null));

@@ -64,7 +64,7 @@ public sealed class DictionaryTests : IDisposable
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task GetAllAsync_returns_a_consistent_view_although_keys_change_between_pages(bool isCompacted)
+    public async Task GetAllAsync_returns_a_consistent_view_when_keys_change_between_pages(bool isCompacted)
     {
         var (large, reads) = (new string('x', 40_000), 0);
         Commit(("a", large), ("b", "old"), ("y", large), ("z", "old"));

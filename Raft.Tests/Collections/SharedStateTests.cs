@@ -66,9 +66,9 @@ public sealed class SharedStateTests(CollectionsGroup group) : IClassFixture<Col
     {
         var settings = group.Open<string>("settings");
         ConcurrentQueue<string>[] seen = [new(), new(), new()];
-        foreach (var (server, own) in seen.Index())
+        foreach (var (server, changes) in seen.Index())
         {
-            Monitor(server).OnChange(shop => own.Enqueue($"{shop.Discount} {shop.Banner}"));
+            Monitor(server).OnChange(shop => changes.Enqueue($"{shop.Discount} {shop.Banner}"));
         }
 
         await BeginSaleAsync(settings);
@@ -76,8 +76,8 @@ public sealed class SharedStateTests(CollectionsGroup group) : IClassFixture<Col
         await settings.RemoveAsync("Shop:Discount");
         await settings.SetAsync("SHOP:banner", "Closed");
 
-        await EventuallyAsync(() => seen.All(static own => own.Contains("1 Closed")));
-        Assert.All(seen, static own => Assert.Equal(["20 Sale", "1 Sale", "1 Closed"], own));
+        await EventuallyAsync(() => seen.All(static changes => changes.Contains("1 Closed")));
+        Assert.All(seen, static changes => Assert.Equal(["20 Sale", "1 Sale", "1 Closed"], changes));
         await group.StopAsync(2);
         await group.StartAsync(2);
         Assert.Equal("Closed", group[2].GetRequiredService<IConfiguration>()["Shop:Banner"]);
@@ -110,7 +110,7 @@ public sealed class SharedStateTests(CollectionsGroup group) : IClassFixture<Col
     }
 
     [Fact]
-    public async Task Key_created_before_a_future_revocation_date_triggers_no_refresh()
+    public async Task Data_protection_key_created_before_a_future_revocation_date_triggers_no_refresh()
     {
         var stored = new ReplicatedDictionary<Guid, string>(group.Client(0), "revoked");
         var services = new ServiceCollection().AddLogging();

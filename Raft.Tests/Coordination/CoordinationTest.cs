@@ -67,12 +67,12 @@ public abstract class CoordinationTest
         {
             cancellationToken.ThrowIfCancellationRequested();
             await WaitForConnectionAsync(timeout, cancellationToken);
-            object? response;
+            object? result;
             lock (test._log)
             {
                 var now = test.Time.GetUtcNow().ToUnixTimeMilliseconds();
                 var bytes = CoordinationJson.Write(command);
-                response = test._coordinator.Apply(new Command(++test._index, 1, bytes, null, default, 0) { LogTime = now });
+                result = test._coordinator.Apply(new Command(++test._index, 1, bytes, null, default, 0) { LogTime = now });
             }
 
             if (ResponsesToLose > 0)
@@ -81,7 +81,7 @@ public abstract class CoordinationTest
                 throw NoResponse();
             }
 
-            return CoordinationJson.ReadResult((byte[])response!);
+            return CoordinationJson.ReadResult((byte[])result!);
         }
 
         public async Task<ResourceInfo> InspectAsync(string name, CancellationToken cancellationToken)

@@ -296,7 +296,7 @@ public sealed class CoordinatorTests
     }
 
     [Fact]
-    public void Holder_can_proclaim_a_value_until_its_grant_ends()
+    public void Lock_holder_can_publish_a_value_until_its_grant_ends()
     {
         EnterAll("a", "b");
         var token = Token(new Acquire("leader", "a", 1));
@@ -369,8 +369,8 @@ public sealed class CoordinatorTests
     [InlineData("""{"$type":"deleteEverything"}""")]
     public void Malformed_command_is_rejected(string text)
     {
-        var response = _coordinator.Apply(CommandOf(System.Text.Encoding.UTF8.GetBytes(text)));
-        Assert.IsType<Refused>(Read(response));
+        var result = _coordinator.Apply(CommandOf(System.Text.Encoding.UTF8.GetBytes(text)));
+        Assert.IsType<Refused>(Read(result));
     }
 
     /// <summary>
@@ -401,13 +401,13 @@ public sealed class CoordinatorTests
     public void Fencing_tokens_keep_increasing_across_repeated_group_losses()
     {
         var random = new Random(2);
-        var (last, known, backup) = (0L, new HashSet<long>(), StateMachineCheck.WriteSnapshot(_coordinator));
+        var (last, seenTokens, backup) = (0L, new HashSet<long>(), StateMachineCheck.WriteSnapshot(_coordinator));
         for (var step = 0; step < 20_000; step++)
         {
             _now += random.Next(500);
             Send(ReadCommand(AnyCommand(random)));
             var tokens = Names.SelectMany(name => Inspect(name).Holders).Select(static holder => holder.Token).ToArray();
-            Assert.All(tokens.Where(known.Add), token => Assert.True(token > last, $"{token} after {last}"));
+            Assert.All(tokens.Where(seenTokens.Add), token => Assert.True(token > last, $"{token} after {last}"));
             last = tokens.Append(last).Max();
             switch (random.Next(200))
             {
@@ -457,8 +457,8 @@ public sealed class CoordinatorTests
 
     private static CoordinationCommand ReadCommand(object bytes) => CoordinationJson.ReadCommand((byte[])bytes)!;
 
-    private static CoordinationResult Read(object? response) =>
-        JsonSerializer.Deserialize((byte[])response!, CoordinationJson.Default.CoordinationResult)!;
+    private static CoordinationResult Read(object? result) =>
+        JsonSerializer.Deserialize((byte[])result!, CoordinationJson.Default.CoordinationResult)!;
 
     private void Import(byte[] backup)
     {

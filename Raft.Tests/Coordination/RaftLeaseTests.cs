@@ -158,7 +158,7 @@ public sealed class RaftLeaseTests : CoordinationTest
     /// partition may still be about to request it.
     /// </summary>
     [Fact]
-    public async Task Resolver_lease_is_freed_after_the_delay_measured_from_its_last_use()
+    public async Task Split_brain_resolver_lease_is_freed_after_a_delay_measured_from_its_last_use()
     {
         var after = TimeSpan.FromSeconds(4);
         var first = new CoordinationClient(Connect(), Settings with { Address = "a" }, Time, CoordinationClient.NewName);
@@ -186,7 +186,7 @@ public sealed class RaftLeaseTests : CoordinationTest
     /// A member that has just acquired the lease is about to rely on it, as the surviving side of a network partition does.
     /// </summary>
     [Fact]
-    public async Task Just_acquired_resolver_lease_is_freed_only_after_the_full_delay()
+    public async Task Just_acquired_split_brain_resolver_lease_is_freed_only_after_the_full_delay()
     {
         var first = new CoordinationClient(Connect(), Settings with { Address = "a" }, Time, CoordinationClient.NewName);
         await using var second = ClientOf(Connect(), "b");

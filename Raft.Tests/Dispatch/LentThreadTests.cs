@@ -33,7 +33,7 @@ public sealed class LentThreadTests
     /// Many slow work items could occupy a borrowed thread unnoticed, because each is shorter than the watchdog's timeout.
     /// </summary>
     [Fact]
-    public void Work_that_exceeds_its_estimate_ends_borrowing_for_the_chain()
+    public void Work_that_exceeds_its_time_estimate_stops_later_work_from_borrowing_the_thread()
     {
         InChain(() =>
         {
@@ -45,7 +45,7 @@ public sealed class LentThreadTests
     }
 
     [Fact]
-    public void Thread_is_lent_for_one_chain_only()
+    public void Thread_lent_during_one_work_chain_is_not_lent_during_the_next()
     {
         InChain(static () => WorkChain.Lend(static () => { }));
         InChain(() => WorkChain.TryAdd(Work(), new FakeDedicatedThreads("journal", Write, _steps)));
@@ -85,9 +85,9 @@ public sealed class LentThreadTests
 
     private static ActionRunnable Work(Action? work = null) => new(work ?? (static () => { }));
 
-    private sealed class FakeDedicatedThreads(string name, TimeSpan? loan, ConcurrentQueue<string> steps) : IDedicatedThreads
+    private sealed class FakeDedicatedThreads(string name, TimeSpan? borrowTime, ConcurrentQueue<string> steps) : IDedicatedThreads
     {
-        public TimeSpan? BorrowTime => loan;
+        public TimeSpan? BorrowTime => borrowTime;
 
         public TimeSpan Duration { get; init; }
 

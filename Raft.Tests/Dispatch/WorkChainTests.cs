@@ -73,7 +73,7 @@ public sealed class WorkChainTests : IAsyncLifetime
     /// Waking the leader's journal thread takes longer than sending to the followers, so the sends run first.
     /// </summary>
     [Fact]
-    public async Task Disk_thread_is_woken_after_the_rest_of_the_chain_has_run()
+    public async Task Journal_thread_is_woken_only_after_the_short_follow_up_work_has_run()
     {
         var (first, second, journal) = (Start(Chained), Start(Chained), Start("one-chained-thread"));
         var isLast = false;

@@ -51,7 +51,7 @@ public sealed class StateStreamTests
     }
 
     [Fact]
-    public void Slow_snapshot_sends_a_partial_chunk()
+    public void State_transfer_sends_a_partial_chunk_when_reading_the_snapshot_is_slow()
     {
         var (now, view) = (TimeSpan.Zero, new StreamSnapshot(static stream => stream.WriteByte(1)));
         using var outgoing = new OutgoingState(Header, 1, [1], view, chunkBytes: 1000, window: 1, () => now += Milliseconds(60));
@@ -62,7 +62,7 @@ public sealed class StateStreamTests
     }
 
     [Fact]
-    public void Bookmark_encoding_is_pinned_and_corruption_is_detected()
+    public void On_disk_state_bookmark_has_a_pinned_encoding_and_detects_corruption()
     {
         var bookmark = new Bookmark(new GroupIdentity(7), 300, 5, 2, 40);
         var bytes = bookmark.Write(new SessionTable(new PayloadCodec([])));

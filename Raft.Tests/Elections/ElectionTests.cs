@@ -82,7 +82,7 @@ public sealed partial class ElectionTests(ITestOutputHelper output) : GroupTest(
                 Servers.Where(server => server != currentLeader)
                     .SelectMany(server => new[] { $"heartbeat-{server.Id}-{newTerm}", $"replicator-{server.Id}-{newTerm}" })
                     .Order(StringComparer.Ordinal),
-                names.Select(static name => Secret().Replace(name, "-")));
+                names.Select(static name => RandomToken().Replace(name, "-")));
             Assert.All(Servers.Where(server => server != currentLeader), server => Assert.Empty(ActorsOf(server)));
         });
     }
@@ -168,5 +168,5 @@ public sealed partial class ElectionTests(ITestOutputHelper output) : GroupTest(
     }
 
     [GeneratedRegex("-[0-9a-f]{16}-")]
-    private static partial Regex Secret();
+    private static partial Regex RandomToken();
 }

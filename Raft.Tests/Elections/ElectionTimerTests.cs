@@ -16,7 +16,7 @@ public sealed class ElectionTimerTests
     }
 
     [Fact]
-    public void Contact_resets_the_deadline_with_the_same_randomized_timeout()
+    public void Leader_contact_resets_the_election_deadline_with_the_same_randomized_timeout()
     {
         var timer = new ElectionTimer(new Random(1));
         var wait = timer.Start(Milliseconds(1000), Milliseconds(100));

@@ -9,15 +9,15 @@ namespace Raft.Tests.Elections;
 public sealed class LeadershipTransferTests
 {
     [Fact]
-    public void Server_with_the_longest_log_is_chosen() =>
+    public void Server_with_the_longest_log_is_chosen_as_the_transfer_target() =>
         Assert.Equal(Server2, LeadershipTransfer.Choose([(Server1, 7, true), (Server2, 9, true), (Server3, 8, true)]));
 
     [Fact]
-    public void First_server_is_chosen_on_a_tie() =>
+    public void First_server_is_chosen_as_the_transfer_target_on_a_tie() =>
         Assert.Equal(Server1, LeadershipTransfer.Choose([(Server1, 9, true), (Server2, 9, true)]));
 
     [Fact]
-    public void Unresponsive_server_is_not_chosen()
+    public void Unresponsive_server_is_not_chosen_as_the_transfer_target()
     {
         Assert.Equal(Server1, LeadershipTransfer.Choose([(Server1, 7, true), (Server2, 9, false)]));
         Assert.Equal(default, LeadershipTransfer.Choose([(Server2, 9, false)]));

@@ -62,11 +62,11 @@ internal sealed class FileFuzz(Action<string> report)
 
     private static (string End, string Words) Run(Random random, StoredFiles kind, string root)
     {
-        var (files, hit, description) = FileDamage.Apply(random, kind.Files);
+        var (files, affectedFiles, description) = FileDamage.Apply(random, kind.Files);
         if (random.Next(4) == 0)
         {
             var (twice, second, more) = FileDamage.Apply(random, files);
-            (files, hit, description) = (twice, $"{hit} {second}", $"{description}; {more}");
+            (files, affectedFiles, description) = (twice, $"{affectedFiles} {second}", $"{description}; {more}");
         }
 
         description = $"{kind.Name}: {description}";
@@ -74,7 +74,7 @@ internal sealed class FileFuzz(Action<string> report)
         var before = GC.GetAllocatedBytesForCurrentThread();
         try
         {
-            var read = Read(kind, root);
+            var inspectionError = Read(kind, root);
             if (!Same(files, StoredFiles.Capture(root)))
             {
                 return ("WRONG: inspection changed a file", description);
@@ -88,10 +88,10 @@ internal sealed class FileFuzz(Action<string> report)
             return (allocated > MaxAllocatedBytes ? $"WRONG: {allocated} bytes were allocated"
                 : !isUnchanged ? $"WRONG: a refused start changed a file: {startError}"
                 : startError is null && rows.IsEmpty && HasNoJournal(files) ? "starts empty, because no journal file is left"
-                : (read is null) != (startError is null)
-                    ? $"WRONG: inspection reported '{read}', but the start reported '{startError}'"
+                : (inspectionError is null) != (startError is null)
+                    ? $"WRONG: inspection reported '{inspectionError}', but the start reported '{startError}'"
                 : startError is not null ? "refused"
-                : Classify(kind, hit, rows), description);
+                : Classify(kind, affectedFiles, rows), description);
         }
         catch (Exception unexpected)
         {
@@ -155,7 +155,7 @@ internal sealed class FileFuzz(Action<string> report)
         return null;
     }
 
-    private static string Classify(StoredFiles kind, string hit, ImmutableArray<JournalRow> rows)
+    private static string Classify(StoredFiles kind, string affectedFiles, ImmutableArray<JournalRow> rows)
     {
         for (var at = 0; at < rows.Length; at++)
         {
@@ -168,9 +168,9 @@ internal sealed class FileFuzz(Action<string> report)
         }
 
         // If the "confirmed" file, which records the last acknowledged event, is damaged too, lost events cannot be detected.
-        var isKnown = !hit.Contains(ConfirmedMark.FileName, StringComparison.Ordinal);
+        var isLossDetectable = !affectedFiles.Contains(ConfirmedMark.FileName, StringComparison.Ordinal);
         return rows.Length < kind.Confirmed
-            && isKnown ? $"WRONG: read {rows.Length} events, but {kind.Confirmed} are known to be acknowledged"
+            && isLossDetectable ? $"WRONG: read {rows.Length} events, but {kind.Confirmed} are known to be acknowledged"
             : rows.Length < kind.Rows.Length ? "undetectably truncated"
             : "intact";
     }

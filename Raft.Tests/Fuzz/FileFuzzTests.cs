@@ -16,7 +16,7 @@ public sealed class FileFuzzTests(ITestOutputHelper output)
     {
         var arguments = Environment.GetEnvironmentVariable("RAFT_FILE_FUZZ")?.Split(' ')
             .Select(static word => int.Parse(word, CultureInfo.InvariantCulture)).ToArray();
-        var count = arguments is [var given, ..] ? given : 200;
+        var count = arguments is [var requestedCount, ..] ? requestedCount : 200;
         var seed = arguments is [_, var first] ? first : TestSeed.Value;
         var failures = new List<string>();
         var fuzz = new FileFuzz(failures.Add);

@@ -9,7 +9,7 @@ public sealed class HealthRulesTests
     private static RaftStatus Status => HttpApiFixture.Status with { LastLogIndex = 100, CommitIndex = 100, LastApplied = 100 };
 
     [Fact]
-    public void Lag_report_names_followers_and_unapplied_entries_beyond_the_threshold()
+    public void Replication_health_reports_lagging_followers_and_unapplied_entries_above_the_threshold()
     {
         var status = Status with
         {

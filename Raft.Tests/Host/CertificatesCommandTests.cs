@@ -27,11 +27,11 @@ public sealed class CertificatesCommandTests : IDisposable
         {
             using var certificate = X509CertificateLoader.LoadPkcs12FromFile(_directory[$"{name}/{name}.pfx"], string.Empty);
             Assert.True(certificate.HasPrivateKey);
-            var holder = CertificateIdentity.Of(certificate, []);
-            Assert.Equal([uri], (name == "app" ? holder.Clients : holder.Servers).AsEnumerable());
-            Assert.Single(holder.Servers.Concat(holder.Clients));
-            Assert.All(hosts, host => Assert.True(holder.MatchesHost(host)));
-            Assert.False(holder.MatchesHost("elsewhere.example"));
+            var identity = CertificateIdentity.Of(certificate, []);
+            Assert.Equal([uri], (name == "app" ? identity.Clients : identity.Servers).AsEnumerable());
+            Assert.Single(identity.Servers.Concat(identity.Clients));
+            Assert.All(hosts, host => Assert.True(identity.MatchesHost(host)));
+            Assert.False(identity.MatchesHost("elsewhere.example"));
             Assert.True(IsIssuedBy(certificate, authority));
             Assert.InRange(certificate.NotAfter - DateTime.Now, TimeSpan.FromDays(9.9), TimeSpan.FromDays(10));
             using var pem = X509Certificate2.CreateFromPemFile(
@@ -83,8 +83,8 @@ public sealed class CertificatesCommandTests : IDisposable
         IEnumerable<string> GroupsOf(string name)
         {
             using var certificate = X509CertificateLoader.LoadPkcs12FromFile(_directory[$"{name}/{name}.pfx"], string.Empty);
-            var holder = CertificateIdentity.Of(certificate, []);
-            return holder.Servers.Concat(holder.Clients).Where(owner => owner.Name == name).Select(static owner => owner.Group);
+            var identity = CertificateIdentity.Of(certificate, []);
+            return identity.Servers.Concat(identity.Clients).Where(owner => owner.Name == name).Select(static owner => owner.Group);
         }
     }
 

@@ -61,9 +61,9 @@ public sealed class GroupHistoryTests : Akka.TestKit.Xunit2.TestKit
         history.Tell(
             HttpApiFixture.Status with { ServerId = new ServerId("n2"), Role = RaftRole.Leader, CommitIndex = 9 }, leader);
         history.Tell(GetHistory.Instance, TestActor);
-        var known = ExpectMsg<GroupHistory>();
-        Assert.Equal(("n1", "n2"), (known.Own!.ServerId.Value, known.Leader!.ServerId.Value));
-        Assert.Equal(["n3 stopped responding", "n2 became leader in term 3"], known.Events.Select(static one => one.Text));
+        var recorded = ExpectMsg<GroupHistory>();
+        Assert.Equal(("n1", "n2"), (recorded.Own!.ServerId.Value, recorded.Leader!.ServerId.Value));
+        Assert.Equal(["n3 stopped responding", "n2 became leader in term 3"], recorded.Events.Select(static groupEvent => groupEvent.Text));
 
         // The leader's status is dropped once the leader stops responding.
         time.Advance(GroupHistory.Interval * 2);

@@ -100,11 +100,11 @@ public sealed class HttpFailureTests
     [Fact]
     public void Test_data_covers_every_RaftFailure_type()
     {
-        var known = Failures.Select(static row => ((object[])row)[0].GetType()).ToHashSet();
+        var coveredTypes = Failures.Select(static row => ((object[])row)[0].GetType()).ToHashSet();
 
         Assert.All(
             typeof(RaftFailure).Assembly.GetTypes().Where(static type => type.IsSubclassOf(typeof(RaftFailure))),
-            type => Assert.Contains(type, known));
+            type => Assert.Contains(type, coveredTypes));
     }
 
     [Theory]

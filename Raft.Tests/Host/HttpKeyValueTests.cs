@@ -258,19 +258,19 @@ public sealed class HttpKeyValueTests
     [Fact]
     public async Task Node_is_not_ready_when_leaderless_recovering_not_serving_or_unresponsive()
     {
-        object? result = HttpApiFixture.Status with { LeaderId = default };
+        object? nodeResponse = HttpApiFixture.Status with { LeaderId = default };
         await using var fixture = await HttpApiFixture.StartAsync(
-            _ => result, static settings => settings with { RequestTimeout = TimeSpan.FromMilliseconds(300) });
+            _ => nodeResponse, static settings => settings with { RequestTimeout = TimeSpan.FromMilliseconds(300) });
 
         using var withoutLeader = await fixture.Client.GetAsync("/health/ready");
-        result = HttpApiFixture.Status with { Role = RaftRole.Recovering };
+        nodeResponse = HttpApiFixture.Status with { Role = RaftRole.Recovering };
         using var recovering = await fixture.Client.GetAsync("/health/ready");
-        result = HttpApiFixture.Status with { NotServing = "it has no state" };
+        nodeResponse = HttpApiFixture.Status with { NotServing = "it has no state" };
         using var withoutState = await fixture.Client.GetAsync("/health/ready");
         var status = await Json(await fixture.Client.GetAsync("/status"));
-        result = new Unavailable("restarts");
+        nodeResponse = new Unavailable("restarts");
         using var unavailable = await fixture.Client.GetAsync("/health/ready");
-        result = null;
+        nodeResponse = null;
         using var silent = await fixture.Client.GetAsync("/health/ready");
 
         Assert.All([withoutLeader, recovering, withoutState, unavailable, silent], static response =>

@@ -30,7 +30,7 @@ public sealed class HttpLockTests : IAsyncLifetime
     public async Task DisposeAsync() => await _host.DisposeAsync();
 
     [Fact]
-    public async Task Client_that_gives_up_releases_a_hold_whose_response_was_lost()
+    public async Task Client_that_stops_trying_releases_a_lock_whose_grant_response_was_lost()
     {
         using var client = new HttpClient(new DropFirstResponseHandler());
         var held = new HttpLock(client, [_host.Client.BaseAddress!], "job", TimeSpan.FromHours(1));
@@ -258,11 +258,11 @@ public sealed class HttpLockTests : IAsyncLifetime
 
     private Func<IRaftRequest, object?> Locks()
     {
-        var response = HttpApiFixture.UnreplicatedHandler(new Coordinator(), () => Volatile.Read(ref _logTime));
+        var handler = HttpApiFixture.UnreplicatedHandler(new Coordinator(), () => Volatile.Read(ref _logTime));
         return request =>
             request is Apply { Command: byte[] bytes } && bytes.AsSpan().IndexOf(Encoding.UTF8.GetBytes(OverloadMarker)) >= 0
                 ? new Overloaded(1, TimeSpan.FromSeconds(1))
-                : response(request);
+                : handler(request);
     }
 
     private async Task<(int Exit, string Error)> RunAsync(params string[] arguments)

@@ -38,7 +38,7 @@ public sealed class HttpMemoryTests
     {
         var budget = new MemoryBudget(MiB);
         var memory = new RequestMemory(budget);
-        memory.Reserve(RequestMemory.FreeBytes);
+        memory.Reserve(RequestMemory.UnchargedBytes);
         Assert.Equal(MiB, budget.Free);
         memory.Reserve(100 * KiB);
         memory.Reserve(300 * KiB);

@@ -42,7 +42,7 @@ public sealed class LoadBalancedGroupTests(LoadBalancedGroupTests.Deployment dep
     }
 
     [Fact]
-    public async Task Bundle_through_the_proxy_fails_instead_of_mixing_servers()
+    public async Task Diagnostic_bundle_through_a_proxy_fails_instead_of_mixing_data_of_several_servers()
     {
         var (code, _, error) = await RunAsync("collections", "bundle", _directory["bundle.zip"]);
 

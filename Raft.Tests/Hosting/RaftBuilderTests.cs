@@ -277,8 +277,8 @@ public sealed class RaftBuilderTests : IDisposable
 
         var report = await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync();
 
-        Assert.Equal(["raft-locks-ready"], report.Entries.Where(static one => one.Value.Status != HealthStatus.Healthy).Select(
-            static one => one.Key));
+        Assert.Equal(["raft-locks-ready"], report.Entries.Where(static entry => entry.Value.Status != HealthStatus.Healthy).Select(
+            static entry => entry.Key));
     }
 
     /// <summary>

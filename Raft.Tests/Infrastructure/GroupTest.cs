@@ -183,10 +183,10 @@ public abstract class GroupTest : IDisposable
     /// <summary>Creates the header of a message to a running server from another member of its group.</summary>
     private protected async Task<PeerHeader> HeaderTo(TestServer receiver, ServerId from, long term)
     {
-        var known = await StatusOf(receiver);
+        var receiverStatus = await StatusOf(receiver);
         return new PeerHeader(ProtocolVersion.Current, "test", from, receiver.Id, term)
         {
-            Identity = new PeerIdentity(known.Identity, known.Configuration.Find(from)?.Journal ?? default, known.Journal),
+            Identity = new PeerIdentity(receiverStatus.Identity, receiverStatus.Configuration.Find(from)?.Journal ?? default, receiverStatus.Journal),
         };
     }
 

@@ -51,14 +51,14 @@ public abstract class MembershipTest(ITestOutputHelper output) : GroupTest(outpu
     {
         foreach (var server in servers.Length == 0 ? [.. Servers] : servers)
         {
-            var known = await ConfigurationAt(server);
+            var info = await ConfigurationAt(server);
             Assert.Equal(
                 members,
                 string.Join(
                     ' ',
-                    known.Configuration.Servers.Select(
+                    info.Configuration.Servers.Select(
                         static member => member.Id + (member.Suffrage == Suffrage.Nonvoter ? "?" : string.Empty))));
-            Assert.True(known.IsCommitted);
+            Assert.True(info.IsCommitted);
         }
     });
 

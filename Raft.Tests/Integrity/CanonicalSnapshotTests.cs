@@ -86,7 +86,7 @@ public sealed class CanonicalSnapshotTests
     }
 
     [Fact]
-    public void Partition_hash_ignores_the_outgoing_copy_and_an_unknown_last_index()
+    public void Partition_hash_ignores_slot_data_buffered_for_a_move_and_a_missing_LastIndex()
     {
         var (partition, restored) = (NewPartition(1), NewPartition());
         Apply(partition, 2, Toggle(1, 1));

@@ -35,7 +35,7 @@ public sealed class CheckRulesTests
     [InlineData("a b -i", 2, CheckOutcome.Outvoted, "OA.")]
     [InlineData("a b -", 2, CheckOutcome.NoMajority, "DD.")]
     [InlineData("a a b", 3, CheckOutcome.Outvoted, "AAO")]
-    public void State_hashes_determine_the_outcome_of_the_check_and_of_each_replica(
+    public void State_hashes_determine_the_outcome_of_a_consistency_check_and_of_each_replica(
         string members, int source, CheckOutcome outcome, string replicas)
     {
         var check = Decide(members, source);
@@ -53,7 +53,7 @@ public sealed class CheckRulesTests
         Assert.Equal(staysCopy, Decide(members, 0).Replicas[2].IsCopy);
 
     [Fact]
-    public void Summary_names_the_last_agreement_and_the_first_difference() =>
+    public void Consistency_check_summary_gives_the_indexes_of_the_difference_and_the_last_agreement() =>
         Assert.Contains("n3 differed from that of n1, n2 at index 90, and last agreed at index 40", Decide("a a b", 0).Summary);
 
     private static ConsistencyCheck Decide(string words, int source)

@@ -33,7 +33,7 @@ public sealed class ConsistencyCheckTests(ITestOutputHelper output) : IntegrityT
     }
 
     [Fact]
-    public async Task Isolated_replica_serves_no_read_watch_or_export_and_still_counts_for_the_majority()
+    public async Task Diverged_replica_serves_no_read_watch_or_export_but_still_counts_toward_the_quorum()
     {
         Integrity = Integrity with { MaxRepairs = 1 };
         var (leader, follower, other) = await StartThree();
@@ -57,7 +57,7 @@ public sealed class ConsistencyCheckTests(ITestOutputHelper output) : IntegrityT
     }
 
     [Fact]
-    public async Task Outvoted_replica_that_restarts_without_a_leader_stays_isolated()
+    public async Task Outvoted_replica_that_restarts_without_a_leader_stays_out_of_service()
     {
         var (leader, follower, other) = await StartThree();
         leader.Snapshots.OnSave = static _ => throw new IOException("the disk is full");
@@ -75,7 +75,7 @@ public sealed class ConsistencyCheckTests(ITestOutputHelper output) : IntegrityT
     }
 
     [Fact]
-    public async Task Outvoted_mark_written_for_another_journal_is_ignored()
+    public async Task Persisted_outvoted_flag_is_ignored_if_it_belongs_to_another_journal()
     {
         var outvoted = new StateIsolated("it differed", 1_000_000) { Term = 1, Journal = new JournalIdentity(7) };
         new ReplicaFiles(PathOf(Id(1))).WriteMarks(ReplicaMarks.None with { Outvoted = outvoted });
@@ -158,7 +158,7 @@ public sealed class ConsistencyCheckTests(ITestOutputHelper output) : IntegrityT
     }
 
     [Fact]
-    public async Task Source_that_is_behind_the_compacted_log_does_not_outvote_other_replicas()
+    public async Task Repair_source_that_is_behind_the_compacted_log_does_not_outvote_other_replicas()
     {
         TrailingEntries = 0;
         var (leader, follower, source) = await StartThree();

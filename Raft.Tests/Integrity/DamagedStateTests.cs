@@ -104,7 +104,7 @@ public sealed class DamagedStateTests(ITestOutputHelper output) : IntegrityTest(
     }
 
     [Fact]
-    public async Task Replica_whose_state_cannot_be_quarantined_stays_isolated_until_the_state_is_deleted()
+    public async Task Replica_whose_state_cannot_be_quarantined_stays_out_of_service_until_it_is_deleted()
     {
         var (_, follower) = await StartWithState();
         File.WriteAllText(PathOf(follower.Id, ReplicaFiles.Quarantine), "a file in the way");

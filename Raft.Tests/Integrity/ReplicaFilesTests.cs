@@ -31,7 +31,7 @@ public sealed class ReplicaFilesTests : IDisposable
     }
 
     [Fact]
-    public void Marks_round_trip_and_a_corrupt_marks_file_flags_the_state_as_a_copy()
+    public void Integrity_flags_round_trip_and_a_corrupt_flags_file_marks_the_state_as_a_copy()
     {
         var files = new ReplicaFiles(_directory["n1"]);
         var marks = new ReplicaMarks(false, new StateIsolated("why", 7) { Term = 2, Journal = new JournalIdentity(3) }, true);

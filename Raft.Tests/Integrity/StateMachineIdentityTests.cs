@@ -39,15 +39,15 @@ public sealed class StateMachineIdentityTests(ITestOutputHelper output) : Integr
             (true, 0, nameof(RenamedBalanceMachine)), (status.LeaderId.IsNone, status.LastApplied, status.Build?.StateMachine));
         await StopAsync(this[3]);
         var renamed = StartServer(settings with { StateMachineName = nameof(BalanceMachine) });
-        await AwaitStatus(renamed, own => own.LastApplied >= applied.Index);
+        await AwaitStatus(renamed, current => current.LastApplied >= applied.Index);
     }
 
     [Fact]
-    public async Task Leader_status_shows_the_build_and_runtime_of_each_server()
+    public async Task Leader_status_shows_the_application_version_and_runtime_of_each_server()
     {
         var (leader, _, _) = await StartThree();
 
-        var status = await AwaitStatus(leader, static own => own.Followers.All(static follower => follower.Build is not null));
+        var status = await AwaitStatus(leader, static current => current.Followers.All(static follower => follower.Build is not null));
 
         Assert.All(status.Followers, follower => Assert.Equal(status.Build, follower.Build));
         Assert.StartsWith("Raft.Tests ", status.Build!.Build, StringComparison.Ordinal);

@@ -66,7 +66,7 @@ public sealed class ConfigurationHistoryTests
     }
 
     [Fact]
-    public void Commit_discards_only_configurations_that_truncation_cannot_restore()
+    public void Commit_and_compaction_keep_the_configurations_that_truncation_can_restore()
     {
         Append(1, 3);
         Append(5, 4);

@@ -43,8 +43,8 @@ public sealed class LostDiskTests(ITestOutputHelper output) : MembershipTest(out
         await Eventually(async () =>
         {
             var now = await ConfigurationAt(leader);
-            var known = now.Configuration.Find(truncated.Id)!;
-            Assert.Equal((Suffrage.Voter, journal), (known.Suffrage, known.Journal));
+            var member = now.Configuration.Find(truncated.Id)!;
+            Assert.Equal((Suffrage.Voter, journal), (member.Suffrage, member.Journal));
 
             // One configuration entry demoted the server, and another promoted it again.
             Assert.True(now.Index >= before.Index + 2, $"{now.Index}");

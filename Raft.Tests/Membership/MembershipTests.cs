@@ -85,10 +85,10 @@ public sealed class MembershipTests(ITestOutputHelper output) : MembershipTest(o
         await Eventually(async () => Assert.Equal((await StatusOf(leader)).LastLogIndex, (await StatusOf(leader)).DurableIndex));
         await StopAsync(leader);
         Network.Heal();
-        var again = StartServer(leader.Settings);
+        var restarted = StartServer(leader.Settings);
         await Apply(await LeaderAmong(other), "a");
         await AwaitCommittedMembers(other.Id.Value);
-        Assert.Equal(RaftRole.Follower, (await StatusOf(again)).Role);
+        Assert.Equal(RaftRole.Follower, (await StatusOf(restarted)).Role);
         Assert.All(
             removal.Responses,
             static response => Assert.Equal(Outcome.Unknown, Assert.IsAssignableFrom<RaftFailure>(response).Outcome));
@@ -117,7 +117,7 @@ public sealed class MembershipTests(ITestOutputHelper output) : MembershipTest(o
         StartGroup(3);
         await Leader();
         await Change(new AddVoter(Id(2), AddressOf(2)));
-        Assert.All(await Task.WhenAll(Servers.Select(ConfigurationAt)), static known => Assert.Equal(1, known.Index));
+        Assert.All(await Task.WhenAll(Servers.Select(ConfigurationAt)), static info => Assert.Equal(1, info.Index));
     }
 
     [Fact]
@@ -197,9 +197,9 @@ public sealed class MembershipTests(ITestOutputHelper output) : MembershipTest(o
         await Apply(leader, "b");
 
         // Removing a server that is still catching up fails the pending AddVoter request.
-        var again = Send(leader, string.Empty, new AddVoter(Id(2), AddressOf(2)));
+        var addingAgain = Send(leader, string.Empty, new AddVoter(Id(2), AddressOf(2)));
         await Change(new RemoveServer(Id(2)));
-        Assert.Contains("removed before", ReasonOf(await ResponseTo(again)), StringComparison.Ordinal);
+        Assert.Contains("removed before", ReasonOf(await ResponseTo(addingAgain)), StringComparison.Ordinal);
         StartEmpty(2);
         await Change(new AddVoter(Id(2), AddressOf(2)));
         await AwaitConvergence();

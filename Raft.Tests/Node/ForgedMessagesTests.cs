@@ -174,7 +174,7 @@ public sealed class ForgedMessagesTests(ITestOutputHelper output) : ScenarioTest
             Assert.Equal((RaftRole.Leader, term, 0), (status.Role, status.Term, status.CommitIndex));
 
             // A genuine response still counts, and replication continues.
-            var probe = await Next<AppendEntries>(follower, static asked => asked.PrevLogIndex + asked.Entries.Length >= 2);
+            var probe = await Next<AppendEntries>(follower, static request => request.PrevLogIndex + request.Entries.Length >= 2);
             Accept(follower, probe);
             await Eventually(async () => Assert.Equal(2, (await StatusOf(leader)).CommitIndex));
         });
@@ -235,14 +235,14 @@ public sealed class ForgedMessagesTests(ITestOutputHelper output) : ScenarioTest
         yield return new AppendEntries(header, 1, long.MaxValue, 1, [], 1);
     }
 
-    private static IEnumerable<IPeerMessage> ForgedMessages(PeerHeader header, RaftStatus known, bool isFromLeader)
+    private static IEnumerable<IPeerMessage> ForgedMessages(PeerHeader header, RaftStatus status, bool isFromLeader)
     {
         var configuration = ConfigurationOf(3);
-        var entry = new LogEntry(known.CommitIndex, header.Term + 1, EntryKind.Noop, EncodedPayload.None, default, 0);
-        yield return new RequestPreVote(header, known.LastLogIndex - 1, 1);
+        var entry = new LogEntry(status.CommitIndex, header.Term + 1, EntryKind.Noop, EncodedPayload.None, default, 0);
+        yield return new RequestPreVote(header, status.LastLogIndex - 1, 1);
         yield return new RequestVote(header, 100, header.Term, LeadershipTransfer: true);
-        yield return new AppendEntries(header, 1, known.CommitIndex, header.Term - 1, [], known.CommitIndex);
-        yield return new AppendEntries(header, 1, known.CommitIndex - 1, header.Term, [entry], known.CommitIndex);
+        yield return new AppendEntries(header, 1, status.CommitIndex, header.Term - 1, [], status.CommitIndex);
+        yield return new AppendEntries(header, 1, status.CommitIndex - 1, header.Term, [entry], status.CommitIndex);
         yield return new RequestBootstrapVote(header, configuration);
         yield return new RequestBootstrap(header, configuration);
         yield return new BootstrapEntryWritten(header, configuration);
@@ -280,7 +280,7 @@ public sealed class ForgedMessagesTests(ITestOutputHelper output) : ScenarioTest
             {
                 yield return new InstallSnapshot(
                     header, 1,
-                    new SnapshotDescriptor(Math.Min(number, known.CommitIndex), header.Term - 1, configuration, 1, number, 0),
+                    new SnapshotDescriptor(Math.Min(number, status.CommitIndex), header.Term - 1, configuration, 1, number, 0),
                     0, new byte[5]);
             }
         }

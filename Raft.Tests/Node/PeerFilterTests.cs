@@ -63,22 +63,22 @@ public sealed class PeerFilterTests
     [Fact]
     public void Implausibly_high_term_is_rejected()
     {
-        var own = new LocalIdentity(default, HasEntries: true, Term: 7);
-        var step = ValidHeader with { Term = 7 + TermLimits.MaxIncrease };
+        var local = new LocalIdentity(default, HasEntries: true, Term: 7);
+        var highestAccepted = ValidHeader with { Term = 7 + TermLimits.MaxIncrease };
         Assert.Contains(
             "exceeds the highest valid term",
-            RejectionReasonFor(own with { HasEntries = false }, new Heartbeat(ValidHeader with { Term = long.MaxValue }, 1)),
+            RejectionReasonFor(local with { HasEntries = false }, new Heartbeat(ValidHeader with { Term = long.MaxValue }, 1)),
             StringComparison.Ordinal);
         Assert.Contains(
             "too far ahead of this server's term 7",
-            RejectionReasonFor(own, new Heartbeat(step with { Term = step.Term + 1 }, 1)),
+            RejectionReasonFor(local, new Heartbeat(highestAccepted with { Term = highestAccepted.Term + 1 }, 1)),
             StringComparison.Ordinal);
-        Assert.Null(RejectionReasonFor(own, new Heartbeat(step, 1)));
+        Assert.Null(RejectionReasonFor(local, new Heartbeat(highestAccepted, 1)));
 
         // An empty server cannot know how far its group's term has advanced.
         Assert.Null(
             RejectionReasonFor(
-                own with { HasEntries = false }, new Heartbeat(ValidHeader with { Term = TermLimits.MaxTerm }, 1)));
+                local with { HasEntries = false }, new Heartbeat(ValidHeader with { Term = TermLimits.MaxTerm }, 1)));
     }
 
     /// <summary>
@@ -124,7 +124,7 @@ public sealed class PeerFilterTests
     [Fact]
     public void Group_with_the_same_name_but_another_identity_is_rejected()
     {
-        var own = new LocalIdentity(new GroupIdentity(1), HasEntries: true);
+        var local = new LocalIdentity(new GroupIdentity(1), HasEntries: true);
         var foreign = ValidHeader with
         {
             Identity = new PeerIdentity(new GroupIdentity(2), new JournalIdentity(22), new JournalIdentity(11)),
@@ -137,7 +137,7 @@ public sealed class PeerFilterTests
             new VoteResponse(foreign, true),
         })
         {
-            Assert.Contains("another group of this name", RejectionReasonFor(own, message), StringComparison.Ordinal);
+            Assert.Contains("another group of this name", RejectionReasonFor(local, message), StringComparison.Ordinal);
         }
     }
 
@@ -151,13 +151,13 @@ public sealed class PeerFilterTests
     [InlineData(1, 0, false, false)]
     [InlineData(1, 0, true, true)]
     [InlineData(1, 1, false, true)]
-    public void Sender_with_another_group_kind_is_rejected(byte own, byte sender, bool hasGroupIdentity, bool isAccepted)
+    public void Sender_with_another_group_kind_is_rejected(byte localKind, byte senderKind, bool hasGroupIdentity, bool isAccepted)
     {
-        var header = ValidHeader with { Identity = ValidHeader.Identity! with { Kind = (GroupKind)sender } };
+        var header = ValidHeader with { Identity = ValidHeader.Identity! with { Kind = (GroupKind)senderKind } };
         var entries = new AppendEntries(header, 1, 0, 0, [], 0);
         var local = new LocalIdentity(hasGroupIdentity ? ValidHeader.Identity.Group : default, HasEntries: hasGroupIdentity);
 
-        var refusal = new PeerFilter("test", Server1, (GroupKind)own).GetRejection(entries, Members, default, false, local);
+        var refusal = new PeerFilter("test", Server1, (GroupKind)localKind).GetRejection(entries, Members, default, false, local);
 
         Assert.Equal(isAccepted ? null : PeerRefusalKind.Group, refusal?.Kind);
     }
@@ -168,15 +168,15 @@ public sealed class PeerFilterTests
     [Fact]
     public void Sender_without_the_group_identity_may_send_responses_but_not_requests()
     {
-        var own = new LocalIdentity(new GroupIdentity(1), HasEntries: true);
+        var local = new LocalIdentity(new GroupIdentity(1), HasEntries: true);
         foreach (var header in new[]
         {
             ValidHeader with { Identity = null },
             ValidHeader with { Identity = new PeerIdentity(default, new JournalIdentity(22), default) },
         })
         {
-            Assert.Null(RejectionReasonFor(own, new AppendEntriesResponse(header, 1, true, 1, 0, 0)));
-            Assert.Null(RejectionReasonFor(own, new VoteResponse(header, true)));
+            Assert.Null(RejectionReasonFor(local, new AppendEntriesResponse(header, 1, true, 1, 0, 0)));
+            Assert.Null(RejectionReasonFor(local, new VoteResponse(header, true)));
             foreach (var message in new IPeerMessage[]
             {
                 new Heartbeat(header, 1),
@@ -187,7 +187,7 @@ public sealed class PeerFilterTests
             })
             {
                 Assert.Contains(
-                    "does not have this group's identity", RejectionReasonFor(own, message), StringComparison.Ordinal);
+                    "does not have this group's identity", RejectionReasonFor(local, message), StringComparison.Ordinal);
             }
         }
     }
@@ -205,8 +205,8 @@ public sealed class PeerFilterTests
     [Fact]
     public void Bootstrap_vote_request_is_accepted_even_from_a_nonmember()
     {
-        var own = new LocalIdentity(new GroupIdentity(1), HasEntries: true);
-        Assert.Null(RejectionReasonFor(own, new RequestBootstrapVote(NonMemberHeader, Members)));
+        var local = new LocalIdentity(new GroupIdentity(1), HasEntries: true);
+        Assert.Null(RejectionReasonFor(local, new RequestBootstrapVote(NonMemberHeader, Members)));
     }
 
     [Fact]
@@ -265,8 +265,8 @@ public sealed class PeerFilterTests
 
     private static PeerHeader NonMemberHeader => ValidHeader with { From = Server3 };
 
-    private string? RejectionReasonFor(LocalIdentity own, IPeerMessage message) =>
-        _filter.GetRejection(message, Members, default, hasLiveLeader: false, own)?.Reason;
+    private string? RejectionReasonFor(LocalIdentity local, IPeerMessage message) =>
+        _filter.GetRejection(message, Members, default, hasLiveLeader: false, local)?.Reason;
 
     private string? RejectionReason(PeerHeader header) =>
         _filter.GetRejection(new Heartbeat(header, 1), Members, default, hasLiveLeader: false, default)?.Reason;

@@ -24,7 +24,7 @@ public sealed class ResponseTests(ITestOutputHelper output) : GroupTest(output, 
         var requests = await FloodWith(leader, () => Network.Isolate(leader.Id));
         await LeaderAmong([.. Servers.Where(server => server != leader)]);
         Network.Heal();
-        await Check(requests);
+        await AssertOneAccurateResponseEach(requests);
         Assert.Contains(requests, static request => request.Response.Result is LeadershipLost);
     }
 
@@ -41,7 +41,7 @@ public sealed class ResponseTests(ITestOutputHelper output) : GroupTest(output, 
         var requests = await FloodWith(leader, () => leader.Journal.Break(fault));
         await LeaderAmong([.. Servers.Where(server => server != leader)]);
         leader.Journal.Heal();
-        await Check(requests);
+        await AssertOneAccurateResponseEach(requests);
     }
 
     [Fact]
@@ -76,7 +76,7 @@ public sealed class ResponseTests(ITestOutputHelper output) : GroupTest(output, 
         await shutdown;
         await AwaitServerTerminated(leader);
         StartServer(leader.Settings);
-        await Check(requests);
+        await AssertOneAccurateResponseEach(requests);
     }
 
     /// <summary>
@@ -118,7 +118,7 @@ public sealed class ResponseTests(ITestOutputHelper output) : GroupTest(output, 
         return Task.CompletedTask;
     });
 
-    private async Task Check(ImmutableArray<TrackedRequest> requests)
+    private async Task AssertOneAccurateResponseEach(ImmutableArray<TrackedRequest> requests)
     {
         await WaitForAllResponses(requests);
         var commands = requests.Where(static (_, number) => number % 10 < 7).ToArray();

@@ -112,11 +112,11 @@ public sealed class PartitionFormatTests
     {
         var read = Array.ConvertAll(texts, static text => PartitionJson.Read<T>(Encoding.UTF8.GetBytes(text)));
 
-        Assert.Equal(texts, read.Select(static one => Encoding.UTF8.GetString(PartitionJson.Write(one))));
+        Assert.Equal(texts, read.Select(static value => Encoding.UTF8.GetString(PartitionJson.Write(value))));
         Assert.Equal(
             typeof(T).GetCustomAttributes<JsonDerivedTypeAttribute>().Select(static kind => kind.DerivedType)
                 .DefaultIfEmpty(typeof(T)),
-            read.Select(static one => one.GetType()));
+            read.Select(static value => value.GetType()));
     }
 
     private static void AssertSnapshotRoundTrips(IStateMachine machine, params string[] texts)

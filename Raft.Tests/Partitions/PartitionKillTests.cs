@@ -57,7 +57,7 @@ public sealed class PartitionKillTests(ITestOutputHelper output) : IDisposable
         {
             var runtime = application.Services.GetRequiredService<RaftRuntime>();
             _client = PartitionClient.Start(runtime.ActorSystem, runtime.ClientSettingsOf(Name) with { Timeout = WaitTimeout });
-            await AwaitAsync("begun", static map => map.Partitions.Count(static one => one.IsBootstrapped) == 16);
+            await AwaitAsync("begun", static map => map.Partitions.Count(static partition => partition.IsBootstrapped) == 16);
             var writers = Task.WhenAll(Enumerable.Range(0, Writers).Select(writer => Task.Run(() => WriteAsync(writer))));
             var rounds = Environment.GetEnvironmentVariable("RAFT_TEST_PARTITION_ROUNDS") ?? "1";
             for (var round = int.Parse(rounds, CultureInfo.InvariantCulture); round > 0; round--)
@@ -67,7 +67,7 @@ public sealed class PartitionKillTests(ITestOutputHelper output) : IDisposable
 
             _isStopping = true;
             await writers;
-            await CheckAsync();
+            await AssertWritesStoredOnceAsync();
         }
         finally
         {
@@ -125,8 +125,8 @@ public sealed class PartitionKillTests(ITestOutputHelper output) : IDisposable
 
         // Killing the leader of the partition map also kills the actors that plan and carry out slot moves. If no leader is
         // known at the moment, any server will do.
-        var mover = (await _client.MapGroup.RequestAsync<RaftStatus>(new GetStatus())).LeaderId;
-        var split = await KillDuringAsync(await _client.SplitAsync(source), mover.IsNone ? drained : mover.Value);
+        var mapLeader = (await _client.MapGroup.RequestAsync<RaftStatus>(new GetStatus())).LeaderId;
+        var split = await KillDuringAsync(await _client.SplitAsync(source), mapLeader.IsNone ? drained : mapLeader.Value);
         Assert.Equal(17, split.Owners.Distinct().Count());
 
         string? leader = null;
@@ -152,9 +152,9 @@ public sealed class PartitionKillTests(ITestOutputHelper output) : IDisposable
     /// Kills and restarts a server once the first key slots of a split or merge have moved, and waits until the remaining
     /// slots have moved too.
     /// </summary>
-    private async Task<PartitionMap> KillDuringAsync(PartitionMap ordered, string server)
+    private async Task<PartitionMap> KillDuringAsync(PartitionMap reshapingMap, string server)
     {
-        var slots = ordered.Reshaping!.Slots;
+        var slots = reshapingMap.Reshaping!.Slots;
         await AwaitAsync($"{server} is killed", map => (map.Reshaping?.Slots.Length ?? 0) < slots.Length);
         _group[server].Kill();
         _group[server].Start();
@@ -206,7 +206,7 @@ public sealed class PartitionKillTests(ITestOutputHelper output) : IDisposable
         }
     }
 
-    private async Task CheckAsync()
+    private async Task AssertWritesStoredOnceAsync()
     {
         var notes = await Task.WhenAll(Enumerable.Range(0, Slots.Count).Select(
             async slot => ((Notes)(await _client.ForSlot(slot).ReadAsync(new ReadNotes())).Result!).Keys));

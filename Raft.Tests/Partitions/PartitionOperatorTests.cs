@@ -148,8 +148,8 @@ public sealed class PartitionOperatorTests(ITestOutputHelper output) : IAsyncLif
     {
         var status = await AwaitAsync("readers/partitions", response => (bool?)response["isReshaping"] == false
             && !response.ToJsonString().Contains("\"begin\"", StringComparison.Ordinal)
-            && response["partitions"]!.AsArray().Select(static one => (int)one!["slots"]!).SequenceEqual(slots));
-        return [.. status["partitions"]!.AsArray().Select(static one => one!["id"]!.ToString())];
+            && response["partitions"]!.AsArray().Select(static partition => (int)partition!["slots"]!).SequenceEqual(slots));
+        return [.. status["partitions"]!.AsArray().Select(static partition => partition!["id"]!.ToString())];
     }
 
     private async Task<JsonNode> AwaitAsync(string path, Func<JsonNode, bool> condition)

@@ -132,8 +132,8 @@ public sealed class PlacementTests
     }
 
     private static bool AreBalanced(IEnumerable<string?> servers, int count) =>
-        !servers.Contains(null) && servers.CountBy(static server => server!).Select(static one => one.Value).ToList() is var all
-        && all.Count == count && all.Max() == all.Min();
+        !servers.Contains(null) && servers.CountBy(static server => server!).Select(static one => one.Value).ToList() is var counts
+        && counts.Count == count && counts.Max() == counts.Min();
 
     private void Start(PartitionPlan plan)
     {

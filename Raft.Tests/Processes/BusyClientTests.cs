@@ -41,7 +41,7 @@ public sealed class BusyClientTests(ITestOutputHelper output)
             await Task.WhenAll(Enumerable.Range(0, Commands).Select(_ => client.AddAsync("done", 1)));
             added += Commands;
             group.Log($"{Commands} commands took {round.Elapsed}");
-            Assert.All(held, static one => Assert.True(one!.IsHeld));
+            Assert.All(held, static heldLock => Assert.True(heldLock!.IsHeld));
         }
 
         Assert.Equal(added, await client.AddAsync("done", 0));

@@ -83,9 +83,9 @@ internal sealed class FencedLedger
 
     private static IEnumerable<string> ViolationsOf(KeyValuePair<Grant, (long From, long To)>[] grants)
     {
-        Array.Sort(grants, static (one, other) => one.Value.From.CompareTo(other.Value.From));
-        return grants.Zip(grants.Skip(1), static (one, next) =>
-                one.Value.To < next.Value.From && one.Key.Token < next.Key.Token ? null : $"{one} and {next}")
+        Array.Sort(grants, static (earlier, other) => earlier.Value.From.CompareTo(other.Value.From));
+        return grants.Zip(grants.Skip(1), static (earlier, next) =>
+                earlier.Value.To < next.Value.From && earlier.Key.Token < next.Key.Token ? null : $"{earlier} and {next}")
             .OfType<string>();
     }
 

@@ -56,13 +56,13 @@ internal sealed class HostGroup : IDisposable
     /// <summary>Configures a group whose hosts present a certificate from a CA in the machine's trust store.</summary>
     public static HostGroup WithTls(ITestOutputHelper log, TemporaryDirectory directory, Certificates authority, int size)
     {
-        var (trusted, own) =
+        var (trusted, certificate) =
             (authority.WriteAuthority(directory["authority.pem"]), authority.WriteServer(directory["server.pfx"]));
         return new HostGroup(
             log,
             options => options with
             {
-                Configuration = options.Configuration + Certificates.Settings(own),
+                Configuration = options.Configuration + Certificates.Settings(certificate),
                 Environment = options.Environment.Add("SSL_CERT_FILE", trusted),
             },
             size,
@@ -261,9 +261,9 @@ internal sealed class HostGroup : IDisposable
             {
                 Log($"{host.Id}: {(await host.Client.GetPathAsync("/status")).Text}");
             }
-            catch (Exception silence) when (silence is HttpRequestException or TaskCanceledException)
+            catch (Exception exception) when (exception is HttpRequestException or TaskCanceledException)
             {
-                Log($"{host.Id}: {silence.Message}");
+                Log($"{host.Id}: {exception.Message}");
             }
         }
     }

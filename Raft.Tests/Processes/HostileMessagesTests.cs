@@ -99,11 +99,11 @@ public sealed class HostileMessagesTests(ITestOutputHelper output)
         }
 
         Assert.Equal(KnownOutcome.Done, (await host.Client.PutAsync("after", "it")).Outcome);
-        foreach (var (address, known) in group.Addresses.Zip(before))
+        foreach (var (address, previous) in group.Addresses.Zip(before))
         {
             // This request uses the same connection, so it arrives after all the forged messages.
             var after = await To(address, "/user/raft-kv").Ask<RaftStatus>(new GetStatus(), Timeout);
-            Assert.Equal((known.Role, known.Term, known.LeaderId), (after.Role, after.Term, after.LeaderId));
+            Assert.Equal((previous.Role, previous.Term, previous.LeaderId), (after.Role, after.Term, after.LeaderId));
         }
 
         Assert.Equal(processes, group.Hosts.Select(static member => member.ProcessId));

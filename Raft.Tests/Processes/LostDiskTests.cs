@@ -24,11 +24,11 @@ public sealed class LostDiskTests(ITestOutputHelper output)
         lost.Start();
         await group.EventuallyAsync(async () =>
         {
-            var known = await leader.Client.GetPathAsync("/status");
+            var status = await leader.Client.GetPathAsync("/status");
             var journal = (await JournalsAsync(leader))[lost.Id];
             Assert.NotNull(journal);
             Assert.NotEqual(before, journal);
-            Assert.DoesNotContain("nonvoter", known.Text, StringComparison.Ordinal);
+            Assert.DoesNotContain("nonvoter", status.Text, StringComparison.Ordinal);
         });
         Assert.Contains("lost all or the tail of its journal", leader.Output + leader.Error, StringComparison.Ordinal);
 
@@ -158,7 +158,7 @@ public sealed class LostDiskTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public async Task Server_listed_alone_adds_no_members_and_with_an_empty_list_does_not_bootstrap_again()
+    public async Task Server_that_lists_only_itself_cannot_add_members_and_with_an_empty_list_never_rebootstraps()
     {
         using var group = new HostGroup(output, size: 2, members: 1);
         await group.StartAsync();
@@ -172,9 +172,9 @@ public sealed class LostDiskTests(ITestOutputHelper output)
         Assert.Contains("raft.servers lists only this server", refused.Text, StringComparison.Ordinal);
 
         await firstServer.TerminateAsync();
-        var own = group.AddressOf(firstServer);
+        var firstAddress = group.AddressOf(firstServer);
         firstServer.Reconfigure(
-            HostGroup.JoiningConfiguration(1, own.Port!.Value, firstServer.Options.Http.ToString().TrimEnd('/')));
+            HostGroup.JoiningConfiguration(1, firstAddress.Port!.Value, firstServer.Options.Http.ToString().TrimEnd('/')));
         firstServer.Start();
         await group.LeaderAsync(firstServer);
         await AddAsync(group, firstServer, second);

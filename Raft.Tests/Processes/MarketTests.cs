@@ -28,7 +28,7 @@ public sealed class MarketTests(ITestOutputHelper output) : IDisposable
                 ["ASPNETCORE_URLS"] = host.Options.Http.ToString(),
                 ["Logging__LogLevel__Default"] = "Warning",
                 ["Raft__ServerId"] = host.Id,
-                ["Raft__Servers"] = string.Join(',', _group.Hosts.Select(one => $"{one.Id}@{_group.AddressOf(one)}")),
+                ["Raft__Servers"] = string.Join(',', _group.Hosts.Select(member => $"{member.Id}@{_group.AddressOf(member)}")),
             }));
             host.Start();
         }

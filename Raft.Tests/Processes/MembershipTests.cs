@@ -70,7 +70,7 @@ public sealed class MembershipTests(ITestOutputHelper output)
     /// before an operator requests that change.
     /// </summary>
     [Fact]
-    public async Task Leader_restarted_on_another_port_is_reachable_through_a_follower()
+    public async Task Server_restarted_on_another_port_is_elected_and_accepts_writes_through_a_follower()
     {
         using var group = new HostGroup(output);
         await group.StartAsync();

@@ -101,9 +101,9 @@ internal sealed class NetworkNamespace : IDisposable
 
                 socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
             }
-            catch (Exception thrown)
+            catch (Exception exception)
             {
-                failure = thrown;
+                failure = exception;
             }
         });
         thread.Start();

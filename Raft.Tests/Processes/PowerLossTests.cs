@@ -37,9 +37,9 @@ public sealed class PowerLossTests(ITestOutputHelper output)
         string[] acknowledged = [];
         for (var loss = 0; loss <= Losses; loss++)
         {
-            await using (var world = StorageHarness.Start(settings, "kv"))
+            await using (var harness = StorageHarness.Start(settings, "kv"))
             {
-                var raft = Start(world);
+                var raft = Start(harness);
                 var state = await StateAsync(raft);
                 Assert.Equal(state.Length, state.Distinct(StringComparer.Ordinal).Count());
                 Assert.Empty(acknowledged.Except(state));
@@ -105,7 +105,7 @@ public sealed class PowerLossTests(ITestOutputHelper output)
         }
     }
 
-    private static IActorRef Start(StorageHarness world) => RaftExtension.Get(world.System).Start(
+    private static IActorRef Start(StorageHarness harness) => RaftExtension.Get(harness.System).Start(
         new RaftSettings
         {
             Group = "kv",

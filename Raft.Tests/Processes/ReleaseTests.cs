@@ -69,7 +69,7 @@ public sealed class ReleaseTests : IDisposable
         await last.CancelAsync(7);
         await last.ProgressAsync();
         await DeployAsync(release: 4);
-        await last.DozensAsync();
+        await last.WaitForDozensAsync();
         counted += await last.StopAsync();
 
         Assert.Equal(counted, await last.TotalAsync());

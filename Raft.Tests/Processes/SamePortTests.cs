@@ -14,7 +14,7 @@ public sealed class SamePortTests(ITestOutputHelper output)
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task One_of_two_processes_started_on_the_same_port_serves_and_the_other_reports_the_port(bool hasOwnSystem)
+    public async Task One_of_two_processes_on_the_same_port_serves_and_the_other_exits_with_a_port_in_use_error(bool hasOwnSystem)
     {
         using var directory = new TemporaryDirectory();
         var ports = HostGroup.FreePorts(3);

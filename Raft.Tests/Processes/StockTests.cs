@@ -69,7 +69,7 @@ public sealed class StockTests(ITestOutputHelper output) : IDisposable
                 ["OTEL_METRIC_EXPORT_INTERVAL"] = "2000",
                 ["OTEL_RESOURCE_ATTRIBUTES"] = $"service.instance.id={host.Id}",
                 ["Raft__ServerId"] = host.Id,
-                ["Raft__Servers"] = string.Join(',', _group.Hosts.Select(one => $"{one.Id}@{_group.AddressOf(one)}")),
+                ["Raft__Servers"] = string.Join(',', _group.Hosts.Select(member => $"{member.Id}@{_group.AddressOf(member)}")),
                 [Bearer + "ValidIssuer"] = "test",
                 [Bearer + "ValidAudiences__0"] = "stock",
                 [Bearer + "SigningKeys__0__Issuer"] = "test",

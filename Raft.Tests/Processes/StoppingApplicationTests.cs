@@ -154,10 +154,10 @@ public sealed class StoppingApplicationTests(ITestOutputHelper output)
         var clock = Stopwatch.StartNew();
         while (true)
         {
-            var one = processes.FirstOrDefault(static process => process.Output.Contains("writes", StringComparison.Ordinal));
-            if (one is not null)
+            var holder = processes.FirstOrDefault(static process => process.Output.Contains("writes", StringComparison.Ordinal));
+            if (holder is not null)
             {
-                return one;
+                return holder;
             }
 
             Assert.True(clock.Elapsed < Timeout, $"no process acquired the lock within {Timeout}");

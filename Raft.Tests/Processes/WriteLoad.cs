@@ -269,11 +269,11 @@ internal sealed class WriteLoad : IAsyncDisposable
         }
 
         var list = read.Status == 200 ? read.Text : string.Empty;
-        var known = Numbers(list);
+        var stored = Numbers(list);
         var done = client.Writes
             .Where(static write => write.Response.Outcome == KnownOutcome.Done)
             .Select(static write => write.Number);
-        if (done.Except(known).Any())
+        if (done.Except(stored).Any())
         {
             _violations.Enqueue($"{client.ListKey} lacks numbers that were acknowledged: {read}");
         }

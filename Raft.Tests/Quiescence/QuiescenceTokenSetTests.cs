@@ -10,31 +10,31 @@ public sealed class QuiescenceTokenSetTests
     [Fact]
     public void Coalesced_heartbeat_omits_the_tokens_once_both_processes_agree()
     {
-        var (one, other) = (With(3, 5), With(5, 3));
+        var (first, second) = (With(3, 5), With(5, 3));
 
-        Assert.Equal<ulong>([3, 5], one.CreateHeartbeat().Tokens);
-        other.Renew(one.CreateHeartbeat(), Second);
-        one.Renew(other.CreateHeartbeat(), Second);
+        Assert.Equal<ulong>([3, 5], first.CreateHeartbeat().Tokens);
+        second.Renew(first.CreateHeartbeat(), Second);
+        first.Renew(second.CreateHeartbeat(), Second);
 
-        Assert.Empty(one.CreateHeartbeat().Tokens);
-        Assert.Empty(other.CreateHeartbeat().Tokens);
-        other.Renew(one.CreateHeartbeat(), 5 * Second);
-        Assert.Empty(other.GetExpired(5.5 * Second, TimeSpan.Zero));
+        Assert.Empty(first.CreateHeartbeat().Tokens);
+        Assert.Empty(second.CreateHeartbeat().Tokens);
+        second.Renew(first.CreateHeartbeat(), 5 * Second);
+        Assert.Empty(second.GetExpired(5.5 * Second, TimeSpan.Zero));
     }
 
     [Fact]
     public void Removing_a_token_on_one_side_expires_only_that_token_on_the_other()
     {
-        var (one, other) = (With(3, 5), With(3, 5));
-        other.Renew(one.CreateHeartbeat(), Second);
-        one.Renew(other.CreateHeartbeat(), Second);
+        var (first, second) = (With(3, 5), With(3, 5));
+        second.Renew(first.CreateHeartbeat(), Second);
+        first.Renew(second.CreateHeartbeat(), Second);
 
-        one.Remove(3);
-        other.Renew(one.CreateHeartbeat(), 2 * Second);
-        one.Renew(other.CreateHeartbeat(), 2 * Second);
+        first.Remove(3);
+        second.Renew(first.CreateHeartbeat(), 2 * Second);
+        first.Renew(second.CreateHeartbeat(), 2 * Second);
 
-        Assert.Equal(new QuiescenceExpired(3, Second), Assert.Single(other.GetExpired(2.5 * Second, TimeSpan.Zero)).Ended);
-        Assert.Empty(one.GetExpired(2.5 * Second, TimeSpan.Zero));
+        Assert.Equal(new QuiescenceExpired(3, Second), Assert.Single(second.GetExpired(2.5 * Second, TimeSpan.Zero)).Ended);
+        Assert.Empty(first.GetExpired(2.5 * Second, TimeSpan.Zero));
     }
 
     [Fact]

@@ -83,8 +83,8 @@ public sealed class FastPathTests : IAsyncLifetime
         await there.Terminate();
         await UntilAsync(
             () => FastPathConnections.Of(here).Find(address) is null, () => server.Tell(Beat(0), ActorRefs.NoSender));
-        var again = Start($"akka.remote.dot-netty.tcp.port = {address.Port}");
-        again.ActorOf(Props.Create(() => new Collector(_received)), "server");
+        var restarted = Start($"akka.remote.dot-netty.tcp.port = {address.Port}");
+        restarted.ActorOf(Props.Create(() => new Collector(_received)), "server");
 
         await OpenAsync(here, server, ActorRefs.Nobody);
     }

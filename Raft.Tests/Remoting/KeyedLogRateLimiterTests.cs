@@ -22,7 +22,7 @@ public sealed class KeyedLogRateLimiterTests
     }
 
     [Fact]
-    public void Reset_kind_is_reported_once_and_logged_again_immediately()
+    public void Reset_returns_true_only_once_and_lets_that_kind_be_logged_again_immediately()
     {
         Assert.True(IsLogged("a") && IsLogged("b"));
 

@@ -19,13 +19,13 @@ public sealed class LocalCertificateTests : Akka.TestKit.Xunit2.TestKit
     public void Changed_certificate_file_is_reloaded()
     {
         _authority.WriteServer(PfxFile.Path);
-        using var own = New();
-        var before = own.Current.TargetCertificate.Thumbprint;
-        own.Refresh();
-        Assert.Equal(before, own.Current.TargetCertificate.Thumbprint);
+        using var localCertificate = New();
+        var before = localCertificate.Current.TargetCertificate.Thumbprint;
+        localCertificate.Refresh();
+        Assert.Equal(before, localCertificate.Current.TargetCertificate.Thumbprint);
         _authority.WriteServer(PfxFile.Path);
-        EventFilter.Info(contains: "reloaded the certificate").ExpectOne(own.Refresh);
-        Assert.NotEqual(before, own.Current.TargetCertificate.Thumbprint);
+        EventFilter.Info(contains: "reloaded the certificate").ExpectOne(localCertificate.Refresh);
+        Assert.NotEqual(before, localCertificate.Current.TargetCertificate.Thumbprint);
     }
 
     [Fact]
@@ -33,18 +33,18 @@ public sealed class LocalCertificateTests : Akka.TestKit.Xunit2.TestKit
     public void File_that_becomes_unusable_keeps_the_previous_certificate_and_logs_one_warning()
     {
         _authority.WriteServer(PfxFile.Path);
-        using var own = New();
-        var before = own.Current.TargetCertificate.Thumbprint;
+        using var localCertificate = New();
+        var before = localCertificate.Current.TargetCertificate.Thumbprint;
         File.WriteAllText(PfxFile.Path, "half a");
-        EventFilter.Warning(contains: "it must be a .pfx file").ExpectOne(own.Refresh);
-        EventFilter.Warning().Expect(0, own.Refresh);
+        EventFilter.Warning(contains: "it must be a .pfx file").ExpectOne(localCertificate.Refresh);
+        EventFilter.Warning().Expect(0, localCertificate.Refresh);
         File.Delete(PfxFile.Path);
-        EventFilter.Warning(contains: "the file does not exist").ExpectOne(own.Refresh);
-        EventFilter.Warning().Expect(0, own.Refresh);
-        Assert.Equal(before, own.Current.TargetCertificate.Thumbprint);
+        EventFilter.Warning(contains: "the file does not exist").ExpectOne(localCertificate.Refresh);
+        EventFilter.Warning().Expect(0, localCertificate.Refresh);
+        Assert.Equal(before, localCertificate.Current.TargetCertificate.Thumbprint);
         _authority.WriteServer(PfxFile.Path);
-        own.Refresh();
-        Assert.NotEqual(before, own.Current.TargetCertificate.Thumbprint);
+        localCertificate.Refresh();
+        Assert.NotEqual(before, localCertificate.Current.TargetCertificate.Thumbprint);
     }
 
     [Fact]
@@ -52,34 +52,34 @@ public sealed class LocalCertificateTests : Akka.TestKit.Xunit2.TestKit
     {
         _authority.WriteServer(PfxFile.Path);
         var clock = new OffsetClock();
-        using var own = new LocalCertificate(PfxFile, Logging.GetLogger(Sys, "tls"), clock);
-        var before = own.Current.TargetCertificate.Thumbprint;
-        var left = own.RemainingValidity.TotalDays;
+        using var localCertificate = new LocalCertificate(PfxFile, Logging.GetLogger(Sys, "tls"), clock);
+        var before = localCertificate.Current.TargetCertificate.Thumbprint;
+        var left = localCertificate.RemainingValidity.TotalDays;
         Assert.InRange(CertificateMeter.DaysLeft!.Value, double.MinValue, left);
 
         _authority.WriteServer(PfxFile.Path, CertificateFault.Expired);
-        EventFilter.Warning(contains: "expired at").ExpectOne(own.Refresh);
-        EventFilter.Warning().Expect(0, own.Refresh);
+        EventFilter.Warning(contains: "expired at").ExpectOne(localCertificate.Refresh);
+        EventFilter.Warning().Expect(0, localCertificate.Refresh);
         _authority.WriteServer(PfxFile.Path, CertificateFault.NotYetValid);
-        EventFilter.Warning(contains: "is not valid before").ExpectOne(own.Refresh);
-        Assert.Equal(before, own.Current.TargetCertificate.Thumbprint);
+        EventFilter.Warning(contains: "is not valid before").ExpectOne(localCertificate.Refresh);
+        Assert.Equal(before, localCertificate.Current.TargetCertificate.Thumbprint);
 
         // The unchanged file is loaded once its certificate becomes valid.
         clock.Ahead = TimeSpan.FromDays(1) + TimeSpan.FromMinutes(1);
-        own.Refresh();
-        Assert.NotEqual(before, own.Current.TargetCertificate.Thumbprint);
+        localCertificate.Refresh();
+        Assert.NotEqual(before, localCertificate.Current.TargetCertificate.Thumbprint);
     }
 
     [Fact]
     public void Expired_certificate_is_replaced_even_by_one_that_is_not_yet_valid()
     {
         _authority.WriteServer(PfxFile.Path, CertificateFault.Expired);
-        using var own = New();
-        var before = own.Current.TargetCertificate.Thumbprint;
-        Assert.True(own.RemainingValidity < TimeSpan.Zero);
+        using var localCertificate = New();
+        var before = localCertificate.Current.TargetCertificate.Thumbprint;
+        Assert.True(localCertificate.RemainingValidity < TimeSpan.Zero);
         _authority.WriteServer(PfxFile.Path, CertificateFault.NotYetValid);
-        own.Refresh();
-        Assert.NotEqual(before, own.Current.TargetCertificate.Thumbprint);
+        localCertificate.Refresh();
+        Assert.NotEqual(before, localCertificate.Current.TargetCertificate.Thumbprint);
     }
 
     [Fact]

@@ -29,10 +29,10 @@ public sealed class RaftRemotingTests
     [InlineData(false)]
     public async Task Application_remoting_settings_override_the_defaults(bool before)
     {
-        const string own = "akka.remote.use-passive-connections = on";
+        const string applicationHocon = "akka.remote.use-passive-connections = on";
         var remote = await RemoteAsync((akka, provider) => _ = before
-            ? WithClient(akka.AddHocon(own, HoconAddMode.Prepend), provider)
-            : WithClient(akka, provider).AddHocon(own, HoconAddMode.Prepend));
+            ? WithClient(akka.AddHocon(applicationHocon, HoconAddMode.Prepend), provider)
+            : WithClient(akka, provider).AddHocon(applicationHocon, HoconAddMode.Prepend));
         Assert.True(remote.GetBoolean("use-passive-connections"));
         Assert.Equal(TimeSpan.FromMilliseconds(500), remote.GetTimeSpan("retry-gate-closed-for"));
     }

@@ -44,14 +44,14 @@ public sealed class RemotingTests : IAsyncLifetime
         store.Add(certificate);
         try
         {
-            var own = source switch
+            var certificateHocon = source switch
             {
                 "file" => $"certificate {{ path = {HoconText.Quote(path)}, password = \"{Certificates.Password}\" }}",
                 "store" => $"certificate {{ use-thumbprint-over-file = on, thumbprint = \"{certificate.Thumbprint}\" }}",
                 _ => string.Empty,
             };
             var setup = source == "setup" ? new DotNettySslSetup(certificate, suppressValidation: true) : null;
-            var settings = $"{Sockets}\nenable-ssl = on\nssl {{ suppress-validation = on\n{own} }}";
+            var settings = $"{Sockets}\nenable-ssl = on\nssl {{ suppress-validation = on\n{certificateHocon} }}";
             var (one, other) = (Start(settings, setup), Start(settings, setup));
             await AssertExchangeAsync(one, other);
 

@@ -20,11 +20,11 @@ public sealed class TrustedAuthoritiesTests : Akka.TestKit.Xunit2.TestKit
         _second.WriteAuthority(_directory["b.pem"]);
         using var both = New("a.pem", "b.pem");
         Assert.Equal(["CN=the first", "CN=the second"], Names(both));
-        using var one = New("a.pem");
-        Assert.Equal(["CN=the first"], Names(one));
+        using var single = New("a.pem");
+        Assert.Equal(["CN=the first"], Names(single));
         _second.WriteAuthority(_directory["a.pem"]);
-        EventFilter.Info(contains: "reloaded the CA certificates").ExpectOne(one.Refresh);
-        Assert.Equal(["CN=the second"], Names(one));
+        EventFilter.Info(contains: "reloaded the CA certificates").ExpectOne(single.Refresh);
+        Assert.Equal(["CN=the second"], Names(single));
     }
 
     [Fact]

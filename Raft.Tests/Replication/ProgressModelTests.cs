@@ -18,7 +18,7 @@ public sealed class ProgressModelTests
         Send,
         Deliver,
         DeliverAgain,
-        Response,
+        Respond,
         RespondAgain,
         LoseMessage,
         LoseResponse,
@@ -34,13 +34,13 @@ public sealed class ProgressModelTests
             static (history, steps) =>
             {
                 var (leader, follower) = LogPairs.Build(history);
-                var world = new ReplicationModel(leader, follower, term: history.Count + 1);
+                var model = new ReplicationModel(leader, follower, term: history.Count + 1);
                 foreach (var (step, pick, count) in steps)
                 {
-                    world.Execute(step, pick, count);
+                    model.Execute(step, pick, count);
                 }
 
-                world.Converge();
+                model.Converge();
             },
             inputs: 2000);
 
@@ -76,9 +76,9 @@ public sealed class ProgressModelTests
                     OnMessage(_messages[pick % _messages.Count]);
                     Remove(_messages, pick, step == Step.Deliver);
                     break;
-                case Step.Response or Step.RespondAgain when _responses.Count > 0:
+                case Step.Respond or Step.RespondAgain when _responses.Count > 0:
                     OnResponse(_responses[pick % _responses.Count]);
-                    Remove(_responses, pick, step == Step.Response);
+                    Remove(_responses, pick, step == Step.Respond);
                     break;
                 case Step.LoseMessage:
                     Remove(_messages, pick, remove: true);

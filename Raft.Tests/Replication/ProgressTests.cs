@@ -91,7 +91,7 @@ public sealed class ProgressTests
     }
 
     [Fact]
-    public void Rejections_after_the_first_in_a_window_are_stale()
+    public void Only_the_first_rejection_of_the_pipelined_messages_counts_and_later_ones_are_stale()
     {
         SendAndAcknowledge(upTo: 15);
         var first = _progress.RecordSent(20, default);

@@ -106,9 +106,9 @@ public sealed class UpgradeTests(ITestOutputHelper output) : GroupTest(output)
         var leader = await LeaderOtherThan(behind);
         await Eventually(async () =>
         {
-            var (own, other) = (await MemberOf(leader, leader), await MemberOf(leader, behind));
-            Assert.Equal((own.Software, own.HighestEntryKind), (other.Software, other.HighestEntryKind));
-            Assert.Equal((0, 0), (own.UnsupportedTypeCount, own.UnsupportedTypes.Length));
+            var (leaderMember, other) = (await MemberOf(leader, leader), await MemberOf(leader, behind));
+            Assert.Equal((leaderMember.Software, leaderMember.HighestEntryKind), (other.Software, other.HighestEntryKind));
+            Assert.Equal((0, 0), (leaderMember.UnsupportedTypeCount, leaderMember.UnsupportedTypes.Length));
             Assert.InRange(other.UnsupportedTypeCount, 1, 5);
             Assert.EndsWith($"+{nameof(Transfer)}", Assert.Single(other.UnsupportedTypes), StringComparison.Ordinal);
         });

@@ -129,7 +129,7 @@ internal sealed class SessionTableHarness
             case SessionVerdictKind.Apply:
                 _pending.Add(entry);
                 return true;
-            case SessionVerdictKind.Response:
+            case SessionVerdictKind.Respond:
                 _responses[entry.Index] = verdict.Response!;
                 return true;
             default:

@@ -27,9 +27,9 @@ public sealed class SessionTableModelTests
         GenStep.List[1, 120].TryEach(
             steps =>
             {
-                var oneByOne = Play(steps, static (world, _) => world.Flush());
-                var batches = Play(steps, static (world, step) => { if (step.EndsBatch) { world.Flush(); } });
-                var restored = Play(steps, static (world, step) => { if (step.EndsBatch) { world.Restore(); } });
+                var oneByOne = Play(steps, static (harness, _) => harness.Flush());
+                var batches = Play(steps, static (harness, step) => { if (step.EndsBatch) { harness.Flush(); } });
+                var restored = Play(steps, static (harness, step) => { if (step.EndsBatch) { harness.Restore(); } });
                 Assert.Equal(oneByOne.Applied.Count, oneByOne.Applied.Distinct().Count());
                 foreach (var other in new[] { batches, restored })
                 {
@@ -45,12 +45,12 @@ public sealed class SessionTableModelTests
 
     private static SessionTableHarness Play(List<Step> steps, Action<SessionTableHarness, Step> after)
     {
-        var world = new SessionTableHarness();
+        var harness = new SessionTableHarness();
         List<long> sessions = [1];
         foreach (var step in steps)
         {
-            world.Now += step.Time;
-            world.Term += step.Term;
+            harness.Now += step.Time;
+            harness.Term += step.Term;
             var session = sessions[step.Session % sessions.Count];
             var commandSession = step.Kind switch
             {
@@ -59,17 +59,17 @@ public sealed class SessionTableModelTests
                 EntryKind.CloseSession => new CommandSession(session, 1, 1),
                 _ => null,
             };
-            var index = world.Commit(step.Kind, commandSession, step.Bytes);
+            var index = harness.Commit(step.Kind, commandSession, step.Bytes);
             if (step.Kind == EntryKind.RegisterSession)
             {
                 sessions.Add(index);
             }
 
-            after(world, step);
+            after(harness, step);
         }
 
-        world.Flush();
-        return world;
+        harness.Flush();
+        return harness;
     }
 
     private sealed record Step(

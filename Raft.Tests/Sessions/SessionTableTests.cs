@@ -9,17 +9,17 @@ namespace Raft.Tests.Sessions;
 /// </summary>
 public sealed class SessionTableTests
 {
-    private readonly SessionTableHarness _world = new();
+    private readonly SessionTableHarness _harness = new();
 
     [Fact]
     public void Retried_command_returns_the_original_result_and_is_not_applied_again()
     {
-        var session = _world.Register();
-        var first = _world.Send(session, 1);
-        _world.Term++;
-        var retry = _world.Send(session, 1);
+        var session = _harness.Register();
+        var first = _harness.Send(session, 1);
+        _harness.Term++;
+        var retry = _harness.Send(session, 1);
         Assert.Equal(SessionTableHarness.Text(first), SessionTableHarness.Text(retry));
-        Assert.Equal([(session, 1L)], _world.Applied);
+        Assert.Equal([(session, 1L)], _harness.Applied);
     }
 
     /// <summary>A lost group is recreated under the same name, while its clients keep using their old sessions.</summary>
@@ -29,11 +29,11 @@ public sealed class SessionTableTests
         var old = new SessionTableHarness();
         old.Noop();
         var lost = old.Register();
-        _world.Now += 1;
-        _world.Noop();
-        Assert.NotEqual(lost, _world.Register());
-        Assert.Equal(new SessionExpired(lost), _world.Send(lost, 1));
-        Assert.Empty(_world.Applied);
+        _harness.Now += 1;
+        _harness.Noop();
+        Assert.NotEqual(lost, _harness.Register());
+        Assert.Equal(new SessionExpired(lost), _harness.Send(lost, 1));
+        Assert.Empty(_harness.Applied);
     }
 
     /// <summary>
@@ -43,204 +43,204 @@ public sealed class SessionTableTests
     [Fact]
     public void Session_registered_by_a_prerelease_build_is_rejected()
     {
-        var entry = new LogEntry(127, 5, EntryKind.RegisterSession, Samples.FirstSessionLimits, default, _world.Now);
-        var refused = Assert.Throws<MalformedMessageException>(() => _world.Table.Decide(entry));
+        var entry = new LogEntry(127, 5, EntryKind.RegisterSession, Samples.FirstSessionLimits, default, _harness.Now);
+        var refused = Assert.Throws<MalformedMessageException>(() => _harness.Table.Decide(entry));
         Assert.Contains("a build before 0.1.0", refused.Message, StringComparison.Ordinal);
     }
 
     [Fact]
     public void Sequence_numbers_are_independent_per_session()
     {
-        var (one, other) = (_world.Register(), _world.Register());
-        _world.Send(one, 1);
-        _world.Send(other, 1);
-        Assert.Equal([(one, 1L), (other, 1L)], _world.Applied);
+        var (first, second) = (_harness.Register(), _harness.Register());
+        _harness.Send(first, 1);
+        _harness.Send(second, 1);
+        Assert.Equal([(first, 1L), (second, 1L)], _harness.Applied);
     }
 
     [Fact]
     public void Out_of_order_commands_are_each_applied_once()
     {
-        var session = _world.Register();
+        var session = _harness.Register();
         foreach (var sequence in new[] { 3, 1, 3, 2, 1, 2 })
         {
-            _world.Send(session, sequence);
+            _harness.Send(session, sequence);
         }
 
-        Assert.Equal([(session, 3L), (session, 1L), (session, 2L)], _world.Applied);
+        Assert.Equal([(session, 3L), (session, 1L), (session, 2L)], _harness.Applied);
     }
 
     [Fact]
     public void Duplicate_in_the_same_batch_gets_the_original_result()
     {
-        var session = _world.Register();
-        var first = _world.Commit(EntryKind.Command, new CommandSession(session, 1, 1));
-        var copy = _world.Commit(EntryKind.Command, new CommandSession(session, 1, 1));
-        _world.Flush();
-        Assert.Equal(_world.Responses[(int)first - 1].Split(": ")[1], _world.Responses[(int)copy - 1].Split(": ")[1]);
-        Assert.Single(_world.Applied);
+        var session = _harness.Register();
+        var first = _harness.Commit(EntryKind.Command, new CommandSession(session, 1, 1));
+        var copy = _harness.Commit(EntryKind.Command, new CommandSession(session, 1, 1));
+        _harness.Flush();
+        Assert.Equal(_harness.Responses[(int)first - 1].Split(": ")[1], _harness.Responses[(int)copy - 1].Split(": ")[1]);
+        Assert.Single(_harness.Applied);
     }
 
     [Fact]
     public void Command_below_the_lowest_pending_sequence_returns_ResultNotRetained()
     {
-        var session = _world.Register();
-        _world.Send(session, 1);
-        _world.Send(session, 3, lowest: 3);
-        Assert.Equal(new ResultNotRetained(session, 1, Outcome.Unknown), _world.Send(session, 1));
-        Assert.Equal(new ResultNotRetained(session, 2, Outcome.Unknown), _world.Send(session, 2));
-        Assert.Equal([(session, 1L), (session, 3L)], _world.Applied);
-        Assert.Equal(8, _world.Table.RetainedBytes);
+        var session = _harness.Register();
+        _harness.Send(session, 1);
+        _harness.Send(session, 3, lowest: 3);
+        Assert.Equal(new ResultNotRetained(session, 1, Outcome.Unknown), _harness.Send(session, 1));
+        Assert.Equal(new ResultNotRetained(session, 2, Outcome.Unknown), _harness.Send(session, 2));
+        Assert.Equal([(session, 1L), (session, 3L)], _harness.Applied);
+        Assert.Equal(8, _harness.Table.RetainedBytes);
     }
 
     [Fact]
     public void Idle_session_expires_and_returns_SessionExpired()
     {
-        var session = _world.Register();
-        _world.Send(session, 1);
-        _world.Now += 999;
-        _world.Noop();
-        Assert.Equal(1, _world.Table.Count);
-        _world.Now++;
-        Assert.Equal(new SessionExpired(session), _world.Send(session, 1));
-        Assert.Equal(new SessionExpired(session), _world.KeepAlive(session));
-        Assert.Single(_world.Applied);
-        Assert.Equal((0, 0L), (_world.Table.Count, _world.Table.RetainedBytes));
+        var session = _harness.Register();
+        _harness.Send(session, 1);
+        _harness.Now += 999;
+        _harness.Noop();
+        Assert.Equal(1, _harness.Table.Count);
+        _harness.Now++;
+        Assert.Equal(new SessionExpired(session), _harness.Send(session, 1));
+        Assert.Equal(new SessionExpired(session), _harness.KeepAlive(session));
+        Assert.Single(_harness.Applied);
+        Assert.Equal((0, 0L), (_harness.Table.Count, _harness.Table.RetainedBytes));
     }
 
     [Fact]
     public void Every_use_of_a_session_keeps_it_alive()
     {
-        var session = _world.Register();
+        var session = _harness.Register();
         for (var sequence = 1; sequence <= 3; sequence++)
         {
-            _world.Now += 900;
-            Assert.IsType<Applied>(_world.Send(session, sequence));
-            _world.Now += 900;
-            Assert.IsType<SessionKeptAlive>(_world.KeepAlive(session, sequence + 1));
-            _world.Now += 900;
-            Assert.IsType<ResultNotRetained>(_world.Send(session, sequence));
+            _harness.Now += 900;
+            Assert.IsType<Applied>(_harness.Send(session, sequence));
+            _harness.Now += 900;
+            Assert.IsType<SessionKeptAlive>(_harness.KeepAlive(session, sequence + 1));
+            _harness.Now += 900;
+            Assert.IsType<ResultNotRetained>(_harness.Send(session, sequence));
         }
     }
 
     [Fact]
     public void Clock_skew_between_leaders_expires_no_session()
     {
-        var session = _world.Register();
+        var session = _harness.Register();
         foreach (var jump in new[] { 100_000, -500_000, 900_000 })
         {
-            _world.Term++;
-            _world.Now += jump;
-            Assert.IsType<Applied>(_world.Send(session, _world.Term));
+            _harness.Term++;
+            _harness.Now += jump;
+            Assert.IsType<Applied>(_harness.Send(session, _harness.Term));
         }
     }
 
     [Fact]
     public void Elapsed_time_is_not_counted_twice_when_the_clock_goes_back()
     {
-        var session = _world.Register();
+        var session = _harness.Register();
         for (var round = 0; round < 10; round++)
         {
-            _world.Now += 900;
-            _world.Noop();
-            _world.Now -= 900;
-            _world.Noop();
+            _harness.Now += 900;
+            _harness.Noop();
+            _harness.Now -= 900;
+            _harness.Noop();
         }
 
-        Assert.IsType<SessionKeptAlive>(_world.KeepAlive(session));
+        Assert.IsType<SessionKeptAlive>(_harness.KeepAlive(session));
     }
 
     [Fact]
     public void Closed_session_rejects_commands_and_releases_its_results()
     {
-        var session = _world.Register();
-        _world.Send(session, 1);
-        Assert.Equal(new SessionClosed(session), _world.Close(session));
-        Assert.Equal(new SessionClosed(session), _world.Close(session));
-        Assert.Equal(new SessionExpired(session), _world.Send(session, 1));
-        Assert.Equal(0, _world.Table.RetainedBytes);
+        var session = _harness.Register();
+        _harness.Send(session, 1);
+        Assert.Equal(new SessionClosed(session), _harness.Close(session));
+        Assert.Equal(new SessionClosed(session), _harness.Close(session));
+        Assert.Equal(new SessionExpired(session), _harness.Send(session, 1));
+        Assert.Equal(0, _harness.Table.RetainedBytes);
     }
 
     [Fact]
     public void Registration_fails_at_the_session_limit()
     {
-        var first = _world.Register();
-        _world.Register();
-        _world.Register();
-        Assert.IsType<SessionLimitReached>(_world.TryRegister());
-        _world.Close(first);
-        Assert.IsType<SessionRegistered>(_world.TryRegister());
+        var first = _harness.Register();
+        _harness.Register();
+        _harness.Register();
+        Assert.IsType<SessionLimitReached>(_harness.TryRegister());
+        _harness.Close(first);
+        Assert.IsType<SessionRegistered>(_harness.TryRegister());
     }
 
     [Fact]
     public void Number_of_retained_results_is_limited_per_session()
     {
-        var session = _world.Register();
+        var session = _harness.Register();
         for (var sequence = 1; sequence <= 4; sequence++)
         {
-            Assert.IsType<Applied>(_world.Send(session, sequence));
+            Assert.IsType<Applied>(_harness.Send(session, sequence));
         }
 
-        Assert.IsType<SessionLimitReached>(_world.Send(session, 5));
-        Assert.IsType<Applied>(_world.Send(session, 4));
-        Assert.IsType<Applied>(_world.Send(session, 5, lowest: 2));
-        Assert.Equal(5, _world.Applied.Count);
+        Assert.IsType<SessionLimitReached>(_harness.Send(session, 5));
+        Assert.IsType<Applied>(_harness.Send(session, 4));
+        Assert.IsType<Applied>(_harness.Send(session, 5, lowest: 2));
+        Assert.Equal(5, _harness.Applied.Count);
     }
 
     [Fact]
     public void Total_size_of_retained_results_is_limited_across_sessions()
     {
-        var (one, other) = (_world.Register(), _world.Register());
-        _world.Send(one, 1, resultBytes: 100);
-        _world.Send(one, 2, resultBytes: 100);
-        _world.Send(other, 1, resultBytes: 50);
-        Assert.IsType<SessionLimitReached>(_world.Send(other, 2));
-        Assert.IsType<SessionLimitReached>(_world.Send(one, 3));
-        Assert.IsType<Applied>(_world.Send(one, 3, lowest: 2));
-        Assert.IsType<Applied>(_world.Send(other, 2));
-        Assert.InRange(_world.Table.RetainedBytes, 1, 250);
+        var (one, other) = (_harness.Register(), _harness.Register());
+        _harness.Send(one, 1, resultBytes: 100);
+        _harness.Send(one, 2, resultBytes: 100);
+        _harness.Send(other, 1, resultBytes: 50);
+        Assert.IsType<SessionLimitReached>(_harness.Send(other, 2));
+        Assert.IsType<SessionLimitReached>(_harness.Send(one, 3));
+        Assert.IsType<Applied>(_harness.Send(one, 3, lowest: 2));
+        Assert.IsType<Applied>(_harness.Send(other, 2));
+        Assert.InRange(_harness.Table.RetainedBytes, 1, 250);
     }
 
     [Fact]
     public void Oversized_result_is_returned_once_and_not_retained()
     {
-        var session = _world.Register();
-        Assert.IsType<Applied>(_world.Send(session, 1, resultBytes: 101));
-        Assert.Equal(new ResultNotRetained(session, 1, Outcome.Done), _world.Send(session, 1));
-        Assert.Equal((1, 0L), (_world.Applied.Count, _world.Table.RetainedBytes));
+        var session = _harness.Register();
+        Assert.IsType<Applied>(_harness.Send(session, 1, resultBytes: 101));
+        Assert.Equal(new ResultNotRetained(session, 1, Outcome.Done), _harness.Send(session, 1));
+        Assert.Equal((1, 0L), (_harness.Applied.Count, _harness.Table.RetainedBytes));
     }
 
     [Fact]
     public void Retained_result_is_unaffected_by_mutation_of_the_original()
     {
-        var session = _world.Register();
-        var fresh = (byte[])((Applied)_world.Send(session, 1)).Result!;
+        var session = _harness.Register();
+        var fresh = (byte[])((Applied)_harness.Send(session, 1)).Result!;
         fresh[0] = 77;
-        Assert.Equal(1, ((EncodedPayload)((Applied)_world.Send(session, 1)).Result!).Bytes.Span[0]);
+        Assert.Equal(1, ((EncodedPayload)((Applied)_harness.Send(session, 1)).Result!).Bytes.Span[0]);
     }
 
     [Fact]
     public void Restored_table_keeps_its_results_and_session_expiry()
     {
-        var (one, other) = (_world.Register(), _world.Register());
-        var first = _world.Send(one, 1);
-        _world.Send(other, 2, lowest: 2, resultBytes: 101);
-        _world.Now += 600;
-        _world.Send(other, 3, lowest: 2);
-        _world.Restore();
-        Assert.Equal(SessionTableHarness.Text(first), SessionTableHarness.Text(_world.Send(one, 1)));
-        Assert.Equal(new ResultNotRetained(other, 2, Outcome.Done), _world.Send(other, 2));
-        Assert.Equal(new ResultNotRetained(other, 1, Outcome.Unknown), _world.Send(other, 1));
-        Assert.Equal(3, _world.Applied.Count);
-        _world.Now += 1000;
-        Assert.Equal(new SessionExpired(other), _world.Send(other, 3));
+        var (one, other) = (_harness.Register(), _harness.Register());
+        var first = _harness.Send(one, 1);
+        _harness.Send(other, 2, lowest: 2, resultBytes: 101);
+        _harness.Now += 600;
+        _harness.Send(other, 3, lowest: 2);
+        _harness.Restore();
+        Assert.Equal(SessionTableHarness.Text(first), SessionTableHarness.Text(_harness.Send(one, 1)));
+        Assert.Equal(new ResultNotRetained(other, 2, Outcome.Done), _harness.Send(other, 2));
+        Assert.Equal(new ResultNotRetained(other, 1, Outcome.Unknown), _harness.Send(other, 1));
+        Assert.Equal(3, _harness.Applied.Count);
+        _harness.Now += 1000;
+        Assert.Equal(new SessionExpired(other), _harness.Send(other, 3));
     }
 
     [Fact]
     public void Truncated_session_table_is_rejected()
     {
-        var session = _world.Register();
-        _world.Send(session, 1);
-        var bytes = _world.Serialize();
+        var session = _harness.Register();
+        _harness.Send(session, 1);
+        var bytes = _harness.Serialize();
         for (var length = 0; length < bytes.Length; length++)
         {
             Assert.Throws<MalformedMessageException>(() =>

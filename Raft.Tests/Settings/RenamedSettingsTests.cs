@@ -11,7 +11,7 @@ public sealed class RenamedSettingsTests
     [InlineData("raft.rest-after = 0s", "raft.rest-after", "raft.quiesce-after")]
     [InlineData("raft.intake-mailbox { mailbox-type = x }", "raft.intake-mailbox", "raft.node-mailbox")]
     [InlineData("raft.groups.a.intake.max-command-bytes = 1MiB", "raft.groups.a.intake", "raft.groups.a.admission")]
-    public async Task Old_setting_name_is_rejected_with_its_successor(string hocon, string old, string current)
+    public async Task Old_setting_name_is_rejected_and_the_error_gives_the_new_name(string hocon, string old, string current)
     {
         var system = ActorSystem.Create("renamed", ConfigurationFactory.ParseString(hocon));
         try
@@ -27,7 +27,7 @@ public sealed class RenamedSettingsTests
     }
 
     [Fact]
-    public void Each_new_name_is_a_setting_and_no_old_name_is()
+    public void Reference_configuration_has_every_new_setting_name_and_no_old_one()
     {
         var reference = EntitySettings.Reference.WithFallback(RaftSettings.DefaultConfig()).GetConfig("raft");
 

@@ -30,12 +30,12 @@ public sealed class DeterminismTests
     public void Seed_whose_hash_differs_from_the_recorded_one_is_reported()
     {
         var recorded = HashesCommand.ReadRecord(HashesCommand.RecordFile);
-        var wrong = recorded.Take(2)
+        var tampered = recorded.Take(2)
             .Select(static seed => KeyValuePair.Create(seed.Key, seed.Key == 2 ? ~seed.Value : seed.Value));
 
         Assert.Equal(
             $"seed 2: {recorded[2]:x16}, recorded {~recorded[2]:x16}",
-            Assert.Single(HashesCommand.Differences(wrong, parallel: 1)));
+            Assert.Single(HashesCommand.Differences(tampered, parallel: 1)));
     }
 
     [Fact]

@@ -41,12 +41,12 @@ public sealed class ScheduleTests
     [Fact]
     public void Faults_are_numbered_in_time_order_and_keep_their_numbers_in_a_subset()
     {
-        var whole = Schedule.Draw(3, Swarm.Draw(3), Minute);
-        var some = whole.Only(new HashSet<int> { 2, 5 });
+        var schedule = Schedule.Draw(3, Swarm.Draw(3), Minute);
+        var subset = schedule.Only(new HashSet<int> { 2, 5 });
 
-        Assert.Equal(Enumerable.Range(1, whole.Faults.Count), whole.Faults.Select(static fault => fault.Number));
-        Assert.Equal(whole.Faults.OrderBy(static fault => fault.At), whole.Faults);
-        Assert.Equal([whole.Faults[1], whole.Faults[4]], some.Faults);
+        Assert.Equal(Enumerable.Range(1, schedule.Faults.Count), schedule.Faults.Select(static fault => fault.Number));
+        Assert.Equal(schedule.Faults.OrderBy(static fault => fault.At), schedule.Faults);
+        Assert.Equal([schedule.Faults[1], schedule.Faults[4]], subset.Faults);
     }
 
     [Fact]
@@ -63,10 +63,10 @@ public sealed class ScheduleTests
     [Fact]
     public void Seed_without_faults_produces_a_different_but_reproducible_history()
     {
-        var calm = Short with { Schedule = Schedule.None, Clients = 1 };
+        var faultFree = Short with { Schedule = Schedule.None, Clients = 1 };
 
-        Assert.NotEqual(Run.Run(1, Short).Hash, Run.Run(1, calm).Hash);
-        Assert.Equal(Run.Run(1, calm).Hash, Run.Run(1, calm).Hash);
-        Assert.Equal(0, Run.Run(1, calm).Crashes - (Swarm.Draw(1).EndsWithPowerFailure ? Swarm.Draw(1).Servers : 0));
+        Assert.NotEqual(Run.Run(1, Short).Hash, Run.Run(1, faultFree).Hash);
+        Assert.Equal(Run.Run(1, faultFree).Hash, Run.Run(1, faultFree).Hash);
+        Assert.Equal(0, Run.Run(1, faultFree).Crashes - (Swarm.Draw(1).EndsWithPowerFailure ? Swarm.Draw(1).Servers : 0));
     }
 }

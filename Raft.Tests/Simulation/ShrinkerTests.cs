@@ -13,20 +13,20 @@ public sealed class ShrinkerTests(ITestOutputHelper output)
 {
     private static readonly SimulationOptions Buggy = new() { DisksForgetVotes = true };
 
-    private static readonly Lazy<(ulong Seed, int Faults)> Failing = new(static () => FirstWith(faults: 40));
+    private static readonly Lazy<(ulong Seed, int Faults)> Failing = new(static () => FindFailingSeed(faults: 40));
 
     [Fact]
     [Trait("Category", SlowTest.Category)]
     public void Failure_with_dozens_of_faults_shrinks_to_fewer_than_ten()
     {
-        var (seed, whole) = Failing.Value;
+        var (seed, faultCount) = Failing.Value;
         var shrinker = new Shrinker(seed, Buggy, maxRuns: 400);
 
         var smallest = shrinker.Shrink();
 
         Assert.NotNull(smallest);
         output.WriteLine(
-            $"seed {seed}: {whole} faults, after {shrinker.Runs} runs:\n{smallest.Schedule}\n{smallest.Result.Violations[0]}");
+            $"seed {seed}: {faultCount} faults, after {shrinker.Runs} runs:\n{smallest.Schedule}\n{smallest.Result.Violations[0]}");
         Assert.InRange(smallest.Schedule.Faults.Count, 0, 9);
         Assert.InRange(smallest.Options.SwarmOf(seed).Load.Clients, 0, 5);
     }
@@ -59,13 +59,13 @@ public sealed class ShrinkerTests(ITestOutputHelper output)
     {
         var attempts = 0;
 
-        var left = DeltaDebugging.Reduce(Enumerable.Range(0, 40).ToArray(), items =>
+        var remaining = DeltaDebugging.Reduce(Enumerable.Range(0, 40).ToArray(), items =>
         {
             attempts++;
             return needed.All(items.Contains) ? items : null;
         });
 
-        Assert.Equal(needed, left);
+        Assert.Equal(needed, remaining);
         Assert.InRange(attempts, 1, 120);
     }
 
@@ -81,15 +81,15 @@ public sealed class ShrinkerTests(ITestOutputHelper output)
         "at 1.5 s: Write 17 of client 2 on key 1 called at 5, Unknown was acknowledged as entry 9, but was applied at 8",
         "at 2.0 s: CompareAndSet 7 of client 1 on key 0 expecting 3 called at 5, returned at 9 with 4 was acknowledged as "
             + "entry 3, but was applied at 4")]
-    public void Violations_that_differ_only_in_details_have_the_same_kind(string one, string other) =>
-        Assert.Equal(ViolationKind.Of(one), ViolationKind.Of(other));
+    public void Violations_that_differ_only_in_details_have_the_same_kind(string first, string second) =>
+        Assert.Equal(ViolationKind.Of(first), ViolationKind.Of(second));
 
     [Fact]
     public void Violations_of_different_invariants_have_different_kinds() => Assert.NotEqual(
         ViolationKind.Of("at 1.5 s: n1 wrote a vote for n2 in term 5, in which it had voted for n3"),
         ViolationKind.Of("at 1.5 s: n1 wrote term 4 after term 5"));
 
-    private static (ulong Seed, int Faults) FirstWith(int faults)
+    private static (ulong Seed, int Faults) FindFailingSeed(int faults)
     {
         for (var seed = 1UL; seed < 1000; seed++)
         {

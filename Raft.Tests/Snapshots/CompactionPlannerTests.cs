@@ -14,7 +14,7 @@ public sealed class CompactionPlannerTests
     }
 
     [Fact]
-    public void Events_below_the_index_are_deleted_in_batches_except_the_latest_snapshot_event()
+    public void Events_below_the_compaction_index_are_deleted_in_batches_except_the_latest_snapshot_event()
     {
         var planner = new CompactionPlanner(2);
         for (var sequenceNr = 1; sequenceNr <= 6; sequenceNr++)

@@ -83,7 +83,7 @@ public sealed class HttpSnapshotTests : IDisposable
     [Theory]
     [InlineData(null)]
     [InlineData("there is nothing here; open / in a browser")]
-    public async Task Export_from_a_server_without_the_endpoint_names_the_stale_option(string? notFoundBody)
+    public async Task Export_from_a_server_without_the_export_endpoint_suggests_the_stale_option(string? notFoundBody)
     {
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.WebHost.UseKestrelCore().ConfigureKestrel(static kestrel => kestrel.Listen(IPAddress.Loopback, 0));

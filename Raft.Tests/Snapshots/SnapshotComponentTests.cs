@@ -53,7 +53,7 @@ public sealed class SnapshotComponentTests
     }
 
     [Fact]
-    public void Entries_covered_by_a_snapshot_cannot_be_truncated_while_its_event_is_pending()
+    public void Entries_covered_by_a_snapshot_cannot_be_truncated_while_its_journal_event_is_pending()
     {
         _fixture.AppendUpTo(9);
         _fixture.Machine.MarkStateMissing();

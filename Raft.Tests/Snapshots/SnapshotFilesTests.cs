@@ -31,9 +31,9 @@ public sealed class SnapshotFilesTests : IDisposable
     [Fact]
     public async Task Store_reports_a_corrupt_chunk_and_recreates_a_deleted_directory()
     {
-        await using var world = StorageHarness.Start(Settings, "kv");
-        _ = RaftExtension.Get(world.System);
-        var store = Akka.Persistence.Persistence.Instance.Apply(world.System).SnapshotStoreFor(RaftStorage.SnapshotPlugin("kv"));
+        await using var harness = StorageHarness.Start(Settings, "kv");
+        _ = RaftExtension.Get(harness.System);
+        var store = Akka.Persistence.Persistence.Instance.Apply(harness.System).SnapshotStoreFor(RaftStorage.SnapshotPlugin("kv"));
         var keys = new SnapshotKeys(SnapshotKeys.PersistenceIdOf("raft/kv/n1"));
         var save = keys.Save(new SnapshotChunk(1, 1, new byte[] { 1, 2, 3 }));
         Assert.IsType<SaveSnapshotSuccess>(await store.Ask<object>(save, Timeout));
@@ -69,9 +69,9 @@ public sealed class SnapshotFilesTests : IDisposable
     public async Task File_snapshot_store_stays_in_use_after_switching_to_SQLite()
     {
         var n1 = new ServerId("n1");
-        await using (var world = StorageHarness.Start(Settings, "kv"))
+        await using (var harness = StorageHarness.Start(Settings, "kv"))
         {
-            await StorageHarness.Write(world.Probe("kv"), "an event");
+            await StorageHarness.Write(harness.Probe("kv"), "an event");
         }
 
         AssertInFiles(Settings with { Provider = StorageProvider.Sqlite });

@@ -38,19 +38,19 @@ public sealed class CommandVersionTests(ITestOutputHelper output) : MembershipTe
             refused.Message,
             StringComparison.Ordinal);
 
-        await RestartAs(1, software: 2);
+        await RestartAs(1, supportedVersion: 2);
         await WaitForVersion(1);
         await Eventually(async () => Assert.IsType<Applied>(await Ask<object>(await Leader(), NewCommand(1, "b"))));
         Assert.IsType<Unavailable>(await Ask<object>(await Leader(), NewCommand(2, "too early")));
-        await RestartAs(2, software: 2);
-        await RestartAs(3, software: 2);
+        await RestartAs(2, supportedVersion: 2);
+        await RestartAs(3, supportedVersion: 2);
         await WaitForVersion(2);
         await Apply(await Leader(), "c");
         await AwaitAllApplied("a v0", "b v1", "c v2");
         Assert.Equal([2, 2, 2], (await Members(await Leader())).Select(static member => member.StateMachineVersion));
 
         // Old entries keep their version when the log is replayed.
-        await RestartAs(3, software: 2);
+        await RestartAs(3, supportedVersion: 2);
         await AwaitAllApplied("a v0", "b v1", "c v2");
     }
 
@@ -66,8 +66,8 @@ public sealed class CommandVersionTests(ITestOutputHelper output) : MembershipTe
         await Change(new AddNonvoter(Id(3), AddressOf(3)));
         await AwaitCommittedMembers("n1 n2 n3?");
         await StopAsync(this[3]);
-        await RestartAs(1, software: 2);
-        await RestartAs(2, software: 2);
+        await RestartAs(1, supportedVersion: 2);
+        await RestartAs(2, supportedVersion: 2);
         var leader = await Leader();
         await Eventually(async () => Assert.Equal(
             [2, 2], (await Members(leader)).Take(2).Select(static member => member.StateMachineVersion)));
@@ -92,7 +92,7 @@ public sealed class CommandVersionTests(ITestOutputHelper output) : MembershipTe
             1,
             "cannot apply entries or serve clients: the group's command version is 1, but this server's state machine "
                 + "supports version 0",
-            () => RestartAs(NumberOf(downgraded.Id), software: 0));
+            () => RestartAs(NumberOf(downgraded.Id), supportedVersion: 0));
         downgraded = this[NumberOf(downgraded.Id)];
         var leader = await LeaderAmong([.. Servers.Where(server => server != downgraded)]);
         await Apply(leader, "b");
@@ -111,7 +111,7 @@ public sealed class CommandVersionTests(ITestOutputHelper output) : MembershipTe
         // The downgraded server's log still counts toward the quorum, so the group commits with another server down.
         await StopAsync(Other(leader, downgraded));
         await Apply(leader, "c");
-        await RestartAs(NumberOf(downgraded.Id), software: 1);
+        await RestartAs(NumberOf(downgraded.Id), supportedVersion: 1);
         await Eventually(() =>
         {
             Assert.Equal(["a v1", "b v1", "c v1"], this[NumberOf(downgraded.Id)].Applied.AsEnumerable());
@@ -144,7 +144,7 @@ public sealed class CommandVersionTests(ITestOutputHelper output) : MembershipTe
         Assert.Empty(downgraded.Applied);
         Assert.NotNull((await StatusOf(downgraded)).NotServing);
 
-        await RestartAs(NumberOf(downgraded.Id), software: 1);
+        await RestartAs(NumberOf(downgraded.Id), supportedVersion: 1);
         await Eventually(async () =>
         {
             var read = Assert.IsType<ReadResult>(
@@ -170,7 +170,7 @@ public sealed class CommandVersionTests(ITestOutputHelper output) : MembershipTe
         Assert.Equal([Id(1)], (await ConfigurationAt(first)).Configuration.Voters.AsEnumerable());
         Assert.Empty(this[2].Applied);
 
-        await RestartAs(2, software: 1);
+        await RestartAs(2, supportedVersion: 1);
         Assert.IsType<ConfigurationChanged>(await ResponseTo(addVoter));
         await AwaitAllApplied("a v1");
     }
@@ -196,7 +196,7 @@ public sealed class CommandVersionTests(ITestOutputHelper output) : MembershipTe
             "it did not become eligible to vote within 4 s: it is not serving clients: it has no state",
             refused, StringComparison.Ordinal);
         _broken.Clear();
-        await RestartAs(2, software: 1);
+        await RestartAs(2, supportedVersion: 1);
         await Change(new AddVoter(Id(2), AddressOf(2)));
     }
 
@@ -227,11 +227,11 @@ public sealed class CommandVersionTests(ITestOutputHelper output) : MembershipTe
         }
     }
 
-    private async Task RestartAs(int number, int software)
+    private async Task RestartAs(int number, int supportedVersion)
     {
         var settings = this[number].Settings;
         await StopAsync(this[number]);
-        _supportedVersions[Id(number)] = software;
+        _supportedVersions[Id(number)] = supportedVersion;
         StartServer(settings);
     }
 
@@ -241,8 +241,8 @@ public sealed class CommandVersionTests(ITestOutputHelper output) : MembershipTe
     {
         foreach (var server in Servers)
         {
-            var known = await ConfigurationAt(server);
-            Assert.Equal((version, true), (known.Configuration.StateMachineVersion, known.IsCommitted));
+            var configurationInfo = await ConfigurationAt(server);
+            Assert.Equal((version, true), (configurationInfo.Configuration.StateMachineVersion, configurationInfo.IsCommitted));
         }
     });
 

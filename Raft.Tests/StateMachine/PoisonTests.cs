@@ -43,7 +43,7 @@ public sealed class PoisonTests(ITestOutputHelper output) : GroupTest(output)
         await Apply(await Leader(), "a");
         await AwaitAllApplied("a");
         var poison = await PoisonAsync();
-        var leader = await LeaderWithoutState(poison.Index);
+        var leader = await LeaderWithFailedStateMachine(poison.Index);
         var expectedReason =
             $"the state machine threw at entry {poison.Index} of term {poison.Term}: the test's state machine cannot take this";
         Assert.Contains(expectedReason, (await StatusOf(leader)).NotServing, StringComparison.Ordinal);
@@ -93,7 +93,7 @@ public sealed class PoisonTests(ITestOutputHelper output) : GroupTest(output)
         await Apply(leader, "a");
         var requests = Enumerable.Range(0, 20).Select(number => Send(leader, number == 10 ? Poison : $"c{number}")).ToArray();
         await Task.WhenAll(requests.Select(ResponseTo));
-        var failed = await LeaderWithoutState(0);
+        var failed = await LeaderWithFailedStateMachine(0);
         var failure = (await StatusOf(failed)).Failure!;
 
         // "a" is entry 3 (after the configuration and the term's no-op), and ten commands come between it and the poison
@@ -101,7 +101,7 @@ public sealed class PoisonTests(ITestOutputHelper output) : GroupTest(output)
         Assert.Equal(14, failure.Index);
         await StopAsync(failed);
         StartServer(SettingsOf(1, 1));
-        Assert.Equal(failure, (await StatusOf(await LeaderWithoutState(14))).Failure);
+        Assert.Equal(failure, (await StatusOf(await LeaderWithFailedStateMachine(14))).Failure);
     }
 
     [Fact]
@@ -182,7 +182,7 @@ public sealed class PoisonTests(ITestOutputHelper output) : GroupTest(output)
         await Apply(await Leader(), "a");
         await AwaitAllApplied("a");
         var poison = await PoisonAsync();
-        var leader = await LeaderWithoutState(poison.Index);
+        var leader = await LeaderWithFailedStateMachine(poison.Index);
         var other = Servers.First(server => server.Id != leader.Id);
         Network.Records = message => message is HeartbeatResponse { State.StoppedAt: > 0 } && message.Header.To == leader.Id;
         await Eventually(async () => Assert.NotNull((await StatusOf(other)).Failure));
@@ -224,7 +224,7 @@ public sealed class PoisonTests(ITestOutputHelper output) : GroupTest(output)
 
         await Eventually(async () => Assert.Contains(
             "server n4 has not announced its capabilities",
-            await SkipRejectionReason(await LeaderWithoutState(poison.Index), poison),
+            await SkipRejectionReason(await LeaderWithFailedStateMachine(poison.Index), poison),
             StringComparison.Ordinal));
         Network.Heal();
         await SkipEventually(poison);
@@ -251,7 +251,7 @@ public sealed class PoisonTests(ITestOutputHelper output) : GroupTest(output)
         var poison = await PoisonAsync();
         await Eventually(async () =>
         {
-            var reason = await SkipRejectionReason(await LeaderWithoutState(poison.Index), poison);
+            var reason = await SkipRejectionReason(await LeaderWithFailedStateMachine(poison.Index), poison);
             Assert.Contains(Servers, server => reason.Contains(
                 string.Format(CultureInfo.InvariantCulture, expected, server.Id), StringComparison.Ordinal));
         });
@@ -269,7 +269,7 @@ public sealed class PoisonTests(ITestOutputHelper output) : GroupTest(output)
         var leader = await Leader();
         TrackedRequest[] both = [Send(leader, Poison), Send(leader, Poison)];
         await Task.WhenAll(both.Select(ResponseTo));
-        var failure = (await StatusOf(await LeaderWithoutState(0))).Failure!;
+        var failure = (await StatusOf(await LeaderWithFailedStateMachine(0))).Failure!;
         var first = new SkipEntry(failure.Index, failure.Term);
         await SkipEventually(first);
         await SkipEventually(first with { Index = first.Index + 1 });
@@ -285,7 +285,7 @@ public sealed class PoisonTests(ITestOutputHelper output) : GroupTest(output)
     {
         EntrySkipped? skipped = null;
         await Eventually(async () =>
-            skipped = Assert.IsType<EntrySkipped>(await Ask<object>(await LeaderWithoutState(skip.Index), skip)));
+            skipped = Assert.IsType<EntrySkipped>(await Ask<object>(await LeaderWithFailedStateMachine(skip.Index), skip)));
         return skipped!;
     }
 
@@ -305,7 +305,7 @@ public sealed class PoisonTests(ITestOutputHelper output) : GroupTest(output)
         return skip!;
     }
 
-    private async Task<TestServer> LeaderWithoutState(long index)
+    private async Task<TestServer> LeaderWithFailedStateMachine(long index)
     {
         TestServer? found = null;
         await Eventually(async () =>

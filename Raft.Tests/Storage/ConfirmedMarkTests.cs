@@ -42,18 +42,18 @@ public sealed class ConfirmedMarkTests : IDisposable
             mark.Record(5678);
         }
 
-        var whole = File.ReadAllBytes(Path);
-        for (var bit = 0; bit < 8 * whole.Length; bit++)
+        var original = File.ReadAllBytes(Path);
+        for (var bit = 0; bit < 8 * original.Length; bit++)
         {
-            byte[] damaged = [.. whole];
+            byte[] damaged = [.. original];
             damaged[bit / 8] ^= (byte)(1 << (bit % 8));
             FileContent.Replace(Path, damaged);
             Assert.Contains(ConfirmedMark.Read(_directory.Path, PersistenceId), (long[])[1234, 5678]);
         }
 
-        for (var length = 0; length < whole.Length; length++)
+        for (var length = 0; length < original.Length; length++)
         {
-            FileContent.Replace(Path, whole[..length]);
+            FileContent.Replace(Path, original[..length]);
             Assert.InRange(ConfirmedMark.Read(_directory.Path, PersistenceId), 0, 5678);
         }
     }

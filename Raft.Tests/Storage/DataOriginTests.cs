@@ -98,7 +98,7 @@ public sealed class DataOriginTests : IDisposable
     [InlineData(JournalKind.Sql, true)]
     [InlineData(JournalKind.Sql, false)]
     [InlineData(JournalKind.Segments, true)]
-    public void With_tunnelling_the_original_is_accepted_and_a_copy_is_refused(JournalKind journal, bool recordsJournal)
+    public void With_NTFS_tunnelling_the_original_is_accepted_and_a_copy_is_rejected(JournalKind journal, bool recordsJournal)
     {
         Start("data", journal);
         var origin = Tunnelled("data", static () => "2001-02-03T04:05:06.0000000Z");
@@ -113,7 +113,7 @@ public sealed class DataOriginTests : IDisposable
     }
 
     [Fact]
-    public void With_tunnelling_a_crash_after_the_rename_leaves_the_original_accepted_and_a_copy_refused()
+    public void With_NTFS_tunnelling_a_crash_after_the_rename_leaves_the_original_accepted_and_a_copy_rejected()
     {
         Start("data", JournalKind.Segments);
 

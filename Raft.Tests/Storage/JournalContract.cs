@@ -129,23 +129,23 @@ internal static class JournalContract
     public static async Task FencesASecondWriter(RaftStorageSettings settings)
     {
         var group = NewGroup();
-        await using var world = StorageHarness.Start(settings, group);
-        var one = world.Probe(group);
-        var other = world.Probe(group);
-        await StorageHarness.Read(one);
-        await StorageHarness.Read(other);
-        Assert.Equal(1, await StorageHarness.Write(one, "a"));
-        other.Tell(new JournalProbe.Write("b"), Akka.Actor.ActorRefs.NoSender);
-        Assert.Contains("uniq", (await world.Failure()).ToString(), StringComparison.OrdinalIgnoreCase);
+        await using var harness = StorageHarness.Start(settings, group);
+        var firstWriter = harness.Probe(group);
+        var secondWriter = harness.Probe(group);
+        await StorageHarness.Read(firstWriter);
+        await StorageHarness.Read(secondWriter);
+        Assert.Equal(1, await StorageHarness.Write(firstWriter, "a"));
+        secondWriter.Tell(new JournalProbe.Write("b"), Akka.Actor.ActorRefs.NoSender);
+        Assert.Contains("uniq", (await harness.Failure()).ToString(), StringComparison.OrdinalIgnoreCase);
     }
 
     public static async Task RunsSeveralGroupsInOneSystem(RaftStorageSettings settings)
     {
         var (first, second) = (NewGroup(), NewGroup());
-        await using (var world = StorageHarness.Start(settings, first, second))
+        await using (var harness = StorageHarness.Start(settings, first, second))
         {
             await Task.WhenAll(
-                StorageHarness.Write(world.Probe(first), "first"), StorageHarness.Write(world.Probe(second), "second"));
+                StorageHarness.Write(harness.Probe(first), "first"), StorageHarness.Write(harness.Probe(second), "second"));
         }
 
         await using var again = StorageHarness.Start(settings, first, second);

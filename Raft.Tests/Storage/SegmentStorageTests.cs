@@ -34,14 +34,14 @@ public sealed class SegmentStorageTests : IDisposable
     [Fact]
     public async Task Second_writer_is_fenced()
     {
-        await using var world = StorageHarness.Start(Settings, "kv");
-        var one = world.Probe("kv");
-        var other = world.Probe("kv");
-        await StorageHarness.Read(one);
-        await StorageHarness.Read(other);
-        Assert.Equal(1, await StorageHarness.Write(one, "a"));
-        other.Tell(new JournalProbe.Write("b"), Akka.Actor.ActorRefs.NoSender);
-        Assert.Contains("another process", (await world.Failure()).Message, StringComparison.Ordinal);
+        await using var harness = StorageHarness.Start(Settings, "kv");
+        var firstWriter = harness.Probe("kv");
+        var secondWriter = harness.Probe("kv");
+        await StorageHarness.Read(firstWriter);
+        await StorageHarness.Read(secondWriter);
+        Assert.Equal(1, await StorageHarness.Write(firstWriter, "a"));
+        secondWriter.Tell(new JournalProbe.Write("b"), Akka.Actor.ActorRefs.NoSender);
+        Assert.Contains("another process", (await harness.Failure()).Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -113,8 +113,8 @@ public sealed class SegmentStorageTests : IDisposable
     {
         foreach (var (kind, group) in new[] { (JournalKind.Sql, "kv"), (JournalKind.Segments, "other") })
         {
-            await using var world = StorageHarness.Start(Settings with { Journal = kind }, group);
-            await StorageHarness.Write(world.Probe(group), "a");
+            await using var harness = StorageHarness.Start(Settings with { Journal = kind }, group);
+            await StorageHarness.Write(harness.Probe(group), "a");
         }
 
         var segment = Assert.Single(Directory.GetFiles(_directory["data", "other", "n1"], "journal-*.seg"));

@@ -84,13 +84,13 @@ public sealed class SegmentedLogTests : IDisposable
             Append(log, "three", $"four, which came with three {Words(3000)}");
         }
 
-        var whole = File.ReadAllBytes(SingleSegmentPath());
+        var original = File.ReadAllBytes(SingleSegmentPath());
         var used = (int)UsedBytes();
         Gen.Select(Gen.Int[confirmed, used - 1], Gen.Int[1, (1 << ((used / TornWrite.SectorBytes) + 1)) - 1], Gen.Bool).TryEach(
             (at, missing, isShort) =>
             {
                 // Either the file is truncated at a random offset, or some of its sectors never reached the disk.
-                var torn = isShort ? whole[..at] : [.. whole];
+                var torn = isShort ? original[..at] : [.. original];
                 if (!isShort)
                 {
                     for (var sector = 0; sector * TornWrite.SectorBytes < used; sector++)
@@ -128,10 +128,10 @@ public sealed class SegmentedLogTests : IDisposable
             Append(log, "three");
         }
 
-        var whole = File.ReadAllBytes(SingleSegmentPath())[..((int)UsedBytes() + TornWrite.SectorBytes)];
-        for (var bit = 0; bit < 8 * whole.Length; bit++)
+        var original = File.ReadAllBytes(SingleSegmentPath())[..((int)UsedBytes() + TornWrite.SectorBytes)];
+        for (var bit = 0; bit < 8 * original.Length; bit++)
         {
-            byte[] damaged = [.. whole];
+            byte[] damaged = [.. original];
             damaged[bit / 8] ^= (byte)(1 << (bit % 8));
             FileContent.Replace(SingleSegmentPath(), damaged);
             try
@@ -160,13 +160,13 @@ public sealed class SegmentedLogTests : IDisposable
             Array.ForEach(Enumerable.Range(1, 40).ToArray(), number => Append(log, $"event {number}"));
         }
 
-        var whole = File.ReadAllBytes(SingleSegmentPath());
+        var original = File.ReadAllBytes(SingleSegmentPath());
         var used = (int)UsedBytes();
-        byte[] zeroed = [.. whole];
+        byte[] zeroed = [.. original];
         zeroed.AsSpan((used - TornWrite.SectorBytes) / TornWrite.SectorBytes * TornWrite.SectorBytes, 2 * TornWrite.SectorBytes)
             .Clear();
         foreach (var damaged in (byte[][])[
-            zeroed, whole[..(used - 1)], whole[..SegmentHeader.LengthFor(PersistenceId)], whole[..10], []])
+            zeroed, original[..(used - 1)], original[..SegmentHeader.LengthFor(PersistenceId)], original[..10], []])
         {
             FileContent.Replace(SingleSegmentPath(), damaged);
             var refusal = Assert.Throws<InvalidDataException>(() => Open(confirmed: 40).Dispose());
@@ -217,10 +217,10 @@ public sealed class SegmentedLogTests : IDisposable
             Append(log, "confirmed");
         }
 
-        var whole = File.ReadAllBytes(SingleSegmentPath())[..(int)UsedBytes()];
+        var original = File.ReadAllBytes(SingleSegmentPath())[..(int)UsedBytes()];
         for (var bit = 0; bit < 8 * SegmentHeader.LengthFor(PersistenceId); bit++)
         {
-            byte[] damaged = [.. whole];
+            byte[] damaged = [.. original];
             damaged[bit / 8] ^= (byte)(1 << (bit % 8));
             FileContent.Replace(SingleSegmentPath(), damaged);
             Assert.Throws<InvalidDataException>(() => Open().Dispose());
@@ -271,11 +271,11 @@ public sealed class SegmentedLogTests : IDisposable
             Append(log, "three");
         }
 
-        var whole = File.ReadAllBytes(SingleSegmentPath());
+        var original = File.ReadAllBytes(SingleSegmentPath());
         Gen.Select(Gen.Int[first, second - 1], Gen.Byte[1, 255]).TryEach(
             (at, change) =>
             {
-                byte[] damaged = [.. whole];
+                byte[] damaged = [.. original];
                 damaged[at] ^= change;
                 FileContent.Replace(SingleSegmentPath(), damaged);
                 var error = Assert.Throws<InvalidDataException>(() => Open());

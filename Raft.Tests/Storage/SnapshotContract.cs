@@ -17,9 +17,9 @@ internal static class SnapshotContract
     public static async Task StoresChunksByKey(RaftStorageSettings settings)
     {
         var group = JournalContract.NewGroup();
-        await using var world = StorageHarness.Start(settings, group);
-        _ = RaftExtension.Get(world.System);
-        var (store, keys) = StoreOf(world, group);
+        await using var harness = StorageHarness.Start(settings, group);
+        _ = RaftExtension.Get(harness.System);
+        var (store, keys) = StoreOf(harness, group);
         foreach (var chunk in new[] { Chunk(1, 1), Chunk(1, 2), Chunk(3, 1), Chunk(3, 2) })
         {
             Assert.IsType<SaveSnapshotSuccess>(await store.Ask<object>(keys.Save(chunk), Timeout));
@@ -45,11 +45,11 @@ internal static class SnapshotContract
     public static async Task ReportsCorruptChunk(RaftStorageSettings settings)
     {
         var group = JournalContract.NewGroup();
-        await using var world = StorageHarness.Start(settings, group);
-        _ = RaftExtension.Get(world.System);
-        var (store, keys) = StoreOf(world, group);
+        await using var harness = StorageHarness.Start(settings, group);
+        _ = RaftExtension.Get(harness.System);
+        var (store, keys) = StoreOf(harness, group);
         Assert.IsType<SaveSnapshotSuccess>(await store.Ask<object>(keys.Save(Chunk(1, 1)), Timeout));
-        using (var connection = new DataConnection(world.Options(RaftStorage.SnapshotPlugin(group))))
+        using (var connection = new DataConnection(harness.Options(RaftStorage.SnapshotPlugin(group))))
         {
             // Flip one bit. The row is still valid SQL data, so only the checksum can detect the change.
             var bytes = connection.Execute<byte[]>(
@@ -104,7 +104,7 @@ internal static class SnapshotContract
     }
 
     private static IActorRef StartNode(
-        StorageHarness world, string group, ConcurrentQueue<string> applied) => RaftExtension.Get(world.System).Start(
+        StorageHarness harness, string group, ConcurrentQueue<string> applied) => RaftExtension.Get(harness.System).Start(
         new RaftSettings
         {
             Group = group,
@@ -140,8 +140,8 @@ internal static class SnapshotContract
     private static SnapshotChunk Chunk(long number, int chunk) =>
         new(number, chunk, new byte[] { (byte)number, (byte)chunk, 3, 4 });
 
-    private static (IActorRef Store, SnapshotKeys Keys) StoreOf(StorageHarness world, string group) => (
-        Akka.Persistence.Persistence.Instance.Apply(world.System).SnapshotStoreFor(RaftStorage.SnapshotPlugin(group)),
+    private static (IActorRef Store, SnapshotKeys Keys) StoreOf(StorageHarness harness, string group) => (
+        Akka.Persistence.Persistence.Instance.Apply(harness.System).SnapshotStoreFor(RaftStorage.SnapshotPlugin(group)),
         new SnapshotKeys(SnapshotKeys.PersistenceIdOf($"raft/{group}/n1")));
 
     private static async Task<LoadSnapshotResult> Load(IActorRef store, LoadSnapshot load) =>

@@ -36,12 +36,12 @@ public sealed class SqliteDatabaseTests : IDisposable
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void File_that_is_not_a_database_is_named_in_the_error(bool leavesNoTrace)
+    public void File_that_is_not_a_database_is_named_in_the_error(bool isStrictlyReadOnly)
     {
         var database = new SqliteDatabase(_directory["journal.db"]);
         File.WriteAllText(database.File, string.Join('\n', Enumerable.Repeat("somebody's notes", 100)));
 
-        var refused = Assert.Throws<RaftConfigurationException>(() => database.CheckReadable(leavesNoTrace));
+        var refused = Assert.Throws<RaftConfigurationException>(() => database.CheckReadable(isStrictlyReadOnly));
 
         Assert.StartsWith($"{database.File} cannot be used (", refused.Message, StringComparison.Ordinal);
         Assert.Throws<RaftConfigurationException>(() => database.Prepare(Schema.SqliteJournal));

@@ -63,8 +63,8 @@ public sealed class SqliteStorageTests : IDisposable
     [Fact]
     public async Task Every_connection_uses_WAL_and_synchronous_FULL_under_load()
     {
-        await using var world = StorageHarness.Start(Settings, "kv");
-        var probe = world.Probe("kv");
+        await using var harness = StorageHarness.Start(Settings, "kv");
+        var probe = harness.Probe("kv");
         var load = Enumerable.Range(0, 400).Select(number => StorageHarness.Write(probe, new byte[number])).ToList();
         await StorageHarness.Snapshot(probe, new byte[100_000]);
         foreach (var plugin in new[] { RaftStorage.JournalPlugin("kv"), RaftStorage.SnapshotPlugin("kv") })
@@ -73,7 +73,7 @@ public sealed class SqliteStorageTests : IDisposable
             // pooled.
             for (var round = 0; round < 2; round++)
             {
-                var connections = Enumerable.Range(0, 10).Select(_ => new DataConnection(world.Options(plugin))).ToList();
+                var connections = Enumerable.Range(0, 10).Select(_ => new DataConnection(harness.Options(plugin))).ToList();
                 foreach (var connection in connections)
                 {
                     Assert.Equal("wal", connection.Execute<string>("PRAGMA journal_mode"));
@@ -95,9 +95,9 @@ public sealed class SqliteStorageTests : IDisposable
     [UnixFact(SkipReason.DeletesOpenDatabase)]
     public async Task Snapshot_database_deleted_while_open_is_detected_and_recreated()
     {
-        await using var world = StorageHarness.Start(Settings, "kv");
-        _ = RaftExtension.Get(world.System);
-        var store = Akka.Persistence.Persistence.Instance.Apply(world.System).SnapshotStoreFor(RaftStorage.SnapshotPlugin("kv"));
+        await using var harness = StorageHarness.Start(Settings, "kv");
+        _ = RaftExtension.Get(harness.System);
+        var store = Akka.Persistence.Persistence.Instance.Apply(harness.System).SnapshotStoreFor(RaftStorage.SnapshotPlugin("kv"));
         var keys = new SnapshotKeys("raft/kv/n1/snapshot");
         Assert.IsType<SaveSnapshotSuccess>(await store.Ask<object>(keys.Save(new SnapshotChunk(1, 1, new byte[9])), Timeout));
 
@@ -118,15 +118,15 @@ public sealed class SqliteStorageTests : IDisposable
     [UnixFact(SkipReason.DeletesOpenDatabase)]
     public async Task Journal_database_deleted_while_open_fails_all_later_writes()
     {
-        await using var world = StorageHarness.Start(Settings, "kv");
-        await StorageHarness.Write(world.Probe("kv"), new byte[1]);
+        await using var harness = StorageHarness.Start(Settings, "kv");
+        await StorageHarness.Write(harness.Probe("kv"), new byte[1]);
 
         DeleteDatabase("journal.db");
         for (var incarnation = 1; incarnation <= 2; incarnation++)
         {
             // Each iteration starts a new persistent actor, as a restart of the node would.
-            _ = StorageHarness.Write(world.Probe("kv"), new byte[1]);
-            var failure = await world.Failure();
+            _ = StorageHarness.Write(harness.Probe("kv"), new byte[1]);
+            var failure = await harness.Failure();
             Assert.Contains("was deleted, moved or replaced", failure.GetBaseException().Message, StringComparison.Ordinal);
         }
 
@@ -199,7 +199,7 @@ public sealed class SqliteStorageTests : IDisposable
     }
 
     [Fact]
-    public async Task Every_storage_is_released_before_a_callback_that_was_registered_later()
+    public async Task Every_storage_is_released_before_a_termination_callback_that_was_registered_later()
     {
         var system = Akka.Actor.ActorSystem.Create("released");
         RaftStorage.Open(Settings, N1, "kv").ReleaseWith(system);

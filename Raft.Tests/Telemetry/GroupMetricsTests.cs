@@ -29,8 +29,8 @@ public sealed class GroupMetricsTests
         var survivors = group.Servers.Where(server => server != first).Order().ToArray();
         Assert.Equal(
             survivors,
-            after.Where(static one => one.Name == "raft.leader.changes").Select(static one => one.Tags["server"]).Order());
-        var won = Assert.Single(after, static one => one.Name == "raft.elections" && one.Tags["result"] == "won");
+            after.Where(static measured => measured.Name == "raft.leader.changes").Select(static measured => measured.Tags["server"]).Order());
+        var won = Assert.Single(after, static measured => measured.Name == "raft.elections" && measured.Tags["result"] == "won");
         Assert.Equal(group.Leader, won.Tags["server"]);
     }
 
@@ -40,16 +40,16 @@ public sealed class GroupMetricsTests
         var first = Run();
         var second = Run();
 
-        Assert.Equal(first.Select(static one => one.ToString()), second.Select(static one => one.ToString()));
+        Assert.Equal(first.Select(static measured => measured.ToString()), second.Select(static measured => measured.ToString()));
         Assert.Equal(
             ["n1", "n2", "n3"],
-            Of("raft.apply.batch").Select(static one => one.Tags["server"]).Distinct().Order());
+            Of("raft.apply.batch").Select(static measured => measured.Tags["server"]).Distinct().Order());
         Assert.All(
             Of("raft.commit.duration", "raft.journal.write.duration", "raft.replication.rtt"),
-            static one => Assert.InRange(one.Value, 0.000_001, 1));
-        Assert.True(Of("raft.proposals.committed").Sum(static one => one.Value) >= 3);
+            static measured => Assert.InRange(measured.Value, 0.000_001, 1));
+        Assert.True(Of("raft.proposals.committed").Sum(static measured => measured.Value) >= 3);
 
-        IEnumerable<Measured> Of(params string[] names) => first.Where(one => names.Contains(one.Name));
+        IEnumerable<Measured> Of(params string[] names) => first.Where(measured => names.Contains(measured.Name));
 
         Measured[] Run()
         {
@@ -62,7 +62,7 @@ public sealed class GroupMetricsTests
 
             group.WaitForAgreement();
             group.TakeSnapshot(group.Leader);
-            Assert.Single(recorder.All, static one => one.Name == "raft.snapshot.duration" && one.Tags["activity"] == "take");
+            Assert.Single(recorder.All, static measured => measured.Name == "raft.snapshot.duration" && measured.Tags["activity"] == "take");
             return [.. recorder.All];
         }
     }

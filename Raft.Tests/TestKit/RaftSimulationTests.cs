@@ -40,15 +40,15 @@ public sealed class RaftSimulationTests(ITestOutputHelper output)
 
     private string MessageOf(Func<IStateMachine> factory)
     {
-        var thrown = Assert.Throws<StateMachineCheckException>(() =>
+        var error = Assert.Throws<StateMachineCheckException>(() =>
         {
             for (var seed = 1; seed <= 10; seed++)
             {
                 Run(factory, seed);
             }
         });
-        output.WriteLine(thrown.Message);
-        return thrown.Message;
+        output.WriteLine(error.Message);
+        return error.Message;
     }
 
     private static RaftSimulationResult Run(Func<IStateMachine> factory, int seed) =>

@@ -71,9 +71,9 @@ public sealed class RaftTestGroupTests
         group.Kill("n1");
         group.Kill("n2");
 
-        var thrown = Assert.Throws<TimeoutException>(() => group.Apply(new Deposit("bob", 5)));
+        var error = Assert.Throws<TimeoutException>(() => group.Apply(new Deposit("bob", 5)));
 
-        Assert.Contains("n1 is down; n2 is down; n3 is ", thrown.Message, StringComparison.Ordinal);
+        Assert.Contains("n1 is down; n2 is down; n3 is ", error.Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -86,8 +86,8 @@ public sealed class RaftTestGroupTests
             await Task.Yield();
         }
 
-        var thrown = Assert.Throws<RaftRequestException>(() => group.Apply(new Transfer("bob", "eve", 1)));
-        Assert.Contains("raft.types", thrown.Message, StringComparison.Ordinal);
+        var error = Assert.Throws<RaftRequestException>(() => group.Apply(new Transfer("bob", "eve", 1)));
+        Assert.Contains("raft.types", error.Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -98,8 +98,8 @@ public sealed class RaftTestGroupTests
         await Task.WhenAll(Enumerable.Range(0, 32).Select(_ => Task.Run(() => bank.ApplyAsync(new Deposit("bob", 1)))));
 
         Assert.Equal(32L, await bank.ReadAsync<long>("bob"));
-        var thrown = await Assert.ThrowsAsync<RaftRequestException>(() => bank.ReadAsync<string>("bob"));
-        Assert.Contains("String", thrown.Message, StringComparison.Ordinal);
+        var error = await Assert.ThrowsAsync<RaftRequestException>(() => bank.ReadAsync<string>("bob"));
+        Assert.Contains("String", error.Message, StringComparison.Ordinal);
     }
 
     private static RaftTestGroup NewGroup() => new(3, () => new Ledger(), typeof(Deposit), typeof(Transfer));

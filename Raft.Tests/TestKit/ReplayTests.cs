@@ -19,7 +19,7 @@ public sealed class ReplayTests : IDisposable
     public void Dispose() => _directory.Dispose();
 
     [Fact]
-    public void Replay_on_the_same_build_passes_and_leaves_the_recording_unchanged()
+    public void Replay_on_an_unchanged_state_machine_passes_and_leaves_the_recording_unchanged()
     {
         Check.Replay(static () => new CashRegister(), Commands);
         var recorded = File.ReadAllLines(_directory["recording.jsonl"]);
@@ -49,7 +49,7 @@ public sealed class ReplayTests : IDisposable
     }
 
     [Fact]
-    public void Replay_uses_the_recorded_version()
+    public void Replay_uses_the_recorded_command_version()
     {
         Check.Replay(static () => new CashRegister(), Commands);
 
@@ -61,7 +61,7 @@ public sealed class ReplayTests : IDisposable
     }
 
     [Fact]
-    public void Replay_with_another_format_reports_that_the_state_was_not_compared()
+    public void Replay_with_another_snapshot_format_reports_that_the_state_cannot_be_compared()
     {
         Check.Replay(static () => new CashRegister(), Commands);
 

@@ -73,10 +73,10 @@ public sealed class StateMachineCheckTests(ITestOutputHelper output)
     {
         var check = new StateMachineCheck(() => new WordList(fault));
 
-        var thrown = Assert.Throws<StateMachineCheckException>(() => check.Run(random => Word(random)));
+        var error = Assert.Throws<StateMachineCheckException>(() => check.Run(random => Word(random)));
 
-        output.WriteLine(thrown.Message);
-        Assert.Contains(rule, thrown.Message, StringComparison.Ordinal);
+        output.WriteLine(error.Message);
+        Assert.Contains(rule, error.Message, StringComparison.Ordinal);
         new StateMachineCheck(() => new WordList(Fault.None)).Run(random => Word(random));
     }
 
@@ -89,10 +89,10 @@ public sealed class StateMachineCheckTests(ITestOutputHelper output)
 
         new StateMachineCheck(() => new Ledger()) { Snapshot = snapshot, Queries = ["bob"] }.Run(Ledger.DrawCommand);
 
-        var thrown = Assert.Throws<StateMachineCheckException>(() =>
+        var error = Assert.Throws<StateMachineCheckException>(() =>
             new StateMachineCheck(() => new WordList(Fault.None)) { Snapshot = snapshot }.Run([Word(new Random(1))]));
-        output.WriteLine(thrown.Message);
-        Assert.Contains("At the beginning:\n  * threw FormatException", thrown.Message, StringComparison.Ordinal);
+        output.WriteLine(error.Message);
+        Assert.Contains("At the beginning:\n  * threw FormatException", error.Message, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -113,10 +113,10 @@ public sealed class StateMachineCheckTests(ITestOutputHelper output)
 
     private string MessageOf(Func<IStateMachine> factory, params object[] queries)
     {
-        var thrown = Assert.Throws<StateMachineCheckException>(() =>
+        var error = Assert.Throws<StateMachineCheckException>(() =>
             new StateMachineCheck(factory) { Queries = queries }.Run(Ledger.DrawCommand));
-        output.WriteLine(thrown.Message);
-        return thrown.Message;
+        output.WriteLine(error.Message);
+        return error.Message;
     }
 
     public enum Fault

@@ -32,11 +32,11 @@ public sealed class ChangeFeedTests
 
         Assert.Equal(FeedState.Compacted, _feed.Take(1, default, int.MaxValue, [], out _, out _));
         Assert.Equal(FeedState.Compacted, _feed.Take(_feed.CompactedIndex, default, int.MaxValue, [], out _, out _));
-        var left = ReadFrom(_feed.CompactedIndex + 1);
-        Assert.InRange(left.Count, 5, 20);
+        var retained = ReadFrom(_feed.CompactedIndex + 1);
+        Assert.InRange(retained.Count, 5, 20);
         Assert.Equal(
-            Enumerable.Range(0, left.Count).Select(position => 1000L - left.Count + 1 + position),
-            left.Select(static change => change.Index));
+            Enumerable.Range(0, retained.Count).Select(position => 1000L - retained.Count + 1 + position),
+            retained.Select(static change => change.Index));
     }
 
     [Fact]

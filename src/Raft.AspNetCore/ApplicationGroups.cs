@@ -47,7 +47,7 @@ internal sealed class ApplicationGroups
                 MaySeeReasons = context => access.IsAuthorizedAsync(context, Role.Read),
                 IsPartitioned = group => runtime?.Builder.FindGroup(group) is { IsPartitioned: true },
             };
-            return [.. servers.Select(server => Serve(server, process, runtime))];
+            return [.. servers.Select(server => CreateGroup(server, process, runtime))];
         });
 
         // Initialize at startup, so that the dashboard's history includes events from before the first request.
@@ -88,7 +88,7 @@ internal sealed class ApplicationGroups
         };
     }
 
-    private static Group Serve(StartedServer server, HostProcessInfo process, RaftRuntime? runtime)
+    private static Group CreateGroup(StartedServer server, HostProcessInfo process, RaftRuntime? runtime)
     {
         var (system, settings, actor, _) = server;
         var gateway = new RaftGateway(system, settings.Group, actor, Settings)

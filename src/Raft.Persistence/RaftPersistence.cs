@@ -62,8 +62,8 @@ public static class RaftPersistence
 
             // Akka's scheduler starts lazily. Start it now, instead of during entity recovery.
             system.Scheduler.Advanced.ScheduleOnce(TimeSpan.Zero, static () => { });
-            var store = system.Settings.Setup.Get<EntityStore.Override>() is { HasValue: true } given
-                ? given.Value.Store
+            var store = system.Settings.Setup.Get<EntityStore.Override>() is { HasValue: true } replacement
+                ? replacement.Value.Store
                 : RaftPersistence.Get(RaftRuntime.Of(system));
             AkkaTimeouts.WarnIfTooShort(system, store.Groups.Settings);
             return new StoreExtension(store);

@@ -188,7 +188,7 @@ public sealed class RaftTestGroup
                 {
                     target = server;
                     attempts++;
-                    _group.Ask(server, request, given => response = given);
+                    _group.Ask(server, request, received => response = received);
                 }
 
                 return response is not null;
@@ -196,7 +196,7 @@ public sealed class RaftTestGroup
         return response ?? new DeadlineExceeded(target is null ? Outcome.NotDone : Outcome.Unknown, attempts, _group.Describe());
     }
 
-    private SimulatedServer Find(string server) => _group.Servers.Find(known => known.Id.Value == server)
+    private SimulatedServer Find(string server) => _group.Servers.Find(candidate => candidate.Id.Value == server)
         ?? throw new ArgumentException($"there is no server '{server}'; there are {string.Join(", ", Servers)}", nameof(server));
 
     private void RunUntil(Func<bool> condition, string timeoutMessage) => RunLocked(() =>
@@ -208,8 +208,8 @@ public sealed class RaftTestGroup
         }
     });
 
-    private TimeoutException TimedOut(string what) => new(
-        $"{what}, after {CallTimeout.TotalSeconds} s of virtual time: {_group.Describe()}. "
+    private TimeoutException TimedOut(string description) => new(
+        $"{description}, after {CallTimeout.TotalSeconds} s of virtual time: {_group.Describe()}. "
         + $"{string.Join(' ', _warnings.TakeLast(3))}".TrimEnd());
 
     private void RunLocked(Action action)

@@ -140,7 +140,7 @@ public sealed class RaftTestPartitionedGroup
         object? response = null;
         Run(() =>
         {
-            _send(request, given => response = given);
+            _send(request, received => response = received);
             _world.RunUntil(_world.Elapsed + timeout + RequestTimeout, () => response is not null);
         });
         return response ?? new DeadlineExceeded(Outcome.Unknown, 1, $"the last warning was: {_lastWarning}");
@@ -169,13 +169,13 @@ public sealed class RaftTestPartitionedGroup
         }
     });
 
-    private void ForEachLink(string server, Func<ServerId, bool> changes, Action<ServerId, ServerId> change)
+    private void ForEachLink(string server, Func<ServerId, bool> updateIsolatedSet, Action<ServerId, ServerId> updateLink)
     {
         var id = Find(server).Id;
-        foreach (var other in changes(id) ? _state.Processes.Where(process => process.Id != id) : [])
+        foreach (var other in updateIsolatedSet(id) ? _state.Processes.Where(process => process.Id != id) : [])
         {
-            change(id, other.Id);
-            change(other.Id, id);
+            updateLink(id, other.Id);
+            updateLink(other.Id, id);
         }
     }
 

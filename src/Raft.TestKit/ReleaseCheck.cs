@@ -50,9 +50,9 @@ public sealed class ReleaseCheck(string file)
     public void Run(params IReadOnlyCollection<object> samples)
     {
         var codec = new PayloadCodec(samples.Select(static sample => sample.GetType()));
-        var forms = new JsonShapes(samples.Select(static sample => sample.GetType()));
+        var shapes = new JsonShapes(samples.Select(static sample => sample.GetType()));
         string[] written = File.Exists(file) ? [.. File.ReadLines(file).Where(static line => !line.StartsWith('#'))] : [];
-        string[] problems = [.. written.SelectMany(line => FindProblems(line, codec, forms)).Distinct(StringComparer.Ordinal)];
+        string[] problems = [.. written.SelectMany(line => FindProblems(line, codec, shapes)).Distinct(StringComparer.Ordinal)];
         if (problems.Length > 0)
         {
             throw new StateMachineCheckException(
@@ -63,11 +63,11 @@ public sealed class ReleaseCheck(string file)
                 cause: null);
         }
 
-        var known = written.Select(JsonShapes.ShapeOf).ToHashSet(StringComparer.Ordinal);
+        var knownShapes = written.Select(JsonShapes.ShapeOf).ToHashSet(StringComparer.Ordinal);
         string[] added =
         [
-            .. samples.Select(sample => Serialize(codec, sample)).Concat(forms.Enumerations)
-                .Where(line => known.Add(JsonShapes.ShapeOf(line))),
+            .. samples.Select(sample => Serialize(codec, sample)).Concat(shapes.Enumerations)
+                .Where(line => knownShapes.Add(JsonShapes.ShapeOf(line))),
         ];
         if (added.Length == 0)
         {
@@ -123,11 +123,11 @@ public sealed class ReleaseCheck(string file)
         }
     }
 
-    private IEnumerable<string> FindProblems(string line, PayloadCodec codec, JsonShapes forms)
+    private IEnumerable<string> FindProblems(string line, PayloadCodec codec, JsonShapes shapes)
     {
         if (JsonShapes.IsEnumeration(line))
         {
-            return forms.FindEnumChanges(line);
+            return shapes.FindEnumChanges(line);
         }
 
         object read;
@@ -135,9 +135,9 @@ public sealed class ReleaseCheck(string file)
         {
             read = codec.Decode(new EncodedPayload(PayloadFormat.Json, Encoding.UTF8.GetBytes(line)))!;
         }
-        catch (PayloadException unreadable)
+        catch (PayloadException exception)
         {
-            return [unreadable.Message];
+            return [exception.Message];
         }
 
         var (name, before) = JsonShapes.Parse(line);
@@ -146,7 +146,7 @@ public sealed class ReleaseCheck(string file)
             .Select(static path =>
                 $"{path} is not read. If the property was renamed, keep its old JSON name with [JsonPropertyName]; if its "
                 + $"type changed, give the new property a new name; if it is no longer needed, list it in Removed");
-        return lost.Concat(forms.FindUnexpectedNulls(name, read).Select(static path =>
+        return lost.Concat(shapes.FindUnexpectedNulls(name, read).Select(static path =>
             $"{path} is null, although it is declared non-nullable: give it a default value or declare it with ?"));
     }
 

@@ -91,13 +91,13 @@ public sealed class StateMachineCheck(Func<IStateMachine> factory)
         {
             ComparesSnapshots = ComparesSnapshots,
         };
-        var trial = new DeterminismCheck(subject, Describe ?? ValueFormatter.Format);
-        if (trial.Run(all) is { } failure)
+        var check = new DeterminismCheck(subject, Describe ?? ValueFormatter.Format);
+        if (check.Run(all) is { } failure)
         {
-            throw Minimize(trial, all, failure);
+            throw Minimize(check, all, failure);
         }
 
-        return DigestOf(trial.Reference.Results, trial.Reference.End);
+        return DigestOf(check.Reference.Results, check.Reference.End);
     }
 
     /// <summary>
@@ -136,11 +136,11 @@ public sealed class StateMachineCheck(Func<IStateMachine> factory)
             : throw new ArgumentException("Snapshot: it is truncated; pass the complete output of WriteSnapshot");
     }
 
-    private StateMachineCheckException Minimize(DeterminismCheck trial, IReadOnlyList<object> commands, CheckFailure failure)
+    private StateMachineCheckException Minimize(DeterminismCheck check, IReadOnlyList<object> commands, CheckFailure failure)
     {
         var shortest = DeltaDebugging.Reduce(commands, fewer =>
         {
-            if (trial.Run(fewer) is not { } found || found.Rule != failure.Rule)
+            if (check.Run(fewer) is not { } found || found.Rule != failure.Rule)
             {
                 return null;
             }

@@ -46,9 +46,9 @@ try
         _ => Usage(),
     };
 }
-catch (UsageException wrong)
+catch (UsageException exception)
 {
-    Console.Error.WriteLine(wrong.Message);
+    Console.Error.WriteLine(exception.Message);
     return 2;
 }
 

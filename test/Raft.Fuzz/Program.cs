@@ -18,8 +18,8 @@ try
 
     return failed ? 1 : 0;
 }
-catch (FormatException mistake)
+catch (FormatException exception)
 {
-    Console.Error.WriteLine($"{mistake.Message}{Environment.NewLine}{Environment.NewLine}{FuzzArguments.Usage}");
+    Console.Error.WriteLine($"{exception.Message}{Environment.NewLine}{Environment.NewLine}{FuzzArguments.Usage}");
     return 2;
 }

@@ -13,9 +13,9 @@ try
         _ => throw new UsageException("missing or unknown command"),
     };
 }
-catch (UsageException mistake)
+catch (UsageException exception)
 {
-    Console.Error.WriteLine(mistake.Message);
+    Console.Error.WriteLine(exception.Message);
     if (args is ["run" or "replay" or "shrink" or "scenario" or "hashes" or "mutations", ..])
     {
         return 2;

@@ -18,22 +18,22 @@ internal sealed record BootstrapPlan(Configuration? Configuration, string Waitin
     /// <summary>Computes a server's bootstrap plan.</summary>
     /// <param name="expect">The expected number of servers.</param>
     /// <param name="view">The current view of the cluster.</param>
-    /// <param name="seen">The discovered servers, including this one.</param>
-    public static BootstrapPlan Create(int expect, ClusterView view, ImmutableArray<DiscoveredServer> seen)
+    /// <param name="discovered">The discovered servers, including this one.</param>
+    public static BootstrapPlan Create(int expect, ClusterView view, ImmutableArray<DiscoveredServer> discovered)
     {
         if (view.Members.FirstOrDefault(member =>
-            !member.IsReachable || seen.All(server => server.Address != member.Address)) is { } unknown)
+            !member.IsReachable || discovered.All(server => server.Address != member.Address)) is { } unknown)
         {
             return Wait($"{unknown.Address} to identify itself");
         }
 
-        if (seen.FirstOrDefault(static server => !server.IsEmpty) is { } nonEmpty)
+        if (discovered.FirstOrDefault(static server => !server.IsEmpty) is { } nonEmpty)
         {
             return Wait($"the group to add this server, because {nonEmpty.Id} at {nonEmpty.Address} already has state");
         }
 
         // Servers without bootstrap-expect do not take part, and wait to be added.
-        var candidates = seen
+        var candidates = discovered
             .Where(static server => server.BootstrapExpect > 0)
             .OrderBy(static server => server.Id.Value, StringComparer.Ordinal)
             .ToArray();
@@ -44,7 +44,7 @@ internal sealed record BootstrapPlan(Configuration? Configuration, string Waitin
                 + $"this server expects {expect} (raft.discovery.bootstrap-expect)");
         }
 
-        if (candidates.GroupBy(static server => server.Id).FirstOrDefault(static same => same.Count() > 1) is { } duplicates)
+        if (candidates.GroupBy(static server => server.Id).FirstOrDefault(static sameId => sameId.Count() > 1) is { } duplicates)
         {
             var addresses = string.Join(", ", duplicates.Select(static server => server.Address));
             return Wait($"the duplicate server id {duplicates.Key} to be resolved; it is used at {addresses}");
@@ -58,5 +58,5 @@ internal sealed record BootstrapPlan(Configuration? Configuration, string Waitin
                 + string.Join(", ", candidates.Select(static server => server.Id)));
     }
 
-    private static BootstrapPlan Wait(string what) => new(null, what);
+    private static BootstrapPlan Wait(string condition) => new(null, condition);
 }

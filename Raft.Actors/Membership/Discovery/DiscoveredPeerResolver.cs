@@ -19,12 +19,12 @@ internal sealed class DiscoveredPeerResolver(IPeerResolver inner) : IPeerResolve
     /// <summary>
     /// Updates the addresses of non-empty servers that have moved. If two servers claim the same id, both are ignored.
     /// </summary>
-    /// <param name="seen">The discovered servers.</param>
-    /// <param name="known">The latest configuration.</param>
-    public void Update(ImmutableArray<DiscoveredServer> seen, Configuration known) =>
-        _moved = seen
-            .Where(server => server.HasMovedIn(known) && seen.Count(other => other.Id == server.Id) == 1)
-            .ToImmutableDictionary(server => (server.Id, known.Find(server.Id)!.Address), static server => server.Address);
+    /// <param name="discovered">The discovered servers.</param>
+    /// <param name="configuration">The latest configuration.</param>
+    public void Update(ImmutableArray<DiscoveredServer> discovered, Configuration configuration) =>
+        _moved = discovered
+            .Where(server => server.HasMovedIn(configuration) && discovered.Count(other => other.Id == server.Id) == 1)
+            .ToImmutableDictionary(server => (server.Id, configuration.Find(server.Id)!.Address), static server => server.Address);
 
     private Route RouteTo(Server server)
     {

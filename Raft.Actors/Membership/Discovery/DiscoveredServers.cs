@@ -64,12 +64,12 @@ internal sealed class DiscoveredServers(TimeSpan maxAge)
     /// Removes the old addresses of members whose configured address has changed. A server that is still there is
     /// rediscovered.
     /// </summary>
-    public void OnConfigurationChanged(Configuration before, Configuration now)
+    public void OnConfigurationChanged(Configuration before, Configuration after)
     {
         foreach (var (address, observation) in _byAddress.ToArray())
         {
             var id = observation.Description.ServerId;
-            if (now.Find(id) is { } member && member.Address != address && before.Find(id)?.Address != member.Address)
+            if (after.Find(id) is { } member && member.Address != address && before.Find(id)?.Address != member.Address)
             {
                 _byAddress.Remove(address);
             }
@@ -81,7 +81,7 @@ internal sealed class DiscoveredServers(TimeSpan maxAge)
     /// changes its address, so the old process has certainly terminated. Only such members are safe to down: any other may be
     /// alive on the other side of a network partition.
     /// </summary>
-    public ImmutableArray<string> Superseded(ClusterView view) =>
+    public ImmutableArray<string> FindSuperseded(ClusterView view) =>
     [
         .. view.Members
             .Where(member => !member.IsReachable

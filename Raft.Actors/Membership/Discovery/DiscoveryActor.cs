@@ -21,7 +21,7 @@ internal sealed record DiscoveryEnvironment(
 {
     /// <summary>
     /// Called after each discovery round with the evidence that this server was removed without being notified, or with null
-    /// (<see cref="MissedRemoval.Evidence"/>).
+    /// (<see cref="MissedRemoval.FindEvidence"/>).
     /// </summary>
     public Action<string?>? ReportMissedRemoval { get; init; }
 }
@@ -96,7 +96,7 @@ internal sealed class DiscoveryActor : UntypedActor, IWithTimers
             case ConfigurationInfo configuration:
                 OnConfiguration(configuration);
                 break;
-            case DescribeServer when Description() is { } description:
+            case DescribeServer when DescribeSelf() is { } description:
                 Sender.Tell(description, Self);
                 break;
             case DescribeServer:
@@ -131,7 +131,7 @@ internal sealed class DiscoveryActor : UntypedActor, IWithTimers
         var now = Now;
         _view = _environment.View(_status, _discovered.GetVisible(now));
         _discovered.Update(_view, now);
-        foreach (var superseded in _discovered.Superseded(_view))
+        foreach (var superseded in _discovered.FindSuperseded(_view))
         {
             _logger.Info(
                 "raft/{Group}: the member at {Address} restarted at another address; downing the old member",
@@ -143,22 +143,22 @@ internal sealed class DiscoveryActor : UntypedActor, IWithTimers
         _environment.Raft.Tell(new GetConfiguration(), Self);
         foreach (var member in _view.Members)
         {
-            Discovery(member.Address).Tell(new DescribeServer(), Self);
+            DiscoveryActorAt(member.Address).Tell(new DescribeServer(), Self);
         }
 
-        var seen = _discovered.GetVisible(now);
-        _environment.Resolver.Update(seen, _configuration?.Configuration ?? Configuration.Empty);
+        var discovered = _discovered.GetVisible(now);
+        _environment.Resolver.Update(discovered, _configuration?.Configuration ?? Configuration.Empty);
         if (IsStatusFresh && _status is { } status)
         {
-            var removal = MissedRemoval.Evidence(status, seen);
+            var removal = MissedRemoval.FindEvidence(status, discovered);
             _environment.ReportMissedRemoval?.Invoke(removal);
-            if ((removal ?? LostMajority.Remedy(status, seen)) is { } remedy)
+            if ((removal ?? LostMajority.FindRemedy(status, discovered)) is { } remedy)
             {
                 LogOnce(remedy, isWarning: true);
             }
 
-            AdvanceBootstrap(status, seen, now);
-            ReconcileMembership(status, seen, now);
+            AdvanceBootstrap(status, discovered, now);
+            ReconcileMembership(status, discovered, now);
         }
     }
 
@@ -182,7 +182,7 @@ internal sealed class DiscoveryActor : UntypedActor, IWithTimers
         _configuration = configuration;
     }
 
-    private ServerDescription? Description()
+    private ServerDescription? DescribeSelf()
     {
         if (!IsStatusFresh || _status is not { } status || _view.Self.Length == 0)
         {
@@ -204,14 +204,14 @@ internal sealed class DiscoveryActor : UntypedActor, IWithTimers
         status.LastLogIndex == 0 && status.Configuration.IsEmpty && status.Term <= 1;
 
     /// <summary>Advances the bootstrap if this server is empty and expects to form a group with others.</summary>
-    private void AdvanceBootstrap(RaftStatus status, ImmutableArray<DiscoveredServer> seen, TimeSpan now)
+    private void AdvanceBootstrap(RaftStatus status, ImmutableArray<DiscoveredServer> discovered, TimeSpan now)
     {
         if (Settings.BootstrapExpect == 0 || !IsEmpty(status))
         {
             return;
         }
 
-        var plan = BootstrapPlan.Create(Settings.BootstrapExpect, _view, seen);
+        var plan = BootstrapPlan.Create(Settings.BootstrapExpect, _view, discovered);
         if (!Equals(plan.Configuration, _plan.Configuration))
         {
             (_planSince, _retryBootstrapAt) = (now, TimeSpan.Zero);
@@ -228,7 +228,7 @@ internal sealed class DiscoveryActor : UntypedActor, IWithTimers
             BootstrapIfAllVoted(configuration);
             foreach (var server in configuration.Servers.Where(server => !_bootstrapVotes.Contains(server.Id.Value)))
             {
-                Discovery(server.Address).Tell(new DiscoveryVoteRequest(status.ServerId, configuration), Self);
+                DiscoveryActorAt(server.Address).Tell(new DiscoveryVoteRequest(status.ServerId, configuration), Self);
             }
         }
     }
@@ -281,14 +281,14 @@ internal sealed class DiscoveryActor : UntypedActor, IWithTimers
     }
 
     /// <summary>On the leader, reconciles the configuration with the discovered servers, one change at a time.</summary>
-    private void ReconcileMembership(RaftStatus status, ImmutableArray<DiscoveredServer> seen, TimeSpan now)
+    private void ReconcileMembership(RaftStatus status, ImmutableArray<DiscoveredServer> discovered, TimeSpan now)
     {
         if (status.Role != RaftRole.Leader || now < _notBefore || (_pending is not null && now < _pendingUntil))
         {
             return;
         }
 
-        if (DiscoveryPlanner.FindForeignServer(status.Configuration, seen) is { } foreign)
+        if (DiscoveryPlanner.FindForeignServer(status.Configuration, discovered) is { } foreign)
         {
             LogOnce(
                 $"will not add servers while {foreign.Id} at {foreign.Address} is visible, because it belongs to another "
@@ -301,7 +301,7 @@ internal sealed class DiscoveryActor : UntypedActor, IWithTimers
             .Append(new MemberContact(status.ServerId, TimeSpan.Zero))
             .ToImmutableArray();
         if (_configuration is { } current
-            && DiscoveryPlanner.PlanNextChange(_policy, status.ServerId, current, seen, contacts, healthyWithin) is { } change)
+            && DiscoveryPlanner.PlanNextChange(_policy, status.ServerId, current, discovered, contacts, healthyWithin) is { } change)
         {
             LogOnce($"requested {change}");
             _pending = change;
@@ -324,7 +324,7 @@ internal sealed class DiscoveryActor : UntypedActor, IWithTimers
         }
     }
 
-    private ICanTell Discovery(string address) =>
+    private ICanTell DiscoveryActorAt(string address) =>
         address == _view.Self ? Self : Context.ActorSelection($"{address}/user/{NameOf(_environment.Settings.Group)}");
 
     /// <summary>Logs a message unless it repeats the previous one.</summary>

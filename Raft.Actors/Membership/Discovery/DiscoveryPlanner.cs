@@ -33,9 +33,9 @@ internal sealed record DiscoveredServer(ServerId Id, string Address, TimeSpan Se
     /// Returns whether this is a non-empty member of a configuration, found at a different address. The group identity is
     /// compared too, because another group may have the same name and server ids.
     /// </summary>
-    public bool HasMovedIn(Configuration known) =>
-        !IsEmpty && known.Find(Id) is { } member && member.Address != Address
-        && (known.Identity.IsNone || Configuration.Identity.IsNone || known.Identity == Configuration.Identity);
+    public bool HasMovedIn(Configuration configuration) =>
+        !IsEmpty && configuration.Find(Id) is { } member && member.Address != Address
+        && (configuration.Identity.IsNone || Configuration.Identity.IsNone || configuration.Identity == Configuration.Identity);
 }
 
 /// <summary>A leader's record of its last Raft contact with a member.</summary>
@@ -56,7 +56,7 @@ internal static class DiscoveryPlanner
     /// <param name="policy">The changes that are allowed.</param>
     /// <param name="self">The leader.</param>
     /// <param name="current">The leader's latest configuration. No change is planned until it is committed.</param>
-    /// <param name="seen">The discovered servers, in any order.</param>
+    /// <param name="discovered">The discovered servers, in any order.</param>
     /// <param name="contacts">
     /// The leader's last contact with each member. A missing member is considered neither healthy nor gone.
     /// </param>
@@ -65,7 +65,7 @@ internal static class DiscoveryPlanner
         DiscoveryPolicy policy,
         ServerId self,
         ConfigurationInfo current,
-        ImmutableArray<DiscoveredServer> seen,
+        ImmutableArray<DiscoveredServer> discovered,
         ImmutableArray<MemberContact> contacts,
         TimeSpan healthyWithin)
     {
@@ -77,15 +77,15 @@ internal static class DiscoveryPlanner
         }
 
         // Ignore servers that share an id or an address, because it is unknown which one is genuine.
-        var trusted = seen
-            .Where(server => seen.Count(other => other.Id == server.Id || other.Address == server.Address) == 1
+        var trusted = discovered
+            .Where(server => discovered.Count(other => other.Id == server.Id || other.Address == server.Address) == 1
                 && server.SeenFor >= policy.StableFor)
             .OrderBy(static server => server.Id.Value, StringComparer.Ordinal)
             .ToList();
-        var request = (MembershipRequest?)Move(current.Configuration, trusted)
-            ?? (FindForeignServer(current.Configuration, seen) is null ? Join(policy, current.Configuration, trusted) : null)
-            ?? (MembershipRequest?)Promote(policy, current.Configuration, contacts, healthyWithin)
-            ?? Remove(policy, self, current.Configuration, seen, contacts, healthyWithin);
+        var request = (MembershipRequest?)PlanMove(current.Configuration, trusted)
+            ?? (FindForeignServer(current.Configuration, discovered) is null ? PlanJoin(policy, current.Configuration, trusted) : null)
+            ?? (MembershipRequest?)PlanPromotion(policy, current.Configuration, contacts, healthyWithin)
+            ?? PlanRemoval(policy, self, current.Configuration, discovered, contacts, healthyWithin);
         return request is null ? null : request with { PreviousIndex = current.Index };
     }
 
@@ -93,8 +93,8 @@ internal static class DiscoveryPlanner
     /// Returns a server of another group with the same name, or null if there is none. While one is visible, neither group
     /// adds servers, because two leaders that replicate to the same empty server would mix their logs.
     /// </summary>
-    public static DiscoveredServer? FindForeignServer(Configuration configuration, ImmutableArray<DiscoveredServer> seen) =>
-        seen.FirstOrDefault(server => !configuration.Contains(server.Id)
+    public static DiscoveredServer? FindForeignServer(Configuration configuration, ImmutableArray<DiscoveredServer> discovered) =>
+        discovered.FirstOrDefault(server => !configuration.Contains(server.Id)
             && !server.Configuration.IsEmpty
             && server.Configuration.Servers.All(other => !configuration.Contains(other.Id)));
 
@@ -102,8 +102,8 @@ internal static class DiscoveryPlanner
     /// Plans an address update for a member that is found with its state at a single new address. It keeps its suffrage. An
     /// empty server with a member's id has lost its disk, and an operator must decide whether it replaces that member.
     /// </summary>
-    private static AddNonvoter? Move(Configuration configuration, List<DiscoveredServer> seen) =>
-        seen.Where(server => server.HasMovedIn(configuration)
+    private static AddNonvoter? PlanMove(Configuration configuration, List<DiscoveredServer> discovered) =>
+        discovered.Where(server => server.HasMovedIn(configuration)
                 && configuration.Servers.All(other => other.Address != server.Address))
             .Select(static server => new AddNonvoter(server.Id, server.Address))
             .FirstOrDefault();
@@ -113,8 +113,8 @@ internal static class DiscoveryPlanner
     /// was removed from this one. Neither is a server that gave its bootstrap vote to a non-member, because it may be about
     /// to join another group.
     /// </summary>
-    private static MembershipRequest? Join(DiscoveryPolicy policy, Configuration configuration, List<DiscoveredServer> seen) =>
-        policy.JoinAs == JoinPolicy.None ? null : seen
+    private static MembershipRequest? PlanJoin(DiscoveryPolicy policy, Configuration configuration, List<DiscoveredServer> discovered) =>
+        policy.JoinAs == JoinPolicy.None ? null : discovered
             .Where(server => server.IsEmpty
                 && (server.BootstrapVotedFor.IsNone || configuration.Contains(server.BootstrapVotedFor))
                 && !configuration.Contains(server.Id)
@@ -125,7 +125,7 @@ internal static class DiscoveryPlanner
             .FirstOrDefault();
 
     /// <summary>Plans the promotion of a nonvoter that failed to catch up earlier and is responding again.</summary>
-    private static AddVoter? Promote(
+    private static AddVoter? PlanPromotion(
         DiscoveryPolicy policy, Configuration configuration, ImmutableArray<MemberContact> contacts, TimeSpan healthyWithin) =>
         policy.JoinAs != JoinPolicy.Voter ? null : configuration.Servers
             .Where(server => server.Suffrage == Suffrage.Nonvoter && IsHealthy(server.Id, contacts, healthyWithin))
@@ -137,11 +137,11 @@ internal static class DiscoveryPlanner
     /// voters must form a quorum of the current configuration, so that only a minority is ever removed, and the policy's
     /// minimum number of voters must remain.
     /// </summary>
-    private static RemoveServer? Remove(
+    private static RemoveServer? PlanRemoval(
         DiscoveryPolicy policy,
         ServerId self,
         Configuration configuration,
-        ImmutableArray<DiscoveredServer> seen,
+        ImmutableArray<DiscoveredServer> discovered,
         ImmutableArray<MemberContact> contacts,
         TimeSpan healthyWithin)
     {
@@ -153,8 +153,8 @@ internal static class DiscoveryPlanner
         var healthy = configuration.Voters.Count(voter => voter == self || IsHealthy(voter, contacts, healthyWithin));
         return healthy < configuration.QuorumSize ? null : configuration.Servers
             .Where(server => server.Id != self
-                && seen.All(other => other.Id != server.Id)
-                && Contact(server.Id, contacts) is { } contact
+                && discovered.All(other => other.Id != server.Id)
+                && FindContact(server.Id, contacts) is { } contact
                 && contact.SilentFor >= removeAfter
                 && (server.Suffrage == Suffrage.Nonvoter || configuration.Voters.Length - 1 >= policy.MinVoters))
             .Select(static server => new RemoveServer(server.Id))
@@ -162,8 +162,8 @@ internal static class DiscoveryPlanner
     }
 
     private static bool IsHealthy(ServerId id, ImmutableArray<MemberContact> contacts, TimeSpan within) =>
-        Contact(id, contacts) is { } contact && contact.SilentFor <= within;
+        FindContact(id, contacts) is { } contact && contact.SilentFor <= within;
 
-    private static MemberContact? Contact(ServerId id, ImmutableArray<MemberContact> contacts) =>
+    private static MemberContact? FindContact(ServerId id, ImmutableArray<MemberContact> contacts) =>
         contacts.FirstOrDefault(contact => contact.Id == id);
 }

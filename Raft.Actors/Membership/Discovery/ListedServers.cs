@@ -26,20 +26,20 @@ internal sealed class ListedServers(string self, Configuration listed)
 
     /// <summary>Returns the addresses to query.</summary>
     /// <param name="status">The node's status; null if it is not available yet.</param>
-    /// <param name="seen">The servers that have responded recently.</param>
+    /// <param name="discovered">The servers that have responded recently.</param>
     /// <returns>An empty view while there is a leader and the settings agree with the log on all addresses.</returns>
-    public ClusterView GetView(RaftStatus? status, ImmutableArray<DiscoveredServer> seen)
+    public ClusterView GetView(RaftStatus? status, ImmutableArray<DiscoveredServer> discovered)
     {
-        var known = status?.Configuration ?? Configuration.Empty;
+        var configuration = status?.Configuration ?? Configuration.Empty;
         if (_atStart.IsEmpty)
         {
-            _atStart = known;
+            _atStart = configuration;
         }
 
         var hasLeader = status is { LeaderId.IsNone: false };
-        var addresses = known.Servers
+        var addresses = configuration.Servers
             .Where(member => !hasLeader || GetDifferingAddress(member) is not null)
-            .SelectMany(member => seen.Any(server => server.Id == member.Id && server.Address == member.Address)
+            .SelectMany(member => discovered.Any(server => server.Id == member.Id && server.Address == member.Address)
                 ? [member.Address]
                 : new[] { member.Address, GetDifferingAddress(member) ?? member.Address })
             .ToList();

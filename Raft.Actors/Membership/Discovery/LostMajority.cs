@@ -10,8 +10,8 @@ internal static class LostMajority
     /// Returns the <c>Raft.Host</c> commands that an operator must run, or null if the majority is not known to be lost.
     /// </summary>
     /// <param name="status">This server's status.</param>
-    /// <param name="seen">The discovered servers, in any order.</param>
-    public static string? Remedy(RaftStatus status, ImmutableArray<DiscoveredServer> seen)
+    /// <param name="discovered">The discovered servers, in any order.</param>
+    public static string? FindRemedy(RaftStatus status, ImmutableArray<DiscoveredServer> discovered)
     {
         // Skip the diagnosis if there is a leader, or before the first election, when servers that recently reported being
         // empty may have bootstrapped since.
@@ -21,7 +21,7 @@ internal static class LostMajority
         }
 
         var configuration = status.Configuration;
-        var voters = seen.Where(server => configuration.IsVoter(server.Id))
+        var voters = discovered.Where(server => configuration.IsVoter(server.Id))
             .ToLookup(static server => server.Configuration.IsEmpty);
         var (empty, intact) = (voters[true].ToArray(), voters[false].ToArray());
         if (empty.Length == 0

@@ -11,22 +11,22 @@ internal static class MissedRemoval
     /// this server that the others cannot form a quorum, because a few lagging voters may simply not have learned of it yet.
     /// </summary>
     /// <param name="status">This server's status.</param>
-    /// <param name="seen">The servers that have responded recently.</param>
-    public static string? Evidence(RaftStatus status, ImmutableArray<DiscoveredServer> seen)
+    /// <param name="discovered">The servers that have responded recently.</param>
+    public static string? FindEvidence(RaftStatus status, ImmutableArray<DiscoveredServer> discovered)
     {
-        var own = status.Configuration;
-        if (!status.LeaderId.IsNone || !own.Contains(status.ServerId))
+        var configuration = status.Configuration;
+        if (!status.LeaderId.IsNone || !configuration.Contains(status.ServerId))
         {
             return null;
         }
 
-        var witnesses = seen
-            .Where(server => own.IsVoter(server.Id) && !server.Configuration.IsEmpty
-                && server.Configuration.Identity == own.Identity && !server.Configuration.Contains(status.ServerId))
+        var witnesses = discovered
+            .Where(server => configuration.IsVoter(server.Id) && !server.Configuration.IsEmpty
+                && server.Configuration.Identity == configuration.Identity && !server.Configuration.Contains(status.ServerId))
             .Select(static server => server.Id.Value)
             .Distinct()
             .ToList();
-        return witnesses.Count > own.Voters.Length - own.QuorumSize
+        return witnesses.Count > configuration.Voters.Length - configuration.QuorumSize
             ? $"server {status.ServerId} was removed from its group without being notified: the configurations of "
                 + $"{string.Join(", ", witnesses)} do not list it. Stop it, or add it again"
             : null;

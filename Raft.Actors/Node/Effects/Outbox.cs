@@ -24,7 +24,7 @@ internal abstract class Outbox(NodeState state)
     public abstract IActorRef Supervisor { get; }
 
     /// <summary>The process's coalesced heartbeat actor; null if the group never quiesces.</summary>
-    public abstract IActorRef? CoalescedHeartbeat { get; }
+    public abstract IActorRef? HeartbeatCoalescer { get; }
 
     /// <summary>The node's logger.</summary>
     public abstract ILoggingAdapter Logger { get; }
@@ -60,14 +60,14 @@ internal abstract class Outbox(NodeState state)
     /// Registers this node's link to a peer as quiescent, so that the process's coalesced heartbeats replace the group's own.
     /// Quiescence ends if the peer's process sends nothing for the timeout.
     /// </summary>
-    public void BeginQuiescence(ulong token, Server other, TimeSpan timeout) =>
+    public void BeginQuiescence(ulong token, Server peer, TimeSpan timeout) =>
         Tell(
-            CoalescedHeartbeat!,
+            HeartbeatCoalescer!,
             new RegisterQuiescence(
-                token, Resolve(other).Path.Address, state.HeaderTo(other.Id), state.Settings.HeartbeatInterval, timeout));
+                token, Resolve(peer).Path.Address, state.HeaderTo(peer.Id), state.Settings.HeartbeatInterval, timeout));
 
     /// <summary>Unregisters all of the node's quiescent peer links from the coalesced heartbeat actor.</summary>
-    public void EndQuiescence() => Tell(CoalescedHeartbeat!, Quiescence.UnregisterQuiescence.Instance);
+    public void EndQuiescence() => Tell(HeartbeatCoalescer!, Quiescence.UnregisterQuiescence.Instance);
 
     /// <summary>Responds to the sender of the current message.</summary>
     public void Reply(object response) => Tell(Sender, response);

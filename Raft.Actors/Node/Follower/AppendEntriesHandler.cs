@@ -49,14 +49,14 @@ internal sealed class AppendEntriesHandler(
         Acknowledge(append, match);
     }
 
-    private void Append(AppendEntries append, int known)
+    private void Append(AppendEntries append, int knownEntries)
     {
-        if (known == append.Entries.Length)
+        if (knownEntries == append.Entries.Length)
         {
             return;
         }
 
-        var first = append.Entries[known].Index;
+        var first = append.Entries[knownEntries].Index;
         if (first <= state.Log.LastIndex)
         {
             var last = state.Log.LastIndex;
@@ -65,7 +65,7 @@ internal sealed class AppendEntriesHandler(
                 "{Server} replaced uncommitted entries {FirstIndex} to {LastIndex} with the leader's", state.Name, first, last);
         }
 
-        for (var i = known; i < append.Entries.Length; i++)
+        for (var i = knownEntries; i < append.Entries.Length; i++)
         {
             state.Append(append.Entries[i]);
         }
@@ -104,7 +104,7 @@ internal sealed class AppendEntriesHandler(
     /// commits the entries that it already has. If this server needs the leader's snapshot, it still responds, in order to
     /// request it.
     /// </summary>
-    private void DropEntries(AppendEntries append, int known)
+    private void DropEntries(AppendEntries append, int knownEntries)
     {
         if (outbox.ShouldLog(append.Header.From, "full"))
         {
@@ -113,10 +113,10 @@ internal sealed class AppendEntriesHandler(
                 state.Name, state.Log.Bytes);
         }
 
-        var last = append.PrevLogIndex + known;
+        var last = append.PrevLogIndex + knownEntries;
         if (snapshots.NeedsLeaderSnapshot)
         {
-            Acknowledge(append with { Entries = append.Entries[..known] }, LogMatch.Matches(last, known));
+            Acknowledge(append with { Entries = append.Entries[..knownEntries] }, LogMatch.Matches(last, knownEntries));
         }
         else
         {
@@ -205,12 +205,12 @@ internal sealed class AppendEntriesHandler(
         var response = new HeartbeatResponse(state.HeaderTo(heartbeat.Header.From), heartbeat.Sequence);
         var capabilities = machine.Version.Capabilities;
         var report = heartbeat.KnownReport is null ? null : machine.Integrity.Report;
-        outbox.Tell(leader, heartbeat.KnownCapabilities is not { } known
+        outbox.Tell(leader, heartbeat.KnownCapabilities is not { } knownDigest
             ? response
             : response with
             {
                 CapabilitiesDigest = capabilities.Digest,
-                Capabilities = known == capabilities.Digest ? null : capabilities,
+                Capabilities = knownDigest == capabilities.Digest ? null : capabilities,
                 NotServing = serving.NotServingReason,
                 State = new StateReport(machine.LastApplied, machine.StoppedAt?.Index ?? 0),
                 CanQuiesce = quiescence.CanQuiesce,

@@ -20,7 +20,7 @@ internal sealed class FollowerQuiescence(NodeState state, Outbox outbox, Serving
     /// can request that only in a response.
     /// </summary>
     public bool CanQuiesce =>
-        outbox.CoalescedHeartbeat is not null && serving.NotServingReason is null && !snapshots.NeedsLeaderSnapshot;
+        outbox.HeartbeatCoalescer is not null && serving.NotServingReason is null && !snapshots.NeedsLeaderSnapshot;
 
     /// <summary>Enters quiescence at the request of the current leader.</summary>
     public void Quiesce(ulong token)
@@ -43,11 +43,11 @@ internal sealed class FollowerQuiescence(NodeState state, Outbox outbox, Serving
     public void Wake() => WakeAsOf(state.Now);
 
     /// <summary>Wakes the follower when the coalesced heartbeats of the leader's process no longer cover the group.</summary>
-    public void OnEnded(QuiescenceExpired ended)
+    public void OnExpired(QuiescenceExpired expired)
     {
-        if (ended.Token == _token)
+        if (expired.Token == _token)
         {
-            WakeAsOf(ended.RenewedAt);
+            WakeAsOf(expired.RenewedAt);
         }
     }
 

@@ -84,9 +84,9 @@ internal sealed class GroupBootstrapper(NodeState state, Outbox outbox)
     /// Returns whether two configurations have the same server ids and suffrage. Addresses are ignored, because the same
     /// address can be spelled in different ways.
     /// </summary>
-    private static bool HasSameServers(Configuration one, Configuration other) =>
-        one.Servers.Length == other.Servers.Length
-        && one.Servers.All(server => other.Find(server.Id)?.Suffrage == server.Suffrage);
+    private static bool HasSameServers(Configuration left, Configuration right) =>
+        left.Servers.Length == right.Servers.Length
+        && left.Servers.All(server => right.Find(server.Id)?.Suffrage == server.Suffrage);
 
     /// <summary>Starts bootstrapping with a configuration, and retries until the group exists.</summary>
     public void Start(Configuration configuration)

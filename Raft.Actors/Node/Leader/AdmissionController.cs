@@ -28,9 +28,9 @@ internal sealed class AdmissionController(
         {
             data = machine.Codec.EncodeReadable(apply.Command);
         }
-        catch (PayloadException unfit)
+        catch (PayloadException exception)
         {
-            Refuse(outbox.Sender, PayloadValidator.ToFailure(state, unfit));
+            Refuse(outbox.Sender, PayloadValidator.ToFailure(state, exception));
             return;
         }
 

@@ -56,8 +56,8 @@ internal sealed class CommandTypeValidator(NodeState state, StateMachineProxy ma
     public string? CheckLogTypes(Capabilities capabilities, PendingChange change)
     {
         var log = state.Log.View;
-        var types = change.Types is { } known && known.Digest == capabilities.Digest
-            ? known
+        var types = change.Types is { } progress && progress.Digest == capabilities.Digest
+            ? progress
             : new CheckedTypes(capabilities.Digest, 0, null);
         var (unsupported, index, scannedBytes) = (types.MissingType, Math.Max(types.UpTo, log.BaseIndex), 0L);
         var budget = state.Now < _pausedUntil ? 0 : MaxBytesPerScan;

@@ -29,8 +29,8 @@ internal sealed class ConsistencyChecks(
 
     // The incarnations of the replicas that were serving when the last consistency check started. A replica that was too slow
     // for that check waits for the next regular one.
-    private ulong[] _invited = [];
-    private ulong[] _compared = [];
+    private ulong[] _incarnationsAtStart = [];
+    private ulong[] _comparedIncarnations = [];
     private long _startedIndex;
     private long _concludedIndex;
     private long _scannedTo;
@@ -157,10 +157,10 @@ internal sealed class ConsistencyChecks(
         }
 
         // A replica whose hash is in the last result stops asking for a check as soon as it has applied that result.
-        var waiting = Reports.Where(report => report.NeedsCheck && !_compared.Contains(report.Incarnation)).ToList();
+        var waiting = Reports.Where(report => report.NeedsCheck && !_comparedIncarnations.Contains(report.Incarnation)).ToList();
         var settings = state.Settings.Integrity;
         var earliest = Max(state.Now + settings.CheckDelay, _notBefore);
-        if (_local.LastCheckAt is not { } last || waiting.Exists(report => !_invited.Contains(report.Incarnation)))
+        if (_local.LastCheckAt is not { } last || waiting.Exists(report => !_incarnationsAtStart.Contains(report.Incarnation)))
         {
             return earliest;
         }
@@ -193,7 +193,7 @@ internal sealed class ConsistencyChecks(
     {
         state.Append(admission.NewEntry(EntryKind.Barrier, IntegrityFormat.Encode(new VerifyReplicas())));
         _startedIndex = state.Log.LastIndex;
-        _invited =
+        _incarnationsAtStart =
         [
             _local.Report.Incarnation,
             .. followers.Members.Where(static follower => follower.NotServing is null)
@@ -227,7 +227,7 @@ internal sealed class ConsistencyChecks(
             CanLeadRepair(check.Source) ? check.Source : default);
         state.Append(admission.NewEntry(EntryKind.Barrier, IntegrityFormat.Encode(result)));
         (_startedIndex, _concludedIndex) = (state.Log.LastIndex, check.Index);
-        _compared = [.. Reports.Where(report => HasReported(report, check.Index)).Select(static report => report.Incarnation)];
+        _comparedIncarnations = [.. Reports.Where(report => HasReported(report, check.Index)).Select(static report => report.Incarnation)];
         _dueAt = null;
         outbox.Timers.Cancel(NodeTick.Check);
     }
@@ -256,14 +256,14 @@ internal sealed class ConsistencyChecks(
     {
         // The last check result also records whether a replica's state was copied from another replica, in case that replica
         // failed to store its own marker.
-        var before = _local.LastCheck?.Replicas.FirstOrDefault(replica => replica.ServerId == server);
+        var previousResult = _local.LastCheck?.Replicas.FirstOrDefault(replica => replica.ServerId == server);
         var hasReported = HasReported(report, index);
         var check = new ReplicaCheck(
             server, hasReported ? ReplicaOutcome.NotHashable : ReplicaOutcome.NoHash, hasReported ? report!.Hash : null)
         {
             Journal = journal,
-            LastAgreedIndex = before?.LastAgreedIndex ?? 0,
-            IsCopy = report?.IsCopy == true || before?.IsCopy == true,
+            LastAgreedIndex = previousResult?.LastAgreedIndex ?? 0,
+            IsCopy = report?.IsCopy == true || previousResult?.IsCopy == true,
         };
         return new CheckedMember(check, state.Configuration.IsVoter(server, journal), report?.IsolatedAt is not null);
     }
@@ -271,5 +271,5 @@ internal sealed class ConsistencyChecks(
     private static bool HasReported(ReplicaReport? report, long index) =>
         report is { IsHashing: false } && report.CheckIndex == index;
 
-    private static TimeSpan Max(TimeSpan one, TimeSpan other) => one > other ? one : other;
+    private static TimeSpan Max(TimeSpan left, TimeSpan right) => left > right ? left : right;
 }

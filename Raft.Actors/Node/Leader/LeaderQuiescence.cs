@@ -13,7 +13,7 @@ namespace Raft.Actors.Node.Leader;
 /// </summary>
 internal sealed class LeaderQuiescence(
     NodeState state, Outbox outbox, StateMachineProxy machine, LeaderState leadership, Followers followers,
-    LeadershipTransferTracker leadershipTransfer, ConfigurationChanges changes, LeaderReads reads, FollowerMonitor reports,
+    LeadershipTransferTracker leadershipTransfer, ConfigurationChanges changes, LeaderReads reads, FollowerMonitor monitor,
     ConsistencyChecks checks)
 {
     // The limit on requests held while the leader wakes. Further requests are handled at once with outdated follower status,
@@ -47,7 +47,7 @@ internal sealed class LeaderQuiescence(
     /// <summary>Quiesces if the group has been idle for long enough. Called on each leader tick.</summary>
     public void QuiesceIfIdle()
     {
-        if (outbox.CoalescedHeartbeat is null || IsQuiescent)
+        if (outbox.HeartbeatCoalescer is null || IsQuiescent)
         {
             return;
         }
@@ -109,13 +109,13 @@ internal sealed class LeaderQuiescence(
     /// <returns>False if the notification is stale, because it belongs to an earlier period of quiescence.</returns>
     public bool OnEnded(QuiescenceExpired ended)
     {
-        if (followers.Members.FirstOrDefault(follower => follower.QuiescenceToken == ended.Token) is not { } silent)
+        if (followers.Members.FirstOrDefault(follower => follower.QuiescenceToken == ended.Token) is not { } silentFollower)
         {
             return false;
         }
 
         Wake();
-        silent.QuiescentUntil = ended.RenewedAt;
+        silentFollower.QuiescentUntil = ended.RenewedAt;
         return true;
     }
 
@@ -191,7 +191,7 @@ internal sealed class LeaderQuiescence(
         }
 
         (IsQuiescent, _hasQuiesced, _idleSince) = (true, true, state.Now);
-        reports.UpdateMetrics();
+        monitor.UpdateMetrics();
     }
 
     /// <summary>Returns whether a follower has been unresponsive for long enough to be reported to observers.</summary>

@@ -25,7 +25,7 @@ internal sealed class LeaderRole
     private readonly StateMachineProxy _machine;
     private readonly LeaderState _leadership;
     private readonly LostJournalHandler _lostJournals;
-    private readonly CommandVersionGate _version;
+    private readonly CommandVersionGate _versionGate;
     private readonly LeaderRequestRouter _requests;
     private TimeSpan _lastTick;
     private bool _skippedQuorumCheck;
@@ -43,9 +43,9 @@ internal sealed class LeaderRole
         _lastTick = state.Now;
         Followers = new Followers(state, outbox, _leadership, machine.Integrity.IsTrusted);
         Reads = new LeaderReads(state, outbox, _leadership, Followers, leadershipTransfer, machine);
-        _version = new CommandVersionGate(state, outbox, machine, Followers);
+        _versionGate = new CommandVersionGate(state, outbox, machine, Followers);
         var types = new CommandTypeValidator(state, machine, Followers);
-        Admission = new AdmissionController(state, outbox, machine, _leadership, proposals, types, _version);
+        Admission = new AdmissionController(state, outbox, machine, _leadership, proposals, types, _versionGate);
         Changes = new ConfigurationChanges(state, outbox, _leadership, Followers, leadershipTransfer, Admission, types, machine);
         _lostJournals = new LostJournalHandler(state, outbox, Followers, Changes);
         TransferInitiator = new LeadershipTransferInitiator(
@@ -57,9 +57,9 @@ internal sealed class LeaderRole
             TransferInitiator, Checks);
         SnapshotTransfers = new SnapshotTransfers(
             state, outbox, machine, _leadership, Followers, retained, snapshots, compaction, observations);
-        Reports = new FollowerMonitor(state, machine, _leadership, Followers, observations);
+        Monitor = new FollowerMonitor(state, machine, _leadership, Followers, observations);
         Quiescence = new LeaderQuiescence(
-            state, outbox, machine, _leadership, Followers, leadershipTransfer, Changes, Reads, Reports, Checks);
+            state, outbox, machine, _leadership, Followers, leadershipTransfer, Changes, Reads, Monitor, Checks);
     }
 
     /// <summary>The followers and their replication state.</summary>
@@ -84,7 +84,7 @@ internal sealed class LeaderRole
     public ConsistencyChecks Checks { get; }
 
     /// <summary>Reports the followers' status to observers and metrics.</summary>
-    public FollowerMonitor Reports { get; }
+    public FollowerMonitor Monitor { get; }
 
     /// <summary>Quiesces the group while it is idle.</summary>
     public LeaderQuiescence Quiescence { get; }
@@ -145,8 +145,8 @@ internal sealed class LeaderRole
                 return Quiescence.TryHold(request) || _requests.Handle(request);
             case QuiescenceExpired ended:
                 return Quiescence.OnEnded(ended);
-            case RequestReadIndex asked:
-                Reads.OnRequestReadIndex(asked);
+            case RequestReadIndex readIndexRequest:
+                Reads.OnRequestReadIndex(readIndexRequest);
                 return true;
             default:
                 return false;
@@ -336,7 +336,7 @@ internal sealed class LeaderRole
             MaintainMembership();
             TransferInitiator.OnTick();
             Checks.OnTick();
-            Reports.OnTick();
+            Monitor.OnTick();
             Quiescence.QuiesceIfIdle();
         }
     }
@@ -348,7 +348,7 @@ internal sealed class LeaderRole
             _lostJournals.OnTick();
         }
 
-        if (!_leadershipTransfer.IsInProgress && Changes.BlockedReason is null && _version.NextConfiguration() is { } next)
+        if (!_leadershipTransfer.IsInProgress && Changes.BlockedReason is null && _versionGate.NextConfiguration() is { } next)
         {
             Changes.Append(next);
         }

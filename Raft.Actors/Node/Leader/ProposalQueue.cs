@@ -279,14 +279,14 @@ internal sealed class ProposalQueue(AdmissionSettings settings, ServerMetrics? m
     private static bool Fits(AdmissionUsage usage, Proposal proposal, int maxCount, long maxBytes) =>
         usage.Count < maxCount && usage.Bytes + proposal.Size <= maxBytes + LogEntry.Overhead;
 
-    private static bool IsWithinShare(AdmissionUsage? own, AdmissionUsage all, int maxCount, long maxBytes) =>
-        own is null or { Count: 0 }
-        || (own.Count < (long)FairShareFactor * (maxCount - all.Count) && own.Bytes / FairShareFactor <= maxBytes - all.Bytes);
+    private static bool IsWithinShare(AdmissionUsage? senderUsage, AdmissionUsage totalUsage, int maxCount, long maxBytes) =>
+        senderUsage is null or { Count: 0 }
+        || (senderUsage.Count < (long)FairShareFactor * (maxCount - totalUsage.Count) && senderUsage.Bytes / FairShareFactor <= maxBytes - totalUsage.Bytes);
 
     private bool Fits(Proposal proposal) => Fits(_inFlight, proposal, settings.MaxCommandsInFlight, settings.MaxBytesInFlight);
 
-    private bool IsWithinShare(AdmissionUsage? own) =>
-        IsWithinShare(own, _inFlight, settings.MaxCommandsInFlight, settings.MaxBytesInFlight);
+    private bool IsWithinShare(AdmissionUsage? senderUsage) =>
+        IsWithinShare(senderUsage, _inFlight, settings.MaxCommandsInFlight, settings.MaxBytesInFlight);
 
     private void EndTurn(ProposalSender sender)
     {

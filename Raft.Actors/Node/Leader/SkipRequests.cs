@@ -17,9 +17,9 @@ internal sealed class SkipRequests(
     /// <summary>Validates a skip request and appends the skip entry.</summary>
     public void OnRequest(SkipEntry request)
     {
-        if (state.Log.Skips.Find(request.Index, request.Term) is { } known && known.At <= state.CommitIndex)
+        if (state.Log.Skips.Find(request.Index, request.Term) is { } existingSkip && existingSkip.At <= state.CommitIndex)
         {
-            outbox.Reply(new EntrySkipped(known.Index, known.Term, known.At));
+            outbox.Reply(new EntrySkipped(existingSkip.Index, existingSkip.Term, existingSkip.At));
         }
         else if (GetRejection(request) is { } reason)
         {

@@ -38,7 +38,7 @@ internal sealed class SnapshotExporter(NodeState state, Outbox outbox, RetainedS
 
         var snapshot = request.Number == 0
             ? retained.Newest
-            : retained.All.FirstOrDefault(known => known.Number == request.Number);
+            : retained.All.FirstOrDefault(candidate => candidate.Number == request.Number);
         var number = snapshot?.Number ?? request.Number;
         if (!_readers.TryGetValue(number, out var reader))
         {

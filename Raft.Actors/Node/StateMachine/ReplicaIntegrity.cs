@@ -123,9 +123,9 @@ internal sealed class ReplicaIntegrity(NodeState state, Outbox outbox, Integrity
 
         // Accept the result only if it lists the hash that this incarnation computed. After a restart, the log also replays
         // results that concern an earlier incarnation's state.
-        if (Check is { EndedAt: not null } own && own.Index == result.Index
+        if (Check is { EndedAt: not null } localCheck && localCheck.Index == result.Index
             && result.Find(state.Self, state.Identity.Journal) is { Outcome: not ReplicaOutcome.NoHash } listed
-            && listed.Hash == own.Hash)
+            && listed.Hash == localCheck.Hash)
         {
             _isChecked = true;
             History = History with { IsCopy = listed.IsCopy };

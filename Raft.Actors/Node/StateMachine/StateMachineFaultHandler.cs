@@ -48,12 +48,12 @@ internal sealed class StateMachineFaultHandler(
     }
 
     /// <summary>Keeps the node running without a state, because another restart would fail in the same way.</summary>
-    private void StayWithoutState(StateMachineFault fault, int times)
+    private void StayWithoutState(StateMachineFault fault, int occurrences)
     {
         machine.StopAt(fault);
         outbox.Logger.Error(fault.Cause, "{Server} continues without a state: {Reason}", state.Name, machine.FaultDescription);
         var minDelay = 6 * state.Settings.RestartMaxBackoff;
-        StartRetryTimer(Backoff.Exponential(minDelay, 60 * minDelay, times - 1, state.Random));
+        StartRetryTimer(Backoff.Exponential(minDelay, 60 * minDelay, occurrences - 1, state.Random));
     }
 
     private void StartRetryTimer(TimeSpan delay) => outbox.Timers.StartSingleTimer(NodeTick.Retry, NodeTick.Retry, delay);

@@ -122,12 +122,12 @@ internal sealed class StateMachineProxy(
     /// </summary>
     public bool TryServeBounded(PendingRead read, TimeSpan? staleness)
     {
-        if (staleness is not { } known || known > read.MaxStaleness)
+        if (staleness is not { } knownStaleness || knownStaleness > read.MaxStaleness)
         {
             return false;
         }
 
-        Tell(RunQueries.One(read.Query!, read.Client, known));
+        Tell(RunQueries.One(read.Query!, read.Client, knownStaleness));
         return true;
     }
 

@@ -19,9 +19,9 @@ internal sealed class ActorCache(Func<string, IActorRef> resolve, Func<int> grou
     public IActorRef Find(ReadOnlySpan<byte> path)
     {
         var actors = _actors.GetAlternateLookup<ReadOnlySpan<byte>>();
-        if (actors.TryGetValue(path, out var known) && !IsTerminated(known))
+        if (actors.TryGetValue(path, out var cached) && !IsTerminated(cached))
         {
-            return known;
+            return cached;
         }
 
         if (_actors.Count >= BaseCapacity + (CapacityPerGroup * groups()))

@@ -41,16 +41,16 @@ internal sealed class FastPathActorRef(IActorRef remote, FastPathConnections con
     private bool TrySend(IFastPathConnection connection, object message, IActorRef sender)
     {
         // The sender rarely changes, so its encoded field is cached.
-        if (_sender is not { } known || !ReferenceEquals(known.Actor, sender) || !ReferenceEquals(known.Connection, connection))
+        if (_sender is not { } cached || !ReferenceEquals(cached.Actor, sender) || !ReferenceEquals(cached.Connection, connection))
         {
-            _sender = known = new CachedSender(sender, connection, EnvelopeWriter.EncodeSenderField(sender, connection.Self));
+            _sender = cached = new CachedSender(sender, connection, EnvelopeWriter.EncodeSenderField(sender, connection.Self));
         }
 
         var format = MessageTable.ByType[message.GetType()];
         var writer = new WireWriter(format.SizeHint(message));
         format.Write(ref writer, message, codec);
         var bytes = writer.ToPooled();
-        var head = EnvelopeWriter.EncodePrefix(format.Manifest, bytes.Length, _recipient, known.Field);
+        var head = EnvelopeWriter.EncodePrefix(format.Manifest, bytes.Length, _recipient, cached.Field);
         var isAccepted = connection.Send(head, bytes.Memory.Span);
         bytes.Return();
         return isAccepted;

@@ -57,7 +57,7 @@ internal sealed class CertificateIdentity
                     .SelectMany(static names => names.EnumerateDnsNames()),
                 copy.GetNameInfo(X509NameType.SimpleName, forIssuer: false),
             ];
-            servers.AddRange(listed.Where(one => names.Contains(one.Name)).Select(static one => one.Server).Distinct());
+            servers.AddRange(listed.Where(entry => names.Contains(entry.Name)).Select(static entry => entry.Server).Distinct());
         }
 
         return new CertificateIdentity(copy, [.. servers.Distinct()], clients.ToImmutable());
@@ -66,9 +66,9 @@ internal sealed class CertificateIdentity
     /// <summary>Returns whether the certificate identifies the given server of the given group.</summary>
     public bool IdentifiesServer(ReadOnlySpan<byte> group, ReadOnlySpan<byte> server)
     {
-        foreach (var own in Servers)
+        foreach (var principal in Servers)
         {
-            if (own.Matches(group, server))
+            if (principal.Matches(group, server))
             {
                 return true;
             }
@@ -80,9 +80,9 @@ internal sealed class CertificateIdentity
     /// <summary>Returns whether the certificate identifies a server with this ID in any group.</summary>
     public bool IdentifiesServer(ReadOnlySpan<byte> server)
     {
-        foreach (var own in Servers)
+        foreach (var principal in Servers)
         {
-            if (own.Matches(server))
+            if (principal.Matches(server))
             {
                 return true;
             }

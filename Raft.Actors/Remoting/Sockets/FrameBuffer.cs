@@ -159,8 +159,8 @@ internal sealed class FrameBuffer(int maxFrame, bool littleEndian)
 
         // The buffered bytes are the start of a frame below the large-frame threshold, so the whole frame fits into a
         // full-size buffer.
-        var isSmall = _end == _bytes.Length || buffered > InitialSize / 2;
-        var bytes = isSmall && _bytes.Length < FullSize ? new byte[FullSize] : _bytes;
+        var needsFullSize = _end == _bytes.Length || buffered > InitialSize / 2;
+        var bytes = needsFullSize && _bytes.Length < FullSize ? new byte[FullSize] : _bytes;
         _bytes.AsSpan(_start, buffered).CopyTo(bytes);
         (_bytes, _start, _end) = (bytes, 0, buffered);
     }

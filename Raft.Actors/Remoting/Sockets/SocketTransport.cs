@@ -202,8 +202,8 @@ public sealed class SocketTransport : Transport
             connection.Close();
         }
 
-        var all = Task.WhenAll(connections.Select(static connection => connection.Ended));
-        var isInTime = await Task.WhenAny(all, Task.Delay(Settings.FlushWait)).ConfigureAwait(false) == all;
+        var allEnded = Task.WhenAll(connections.Select(static connection => connection.Ended));
+        var isInTime = await Task.WhenAny(allEnded, Task.Delay(Settings.FlushWait)).ConfigureAwait(false) == allEnded;
         foreach (var connection in _connections.Keys)
         {
             connection.Abort(DisassociateInfo.Shutdown);

@@ -16,9 +16,9 @@ internal static class DurableDirectory
     {
         var path = Path.Combine(root, group, server);
         var missing = new Stack<string>();
-        for (var at = path; at is not null && !Directory.Exists(at); at = Path.GetDirectoryName(at))
+        for (var ancestor = path; ancestor is not null && !Directory.Exists(ancestor); ancestor = Path.GetDirectoryName(ancestor))
         {
-            missing.Push(at);
+            missing.Push(ancestor);
         }
 
         Directory.CreateDirectory(path);

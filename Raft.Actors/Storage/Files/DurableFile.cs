@@ -18,10 +18,10 @@ internal static class DurableFile
     /// </exception>
     public static void Sync(SafeFileHandle file, string path)
     {
-        var isDone = OperatingSystem.IsWindows() ? FlushFileBuffers(file)
+        var succeeded = OperatingSystem.IsWindows() ? FlushFileBuffers(file)
             : OperatingSystem.IsMacOS() ? fcntl(file, FullSync) == 0
             : fdatasync(file) == 0;
-        if (!isDone)
+        if (!succeeded)
         {
             var error = new Win32Exception(Marshal.GetLastPInvokeError());
             throw new IOException($"{path} cannot be synced: {error.Message}", error);

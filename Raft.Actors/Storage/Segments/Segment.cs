@@ -176,7 +176,7 @@ internal sealed class Segment : IDisposable
     public void DiscardFrom(long sequenceNr)
     {
         LastSequenceNr = Math.Min(LastSequenceNr, sequenceNr - 1);
-        _index.RemoveAll(mark => mark.SequenceNr >= sequenceNr);
+        _index.RemoveAll(indexEntry => indexEntry.SequenceNr >= sequenceNr);
     }
 
     /// <summary>Lazily reads the events from a sequence number on, one record at a time.</summary>
@@ -189,9 +189,9 @@ internal sealed class Segment : IDisposable
         }
 
         var position = _index[0].Offset;
-        foreach (var mark in _index)
+        foreach (var indexEntry in _index)
         {
-            position = mark.SequenceNr <= from ? mark.Offset : position;
+            position = indexEntry.SequenceNr <= from ? indexEntry.Offset : position;
         }
 
         for (var sequenceNr = long.MinValue; sequenceNr < LastSequenceNr;)

@@ -116,12 +116,12 @@ internal sealed class SegmentJournal : WriteJournalBase, IWithTimers
         {
             bodies = Array.ConvertAll(persistents, _codec.Encode);
         }
-        catch (Exception unfit)
+        catch (Exception exception)
         {
             // An event cannot be serialized, so reject the whole batch. Nothing was written.
             Respond(
                 write,
-                persistent => new WriteMessageRejected(persistent, unfit, write.ActorInstanceId),
+                persistent => new WriteMessageRejected(persistent, exception, write.ActorInstanceId),
                 WriteMessagesSuccessful.Instance);
             return;
         }
@@ -134,12 +134,12 @@ internal sealed class SegmentJournal : WriteJournalBase, IWithTimers
                 Log.Append(persistents[0].SequenceNr, bodies);
             }
         }
-        catch (Exception failed)
+        catch (Exception exception)
         {
             Respond(
                 write,
-                persistent => new WriteMessageFailure(persistent, failed, write.ActorInstanceId),
-                new WriteMessagesFailed(failed, persistents.Length));
+                persistent => new WriteMessageFailure(persistent, exception, write.ActorInstanceId),
+                new WriteMessagesFailed(exception, persistents.Length));
             return;
         }
         finally
@@ -172,10 +172,10 @@ internal sealed class SegmentJournal : WriteJournalBase, IWithTimers
                 write(mark);
             }
         }
-        catch (IOException failed)
+        catch (IOException exception)
         {
             _logger.Warning(
-                "{Server} failed to record the last acknowledged journal event: {Reason}", _persistenceId, failed.Message);
+                "{Server} failed to record the last acknowledged journal event: {Reason}", _persistenceId, exception.Message);
         }
     }
 
@@ -218,9 +218,9 @@ internal sealed class SegmentJournal : WriteJournalBase, IWithTimers
 
             replay.PersistentActor.Tell(new RecoverySuccess(Log.LastSequenceNr), ActorRefs.NoSender);
         }
-        catch (Exception failed)
+        catch (Exception exception)
         {
-            replay.PersistentActor.Tell(new ReplayMessagesFailure(failed), ActorRefs.NoSender);
+            replay.PersistentActor.Tell(new ReplayMessagesFailure(exception), ActorRefs.NoSender);
         }
     }
 
@@ -233,11 +233,11 @@ internal sealed class SegmentJournal : WriteJournalBase, IWithTimers
             Log.DeleteTo(delete.ToSequenceNr);
             response = new DeleteMessagesSuccess(Math.Min(delete.ToSequenceNr, Log.LastSequenceNr));
         }
-        catch (Exception failed)
+        catch (Exception exception)
         {
             _logger.Warning(
-                failed, "{Server} failed to delete journal events up to {SequenceNr}", _persistenceId, delete.ToSequenceNr);
-            response = new DeleteMessagesFailure(failed, delete.ToSequenceNr);
+                exception, "{Server} failed to delete journal events up to {SequenceNr}", _persistenceId, delete.ToSequenceNr);
+            response = new DeleteMessagesFailure(exception, delete.ToSequenceNr);
         }
 
         delete.PersistentActor.Tell(response, ActorRefs.NoSender);

@@ -87,10 +87,10 @@ public sealed class BootstrapPlanTests
         ImmutableArray<ClusterMember> members = [new(Address(1), true), new(Address(2), false), new(Address(3), true)];
         var partitioned = View(1) with { Members = members };
         discovered.Update(partitioned, Second);
-        Assert.Empty(discovered.Superseded(partitioned));
+        Assert.Empty(discovered.FindSuperseded(partitioned));
         discovered.Add(description with { Address = Address(3) }, partitioned, Second);
-        Assert.Equal(Address(2), Assert.Single(discovered.Superseded(partitioned)));
-        Assert.Empty(discovered.Superseded(View(1, 2, 3)));
+        Assert.Equal(Address(2), Assert.Single(discovered.FindSuperseded(partitioned)));
+        Assert.Empty(discovered.FindSuperseded(View(1, 2, 3)));
     }
 
     private static void AssertWaits(string reason, ClusterView view, params DiscoveredServer[] seen)

@@ -42,18 +42,18 @@ public sealed class DiscoveredPeerResolverTests : Akka.TestKit.Xunit2.TestKit
     [Fact]
     public async Task Server_with_the_same_id_in_another_group_is_not_treated_as_a_moved_member()
     {
-        var own = new Configuration([Before], new GroupIdentity(1));
+        var ownConfiguration = new Configuration([Before], new GroupIdentity(1));
         var foreign = Discovered(After) with { Configuration = new Configuration([After], new GroupIdentity(2)) };
-        _resolver.Update([foreign], own);
+        _resolver.Update([foreign], ownConfiguration);
         await AssertDeliveredToAsync(_resolver.Resolve(Before), Before);
 
         Assert.Null(Plan(foreign));
-        Assert.NotNull(Plan(foreign with { Configuration = own }));
+        Assert.NotNull(Plan(foreign with { Configuration = ownConfiguration }));
 
         MembershipRequest? Plan(DiscoveredServer seen) => DiscoveryPlanner.PlanNextChange(
             new DiscoveryPolicy(JoinPolicy.None, TimeSpan.Zero, null, 1),
             new ServerId("n2"),
-            new ConfigurationInfo(1, own, IsCommitted: true),
+            new ConfigurationInfo(1, ownConfiguration, IsCommitted: true),
             [seen],
             [],
             TimeSpan.Zero);

@@ -40,17 +40,17 @@ public sealed class ListedServersTests
 
     private static string Address(int port) => $"akka.tcp://raft@127.0.0.1:{port}";
 
-    private int[] ProbedPorts(Configuration known, bool hasLeader = true) => ProbedPorts(known, [], hasLeader);
+    private int[] ProbedPorts(Configuration configuration, bool hasLeader = true) => ProbedPorts(configuration, [], hasLeader);
 
-    private int[] ProbedPorts(Configuration known, ServerId seen, int port) =>
-        ProbedPorts(known, [new DiscoveredServer(seen, Address(port), TimeSpan.Zero, IsEmpty: false, known)], hasLeader: true);
+    private int[] ProbedPorts(Configuration configuration, ServerId seen, int port) =>
+        ProbedPorts(configuration, [new DiscoveredServer(seen, Address(port), TimeSpan.Zero, IsEmpty: false, configuration)], hasLeader: true);
 
-    private int[] ProbedPorts(Configuration known, ImmutableArray<DiscoveredServer> seen, bool hasLeader)
+    private int[] ProbedPorts(Configuration configuration, ImmutableArray<DiscoveredServer> seen, bool hasLeader)
     {
         var leader = hasLeader ? new ServerId("n1") : default;
         var status = new RaftStatus(
             "g", new ServerId("n1"), hasLeader ? RaftRole.Leader : RaftRole.Follower, 2, default, leader, null, 1, 1, 1, 1, 1, 1,
-            known, 0, null, []);
+            configuration, 0, null, []);
         return [.. _listed.GetView(status, seen).Members.Select(static member => new Uri(member.Address).Port).Order()];
     }
 }

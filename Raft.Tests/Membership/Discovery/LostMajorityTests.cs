@@ -16,6 +16,6 @@ public sealed class LostMajorityTests
         var seen = three.Servers.Select((server, index) => new DiscoveredServer(
             server.Id, server.Address, TimeSpan.Zero, IsEmpty: index > 0, index > 0 ? Configuration.Empty : three));
 
-        Assert.Equal(hasRemedy, LostMajority.Remedy(status, [.. seen]) is not null);
+        Assert.Equal(hasRemedy, LostMajority.FindRemedy(status, [.. seen]) is not null);
     }
 }

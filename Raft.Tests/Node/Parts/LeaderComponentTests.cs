@@ -220,7 +220,7 @@ public sealed class LeaderComponentTests
     }
 
     [Fact]
-    public void Entry_can_be_skipped_only_if_every_voter_has_stopped_at_it()
+    public void Entry_can_be_skipped_only_if_every_voters_state_machine_has_stopped_at_it()
     {
         _leader.Handle(Command);
         CommitAll();
@@ -234,7 +234,7 @@ public sealed class LeaderComponentTests
     }
 
     [Fact]
-    public void Duplicate_CompleteRestore_requests_share_one_check_that_may_outlive_the_leader()
+    public void Duplicate_CompleteRestore_requests_share_one_validation_and_get_NotLeader_after_a_step_down()
     {
         _leader.Handle(new CompleteRestore(7));
         _leader.Handle(new CompleteRestore(7));
@@ -252,7 +252,7 @@ public sealed class LeaderComponentTests
         _leader.Handle(new TransferProgress(Server3, 2, new SnapshotTransfer(3, 5, 10)));
         _fixture.TakeSnapshotAt(4);
         _leader.SnapshotTransfers.RestartIfOutdated();
-        Assert.Equal([4, 3], _leader.Reports.Statuses().Select(static follower => follower.Transfer!.Index));
+        Assert.Equal([4, 3], _leader.Monitor.Statuses().Select(static follower => follower.Transfer!.Index));
     }
 
     private void AcknowledgeHeartbeat(ServerId server, long round = 0, long stoppedAt = 0) =>

@@ -26,9 +26,9 @@ internal sealed class NodeComponentFixture
     /// <param name="isEmpty">If false, the server is in term 2 of a group of three, and has the group's first entry.</param>
     public NodeComponentFixture(string settings = "", bool isEmpty = false)
     {
-        var read = RaftSettings.Create($"raft {{ group = g, server-id = n1, snapshots.plugin = store\n{settings} }}");
+        var raftSettings = RaftSettings.Create($"raft {{ group = g, server-id = n1, snapshots.plugin = store\n{settings} }}");
         var codec = new PayloadCodec([]);
-        State = new NodeState(read, new ServerMetrics("g", Server1), () => Now, new Random(1)) { Role = RaftRole.Follower };
+        State = new NodeState(raftSettings, new ServerMetrics("g", Server1), () => Now, new Random(1)) { Role = RaftRole.Follower };
         Outbox = new RecordingOutbox(State);
         Observations = new ObservationPublisher(State, Outbox);
         var integrity = new ReplicaIntegrity(State, Outbox, IntegrityHistory.Empty);

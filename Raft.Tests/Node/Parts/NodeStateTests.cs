@@ -40,7 +40,7 @@ public sealed class NodeStateTests
     }
 
     [Fact]
-    public void Commit_index_advances_within_one_step_are_coalesced_and_reported_once()
+    public void Consecutive_commit_index_advances_are_coalesced_and_reported_once()
     {
         _fixture.AppendUpTo(5);
         Array.ForEach([2L, 4, 3], State.CommitUpTo);
@@ -115,7 +115,7 @@ public sealed class NodeStateTests
     }
 
     [Fact]
-    public void Member_must_leave_once_its_removal_is_committed()
+    public void Removed_member_shuts_down_only_once_its_removal_is_committed()
     {
         var membership = new LocalMembership(State, Outbox);
         membership.OnCommitted(1, NodeComponentFixture.ThreeVoters);
@@ -162,7 +162,7 @@ public sealed class NodeStateTests
     }
 
     [Fact]
-    public void First_state_machine_fault_restarts_the_node_and_a_second_waits_for_a_skip()
+    public void First_state_machine_fault_restarts_the_node_and_a_second_waits_for_a_committed_SkipEntry()
     {
         _fixture.AppendUpTo(2);
         _fixture.CreateFaultHandler().OnFault(NodeComponentFixture.FaultAt(2));

@@ -30,7 +30,7 @@ internal sealed class RecordingOutbox(NodeState state) : Outbox(state), ITimerSc
 
     public override IActorRef Supervisor => Address("supervisor");
 
-    public override IActorRef? CoalescedHeartbeat => Address("pulse");
+    public override IActorRef? HeartbeatCoalescer => Address("pulse");
 
     public override ILoggingAdapter Logger => _log;
 

@@ -63,7 +63,7 @@ public sealed class StorageRepairTests
     }
 
     [Fact]
-    public void Segment_with_entries_beyond_the_snapshot_is_deleted_only_after_they_are_applied()
+    public void Damaged_segment_with_entries_beyond_the_snapshot_is_deleted_only_after_they_are_applied()
     {
         _fixture.ApplyUpTo(5);
         _fixture.AppendUpTo(7);

@@ -23,7 +23,7 @@ public sealed class EntityBackupTests
     }
 
     [Fact]
-    public async Task Backup_of_an_outvoted_state_is_refused()
+    public async Task Backup_of_a_state_that_diverged_from_the_majority_is_refused()
     {
         await using SingleEntityServer server = new();
         await server.ApplyAsync(Append("a", 0, 1));

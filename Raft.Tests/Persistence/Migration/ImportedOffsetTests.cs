@@ -45,8 +45,8 @@ public sealed class ImportedOffsetTests : IAsyncLifetime, IDisposable
                     queries.CurrentEventsByTag(Tag, foreign.Offset), queries.EventsByTag(Tag, foreign.Offset).Take(1),
                 ],
                 query => Assert.ThrowsAsync<RaftPersistenceException>(() => application.ToListAsync(query)));
-            var own = await application.ToListAsync(queries.CurrentEventsByTag(Tag, Offset.Sequence(0)));
-            Assert.Equal(2, (await application.ToListAsync(queries.CurrentEventsByTag(Tag, own[2].Offset))).Count);
+            var localEvents = await application.ToListAsync(queries.CurrentEventsByTag(Tag, Offset.Sequence(0)));
+            Assert.Equal(2, (await application.ToListAsync(queries.CurrentEventsByTag(Tag, localEvents[2].Offset))).Count);
         }
     }
 
@@ -85,7 +85,7 @@ public sealed class ImportedOffsetTests : IAsyncLifetime, IDisposable
         Assert.Equal(new Checkpoint(3, offset), recovered.OfType<Checkpoint>().Last());
         Assert.Equal(
             Enumerable.Range(4, 100),
-            await target.ToListAsync(target.Queries.CurrentEventsByTag(Tag, offset).Select(static one => (int)one.SequenceNr)));
+            await target.ToListAsync(target.Queries.CurrentEventsByTag(Tag, offset).Select(static envelope => (int)envelope.SequenceNr)));
         Assert.Equal(offset, await JournalImport.CarryOverAsync(target.System, report, projection));
         Assert.Equal(recovered, await target.RecoverAsync("projection"));
 

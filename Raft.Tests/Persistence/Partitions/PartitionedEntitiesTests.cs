@@ -138,10 +138,10 @@ public sealed class PartitionedEntitiesTests(ThreePartitions partitions) : IClas
     [InlineData(4)]
     public async Task Client_with_a_different_partition_count_cannot_write_to_any_partition(int count)
     {
-        await using var wrong = EntityProcess.Start($"{_group.ClientConfig}\ntest.partitions = {count}");
+        await using var mismatchedClient = EntityProcess.Start($"{_group.ClientConfig}\ntest.partitions = {count}");
         var write = new AppendEvents([new EntityWrite("pears", "writer", 0, [new EventData(1, 0, 1, "", "", new byte[1], [])])]);
 
-        await Task.WhenAll(wrong.Groups.All.Select(group => Assert.ThrowsAsync<RaftPersistenceException>(
+        await Task.WhenAll(mismatchedClient.Groups.All.Select(group => Assert.ThrowsAsync<RaftPersistenceException>(
             () => group.ApplyAsync<EventsAppended>(write, group.Now + TimeSpan.FromSeconds(1)))));
 
         Assert.DoesNotContain("pears", await _application.ToListAsync(_application.Queries.CurrentPersistenceIds()));
@@ -188,8 +188,8 @@ public sealed class PartitionedEntitiesTests(ThreePartitions partitions) : IClas
         Assert.Contains($"AddPersistence(partitions: {before}), but the number is now {now}", refusal.Message);
 
         group.Start(0);
-        await using var again = new Application(group[0]);
-        Assert.Equal(["kept"], await again.RecoverAsync("one"));
+        await using var restarted = new Application(group[0]);
+        Assert.Equal(["kept"], await restarted.RecoverAsync("one"));
     }
 
     [Fact]
@@ -244,11 +244,11 @@ public sealed class PartitionedEntitiesTests(ThreePartitions partitions) : IClas
         await (await first.Application.StartAsync(ids[1])).WriteAsync([.. Enumerable.Repeat(new string('e', 1000), 20)]);
 
         var report = await JournalImport.CopyAsync(first[0], second[0]);
-        var again = await JournalImport.CopyAsync(first[0], second[0]);
+        var repeatedReport = await JournalImport.CopyAsync(first[0], second[0]);
         var back = await JournalImport.CopyAsync(second[0], third[0]);
 
         Assert.Equal((ids.Length, (3 * ids.Length) + 17, 1), (report.Copied, report.Events, report.Snapshots));
-        Assert.Equal((ids.Length, report.LastOffsets), (again.Unchanged, again.LastOffsets));
+        Assert.Equal((ids.Length, report.LastOffsets), (repeatedReport.Unchanged, repeatedReport.LastOffsets));
         Assert.Equal(report with { LastOffset = back.LastOffset, LastOffsets = null }, back);
         Assert.Empty(await second.Application.ToListAsync(second.Application.Queries.CurrentAllEvents(report.LastOffsets!)));
         foreach (var application in new[] { second.Application, third.Application })

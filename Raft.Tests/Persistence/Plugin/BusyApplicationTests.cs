@@ -19,7 +19,7 @@ public sealed class BusyApplicationTests(EntityGroup group) : IClassFixture<Enti
         using var received = new BlockingCollection<object>();
         var systems = Enumerable.Range(0, 3).Select(server => group[server].ActorSystem).ToArray();
         var servers = await Task.WhenAll(
-            systems.Select(static one => one.ActorSelection(Server).ResolveOne(EntityGroup.WaitTimeout)));
+            systems.Select(static actorSystem => actorSystem.ActorSelection(Server).ResolveOne(EntityGroup.WaitTimeout)));
 
         // Connections are established on the thread pool, so all of them must exist before it is blocked.
         await Task.WhenAll(

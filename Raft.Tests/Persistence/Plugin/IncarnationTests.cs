@@ -89,13 +89,13 @@ public sealed class IncarnationTests(EntityGroup group)
     public async Task Stale_incarnation_gets_a_conflict_and_stops()
     {
         await using var elsewhere = new Application(group[2]);
-        var (one, other) = (await _application.StartAsync(_id), await elsewhere.StartAsync(_id));
+        var (stale, other) = (await _application.StartAsync(_id), await elsewhere.StartAsync(_id));
         await other.WriteAsync("first");
 
-        var refusal = await one.ExpectFailedWriteAsync("second");
+        var refusal = await stale.ExpectFailedWriteAsync("second");
 
         Assert.Equal((true, Outcome.NotDone), (refusal.IsConflict, refusal.Outcome));
-        await one.Actor.WatchAsync().WaitAsync(EntityGroup.WaitTimeout);
+        await stale.Actor.WatchAsync().WaitAsync(EntityGroup.WaitTimeout);
         await other.WriteAsync("third");
         Assert.Equal(["first", "third"], await _application.RecoverAsync(_id));
     }

@@ -118,11 +118,11 @@ public sealed class PersistenceHostingTests : IDisposable
         listener.Start();
         using var host = await StartAsync(static raft => raft.UseTemporaryServer().AddPersistence(group: "measured"));
 
-        var (one, duplicate) = (await ApplicationOf(host).StartAsync("ann"), await ApplicationOf(host).StartAsync("ann"));
-        await one.WriteAsync("a", "b");
-        await one.ExpectRejectedWriteAsync(new byte[1 << 20]);
+        var (entity, duplicate) = (await ApplicationOf(host).StartAsync("ann"), await ApplicationOf(host).StartAsync("ann"));
+        await entity.WriteAsync("a", "b");
+        await entity.ExpectRejectedWriteAsync(new byte[1 << 20]);
         await duplicate.ExpectFailedWriteAsync("c");
-        await one.RunAsync<LoadSnapshotFailed>(static actor => actor.LoadSnapshot("", SnapshotSelectionCriteria.Latest, 9));
+        await entity.RunAsync<LoadSnapshotFailed>(static actor => actor.LoadSnapshot("", SnapshotSelectionCriteria.Latest, 9));
         await host.StopAsync();
 
         Assert.Equal(

@@ -95,7 +95,7 @@ public sealed class EntityEncodingTests
 
         Assert.Equal(
             [.. Enumerable.Repeat(EntityWriteStatus.Invalid, 5), EntityWriteStatus.Stored],
-            response.Results.Select(one => one.Status));
+            response.Results.Select(result => result.Status));
     }
 
     /// <summary>

@@ -107,9 +107,9 @@ public sealed class EntityModelTests
             replica.Commit();
         }
 
-        var live = entities.Model.Events.Where(one => !entities.Model.IsDeleted(one)).ToArray();
+        var live = entities.Model.Events.Where(stored => !entities.Model.IsDeleted(stored)).ToArray();
         Assert.Equal(live.Length, replica.Count("event"));
-        Assert.Equal(live.Sum(static one => one.Data.Tags.Distinct().Count()), replica.Count("tagged"));
+        Assert.Equal(live.Sum(static stored => stored.Data.Tags.Distinct().Count()), replica.Count("tagged"));
         Assert.Equal(replica.Count("event WHERE stretch = 0"), replica.Count("milestone"));
         Assert.Equal(
             0, replica.Count("part WHERE snapshot NOT IN (SELECT stamp FROM snapshot UNION SELECT unfinished FROM entity)"));

@@ -64,16 +64,16 @@ internal static class ClusterMember
 
     private static async Task PrintLeaderChangesAsync(RaftClient client)
     {
-        var known = string.Empty;
+        var lastLeaderAddress = string.Empty;
         while (true)
         {
             await Task.Delay(PollInterval);
             try
             {
                 var status = await client.RequestAsync<RaftStatus>(new GetStatus(), PollInterval);
-                if (status.LeaderAddress is { } address && address != known)
+                if (status.LeaderAddress is { } address && address != lastLeaderAddress)
                 {
-                    known = address;
+                    lastLeaderAddress = address;
                     Console.WriteLine($"leader {status.LeaderId}");
                 }
             }
@@ -86,7 +86,7 @@ internal static class ClusterMember
 
     private sealed class MemberCount : UntypedActor, IWithTimers
     {
-        private int _known;
+        private int _lastCount;
 
         public ITimerScheduler Timers { get; set; } = null!;
 
@@ -96,9 +96,9 @@ internal static class ClusterMember
         {
             var members = Akka.Cluster.Cluster.Get(Context.System).State.Members
                 .Count(static member => member.Status == Akka.Cluster.MemberStatus.Up);
-            if (members != _known)
+            if (members != _lastCount)
             {
-                _known = members;
+                _lastCount = members;
                 Console.WriteLine($"members {members}");
             }
         }

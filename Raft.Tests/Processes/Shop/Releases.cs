@@ -105,7 +105,7 @@ internal static class Release4
     internal sealed record Reserved(long Total, int Added = 1);
 
     // The first byte of the new snapshot format. No JSON document starts with this byte.
-    private const byte Mark = 4;
+    private const byte BinaryFormatTag = 4;
 
     internal sealed class Machine : IStateMachine, IVersionedStateMachine
     {
@@ -133,7 +133,7 @@ internal static class Release4
             : new StreamSnapshot(stream =>
             {
                 using var writer = new BinaryWriter(stream);
-                writer.Write(Mark);
+                writer.Write(BinaryFormatTag);
                 foreach (var (item, total) in _totals)
                 {
                     writer.Write(item);
@@ -143,7 +143,7 @@ internal static class Release4
 
         public IStateMachineRestore BeginRestore() => new StreamRestore(stream =>
         {
-            if (stream.ReadByte() != Mark)
+            if (stream.ReadByte() != BinaryFormatTag)
             {
                 stream.Position = 0;
                 var state = JsonSerializer.Deserialize<Release3.State>(stream)!;

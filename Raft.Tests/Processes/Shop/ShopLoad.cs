@@ -63,7 +63,7 @@ internal sealed class ShopLoad : IAsyncDisposable
     /// <summary>
     /// Waits until enough commands have been applied under state machine version 1, which counts items in dozens.
     /// </summary>
-    public Task DozensAsync() => UntilAsync(() => Interlocked.Read(ref _dozens) >= DefaultCommands);
+    public Task WaitForDozensAsync() => UntilAsync(() => Interlocked.Read(ref _dozens) >= DefaultCommands);
 
     /// <summary>
     /// Cancels reservations with the command that release 3 added. The group must still be counting single items, not dozens.

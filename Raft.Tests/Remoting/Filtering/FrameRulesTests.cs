@@ -295,7 +295,7 @@ public sealed class FrameRulesTests
         Gen.Select(Gen.Int[0, frames.Length - 1], changed, Gen.Byte.Array[0, 60]).TryEach(
             (which, changes, garbage) =>
             {
-                byte[] frame = frames[which] is [_, ..] given ? [.. given] : garbage;
+                byte[] frame = frames[which] is [_, ..] template ? [.. template] : garbage;
                 foreach (var (offset, value) in changes.Where(_ => frame.Length > 0))
                 {
                     frame[offset % frame.Length] = value;

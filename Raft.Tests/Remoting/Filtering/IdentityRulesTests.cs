@@ -70,11 +70,11 @@ public sealed class IdentityRulesTests : IDisposable
     [Fact]
     public void Discovery_message_requires_the_certificate_of_the_server_that_it_names()
     {
-        var header = new ServerId("n4");
+        var serverId = new ServerId("n4");
         object[] messages =
         [
-            new DiscoveryVoteRequest(header, Configuration.Empty), new DiscoveryVoteGranted(header, new ServerId("n1")),
-            new ServerDescription(header, "akka.tcp://raft@h:1", 3, IsEmpty: true, Configuration.Empty),
+            new DiscoveryVoteRequest(serverId, Configuration.Empty), new DiscoveryVoteGranted(serverId, new ServerId("n1")),
+            new ServerDescription(serverId, "akka.tcp://raft@h:1", 3, IsEmpty: true, Configuration.Empty),
         ];
         Assert.All(messages, message => Assert.Null(Check(Holder("raft://bank/server/n4"), message)));
         Assert.All(messages, message => Assert.Equal(FrameRejectionKind.Impersonation, Check(Holder(ServerUri), message)?.Kind));

@@ -45,7 +45,7 @@ public sealed class IdentitySettingsTests : IDisposable
         var listed = Create("servers { n1 = a, \"other/n2\" = [ b, c ] }").ListedCertificates;
         Assert.Equal(
             ["'n1' of group 'kv': a", "'n2' of group 'other': b", "'n2' of group 'other': c"],
-            listed.Select(static one => $"{one.Server}: {one.Name}").Order(StringComparer.Ordinal));
+            listed.Select(static entry => $"{entry.Server}: {entry.Name}").Order(StringComparer.Ordinal));
     }
 
     [Fact]

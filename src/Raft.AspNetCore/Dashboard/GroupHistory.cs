@@ -69,11 +69,11 @@ internal sealed record GroupHistory(
                 ($"failed to send the snapshot to {failed.Peer}", true),
             _ => null,
         };
-        return line is not { } known ? this
+        return line is not { } description ? this
             : this with
             {
                 Events = (Events.Count < MaxEvents ? Events : Events.RemoveAt(Events.Count - 1))
-                    .Insert(0, new GroupEvent(now, known.Text, known.IsWarning)),
+                    .Insert(0, new GroupEvent(now, description.Text, description.IsWarning)),
             };
     }
 

@@ -22,7 +22,7 @@ internal sealed class DashboardEndpoints(IActorRef history, ServerHealth health,
     private static object Show(Server server, RaftStatus? leader, Uri? page)
     {
         var isLeader = leader?.ServerId == server.Id;
-        var follower = leader?.Followers.FirstOrDefault(one => one.ServerId == server.Id);
+        var follower = leader?.Followers.FirstOrDefault(item => item.ServerId == server.Id);
         return new
         {
             Id = server.Id.Value,
@@ -75,7 +75,7 @@ internal sealed class DashboardEndpoints(IActorRef history, ServerHealth health,
         {
             Now = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(),
             latest?.Group,
-            Groups = process.SeveralGroups,
+            Groups = process.GroupsIfSeveral,
             IsPartitioned = latest is not null && process.IsPartitioned(latest.Group),
             Server = own?.ServerId.Value,
             own?.NotServing,
@@ -104,7 +104,7 @@ internal sealed class DashboardEndpoints(IActorRef history, ServerHealth health,
                 SlowestMs = sample.Times?.Slowest.TotalMilliseconds,
             }),
             Events = groupHistory.Events.Select(
-                static one => new { Time = one.Time.ToUnixTimeMilliseconds(), one.Text, one.IsWarning }),
+                static item => new { Time = item.Time.ToUnixTimeMilliseconds(), item.Text, item.IsWarning }),
         });
     }
 }

@@ -13,19 +13,19 @@ internal sealed class EntryEndpoints(RaftGateway gateway, EndpointSettings setti
     public static void Map(IEndpointRouteBuilder routes, Func<HttpContext, EntryEndpoints> resolve) =>
         routes.MapPost("/entries/{index}/skip", context => resolve(context).SkipAsync(context));
 
-    private static long Number(string? text, string what) =>
+    private static long ParsePositiveNumber(string? text, string description) =>
         long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) && number > 0
             ? number
             : throw new RequestRefusedException(
-                StatusCodes.Status400BadRequest, $"{what} must be a positive integer; see /status for its value");
+                StatusCodes.Status400BadRequest, $"{description} must be a positive integer; see /status for its value");
 
     private async Task SkipAsync(HttpContext context)
     {
         var target = context.Features.GetRequired<RequestTargetFeature>().Target;
         target.AllowOnly("term");
         var skip = new SkipEntry(
-            Number((string?)context.Request.RouteValues["index"], "the entry index"),
-            Number(target.Parameter("term"), "the parameter 'term'"));
+            ParsePositiveNumber((string?)context.Request.RouteValues["index"], "the entry index"),
+            ParsePositiveNumber(target.Parameter("term"), "the parameter 'term'"));
         await (await gateway.AdministerAsync(skip, Deadline.After(settings.RequestTimeout), context.RequestAborted) switch
         {
             GatewayResponse.Replied { Reply: EntrySkipped skipped } =>

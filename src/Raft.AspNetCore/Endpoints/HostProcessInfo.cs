@@ -21,5 +21,5 @@ internal sealed record HostProcessInfo(ImmutableArray<string> Groups, Func<HttpC
     public Func<string, bool> IsPartitioned { get; init; } = static _ => false;
 
     /// <summary>The group names, or null if there is only one group.</summary>
-    public string[]? SeveralGroups => Groups.Length > 1 ? [.. Groups] : null;
+    public string[]? GroupsIfSeveral => Groups.Length > 1 ? [.. Groups] : null;
 }

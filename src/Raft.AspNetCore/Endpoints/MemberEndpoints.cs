@@ -103,8 +103,8 @@ internal sealed class MemberEndpoints(RaftGateway gateway, ActorSystem system, E
         if (!address.Contains("://", StringComparison.Ordinal))
         {
             // The addresses of a group's servers differ only in host and port.
-            var own = ((ExtendedActorSystem)system).Provider.DefaultAddress;
-            address = $"{own.Protocol}://{own.System}@{address}";
+            var localAddress = ((ExtendedActorSystem)system).Provider.DefaultAddress;
+            address = $"{localAddress.Protocol}://{localAddress.System}@{address}";
         }
 
         return target.Parameter("suffrage") switch

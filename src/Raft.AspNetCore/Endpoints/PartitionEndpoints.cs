@@ -35,10 +35,10 @@ internal sealed class PartitionEndpoints(PartitionClient client, EndpointSetting
         return target;
     }
 
-    private static int Number(string? text, string what) =>
+    private static int ParsePartitionId(string? text, string description) =>
         int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number)
             ? number
-            : throw new RequestRefusedException(StatusCodes.Status400BadRequest, $"{what} must name a partition, such as 7");
+            : throw new RequestRefusedException(StatusCodes.Status400BadRequest, $"{description} must name a partition, such as 7");
 
     private static object ShowReshaping(PartitionMap map) => new
     {
@@ -76,19 +76,19 @@ internal sealed class PartitionEndpoints(PartitionClient client, EndpointSetting
     private Task SplitAsync(HttpContext context)
     {
         _ = Allow(context);
-        return RespondAsync(context, client.SplitAsync(Number(IdOf(context), "the path"), context.RequestAborted), ShowReshaping);
+        return RespondAsync(context, client.SplitAsync(ParsePartitionId(IdOf(context), "the path"), context.RequestAborted), ShowReshaping);
     }
 
     private Task MergeAsync(HttpContext context)
     {
-        var source = Number(IdOf(context), "the path");
-        var target = Number(Allow(context, "into").Parameter("into"), "the parameter 'into'");
+        var source = ParsePartitionId(IdOf(context), "the path");
+        var target = ParsePartitionId(Allow(context, "into").Parameter("into"), "the parameter 'into'");
         return RespondAsync(context, client.MergeAsync(source, target, context.RequestAborted), ShowReshaping);
     }
 
     private Task VerifyAsync(HttpContext context) => RespondAsync(
         context,
-        client.VerifyReplicasAsync(Number(IdOf(context), "the path"), VerifyEndpoints.SourceOf(context), context.RequestAborted),
+        client.VerifyReplicasAsync(ParsePartitionId(IdOf(context), "the path"), VerifyEndpoints.SourceOf(context), context.RequestAborted),
         VerifyEndpoints.Show);
 
     private Task CancelAsync(HttpContext context)

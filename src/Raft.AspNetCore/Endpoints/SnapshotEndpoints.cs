@@ -201,11 +201,11 @@ internal sealed partial class SnapshotEndpoints(RaftGateway gateway, EndpointSet
         }
 
         var content = head.Content;
-        if (target.Parameter("from") is null && await FindIdentityMismatchAsync(content, aborted) is { } own)
+        if (target.Parameter("from") is null && await FindIdentityMismatchAsync(content, aborted) is { } localIdentity)
         {
             throw Refused(
                 $"the snapshot belongs to a different group that is also named '{head.Group}' (identity "
-                + $"{content.Configuration.Identity}; this group's is {own}); to import it anyway, add ?from={head.Group}");
+                + $"{content.Configuration.Identity}; this group's is {localIdentity}); to import it anyway, add ?from={head.Group}");
         }
 
         await CheckVersionAsync(content, aborted);
@@ -252,7 +252,7 @@ internal sealed partial class SnapshotEndpoints(RaftGateway gateway, EndpointSet
         }
 
         var (status, _) = await gateway.StatusAsync(Deadline.After(settings.RequestTimeout), aborted);
-        return status is { Identity: { IsNone: false } own } && own != snapshotIdentity ? own : null;
+        return status is { Identity: { IsNone: false } localIdentity } && localIdentity != snapshotIdentity ? localIdentity : null;
     }
 
     private async Task<GatewayResponse> SendAsync(Stream body, SnapshotDescriptor content, CancellationToken aborted)
@@ -281,10 +281,10 @@ internal sealed partial class SnapshotEndpoints(RaftGateway gateway, EndpointSet
             if (step is BeginRestore && settings.WritesOnFollower == WritesOnFollower.Redirect)
             {
                 // Redirect the client to the leader before reading the content of a large file.
-                var own = await gateway.AdministerAsync(step, Deadline.After(settings.RequestTimeout), aborted);
-                if (own is GatewayResponse.Replied or GatewayResponse.Failed { Failure: NotLeader })
+                var localResponse = await gateway.AdministerAsync(step, Deadline.After(settings.RequestTimeout), aborted);
+                if (localResponse is GatewayResponse.Replied or GatewayResponse.Failed { Failure: NotLeader })
                 {
-                    return own;
+                    return localResponse;
                 }
             }
 
@@ -305,9 +305,9 @@ internal sealed partial class SnapshotEndpoints(RaftGateway gateway, EndpointSet
         {
             return await SnapshotFile.ReadHeadAsync(body, aborted);
         }
-        catch (InvalidDataException wrong)
+        catch (InvalidDataException invalid)
         {
-            throw Refused(wrong.Message);
+            throw Refused(invalid.Message);
         }
     }
 

@@ -104,7 +104,7 @@ internal sealed class StatusEndpoints(
         await JsonResponse.WriteAsync(context, StatusCodes.Status200OK, new
         {
             status.Group,
-            Groups = process.SeveralGroups,
+            Groups = process.GroupsIfSeveral,
             Identity = status.Identity.IsNone ? null : status.Identity.ToString(),
             Journal = status.Journal.IsNone ? null : status.Journal.ToString(),
             ServerId = status.ServerId.Value,

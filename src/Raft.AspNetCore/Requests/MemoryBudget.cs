@@ -35,7 +35,7 @@ internal sealed class RequestMemory(MemoryBudget budget)
     /// The size up to which a request or response body is not charged to the budget. Like connection buffers, this memory is
     /// bounded by <c>host.http.max-connections</c>.
     /// </summary>
-    public const int FreeBytes = 64 * 1024;
+    public const int UnchargedBytes = 64 * 1024;
 
     private long _reserved;
 
@@ -46,7 +46,7 @@ internal sealed class RequestMemory(MemoryBudget budget)
     public void Reserve(long bytes)
     {
         var more = bytes - _reserved;
-        if (bytes <= FreeBytes || more <= 0)
+        if (bytes <= UnchargedBytes || more <= 0)
         {
             return;
         }

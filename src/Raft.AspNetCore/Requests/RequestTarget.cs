@@ -92,10 +92,10 @@ internal sealed record RequestTarget(string Path, ImmutableArray<KeyValuePair<st
             var name = Parameters[i].Key;
             if (!names.Contains(name) && !(name == KeyParameter && Path == "/kv"))
             {
-                var known = names.IsEmpty ? "none" : string.Join(", ", names.ToArray());
+                var allowed = names.IsEmpty ? "none" : string.Join(", ", names.ToArray());
                 throw new RequestRefusedException(
                     StatusCodes.Status400BadRequest,
-                    $"the parameter '{Truncate(name)}' is unknown for this endpoint; allowed: {known}");
+                    $"the parameter '{Truncate(name)}' is unknown for this endpoint; allowed: {allowed}");
             }
 
             for (var j = 0; j < i; j++)

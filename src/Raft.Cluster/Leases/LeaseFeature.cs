@@ -37,15 +37,15 @@ internal class LeaseFeature(string name, RaftLeaseOption lease) : RaftFeature(na
 
     private async Task<HealthCheckResult> CheckHealthAsync(ActorSystem system, CancellationToken cancellationToken)
     {
-        var own = ((ExtendedActorSystem)RaftRuntime.Of(system).ActorSystem).Provider.DefaultAddress.ToString();
+        var localAddress = ((ExtendedActorSystem)RaftRuntime.Of(system).ActorSystem).Provider.DefaultAddress.ToString();
         try
         {
-            var probe = LeaseProvider.Get(system).GetLease($"{own} {ConfigPath} health", ConfigPath, own);
+            var probe = LeaseProvider.Get(system).GetLease($"{localAddress} {ConfigPath} health", ConfigPath, localAddress);
             var isHeld = await probe.Acquire().WaitAsync(cancellationToken).ConfigureAwait(false);
             await probe.Release().WaitAsync(cancellationToken).ConfigureAwait(false);
             return isHeld
                 ? HealthCheckResult.Healthy("Acquired and released a lease")
-                : HealthCheckResult.Degraded($"Another process at {own} holds this process's lease");
+                : HealthCheckResult.Degraded($"Another process at {localAddress} holds this process's lease");
         }
         catch (LeaseException failure)
         {

@@ -42,26 +42,26 @@ internal sealed record LeaseGroup(
         var name = lease.GetString("group", string.Empty);
         var contacts = lease.GetStringList("contacts", []);
         var locks = name.Length == 0 && contacts.Count == 0 ? runtime?.Builder.Locks?.Group : null;
-        var own = locks is not null ? runtime!.IsClientOnly ? null : RaftSettings.Create(runtime.Config, locks)
+        var serverSettings = locks is not null ? runtime!.IsClientOnly ? null : RaftSettings.Create(runtime.Config, locks)
             : system.GetString("raft.server-id", string.Empty).Length == 0 ? null
             : name.Length > 0 ? RaftSettings.Create(system, name)
             : RaftSettings.Create(system);
         if (contacts.Count == 0 && locks is null)
         {
-            contacts = own is not { InitialConfiguration.IsEmpty: false }
+            contacts = serverSettings is not { InitialConfiguration.IsEmpty: false }
                 ? throw new RaftConfigurationException(
                     $"Lease '{settings.LeaseName}': contacts = []: list addresses of the group's servers, such as "
                     + "akka.tcp://raft@10.0.0.1:4053, or call AddLocks on the Raft builder")
-                : [.. own.InitialConfiguration.Servers.Select(static server => server.Address)];
+                : [.. serverSettings.InitialConfiguration.Servers.Select(static server => server.Address)];
         }
 
-        if (own is not null)
+        if (serverSettings is not null)
         {
-            ValidateOperationTimeout(settings.LeaseName, timeouts.OperationTimeout, own);
+            ValidateOperationTimeout(settings.LeaseName, timeouts.OperationTimeout, serverSettings);
         }
 
         var group = new LeaseGroup(
-            name.Length > 0 ? name : own?.Group ?? RaftSettings.DefaultConfig().GetString("raft.group"),
+            name.Length > 0 ? name : serverSettings?.Group ?? RaftSettings.DefaultConfig().GetString("raft.group"),
             string.Join(' ', contacts),
             timeouts.HeartbeatTimeout,
             timeouts.HeartbeatInterval,
@@ -74,13 +74,13 @@ internal sealed record LeaseGroup(
     /// <summary>
     /// Returns the contact addresses with the local server first, if there is one, because it needs no network connection.
     /// </summary>
-    public ImmutableArray<string> ContactsFrom(string own)
+    public ImmutableArray<string> ContactsFrom(string localAddress)
     {
         var all = Contacts.Split(' ', StringSplitOptions.RemoveEmptyEntries);
-        return all.Contains(own) ? [own, .. all.Where(contact => contact != own)] : [.. all];
+        return all.Contains(localAddress) ? [localAddress, .. all.Where(contact => contact != localAddress)] : [.. all];
     }
 
-    public CoordinationSettings ToSettings(string own) => new()
+    public CoordinationSettings ToSettings(string localAddress) => new()
     {
         TimeToLive = TimeToLive,
         RenewalInterval = RenewalInterval,
@@ -89,7 +89,7 @@ internal sealed record LeaseGroup(
 
         // An actor system has one coordination client per set of lease settings. The hash gives each client a distinct owner
         // address, because the coordinator treats an earlier owner at the same address as dead.
-        Address = $"{own}#{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(ToString()))).AsSpan(0, 8)}",
+        Address = $"{localAddress}#{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(ToString()))).AsSpan(0, 8)}",
     };
 
     /// <summary>

@@ -134,12 +134,12 @@ public sealed class RaftLease : Lease
 
             return true;
         }
-        catch (TimeoutException timeoutSource)
+        catch (TimeoutException failure)
         {
             throw new LeaseTimeoutException(
                 $"Lease '{Settings.LeaseName}' was released locally, but the group did not respond within "
                 + $"{Settings.TimeoutSettings.OperationTimeout}; other processes may have to wait until it expires.",
-                timeoutSource);
+                failure);
         }
         finally
         {

@@ -129,11 +129,11 @@ public sealed class Coordinator(CoordinationLimits? limits = null) : IStateMachi
             return new Refused($"timeToLive = {enter.TimeToLive}: use 1 to {maxTimeToLive} milliseconds");
         }
 
-        if (_owners.Find(enter.Owner) is { } known)
+        if (_owners.Find(enter.Owner) is { } existing)
         {
-            known = known.Enter(_now, enter.TimeToLive);
-            _owners.Set(enter.Owner, known);
-            return new Entered(known.TimeToLive, known.BegunAt);
+            existing = existing.Enter(_now, enter.TimeToLive);
+            _owners.Set(enter.Owner, existing);
+            return new Entered(existing.TimeToLive, existing.BegunAt);
         }
 
         if ((ValidateName(enter.Owner) ?? (enter.Address is { } address ? ValidateName(address) : null)) is { } problem)
@@ -348,13 +348,13 @@ public sealed class Coordinator(CoordinationLimits? limits = null) : IStateMachi
             return problem;
         }
 
-        var known = _counters.GetValueOrDefault(add.Name);
-        if (known == 0 && add.Delta != 0 && _counters.Count >= _limits.Counters)
+        var current = _counters.GetValueOrDefault(add.Name);
+        if (current == 0 && add.Delta != 0 && _counters.Count >= _limits.Counters)
         {
             return new Refused($"there are {_limits.Counters} counters already: set some to 0");
         }
 
-        var value = unchecked(known + add.Delta);
+        var value = unchecked(current + add.Delta);
         _counters = value == 0 ? _counters.Remove(add.Name) : _counters.SetItem(add.Name, value);
         return new Counted(value);
     }

@@ -18,7 +18,7 @@ internal static class ListeningAddress
     /// Returns this server's address in <c>raft.servers</c>; null if it is not listed, as for a server that is added later.
     /// </summary>
     public static Address? Of(RaftSettings settings) =>
-        settings.InitialConfiguration.Find(settings.ServerId) is { } own ? Address.Parse(own.Address) : null;
+        settings.InitialConfiguration.Find(settings.ServerId) is { } server ? Address.Parse(server.Address) : null;
 
     /// <summary>Whether a configuration sets Akka.Remote's hostname or port.</summary>
     public static bool IsConfiguredIn(Config config) => Has(config, "hostname") || Has(config, "port");
@@ -27,15 +27,15 @@ internal static class ListeningAddress
     /// Returns the hostname and port settings of <c>akka.remote</c> that a configuration does not set. A configured public
     /// hostname or port counts as set, because only the application knows the bind address behind it.
     /// </summary>
-    public static Config MissingSettings(Config config, Address? own)
+    public static Config MissingSettings(Config config, Address? address)
     {
         var missing = Config.Empty;
-        if (own is { Host: { } host } && !Has(config, "hostname"))
+        if (address is { Host: { } host } && !Has(config, "hostname"))
         {
             missing = missing.WithFallback($"{Tcp}.hostname = \"{host}\"");
         }
 
-        return own is { Port: { } port } && !Has(config, "port") ? missing.WithFallback($"{Tcp}.port = {port}") : missing;
+        return address is { Port: { } port } && !Has(config, "port") ? missing.WithFallback($"{Tcp}.port = {port}") : missing;
     }
 
     private static bool Has(Config config, string setting) =>

@@ -24,9 +24,9 @@ internal sealed record LocalServer(int Port, string? TemporaryDirectory)
     /// its address is stored in the groups' logs, and a partitioned group is unreachable for several seconds after the
     /// address has changed.
     /// </summary>
-    public static LocalServer Development(Config given)
+    public static LocalServer Development(Config userConfig)
     {
-        var directory = Path.GetFullPath(given.GetString("raft.storage.directory", "."));
+        var directory = Path.GetFullPath(userConfig.GetString("raft.storage.directory", "."));
         var port = 20_000 + (int)(Capabilities.Hash(Encoding.UTF8.GetBytes(directory)) % 10_000);
         return new(IsFree(port) ? port : 0, TemporaryDirectory: null);
     }
@@ -41,20 +41,20 @@ internal sealed record LocalServer(int Port, string? TemporaryDirectory)
     /// Returns the configuration with the settings of this local server applied. It also overrides each group's own section,
     /// so that a test never reaches real servers or real data.
     /// </summary>
-    public Config Apply(Config given, IEnumerable<string> groups)
+    public Config Apply(Config userConfig, IEnumerable<string> groups)
     {
         var config = ConfigurationFactory.ParseString($$"""
             raft {
               client-only = off
               tls { authority = "", identities = off }
               groups {
-                {{string.Join('\n', groups.Select(group => SectionOf(group, given)))}}
+                {{string.Join('\n', groups.Select(group => SectionOf(group, userConfig)))}}
               }
             }
             akka.actor.provider = remote
             {{Tcp}} { hostname = 127.0.0.1, port = {{Port}}, public-hostname = 127.0.0.1, public-port = 0, enable-ssl = off }
-            """).WithFallback(given).WithFallback("raft.partitions.interval = 100ms");
-        return SetsAny(given, "heartbeat-timeout", "election-timeout", "leader-lease-timeout")
+            """).WithFallback(userConfig).WithFallback("raft.partitions.interval = 100ms");
+        return SetsAny(userConfig, "heartbeat-timeout", "election-timeout", "leader-lease-timeout")
             ? config
             : config.WithFallback(ShortTimeouts);
     }
@@ -62,7 +62,7 @@ internal sealed record LocalServer(int Port, string? TemporaryDirectory)
     private static bool SetsAny(Config config, params string[] keys) => GroupSections.Sections(config).Values
         .Select(static section => GroupSections.WrapSection("raft", section))
         .Prepend(config)
-        .Any(one => keys.Any(key => one.HasPath($"raft.{key}")));
+        .Any(candidate => keys.Any(key => candidate.HasPath($"raft.{key}")));
 
     private static bool IsFree(int port)
     {
@@ -78,13 +78,13 @@ internal sealed record LocalServer(int Port, string? TemporaryDirectory)
         }
     }
 
-    private string SectionOf(string group, Config given)
+    private string SectionOf(string group, Config userConfig)
     {
-        var own = GroupSections.Sections(given).ContainsKey(group) ? GroupSections.ForGroup(given, group) : given;
+        var groupConfig = GroupSections.Sections(userConfig).ContainsKey(group) ? GroupSections.ForGroup(userConfig, group) : userConfig;
         var storage = TemporaryDirectory is null ? string.Empty : $$"""
             storage { provider = files, journal = auto, connection-string = "", directory = {{Quote(TemporaryDirectory)}} }
             journal.plugin = ""
-            snapshots.plugin = "{{(own.GetString("raft.snapshots.plugin", null) == "none" ? "none" : string.Empty)}}"
+            snapshots.plugin = "{{(groupConfig.GetString("raft.snapshots.plugin", null) == "none" ? "none" : string.Empty)}}"
             """;
         return $$"""
             {{Quote(group)}} {

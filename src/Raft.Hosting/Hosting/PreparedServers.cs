@@ -80,10 +80,10 @@ internal sealed class PreparedServers : IDisposable
     {
         _storage?.ReleaseWith(system);
         _isStorageOwnedBySystem = true;
-        if (_settings.OwnAddress is { } own && own.System != system.Name)
+        if (_settings.OwnAddress is { } localAddress && localAddress.System != system.Name)
         {
             throw new RaftConfigurationException(
-                $"raft.servers lists this server at {own}, but its actor system is named '{system.Name}', so the others "
+                $"raft.servers lists this server at {localAddress}, but its actor system is named '{system.Name}', so the others "
                 + "cannot reach it; pass the name of AddAkka to UseApplicationActorSystem, and use it in full addresses");
         }
 
@@ -131,7 +131,7 @@ internal sealed class PreparedServers : IDisposable
         }
         catch (Exception failure) when (
             (ChainOf(failure).OfType<RaftConfigurationException>().FirstOrDefault()
-                ?? ChainOf(failure).FirstOrDefault(static one => one is RemoteTransportException)) is { } cause)
+                ?? ChainOf(failure).FirstOrDefault(static inner => inner is RemoteTransportException)) is { } cause)
         {
             // Akka.NET wraps the exception that names the setting in several of its own.
             throw new RaftConfigurationException(cause.Message, failure);

@@ -48,12 +48,12 @@ internal sealed record RaftHealthCheck(
             : runtime.GetClient(group);
         try
         {
-            var known = await client.RequestAsync<LeaderInfo>(new GetLeader(), timeout, cancellationToken);
-            return known.LeaderId.IsNone ? "the server that responded knows no leader" : null;
+            var leader = await client.RequestAsync<LeaderInfo>(new GetLeader(), timeout, cancellationToken);
+            return leader.LeaderId.IsNone ? "the server that responded knows no leader" : null;
         }
-        catch (RaftRequestException failed)
+        catch (RaftRequestException error)
         {
-            return $"no server has responded to this client: {failed.Message}";
+            return $"no server has responded to this client: {error.Message}";
         }
     }
 

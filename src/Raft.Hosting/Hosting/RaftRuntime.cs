@@ -33,7 +33,7 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
         _locks = new(() =>
         {
             var client = CreateLockClient(Builder.Locks?.Settings);
-            client.IsStoppedByOwner = true;
+            client.IsStoppedByRuntime = true;
             return client;
         });
 
@@ -153,7 +153,7 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
     {
         ArgumentNullException.ThrowIfNull(application);
         var setups = application.Settings.Setup;
-        return setups.Get<RaftRuntime>() is { HasValue: true } given ? () => given.Value
+        return setups.Get<RaftRuntime>() is { HasValue: true } direct ? () => direct.Value
             : setups.Get<HostedRuntime>() is { HasValue: true } hosted ? () => hosted.Value.Runtime
             : null;
     }
@@ -204,7 +204,7 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
     }
 
     private GroupDefinition Require(string group) => Builder.FindGroup(group) ?? throw new InvalidOperationException(
-        $"The Raft builder has no group '{group}', only {string.Join(", ", Builder.Groups.Select(static one => one.Name))}.");
+        $"The Raft builder has no group '{group}', only {string.Join(", ", Builder.Groups.Select(static definition => definition.Name))}.");
 
     private object ClientOf(GroupDefinition group) => _clients.GetOrAdd(group.Name, name => new Lazy<object>(() =>
         group.IsPartitioned
@@ -239,12 +239,12 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
         {
             await ActorSystem.WhenTerminated.WaitAsync(TerminationTimeout).ConfigureAwait(false);
         }
-        catch (TimeoutException late)
+        catch (TimeoutException timeout)
         {
             throw new TimeoutException(
                 $"The Raft servers failed to stop within {TerminationTimeout.TotalSeconds} s after their shutdown, so their "
                 + "files are still open. Look for a disk that hangs or a state machine that blocks.",
-                late);
+                timeout);
         }
 
         if (Settings.Local?.TemporaryDirectory is { } directory)

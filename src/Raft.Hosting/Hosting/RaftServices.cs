@@ -34,7 +34,7 @@ internal static class RaftServices
         services.TryAddSingleton(typeof(IRaftGroup<,>), typeof(RaftGroup<,>));
 
         // Register Raft as the first hosted service, so that it is created and started first, and stopped last.
-        services.Insert(0, ServiceDescriptor.Singleton<IHostedService>(Configured));
+        services.Insert(0, ServiceDescriptor.Singleton<IHostedService>(GetConfiguredRuntime));
         services.AddRaftHealthChecks(builder);
         services.ConfigureActorSystemBeforeCreation();
 
@@ -59,7 +59,7 @@ internal static class RaftServices
     {
         services.AddSingleton(new DictionaryName<TKey, TValue>(name)).TryAddSingleton(static provider =>
         {
-            var names = provider.GetServices<DictionaryName<TKey, TValue>>().Select(static one => one.Value).Distinct().ToArray();
+            var names = provider.GetServices<DictionaryName<TKey, TValue>>().Select(static registration => registration.Value).Distinct().ToArray();
             return names is [var only]
                 ? provider.GetRequiredKeyedService<IReplicatedDictionary<TKey, TValue>>(only)
                 : throw new InvalidOperationException(
@@ -86,7 +86,7 @@ internal static class RaftServices
             (copy, stopping) => changed(provider, copy, stopping),
             provider.GetRequiredService<ILogger<DictionaryWatchService>>()));
 
-    private static HostedRuntime Configured(IServiceProvider provider) =>
+    private static HostedRuntime GetConfiguredRuntime(IServiceProvider provider) =>
         provider.GetRequiredService<HostedRuntime>().ConfigureHostedActorSystem();
 
     private static void AddRaftHealthChecks(this IServiceCollection services, RaftBuilder builder)
@@ -97,7 +97,7 @@ internal static class RaftServices
         services.Insert(0, ServiceDescriptor.Singleton<IConfigureOptions<HealthCheckServiceOptions>>(provider =>
             new ConfigureOptions<HealthCheckServiceOptions>(options =>
             {
-                var hosted = Configured(provider);
+                var hosted = GetConfiguredRuntime(provider);
                 foreach (var check in RaftHealthCheck.AllOf(builder))
                 {
                     options.Registrations.Add(check.ToRegistration(() => hosted.Runtime));
@@ -116,7 +116,7 @@ internal static class RaftServices
         {
             services[services.IndexOf(existing)] = ServiceDescriptor.Singleton(provider =>
             {
-                Configured(provider);
+                GetConfiguredRuntime(provider);
                 return (ActorSystem)create(provider);
             });
         }

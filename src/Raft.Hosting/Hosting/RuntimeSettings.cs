@@ -39,20 +39,20 @@ internal sealed class RuntimeSettings
             ? new SectionReader(section, builder.SystemName, [.. builder.Groups.Select(static one => one.Name)], reference, hocon)
             : null;
         Config = Config.Empty;
-        var given = WithSettingPaths(() => _reader?.Read() ?? hocon);
+        var userConfig = WithSettingPaths(() => _reader?.Read() ?? hocon);
 
         // The .NET configuration section has already been validated, so any unknown key here comes from HOCON and is reported
         // with its HOCON path.
-        RequireKnownKeys(given, reference);
+        RequireKnownKeys(userConfig, reference);
         WithSettingPaths(() =>
         {
             Local = builder.UsesTemporaryServer ? LocalServer.Temporary()
-                : isDevelopment && application is null && !LocalServer.IsConfigured(given) ? LocalServer.Development(given)
+                : isDevelopment && application is null && !LocalServer.IsConfigured(userConfig) ? LocalServer.Development(userConfig)
                 : null;
             RaftSettings.Check(
-                Local is not null || application is not null || LocalServer.IsConfigured(given), "raft.server-id", string.Empty,
+                Local is not null || application is not null || LocalServer.IsConfigured(userConfig), "raft.server-id", string.Empty,
                 "no server is configured; set it and raft.servers. Only a host in the Development environment needs neither");
-            Config = Complete(Local?.Apply(given, builder.Groups.Select(static one => one.Name)) ?? given, reference);
+            Config = Complete(Local?.Apply(userConfig, builder.Groups.Select(static one => one.Name)) ?? userConfig, reference);
             Validate();
             return this;
         });
@@ -100,9 +100,9 @@ internal sealed class RuntimeSettings
         {
             return step();
         }
-        catch (RaftConfigurationException wrong) when (_reader is not null)
+        catch (RaftConfigurationException error) when (_reader is not null)
         {
-            throw new RaftConfigurationException(_reader.ToSectionPaths(wrong.Message), wrong);
+            throw new RaftConfigurationException(_reader.ToSectionPaths(error.Message), error);
         }
     }
 
@@ -110,22 +110,22 @@ internal sealed class RuntimeSettings
     /// Returns a group's defaults as HOCON. Keys that the user has set for all groups are omitted, because the user's
     /// settings take precedence.
     /// </summary>
-    private static string SectionOf(GroupDefinition group, Config given)
+    private static string SectionOf(GroupDefinition group, Config userConfig)
     {
         var defaults = group.Defaults.Leaves()
-            .Where(leaf => !given.HasPath($"raft.{leaf.Path}"))
+            .Where(leaf => !userConfig.HasPath($"raft.{leaf.Path}"))
             .Select(static leaf => $"{leaf.Path} = {Quote(leaf.Value.GetString())}");
         return $"{Quote(group.Name)} {{ {string.Join(", ", defaults)} }}";
     }
 
-    private void RequireKnownKeys(Config given, Config reference)
+    private void RequireKnownKeys(Config userConfig, Config reference)
     {
-        if (ConfigurationKeys.FindUnknown(given, reference) is [var unknown, ..])
+        if (ConfigurationKeys.FindUnknown(userConfig, reference) is [var unknown, ..])
         {
             throw new RaftConfigurationException($"In HOCON, {unknown}");
         }
 
-        if (GroupSections.Sections(given).Keys.FirstOrDefault(name => Builder.FindGroup(name) is null) is { } stray)
+        if (GroupSections.Sections(userConfig).Keys.FirstOrDefault(name => Builder.FindGroup(name) is null) is { } stray)
         {
             throw new RaftConfigurationException(
                 $"{GroupSections.Path}.{GroupSections.Quoted(stray)}: the process has no such group, only "
@@ -133,15 +133,15 @@ internal sealed class RuntimeSettings
         }
     }
 
-    private Config Complete(Config given, Config reference)
+    private Config Complete(Config userConfig, Config reference)
     {
-        var types = given.GetStringList("raft.types", []).Concat(Builder.Types.Select(static one => one.AssemblyQualifiedName!));
+        var types = userConfig.GetStringList("raft.types", []).Concat(Builder.Types.Select(static one => one.AssemblyQualifiedName!));
 
         // Put all group sections in one HOCON document, because each section lookup merges every fallback again.
-        var sections = string.Join('\n', Builder.Groups.Select(group => SectionOf(group, given)));
+        var sections = string.Join('\n', Builder.Groups.Select(group => SectionOf(group, userConfig)));
         var config = NoShutdownHook
             .WithFallback(Builder.Types.Count == 0 ? Config.Empty : $"raft.types = [{string.Join(", ", types.Select(Quote))}]")
-            .WithFallback(given)
+            .WithFallback(userConfig)
             .WithFallback($"{GroupSections.Path} {{\n{sections}\n}}")
             .WithFallback(reference)
             .WithFallback("akka.actor.provider = remote");
@@ -206,10 +206,10 @@ internal sealed class RuntimeSettings
                 !client.Contacts.IsDefaultOrEmpty || client.ClusterRole is not null, "raft.servers", string.Empty,
                 $"list the servers of group '{group}'");
         }
-        else if (ListeningAddress.Of(server) is { } own)
+        else if (ListeningAddress.Of(server) is { } address)
         {
             RaftSettings.Check(
-                (OwnAddress ??= own) == own, "raft.servers", own,
+                (OwnAddress ??= address) == address, "raft.servers", address,
                 $"group '{group}' lists this server there, and another group at {OwnAddress}; all groups share one port");
         }
     }

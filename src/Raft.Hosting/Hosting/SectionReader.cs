@@ -60,43 +60,43 @@ internal sealed partial class SectionReader(
     private static string Pascal(string key) => string.Concat(
         key.Split('-', StringSplitOptions.RemoveEmptyEntries).Select(static word => char.ToUpperInvariant(word[0]) + word[1..]));
 
-    private static bool HasKey(IConfigurationSection given, string key) =>
-        given.Key.Equals(key, StringComparison.OrdinalIgnoreCase);
+    private static bool HasKey(IConfigurationSection section, string key) =>
+        section.Key.Equals(key, StringComparison.OrdinalIgnoreCase);
 
     private static string Block(IEnumerable<string> lines) => $"{{\n{string.Join('\n', lines)}\n}}";
 
-    private static RaftConfigurationException InvalidValue(IConfigurationSection given, string rule) =>
-        new($"{given.Path} = '{given.Value}': {rule}");
+    private static RaftConfigurationException InvalidValue(IConfigurationSection section, string rule) =>
+        new($"{section.Path} = '{section.Value}': {rule}");
 
     // These two messages omit the value, because it may be a password under the wrong key.
-    private static RaftConfigurationException UnknownKey(IConfigurationSection given, IEnumerable<string> known) => new(
-        $"{given.Path} is not a known setting; the closest match is {ConfigurationPath.GetParentPath(given.Path)}:"
-        + known.MinBy(key => ConfigurationKeys.EditDistance(given.Key.ToUpperInvariant(), key.ToUpperInvariant())));
+    private static RaftConfigurationException UnknownKey(IConfigurationSection section, IEnumerable<string> knownKeys) => new(
+        $"{section.Path} is not a known setting; the closest match is {ConfigurationPath.GetParentPath(section.Path)}:"
+        + knownKeys.MinBy(key => ConfigurationKeys.EditDistance(section.Key.ToUpperInvariant(), key.ToUpperInvariant())));
 
-    private static RaftConfigurationException? Renamed(IConfigurationSection given, string prefix) => RenamedSettings.All
+    private static RaftConfigurationException? Renamed(IConfigurationSection section, string prefix) => RenamedSettings.All
         .Where(setting => setting.Old.StartsWith(prefix, StringComparison.Ordinal)
-            && HasKey(given, Pascal(setting.Old[prefix.Length..])))
+            && HasKey(section, Pascal(setting.Old[prefix.Length..])))
         .Select(setting => RenamedSettings.Error(
-            given.Path, $"{ConfigurationPath.GetParentPath(given.Path)}:{Pascal(setting.New[prefix.Length..])}"))
+            section.Path, $"{ConfigurationPath.GetParentPath(section.Path)}:{Pascal(setting.New[prefix.Length..])}"))
         .FirstOrDefault();
 
-    private static IEnumerable<IConfigurationSection> Children(IConfigurationSection given) => string.IsNullOrEmpty(given.Value)
-        ? given.GetChildren()
-        : throw new RaftConfigurationException($"{given.Path} is a section and takes no value; set the keys below it");
+    private static IEnumerable<IConfigurationSection> Children(IConfigurationSection section) => string.IsNullOrEmpty(section.Value)
+        ? section.GetChildren()
+        : throw new RaftConfigurationException($"{section.Path} is a section and takes no value; set the keys below it");
 
-    private static string Text(IConfigurationSection given) => given.GetChildren().FirstOrDefault() is { } below
-        ? throw new RaftConfigurationException($"{below.Path} is not a known setting; {given.Path} takes a single value")
-        : given.Value ?? string.Empty;
+    private static string Text(IConfigurationSection section) => section.GetChildren().FirstOrDefault() is { } below
+        ? throw new RaftConfigurationException($"{below.Path} is not a known setting; {section.Path} takes a single value")
+        : section.Value ?? string.Empty;
 
-    private static Config HoconOf(IConfigurationSection given)
+    private static Config HoconOf(IConfigurationSection section)
     {
         try
         {
-            return Text(given) is { Length: > 0 } text ? ConfigurationFactory.ParseString(text) : Config.Empty;
+            return Text(section) is { Length: > 0 } text ? ConfigurationFactory.ParseString(text) : Config.Empty;
         }
         catch (FormatException malformed)
         {
-            throw new RaftConfigurationException($"{given.Path} is not HOCON: {malformed.Message}", malformed);
+            throw new RaftConfigurationException($"{section.Path} is not HOCON: {malformed.Message}", malformed);
         }
     }
 
@@ -118,31 +118,31 @@ internal sealed partial class SectionReader(
     /// Converts a list. A single value replaces all elements, because a later configuration source has no other way to
     /// shorten a list.
     /// </summary>
-    private static string List(IConfigurationSection given, string path)
+    private static string List(IConfigurationSection section, string path)
     {
-        var elements = string.IsNullOrEmpty(given.Value) ? given.GetChildren().Select(Text) : [given.Value];
+        var elements = string.IsNullOrEmpty(section.Value) ? section.GetChildren().Select(Text) : [section.Value];
         return $"[{string.Join(", ", elements.Select(element => QuoteValue(element, path)))}]";
     }
 
     private static string QuoteValue(string text, string path) =>
         Quote(EnumSettings.Contains(path) ? text.ToLowerInvariant() : text);
 
-    private static string Flag(IConfigurationSection given) => Text(given).ToUpperInvariant() switch
+    private static string Flag(IConfigurationSection section) => Text(section).ToUpperInvariant() switch
     {
         "TRUE" or "ON" => "on",
         "FALSE" or "OFF" => "off",
-        _ => throw InvalidValue(given, "use true or false"),
+        _ => throw InvalidValue(section, "use true or false"),
     };
 
     /// <summary>
     /// Converts a duration. A bare number is rejected, because it means days in .NET but milliseconds in HOCON.
     /// </summary>
-    private static string Duration(IConfigurationSection given) => Text(given) switch
+    private static string Duration(IConfigurationSection section) => Text(section) switch
     {
         var text when HoconDuration().IsMatch(text) => Quote(text),
         var text when text.Count(':') == 2 && TimeSpan.TryParse(text, CultureInfo.InvariantCulture, out var span) =>
             string.Create(CultureInfo.InvariantCulture, $"{span.TotalMilliseconds:0.####}ms"),
-        _ => throw InvalidValue(given, "use a duration such as 500ms, 5s, 2m or 00:00:05"),
+        _ => throw InvalidValue(section, "use a duration such as 500ms, 5s, 2m or 00:00:05"),
     };
 
     [GeneratedRegex(@"^\d+(\.\d+)? ?(ms|s|m|h|d)$")]
@@ -151,13 +151,13 @@ internal sealed partial class SectionReader(
     [GeneratedRegex("""(?<=^|[ (])raft(\.groups\.("(?<group>[^"]+)"|(?<group>[\w-]+)))?(\.(?<key>[a-z][a-z-]*))+""")]
     private static partial Regex HoconPath();
 
-    private string Section(IConfigurationSection given, HoconObject known, string prefix, bool isGroupSection)
+    private string Section(IConfigurationSection section, HoconObject schema, string prefix, bool isGroupSection)
     {
         var lines = new List<string>();
-        foreach (var child in Children(given))
+        foreach (var child in Children(section))
         {
-            var key = known.Items.Keys.FirstOrDefault(one => HasKey(child, Pascal(one)))
-                ?? throw Renamed(child, prefix) ?? UnknownKey(child, known.Items.Keys.Select(Pascal));
+            var key = schema.Items.Keys.FirstOrDefault(candidate => HasKey(child, Pascal(candidate)))
+                ?? throw Renamed(child, prefix) ?? UnknownKey(child, schema.Items.Keys.Select(Pascal));
             var path = prefix + key;
             if (isGroupSection && (ConfigurationKeys.IsShared(path) || Shorthands.Contains(path)))
             {
@@ -167,57 +167,57 @@ internal sealed partial class SectionReader(
 
             if (child.Exists() && !Shorthands.Contains(path))
             {
-                lines.Add($"{key} = {Value(child, known.Items[key], path, isGroupSection)}");
+                lines.Add($"{key} = {Value(child, schema.Items[key], path, isGroupSection)}");
             }
         }
 
         return Block(lines);
     }
 
-    private string Value(IConfigurationSection given, HoconValue known, string path, bool isGroupSection) => path switch
+    private string Value(IConfigurationSection section, HoconValue defaultValue, string path, bool isGroupSection) => path switch
     {
-        "servers" => $"[{string.Join(", ", Servers(given))}]",
-        "groups" => Block(Children(given).Select(group =>
+        "servers" => $"[{string.Join(", ", Servers(section))}]",
+        "groups" => Block(Children(section).Select(group =>
             $"{Quote(GroupName(group))} {Section(group, _reference, string.Empty, isGroupSection: true)}")),
-        "tls.servers" => Block(Children(given).Select(server => $"{Quote(server.Key)} = {List(server, path)}")),
-        "tls.authority" when given.GetChildren().Any() => List(given, path),
-        _ when known.IsObject() => Section(given, known.GetObject(), path + ".", isGroupSection),
-        _ when !known.IsString() => List(given, path),
-        _ when known.GetString() is "on" or "off" => Flag(given),
-        _ when HoconDuration().IsMatch(known.GetString()) => Duration(given),
-        _ when int.TryParse(known.GetString(), out _) && !int.TryParse(Text(given), out _) =>
-            throw InvalidValue(given, "use a whole number"),
-        _ => QuoteValue(Text(given), path),
+        "tls.servers" => Block(Children(section).Select(server => $"{Quote(server.Key)} = {List(server, path)}")),
+        "tls.authority" when section.GetChildren().Any() => List(section, path),
+        _ when defaultValue.IsObject() => Section(section, defaultValue.GetObject(), path + ".", isGroupSection),
+        _ when !defaultValue.IsString() => List(section, path),
+        _ when defaultValue.GetString() is "on" or "off" => Flag(section),
+        _ when HoconDuration().IsMatch(defaultValue.GetString()) => Duration(section),
+        _ when int.TryParse(defaultValue.GetString(), out _) && !int.TryParse(Text(section), out _) =>
+            throw InvalidValue(section, "use a whole number"),
+        _ => QuoteValue(Text(section), path),
     };
 
-    private string GroupName(IConfigurationSection given) =>
-        groups.FirstOrDefault(name => HasKey(given, name)) ?? throw new RaftConfigurationException(
-            $"{given.Path}: the process has no such group, only {string.Join(", ", groups)}; correct the name, or remove it");
+    private string GroupName(IConfigurationSection section) =>
+        groups.FirstOrDefault(name => HasKey(section, name)) ?? throw new RaftConfigurationException(
+            $"{section.Path}: the process has no such group, only {string.Join(", ", groups)}; correct the name, or remove it");
 
-    private IEnumerable<string> Servers(IConfigurationSection given) => string.IsNullOrEmpty(given.Value)
-        ? given.GetChildren().Select(Server)
-        : given.Value.Split(',', StringSplitOptions.TrimEntries).Select(server => server.Split('@', 2) is [var id, var address]
-            ? Server(given, id, address)
-            : throw InvalidValue(given, "use n1@host:port,n2@host:port,…"));
+    private IEnumerable<string> Servers(IConfigurationSection section) => string.IsNullOrEmpty(section.Value)
+        ? section.GetChildren().Select(Server)
+        : section.Value.Split(',', StringSplitOptions.TrimEntries).Select(server => server.Split('@', 2) is [var id, var address]
+            ? Server(section, id, address)
+            : throw InvalidValue(section, "use n1@host:port,n2@host:port,…"));
 
-    private string Server(IConfigurationSection given)
+    private string Server(IConfigurationSection section)
     {
         string[] fields = ["Id", "Address", "Suffrage"];
-        return given.GetChildren().FirstOrDefault(field => !fields.Any(known => HasKey(field, known))) is { } unknown
+        return section.GetChildren().FirstOrDefault(field => !fields.Any(known => HasKey(field, known))) is { } unknown
             ? throw UnknownKey(unknown, fields)
-            : Server(given, given["Id"] ?? given.Key, given.Value ?? given["Address"], given["Suffrage"]?.ToLowerInvariant());
+            : Server(section, section["Id"] ?? section.Key, section.Value ?? section["Address"], section["Suffrage"]?.ToLowerInvariant());
     }
 
-    private string Server(IConfigurationSection given, string id, string? address, string? suffrage = null)
+    private string Server(IConfigurationSection section, string id, string? address, string? suffrage = null)
     {
         RaftSettings.Check(
-            ServerId.IsValid(id), given.Path, id, $"an id has 1 to {ServerId.MaxLength} characters out of A-Z a-z 0-9 . _ -");
+            ServerId.IsValid(id), section.Path, id, $"an id has 1 to {ServerId.MaxLength} characters out of A-Z a-z 0-9 . _ -");
         suffrage ??= "voter";
-        RaftSettings.Check(suffrage is "voter" or "nonvoter", $"{given.Path}:Suffrage", suffrage, "use Voter or Nonvoter");
-        return $"{{ id = {Quote(id)}, address = {Quote(AddressOf(given, address).ToString())}, suffrage = {suffrage} }}";
+        RaftSettings.Check(suffrage is "voter" or "nonvoter", $"{section.Path}:Suffrage", suffrage, "use Voter or Nonvoter");
+        return $"{{ id = {Quote(id)}, address = {Quote(AddressOf(section, address).ToString())}, suffrage = {suffrage} }}";
     }
 
-    private Address AddressOf(IConfigurationSection given, string? text)
+    private Address AddressOf(IConfigurationSection section, string? text)
     {
         var scheme = _fallback.GetBoolean($"{Tcp}.enable-ssl", false) ? "akka.ssl.tcp" : "akka.tcp";
         var whole = text?.Contains("://", StringComparison.Ordinal) == true ? text : $"{scheme}://{systemName}@{text}";
@@ -225,14 +225,14 @@ internal sealed partial class SectionReader(
             && address.Protocol.StartsWith("akka.", StringComparison.Ordinal)
             && Uri.IsWellFormedUriString(whole, UriKind.Absolute)
             ? address
-            : throw new RaftConfigurationException($"{given.Path} = '{text}': use host and port, such as 10.0.0.1:4053");
+            : throw new RaftConfigurationException($"{section.Path} = '{text}': use host and port, such as 10.0.0.1:4053");
     }
 
     /// <summary>Returns the Akka.Remote settings for this server's advertised address and its bind address.</summary>
     private Config ListenSettings(Config config)
     {
         var (advertised, listening) = (ReadAddress("Address"), ReadAddress("Listen"));
-        if ((listening ?? advertised) is not { } own)
+        if ((listening ?? advertised) is not { } bindAddress)
         {
             return Config.Empty;
         }
@@ -247,7 +247,7 @@ internal sealed partial class SectionReader(
                     + $"other servers reach this one");
         return $$"""
             {{Tcp}} {
-              hostname = {{Quote(own.Host!)}}, port = {{own.Port}}
+              hostname = {{Quote(bindAddress.Host!)}}, port = {{bindAddress.Port}}
               public-hostname = {{Quote(advertised.Host!)}}, public-port = {{advertised.Port}}
             }
             """;

@@ -148,10 +148,10 @@ internal sealed class ChangeSignal(ImmutableArray<IActorRef> servers, Func<Task<
 
         // Capture the newest known index and version before the probe, because a linearizable read is guaranteed to reflect
         // only what was known before it began.
-        (long Index, StateVersion Version) known;
+        (long Index, StateVersion Version) newestSeen;
         lock (_lock)
         {
-            known = (Math.Max(_highestRead, _nextIndex - 1), _newestRead);
+            newestSeen = (Math.Max(_highestRead, _nextIndex - 1), _newestRead);
         }
 
         if (await probe().ConfigureAwait(false) is not { } current)
@@ -161,7 +161,7 @@ internal sealed class ChangeSignal(ImmutableArray<IActorRef> servers, Func<Task<
 
         lock (_lock)
         {
-            if (_hasDiverged || current.Index < known.Index || current.Version?.Continues(known.Version) == false)
+            if (_hasDiverged || current.Index < newestSeen.Index || current.Version?.Continues(newestSeen.Version) == false)
             {
                 Reset();
                 return;

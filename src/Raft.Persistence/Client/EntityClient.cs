@@ -139,14 +139,14 @@ internal sealed class EntityClient
         }
     }
 
-    private static T Expect<T>(EntityResult response)
-        where T : EntityResult => response switch
+    private static T Expect<T>(EntityResult result)
+        where T : EntityResult => result switch
         {
             // The outcome is unknown, because an earlier attempt may have had a different result.
             NotAccepted refusal =>
                 throw new RaftPersistenceException($"The group rejected the request: {refusal.Reason}.", Outcome.Unknown),
             T expected => expected,
-            _ => throw Unreadable(new MalformedMessageException($"it is {response.GetType().Name} and not {typeof(T).Name}")),
+            _ => throw Unreadable(new MalformedMessageException($"it is {result.GetType().Name} and not {typeof(T).Name}")),
         };
 
     private static RaftPersistenceException Unreadable(MalformedMessageException error) =>
@@ -165,10 +165,10 @@ internal sealed class EntityClient
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             cancellationToken.ThrowIfCancellationRequested();
             var response = pending.Response.IsCompleted ? await pending.Response.ConfigureAwait(false) : null;
-            if (response is ReadResult own)
+            if (response is ReadResult localResult)
             {
                 Metrics.RecordRead("own");
-                return own;
+                return localResult;
             }
 
             if (response is null or ReadTimedOut)

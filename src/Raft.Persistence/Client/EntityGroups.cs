@@ -49,10 +49,10 @@ internal sealed class EntityGroups(ImmutableArray<EntityClient> all, PartitionCl
         {
             var provider = ((ExtendedActorSystem)system).Provider;
             var path = $"/user/{RaftSupervisor.NameOf(settings.Group)}";
-            var own = settings.HasServer ? provider.ResolveActorRef(addresses[0] + path) : null;
+            var localServer = settings.HasServer ? provider.ResolveActorRef(addresses[0] + path) : null;
             var group = RaftClient.Start(system, client, "entity-client");
             var servers = Enumerable.Range(0, ReplicasToPoll).Select(group.ServerAt);
-            return new([new(settings, group, [.. servers], system.Scheduler, ownServer: own) { Logger = system.Log }], null);
+            return new([new(settings, group, [.. servers], system.Scheduler, ownServer: localServer) { Logger = system.Log }], null);
         }
 
         // Only administrative commands use a session. Entity commands are sent as idempotent.
@@ -94,9 +94,9 @@ internal sealed class EntityGroups(ImmutableArray<EntityClient> all, PartitionCl
                 $"Group '{Settings.Group}' is responding",
                 Data: new Dictionary<string, object>
                 {
-                    ["entities"] = statistics.Sum(static one => one.Entities),
-                    ["last-offset"] = statistics.Sum(static one => one.LastPosition),
-                    ["bytes"] = statistics.Sum(static one => one.Bytes),
+                    ["entities"] = statistics.Sum(static group => group.Entities),
+                    ["last-offset"] = statistics.Sum(static group => group.LastPosition),
+                    ["bytes"] = statistics.Sum(static group => group.Bytes),
                 });
         }
         catch (Exception failure) when (failure is RaftPersistenceException or OperationCanceledException)

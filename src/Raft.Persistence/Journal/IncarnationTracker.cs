@@ -11,7 +11,7 @@ namespace Raft.Persistence.Journal;
 /// </summary>
 internal sealed class IncarnationTracker
 {
-    private readonly ConditionalWeakTable<IActorRef, object> _known = [];
+    private readonly ConditionalWeakTable<IActorRef, object> _states = [];
 
     /// <summary>
     /// Records the sequence number that an actor has reached. It exceeds the highest stored one after a rejected event, or
@@ -21,11 +21,11 @@ internal sealed class IncarnationTracker
     {
         if (lastUsed > highest)
         {
-            _known.AddOrUpdate(actor, new Gap(entity, lastUsed, highest));
+            _states.AddOrUpdate(actor, new Gap(entity, lastUsed, highest));
         }
         else
         {
-            _known.Remove(actor);
+            _states.Remove(actor);
         }
     }
 
@@ -34,7 +34,7 @@ internal sealed class IncarnationTracker
     /// appended after another incarnation's events.
     /// </summary>
     public void RecordFailure(PendingEntityWrite write, RaftPersistenceException failure) =>
-        _known.AddOrUpdate(write.Actor, new Failure(write.Instance, failure));
+        _states.AddOrUpdate(write.Actor, new Failure(write.Instance, failure));
 
     public RaftPersistenceException? EarlierFailureOf(PendingEntityWrite write) =>
         Of(write) is Failure failure && failure.Instance == write.Instance ? failure.Cause : null;
@@ -45,7 +45,7 @@ internal sealed class IncarnationTracker
             ? gap.Highest
             : write.FirstNumber - 1;
 
-    private object? Of(PendingEntityWrite write) => _known.TryGetValue(write.Actor, out var known) ? known : null;
+    private object? Of(PendingEntityWrite write) => _states.TryGetValue(write.Actor, out var state) ? state : null;
 
     private sealed record Gap(string Entity, long LastUsed, long Highest);
 

@@ -15,7 +15,7 @@ namespace Raft.Persistence.Journal;
 internal sealed class PendingEntityWrite : INoSerializationVerificationNeeded
 {
     private readonly IReadOnlyList<IPersistentEnvelope> _envelopes;
-    private readonly List<(ImmutableArray<EventData> Events, int Size, Exception? Rejection)> _atoms = new(1);
+    private readonly List<(ImmutableArray<EventData> Events, int Size, Exception? Rejection)> _atomicWrites = new(1);
     private readonly string _writer = string.Empty;
     private readonly int _headerSize;
     private readonly int _maxSize;
@@ -87,9 +87,9 @@ internal sealed class PendingEntityWrite : INoSerializationVerificationNeeded
     {
         After = Chunk?.Events[^1].Number ?? After;
         (_storedCount, ChunkSize, Outcome) = (_chunkEnd, _headerSize, Outcome.NotDone);
-        while (_chunkEnd < _atoms.Count && ChunkSize + _atoms[_chunkEnd].Size <= _maxSize)
+        while (_chunkEnd < _atomicWrites.Count && ChunkSize + _atomicWrites[_chunkEnd].Size <= _maxSize)
         {
-            ChunkSize += _atoms[_chunkEnd++].Size;
+            ChunkSize += _atomicWrites[_chunkEnd++].Size;
         }
 
         if (ChunkSize == _headerSize)
@@ -97,9 +97,9 @@ internal sealed class PendingEntityWrite : INoSerializationVerificationNeeded
             return false;
         }
 
-        var events = _atoms.Count == 1
-            ? _atoms[0].Events
-            : [.. _atoms[_storedCount.._chunkEnd].SelectMany(static atom => atom.Events)];
+        var events = _atomicWrites.Count == 1
+            ? _atomicWrites[0].Events
+            : [.. _atomicWrites[_storedCount.._chunkEnd].SelectMany(static atom => atom.Events)];
         Chunk = new EntityWrite(Entity!, _writer, After, events);
         return true;
     }
@@ -110,7 +110,7 @@ internal sealed class PendingEntityWrite : INoSerializationVerificationNeeded
     /// </summary>
     public void Respond(RaftPersistenceException? failure, IActorRef journal, EntityMetrics metrics)
     {
-        Actor.Tell(failure is null ? WriteMessagesSuccessful.Instance : new WriteMessagesFailed(failure, _atoms.Count), journal);
+        Actor.Tell(failure is null ? WriteMessagesSuccessful.Instance : new WriteMessagesFailed(failure, _atomicWrites.Count), journal);
         var index = 0;
         for (var next = 0; next < _envelopes.Count; next++)
         {
@@ -122,7 +122,7 @@ internal sealed class PendingEntityWrite : INoSerializationVerificationNeeded
             }
 
             var failed = index >= _storedCount ? failure : null;
-            var rejection = _atoms[index++].Rejection;
+            var rejection = _atomicWrites[index++].Rejection;
             metrics.RecordEvents(
                 atom.Size,
                 failed is not null ? (failed.IsConflict ? "conflict" : "failed") : rejection is null ? "stored" : "rejected");
@@ -164,12 +164,12 @@ internal sealed class PendingEntityWrite : INoSerializationVerificationNeeded
                 throw new RaftPersistenceException($"A write of '{atom.PersistenceId}' can never be stored: {problem}.");
             }
 
-            _atoms.Add((write.Events, size - _headerSize, null));
+            _atomicWrites.Add((write.Events, size - _headerSize, null));
             Bytes += size;
         }
         catch (Exception rejection)
         {
-            _atoms.Add(([], 0, rejection));
+            _atomicWrites.Add(([], 0, rejection));
         }
 
         LastNumber = Math.Max(LastNumber, atom.HighestSequenceNr);

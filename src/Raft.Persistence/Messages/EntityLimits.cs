@@ -75,9 +75,9 @@ internal static class EntityLimits
         ?? (save.Part >= save.Header.Parts ? $"a snapshot of {save.Header.Parts} parts has no part {save.Part}" : null)
         ?? (save.Bytes.Length > MaxItemBytes ? $"a part has {save.Bytes.Length} bytes; the limit is {MaxItemBytes}" : null);
 
-    private static string? ProblemOf(string what, string text, int limit) =>
-        text.Length > limit ? $"a {what} has {text.Length} characters; the limit is {limit}"
-        : HasLoneSurrogate(text) ? $"a {what} holds half of a surrogate pair, which UTF-8 cannot store"
+    private static string? ProblemOf(string fieldName, string text, int limit) =>
+        text.Length > limit ? $"a {fieldName} has {text.Length} characters; the limit is {limit}"
+        : HasLoneSurrogate(text) ? $"a {fieldName} holds half of a surrogate pair, which UTF-8 cannot store"
         : null;
 
     // UTF-8 replaces lone surrogates, so two different IDs could be encoded as the same bytes.

@@ -102,7 +102,7 @@ internal sealed class BackupFile : IDisposable
     {
         var none = new RestoreItems(Id, 0, [], [], [], -1);
         var visited = 0L;
-        var events = _rows.Events(null, 0).Select(static found => found.Row).OfType<EventRow>().Where(IsMissing)
+        var events = _rows.Events(null, 0).Select(static found => found.Row).OfType<EventRow>().Where(IsNotYetRestored)
             .Select(row => new StoredEvent(row.Position, _rows.NameOf(row.Entity), row.Writer, row.Data));
 
         // Restoring an entity's events also restores its highest sequence number, unless an import left that number above the
@@ -111,7 +111,7 @@ internal sealed class BackupFile : IDisposable
         var commands = Entities(_rows.Heads(0), static head => head.DeletedTo)
             .Concat(events.InBatches(maxBytes, static stored => stored.Size).Select(batch => none with { Events = batch }))
             .Concat(Entities(raised, static head => head.Highest))
-            .Concat(Parts().Where(IsMissing).InBatches(maxBytes, SizeOf).Select(batch => none with { Parts = batch }))
+            .Concat(Parts().Where(IsNotYetRestored).InBatches(maxBytes, SizeOf).Select(batch => none with { Parts = batch }))
             .Append(none with { EndPosition = Totals.LastPosition });
         var after = restoredCount;
         foreach (var command in commands)
@@ -120,10 +120,10 @@ internal sealed class BackupFile : IDisposable
             after += command.Count;
         }
 
-        bool IsMissing(object item) => ++visited > restoredCount;
+        bool IsNotYetRestored(object item) => ++visited > restoredCount;
 
         IEnumerable<RestoreItems> Entities(IEnumerable<EntityHead> heads, Func<EntityHead, long> highest) => heads
-            .Where<EntityHead>(IsMissing)
+            .Where<EntityHead>(IsNotYetRestored)
             .Select(head => new RestoredEntity(head.Name, head.DeletedTo, highest(head)))
             .InBatches(maxBytes, static entity => 128 + EntityLimits.SizeOf(entity.Entity))
             .Select(batch => none with { Entities = batch });

@@ -72,9 +72,9 @@ public static class EntityBackup
                 .ConfigureAwait(false);
             return ReportOf(group.Groups, owner, totals);
         }
-        catch (IOException stopped) when (cancellationToken.IsCancellationRequested)
+        catch (IOException interruption) when (cancellationToken.IsCancellationRequested)
         {
-            throw new OperationCanceledException("The backup was interrupted.", stopped, cancellationToken);
+            throw new OperationCanceledException("The backup was interrupted.", interruption, cancellationToken);
         }
     }
 
@@ -128,7 +128,7 @@ public static class EntityBackup
                 await Task.Run(() => Open(groups, Path.GetFullPath(file), backups), cancellationToken).ConfigureAwait(false);
             }
 
-            if (groups.All.FirstOrDefault(one => !backups.ContainsKey(one)) is { } missing)
+            if (groups.All.FirstOrDefault(client => !backups.ContainsKey(client)) is { } missing)
             {
                 throw new RaftPersistenceException(
                     $"None of the files is a backup of group {missing.Name}. Pass one backup of each partition.");
@@ -141,20 +141,20 @@ public static class EntityBackup
             // Start the restore on all partitions first, so that no entity can recover from, or write to, a still empty
             // partition while another is being restored.
             var begun = await SendToAllAsync(after: 0).ConfigureAwait(false);
-            foreach (var (one, progress) in groups.All.Zip(begun))
+            foreach (var (client, progress) in groups.All.Zip(begun))
             {
-                await RestoreGroupAsync(one, backups[one], progress, cancellationToken).ConfigureAwait(false);
+                await RestoreGroupAsync(client, backups[client], progress, cancellationToken).ConfigureAwait(false);
             }
 
-            return [.. groups.All.Select(one => ReportOf(groups, one, backups[one].Totals))];
+            return [.. groups.All.Select(client => ReportOf(groups, client, backups[client].Totals))];
         }
         finally
         {
             backups.Values.ToList().ForEach(static backup => backup.Dispose());
         }
 
-        Task<RestoreProgress[]> SendToAllAsync(long after) => Task.WhenAll(groups.All.Select(one =>
-            one.ApplyAsync<RestoreProgress>(new RestoreItems(backups[one].Id, after, [], [], [], -1), null, cancellationToken)));
+        Task<RestoreProgress[]> SendToAllAsync(long after) => Task.WhenAll(groups.All.Select(client =>
+            client.ApplyAsync<RestoreProgress>(new RestoreItems(backups[client].Id, after, [], [], [], -1), null, cancellationToken)));
     }
 
     /// <summary>
@@ -194,7 +194,7 @@ public static class EntityBackup
     /// </summary>
     private static EntityClient GroupOf(EntityGroups groups, SlotRange? slots, string path) =>
         groups.All.FirstOrDefault(group => group.Slots == slots) ?? throw new RaftPersistenceException(
-            $"{path} contains {(slots is { } some ? $"a partition with {some.Count} of the 1,024 slots" : "a whole group")}, "
+            $"{path} contains {(slots is { } range ? $"a partition with {range.Count} of the 1,024 slots" : "a whole group")}, "
             + $"but AddPersistence has {groups.Settings.Partitions} partitions. Use the number that the file was written "
             + $"with.");
 

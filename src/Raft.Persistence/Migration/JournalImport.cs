@@ -83,7 +83,7 @@ public static class JournalImport
         ArgumentNullException.ThrowIfNull(target);
         var groups = new SourceGroups(source.Groups);
         var statistics = await source.Groups.ReadStatisticsAsync(cancellationToken).ConfigureAwait(false);
-        var epoch = statistics.Max(static one => OffsetEpoch.Of(one.LastPosition));
+        var epoch = statistics.Max(static group => OffsetEpoch.Of(group.LastPosition));
         await ImportedOffsets.StartEpochAsync(target.Groups, epoch, allowsOverlap: false, cancellationToken)
             .ConfigureAwait(false);
         return await RunAsync(

@@ -63,7 +63,7 @@ internal sealed class SourceJournal : IEntitySource
             .RunWith(Sink.Seq<EventEnvelope>(), _materializer)
             .WaitAsync(_options.Timeout, cancellationToken)
             .ConfigureAwait(false);
-        if (!events.Select(static one => one.SequenceNr).SequenceEqual(envelopes.Select(static one => one.SequenceNr)))
+        if (!events.Select(static item => item.SequenceNr).SequenceEqual(envelopes.Select(static item => item.SequenceNr)))
         {
             throw new InvalidDataException(
                 $"After sequence number {after}, a replay returned {events.Count} events but a query returned "

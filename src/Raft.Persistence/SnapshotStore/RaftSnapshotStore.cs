@@ -42,11 +42,11 @@ internal sealed class RaftSnapshotStore : UntypedActor
             case SaveSnapshot save:
                 OnSave(save);
                 break;
-            case DeleteSnapshot { Metadata: var one }:
-                var latest = one.Timestamp == DateTime.MinValue ? long.MaxValue : TicksOf(one.Timestamp);
+            case DeleteSnapshot { Metadata: var metadata }:
+                var latest = metadata.Timestamp == DateTime.MinValue ? long.MaxValue : TicksOf(metadata.Timestamp);
                 OnDelete(
-                    message, one.PersistenceId, new SnapshotRange(one.SequenceNr, one.SequenceNr, 0, latest),
-                    new DeleteSnapshotSuccess(one), cause => new DeleteSnapshotFailure(one, cause));
+                    message, metadata.PersistenceId, new SnapshotRange(metadata.SequenceNr, metadata.SequenceNr, 0, latest),
+                    new DeleteSnapshotSuccess(metadata), cause => new DeleteSnapshotFailure(metadata, cause));
                 break;
             case DeleteSnapshots { Criteria: var criteria } delete:
                 OnDelete(
@@ -120,13 +120,13 @@ internal sealed class RaftSnapshotStore : UntypedActor
 
     private void OnDelete(object request, string entity, SnapshotRange range, object success, Func<Exception, object> failure)
     {
-        var (deadline, published) = (Deadline, _publishes ? Context.System.EventStream : null);
+        var (deadline, eventStream) = (Deadline, _publishes ? Context.System.EventStream : null);
         Enqueue(new Work(entity, Sender, DeleteAsync, failure));
 
         async Task<object> DeleteAsync()
         {
             await SnapshotsOf(entity).DeleteAsync(entity, range, deadline).ConfigureAwait(false);
-            published?.Publish(request);
+            eventStream?.Publish(request);
             return success;
         }
     }

@@ -214,9 +214,9 @@ internal sealed class PostgresGroupStorage : GroupStorage
                 $"raft.storage.connection-string: {location} is a read-only standby; connect to the primary");
         }
 
-        void Require(string setting, bool holds)
+        void Require(string setting, bool isEnabled)
         {
-            if (!holds)
+            if (!isEnabled)
             {
                 throw new RaftConfigurationException(
                     $"raft.storage.connection-string: {location} runs with {setting}=off, and could lose an acknowledged write; "

@@ -17,7 +17,7 @@ internal sealed class SqliteJournal : IJournalFiles
     private readonly SqlPlugins _plugins;
     private readonly SqliteDatabase _database;
     private SqliteReadOnlyFile? _readOnlyFile;
-    private SqliteMarkUpdater? _marker;
+    private SqliteMarkUpdater? _markUpdater;
 
     public SqliteJournal(string directory, string persistenceId, bool isReadOnly, SqlPlugins plugins)
     {
@@ -66,7 +66,7 @@ internal sealed class SqliteJournal : IJournalFiles
     public void PrepareForWriting()
     {
         _database.Prepare(Schema.SqliteJournal);
-        _marker = SqliteMarkUpdater.Start(Location, _directory, _persistenceId);
+        _markUpdater = SqliteMarkUpdater.Start(Location, _directory, _persistenceId);
     }
 
     /// <inheritdoc />
@@ -148,7 +148,7 @@ internal sealed class SqliteJournal : IJournalFiles
     public void Dispose()
     {
         _readOnlyFile?.Dispose();
-        _marker?.Dispose();
+        _markUpdater?.Dispose();
         if (!_isReadOnly)
         {
             _database.Release();

@@ -75,7 +75,7 @@ internal sealed class SqliteMarkUpdater : IDisposable
                     }
                 }
             }
-            catch (Exception failed) when (failed is SqliteException or IOException)
+            catch (Exception exception) when (exception is SqliteException or IOException)
             {
                 // The journal uses the same disk and reports the error itself. If the recorded sequence number is stale, the
                 // next start may miss some data loss, but it never raises a false alarm.

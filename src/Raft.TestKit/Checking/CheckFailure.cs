@@ -19,14 +19,14 @@ internal sealed record CheckFailure(
         """;
 
     /// <summary>Creates the failure for a state machine that threw where it must not.</summary>
-    public static CheckFailure FromException(IReadOnlyList<string> commands, ThrownByMachineException thrown) => new(
-        $"{thrown.Operation} must not throw",
-        thrown.Index == 0 ? "At the beginning" : $"At {DescribeCommand(commands, thrown.Index)}",
-        [$"threw {thrown.Message}"],
-        thrown.IsFromApply
+    public static CheckFailure FromException(IReadOnlyList<string> commands, ThrownByMachineException exception) => new(
+        $"{exception.Operation} must not throw",
+        exception.Index == 0 ? "At the beginning" : $"At {DescribeCommand(commands, exception.Index)}",
+        [$"threw {exception.Message}"],
+        exception.IsFromApply
             ? "Every server would stop at this command. To reject a command, return an error result instead."
             : "A server that cannot write or read its snapshots never compacts its log, or cannot start.",
-        thrown.InnerException);
+        exception.InnerException);
 
     /// <summary>Describes a command by its one-based position and its text.</summary>
     public static string DescribeCommand(IReadOnlyList<string> commands, int index) => $"command {index} ({commands[index - 1]})";

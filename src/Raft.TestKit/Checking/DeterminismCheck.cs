@@ -35,9 +35,9 @@ internal sealed class DeterminismCheck(MachineUnderTest subject, Func<object, st
             return CheckInForeignEnvironment(commands, names) ?? CheckSnapshots(commands, names)
                 ?? (first.Hash(commands.Count) is null ? null : CompareHashes(commands, names));
         }
-        catch (ThrownByMachineException thrown)
+        catch (ThrownByMachineException exception)
         {
-            return CheckFailure.FromException(names.Value, thrown);
+            return CheckFailure.FromException(names.Value, exception);
         }
     }
 
@@ -93,7 +93,7 @@ internal sealed class DeterminismCheck(MachineUnderTest subject, Func<object, st
             if (index == commands.Count || random.Next(commands.Count) < ExpectedSnapshots)
             {
                 var restored = subject.StartEmpty();
-                if (Restore(instance, restored, index, commands, names) is { } failure)
+                if (CheckRestore(instance, restored, index, commands, names) is { } failure)
                 {
                     return failure;
                 }
@@ -158,7 +158,7 @@ internal sealed class DeterminismCheck(MachineUnderTest subject, Func<object, st
     /// Takes a snapshot while commands continue, as a server does, and restores it into both an empty and a non-empty
     /// instance.
     /// </summary>
-    private CheckFailure? Restore(
+    private CheckFailure? CheckRestore(
         MachineInstance instance, MachineInstance fresh, int index, IReadOnlyList<object> commands, Lazy<string[]> names)
     {
         var location = CheckFailure.DescribeCommand(names.Value, index);
@@ -211,20 +211,20 @@ internal sealed class DeterminismCheck(MachineUnderTest subject, Func<object, st
             : null;
     }
 
-    private static CheckFailure NondeterminismFailure(string location, IReadOnlyList<string> what) => new(
+    private static CheckFailure NondeterminismFailure(string location, IReadOnlyList<string> differences) => new(
         "it is not deterministic: two instances that applied the same commands differ",
         location,
-        what,
+        differences,
         """
         The second instance ran slightly later, on another thread with another culture, and received the commands in batches.
         Apply may depend only on the command and the state: no clock (use Command.Timestamp or LogTime), no Random,
         no Guid.NewGuid, no culture, no order of a HashSet or Dictionary.
         """);
 
-    private static CheckFailure IncompleteSnapshotFailure(string location, IReadOnlyList<string> what) => new(
+    private static CheckFailure IncompleteSnapshotFailure(string location, IReadOnlyList<string> differences) => new(
         "its snapshot does not contain its whole state",
         location,
-        what,
+        differences,
         """
         The snapshot omits this value, or the restore does not read it.
         If a field is not part of the state (a cache, a diagnostic counter), list it in IgnoredFields.

@@ -13,7 +13,7 @@ internal static class ForeignEnvironment
     public static T Run<T>(TimeSpan delay, Func<T> run)
     {
         var result = default(T);
-        ExceptionDispatchInfo? thrown = null;
+        ExceptionDispatchInfo? failure = null;
         var thread = new Thread(() =>
         {
             (CultureInfo.CurrentCulture, CultureInfo.CurrentUICulture) = (Foreign, Foreign);
@@ -23,7 +23,7 @@ internal static class ForeignEnvironment
             }
             catch (Exception cause)
             {
-                thrown = ExceptionDispatchInfo.Capture(cause);
+                failure = ExceptionDispatchInfo.Capture(cause);
             }
         });
 
@@ -32,7 +32,7 @@ internal static class ForeignEnvironment
         SpinWait.SpinUntil(() => Stopwatch.GetElapsedTime(start) >= delay);
         thread.Start();
         thread.Join();
-        thrown?.Throw();
+        failure?.Throw();
         return result!;
     }
 

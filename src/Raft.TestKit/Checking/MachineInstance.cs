@@ -24,9 +24,9 @@ internal sealed class MachineInstance(MachineUnderTest subject, IStateMachine ma
         {
             return ValueFormatter.Format(machine.Apply(in entry));
         }
-        catch (Exception thrown)
+        catch (Exception exception)
         {
-            throw new ThrownByMachineException("Apply", index, thrown);
+            throw new ThrownByMachineException("Apply", index, exception);
         }
     }
 
@@ -39,9 +39,9 @@ internal sealed class MachineInstance(MachineUnderTest subject, IStateMachine ma
         {
             machine.ApplyBatch(entries, results);
         }
-        catch (Exception thrown)
+        catch (Exception exception)
         {
-            throw new ThrownByMachineException("ApplyBatch", index, thrown);
+            throw new ThrownByMachineException("ApplyBatch", index, exception);
         }
 
         return Array.ConvertAll(results, ValueFormatter.Format);
@@ -81,9 +81,9 @@ internal sealed class MachineInstance(MachineUnderTest subject, IStateMachine ma
 
             return blocks.ToImmutable();
         }
-        catch (Exception thrown) when (thrown is not ThrownByMachineException)
+        catch (Exception exception) when (exception is not ThrownByMachineException)
         {
-            throw new ThrownByMachineException("reading its snapshot", index, thrown);
+            throw new ThrownByMachineException("reading its snapshot", index, exception);
         }
     }
 
@@ -111,9 +111,9 @@ internal sealed class MachineInstance(MachineUnderTest subject, IStateMachine ma
 
             return new StateHash(canonical.Format, Convert.ToHexStringLower(hash.GetHashAndReset(), 0, 8));
         }
-        catch (Exception thrown) when (thrown is not ThrownByMachineException)
+        catch (Exception exception) when (exception is not ThrownByMachineException)
         {
-            throw new ThrownByMachineException("reading its canonical snapshot", index, thrown);
+            throw new ThrownByMachineException("reading its canonical snapshot", index, exception);
         }
     }
 
@@ -147,9 +147,9 @@ internal sealed class MachineInstance(MachineUnderTest subject, IStateMachine ma
 
             (machine as IRestoreObserver)?.OnRestored(index);
         }
-        catch (Exception thrown)
+        catch (Exception exception)
         {
-            throw new ThrownByMachineException("restoring its snapshot", index, thrown);
+            throw new ThrownByMachineException("restoring its snapshot", index, exception);
         }
     }
 
@@ -160,10 +160,10 @@ internal sealed class MachineInstance(MachineUnderTest subject, IStateMachine ma
         {
             return ValueFormatter.Format(machine.Query(query is byte[] bytes ? new ReadOnlyMemory<byte>(bytes) : query));
         }
-        catch (Exception thrown)
+        catch (Exception exception)
         {
             // As in a real group, the exception is reported to the caller and has no other effect.
-            return $"{thrown.GetType().Name}: {thrown.Message}";
+            return $"{exception.GetType().Name}: {exception.Message}";
         }
     }
 

@@ -60,7 +60,7 @@ internal sealed class Recording(string file, Func<IStateMachine> factory, IReadO
             Recorded by {header.Build} on {header.Runtime} ({file}).
             Replayed by {now.Build} on {now.Runtime}.
             """;
-        CheckFailure? otherFormat = null;
+        CheckFailure? formatMismatch = null;
         foreach (var recorded in lines.Skip(1).Select(Parse<Step>))
         {
             var replayed = Apply(instance, recorded.Payload, recorded.Command);
@@ -75,7 +75,7 @@ internal sealed class Recording(string file, Func<IStateMachine> factory, IReadO
 
             if (recorded.State is { Format: var format } && replayed.State?.Format != format)
             {
-                otherFormat ??= new CheckFailure(
+                formatMismatch ??= new CheckFailure(
                     "its results equal the recording, but its state cannot be compared",
                     $"After {LastCommand}",
                     [
@@ -86,7 +86,7 @@ internal sealed class Recording(string file, Func<IStateMachine> factory, IReadO
             }
         }
 
-        return otherFormat;
+        return formatMismatch;
     });
 
     private string LastCommand => CheckFailure.DescribeCommand(_applied, _applied.Count);
@@ -139,9 +139,9 @@ internal sealed class Recording(string file, Func<IStateMachine> factory, IReadO
         {
             return run();
         }
-        catch (ThrownByMachineException thrown)
+        catch (ThrownByMachineException exception)
         {
-            return CheckFailure.FromException(_applied, thrown);
+            return CheckFailure.FromException(_applied, exception);
         }
         catch (Exception error) when (error is JsonException or PayloadException)
         {

@@ -16,8 +16,8 @@ internal sealed record StateObservation(IReadOnlyList<(string What, string Text)
             .Where(static pair => pair.Item1.Text != pair.Item2.Text)
             .Select(pair =>
             {
-                var (one, another) = TextDifference.Between(pair.Item1.Text, pair.Item2.Text);
-                return format(pair.Item1.What, one, another);
+                var (thisText, otherText) = TextDifference.Between(pair.Item1.Text, pair.Item2.Text);
+                return format(pair.Item1.What, thisText, otherText);
             })
             .ToList();
         if (differences.Count > MaxDifferences)

@@ -16,8 +16,8 @@ internal static class TextDifference
             return (one, other);
         }
 
-        var same = one.AsSpan().CommonPrefixLength(other);
-        return (Around(one, same), Around(other, same));
+        var commonLength = one.AsSpan().CommonPrefixLength(other);
+        return (Around(one, commonLength), Around(other, commonLength));
     }
 
     private static string Around(string text, int offset)

@@ -48,10 +48,10 @@ internal sealed class ValueFormatter
 
     private static IEnumerable<FieldInfo> Fields(Type type)
     {
-        const BindingFlags Own =
+        const BindingFlags DeclaredInstanceFields =
             BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.DeclaredOnly;
         var inherited = type.BaseType is { } parent && parent != typeof(object) ? Fields(parent) : [];
-        return inherited.Concat(type.GetFields(Own).Where(static field =>
+        return inherited.Concat(type.GetFields(DeclaredInstanceFields).Where(static field =>
             !typeof(Delegate).IsAssignableFrom(field.FieldType) && !field.FieldType.IsPointer));
     }
 
@@ -163,9 +163,9 @@ internal sealed class ValueFormatter
     private static bool IsPair(Type type) =>
         type.IsGenericType && type.GetGenericTypeDefinition() == typeof(KeyValuePair<,>);
 
-    private static bool IsUnordered(Type type) => type.GetInterfaces().Any(static face => face.IsGenericType
-        && (face.GetGenericTypeDefinition() == typeof(IReadOnlyDictionary<,>)
-            || face.GetGenericTypeDefinition() == typeof(IReadOnlySet<>)));
+    private static bool IsUnordered(Type type) => type.GetInterfaces().Any(static interfaceType => interfaceType.IsGenericType
+        && (interfaceType.GetGenericTypeDefinition() == typeof(IReadOnlyDictionary<,>)
+            || interfaceType.GetGenericTypeDefinition() == typeof(IReadOnlySet<>)));
 
     /// <summary>
     /// Returns whether a type belongs to .NET or Akka. The private fields of such types (loggers, locks, connections) are not

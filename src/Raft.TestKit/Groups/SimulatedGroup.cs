@@ -140,7 +140,7 @@ internal sealed class SimulatedGroup
     {
         if (_isolated.Add(server))
         {
-            EachLink(server, Network.Cut);
+            ForEachLink(server, Network.Cut);
         }
     }
 
@@ -149,7 +149,7 @@ internal sealed class SimulatedGroup
     {
         if (_isolated.Remove(server))
         {
-            EachLink(server, Network.Heal);
+            ForEachLink(server, Network.Heal);
         }
     }
 
@@ -171,7 +171,7 @@ internal sealed class SimulatedGroup
 
     private void DeleteStateDirectory(SimulatedServer server) => Directory.Delete(CreateStateDirectory(server), recursive: true);
 
-    private void EachLink(SimulatedServer server, Action<ServerId, ServerId> change)
+    private void ForEachLink(SimulatedServer server, Action<ServerId, ServerId> change)
     {
         foreach (var other in Servers.Where(other => other != server))
         {

@@ -42,7 +42,7 @@ internal sealed class AppliedLog(Func<object, string> describe)
         {
             machine.ApplyBatch(commands, results);
         }
-        catch (Exception thrown)
+        catch (Exception exception)
         {
             var entries = texts.Length == 1
                 ? $"entry {commands[0].Index}"
@@ -50,9 +50,9 @@ internal sealed class AppliedLog(Func<object, string> describe)
             Report(new CheckFailure(
                 "Apply must not throw",
                 $"At {entries} ({string.Join("; ", texts)})",
-                [$"{server} threw {thrown.GetType().Name}: {thrown.Message}"],
+                [$"{server} threw {exception.GetType().Name}: {exception.Message}"],
                 "Every server would stop at this command. To reject a command, return an error result instead.",
-                thrown));
+                exception));
             throw;
         }
 
@@ -83,11 +83,11 @@ internal sealed class AppliedLog(Func<object, string> describe)
             return;
         }
 
-        var (one, other) = TextDifference.Between(first.Result, entry.Result);
+        var (firstResult, entryResult) = TextDifference.Between(first.Result, entry.Result);
         Report(new CheckFailure(
             "its replicas differ",
             $"At entry {entry.Index} ({entry.Text})",
-            [$"{first.Server} returned {one}, {entry.Server} returned {other}"],
+            [$"{first.Server} returned {firstResult}, {entry.Server} returned {entryResult}"],
             "Apply is not deterministic, or a snapshot does not contain the whole state. Run StateMachineCheck to find out "
                 + "which."));
     }

@@ -61,7 +61,7 @@ internal sealed class RecordedClients
         _group.Ask(server, query is null ? new Apply(payload) : new Read(query), response =>
         {
             RecordResponse(response, payload, query, earliest);
-            Continue(response is NotLeader other ? other.LeaderId : response is RaftFailure ? default : server.Id);
+            Continue(response is NotLeader notLeader ? notLeader.LeaderId : response is RaftFailure ? default : server.Id);
         });
         _world.Schedule(RequestTimeout, null, () => Continue(default));
 

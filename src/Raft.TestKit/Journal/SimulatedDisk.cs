@@ -338,11 +338,11 @@ internal sealed class SimulatedDisk
         }
     }
 
-    private void TraceLine(string what)
+    private void TraceLine(string text)
     {
         if (_world.Trace.KeepsText)
         {
-            _world.Trace.Line(_world.Now, _name, what);
+            _world.Trace.Line(_world.Now, _name, text);
         }
     }
 

@@ -98,7 +98,7 @@ internal sealed class SimulatedSnapshots(SimulatedWorld world, string name)
     public int Chunks => _rows.Count;
 
     /// <summary>Damages one stored snapshot chunk, by deleting it or flipping a bit in it.</summary>
-    public void Damage(double where, bool isLost)
+    public void Damage(double relativePosition, bool isLost)
     {
         if (_rows.Count == 0)
         {
@@ -106,7 +106,7 @@ internal sealed class SimulatedSnapshots(SimulatedWorld world, string name)
         }
 
         WasDamaged = true;
-        var sequenceNr = _rows.Keys[(int)(where * _rows.Count)];
+        var sequenceNr = _rows.Keys[(int)(relativePosition * _rows.Count)];
         if (isLost)
         {
             _rows.Remove(sequenceNr);
@@ -115,7 +115,7 @@ internal sealed class SimulatedSnapshots(SimulatedWorld world, string name)
 
         var (manifest, bytes) = _rows[sequenceNr];
         byte[] damaged = [.. bytes];
-        damaged[(int)(where * damaged.Length)] ^= 0x10;
+        damaged[(int)(relativePosition * damaged.Length)] ^= 0x10;
         _rows[sequenceNr] = (manifest, damaged);
     }
 }
@@ -224,9 +224,9 @@ internal sealed class SimulatedSnapshotStore : UntypedActor
             return new LoadSnapshotResult(
                 new SelectedSnapshot(metadata, serializer.FromBinary(row.Bytes, row.Manifest)), load.ToSequenceNr);
         }
-        catch (System.Runtime.Serialization.SerializationException unreadable)
+        catch (System.Runtime.Serialization.SerializationException exception)
         {
-            return new LoadSnapshotFailed(unreadable);
+            return new LoadSnapshotFailed(exception);
         }
     }
 }

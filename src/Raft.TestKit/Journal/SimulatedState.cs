@@ -47,7 +47,7 @@ internal sealed class SimulatedState(SeededRandom random)
     /// </summary>
     public void OnCrash(bool losesAll)
     {
-        var left = losesAll ? 1 : random.Pick(1, _commits.Count, 1 + random.Next(_commits.Count));
-        _commits.RemoveRange(left, _commits.Count - left);
+        var survivors = losesAll ? 1 : random.Pick(1, _commits.Count, 1 + random.Next(_commits.Count));
+        _commits.RemoveRange(survivors, _commits.Count - survivors);
     }
 }

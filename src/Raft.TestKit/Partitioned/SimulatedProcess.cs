@@ -131,7 +131,7 @@ internal sealed class SimulatedProcess(PartitionedState state, ServerId id, stri
             RaftSerialization.CodecOf(state.World.System),
             SeededRandom.Stream(state.World.Seed, incarnation.Name).Next(int.MaxValue))
         {
-            CoalescedHeartbeat = _coalescedHeartbeat,
+            HeartbeatCoalescer = _coalescedHeartbeat,
         });
     }
 }

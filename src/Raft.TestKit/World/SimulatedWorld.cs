@@ -209,12 +209,12 @@ internal sealed class SimulatedWorld
     public void MoveToThisThread() => _thread = Environment.CurrentManagedThreadId;
 
     /// <summary>Records an event of an incarnation in the trace hash and, if enabled, in the trace text.</summary>
-    public void RecordEvent(Incarnation incarnation, string what)
+    public void RecordEvent(Incarnation incarnation, string description)
     {
-        Trace.Mix(Digest.Of(what, incarnation.Key));
+        Trace.Mix(Digest.Of(description, incarnation.Key));
         if (Trace.KeepsText)
         {
-            Trace.Line(Now, incarnation.Name, what);
+            Trace.Line(Now, incarnation.Name, description);
         }
     }
 

@@ -43,9 +43,9 @@ internal sealed record Comparison(string Journal, int Nodes, int Seconds, string
     /// <summary>
     /// Returns the median of a metric over the successful rounds of a workload, or NaN if all rounds failed.
     /// </summary>
-    public double Median(string side, ComparedWorkload workload, Func<WorkloadResult, double> of) => Median(
+    public double Median(string side, ComparedWorkload workload, Func<WorkloadResult, double> metric) => Median(
         Runs.Where(run => run.Side == side && run.Workload == workload.Key && run.Result is not null)
-            .Select(run => of(run.Result!)));
+            .Select(run => metric(run.Result!)));
 
     public double MedianMicroseconds(string side, ComparedWorkload workload) =>
         Median(Runs.Where(run => run.Side == side && run.Workload == workload.Key && run.Result is not null).Select(

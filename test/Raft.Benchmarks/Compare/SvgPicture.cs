@@ -72,9 +72,9 @@ internal sealed class SvgPicture
     private void AddLine(Series series, string colour, Func<int, double> x, Func<double, double> y)
     {
         var shown = series.Values.Select(static (value, point) => (value, point))
-            .Where(static one => IsShown(one.value)).ToArray();
+            .Where(static sample => IsShown(sample.value)).ToArray();
         var path = string.Join(
-            ' ', shown.Select(one => string.Create(CultureInfo.InvariantCulture, $"{x(one.point):0.0},{y(one.value):0.0}")));
+            ' ', shown.Select(sample => string.Create(CultureInfo.InvariantCulture, $"{x(sample.point):0.0},{y(sample.value):0.0}")));
         Add($"<polyline points=\"{path}\" fill=\"none\" stroke=\"{colour}\" stroke-width=\"2\"/>");
         foreach (var (value, point) in shown)
         {

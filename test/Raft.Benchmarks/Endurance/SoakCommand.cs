@@ -62,8 +62,8 @@ internal static class SoakCommand
         var (best, distance) = (1, double.MaxValue);
         for (var clients = 1; clients < PeakClients; clients *= 2)
         {
-            var from = Math.Abs((await RunAsync(leader, clients, PeakSeconds / 2)).OperationsPerSecond - (peak / 2));
-            (best, distance) = from < distance ? (clients, from) : (best, distance);
+            var deviation = Math.Abs((await RunAsync(leader, clients, PeakSeconds / 2)).OperationsPerSecond - (peak / 2));
+            (best, distance) = deviation < distance ? (clients, deviation) : (best, distance);
         }
 
         return best;

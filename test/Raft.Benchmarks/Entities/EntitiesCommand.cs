@@ -78,18 +78,18 @@ internal static class EntitiesCommand
         }
     }
 
-    private static void Print<T>(string name, List<T[]> pairs, Func<T, double> figure, string format)
+    private static void Print<T>(string name, List<T[]> pairs, Func<T, double> metric, string format)
     {
-        var ratios = pairs.Select(pair => figure(pair[0]) / figure(pair[1]));
+        var ratios = pairs.Select(pair => metric(pair[0]) / metric(pair[1]));
         Console.WriteLine(
             $"| {name} | {Of(0)} | {Of(1)} | {Median(ratios):F2} | {string.Join(", ", ratios.Select(ratio => $"{ratio:F2}"))} |");
 
-        string Of(int side) => Median(pairs.Select(pair => figure(pair[side]))).ToString(format, null);
+        string Of(int side) => Median(pairs.Select(pair => metric(pair[side]))).ToString(format, null);
     }
 
-    private static double Median(IEnumerable<double> figures)
+    private static double Median(IEnumerable<double> values)
     {
-        double[] sorted = [.. figures.Order()];
+        double[] sorted = [.. values.Order()];
         return (sorted[(sorted.Length - 1) / 2] + sorted[sorted.Length / 2]) / 2;
     }
 

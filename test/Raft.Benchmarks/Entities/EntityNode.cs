@@ -81,7 +81,7 @@ internal sealed class EntityNode(ActorSystem system)
         var (write, clock) = (new WriteEvents(events, stop.Token), Stopwatch.StartNew());
         var timeout = AskTimeout + TimeSpan.FromSeconds(seconds);
         var latencies = await Task.WhenAll(_entities.Select(entity => entity.Ask<List<double>>(write, timeout)));
-        return WorkloadResult.Of(latencies.SelectMany(static own => own), 0, clock.Elapsed.TotalSeconds);
+        return WorkloadResult.Of(latencies.SelectMany(static entityLatencies => entityLatencies), 0, clock.Elapsed.TotalSeconds);
     }
 
     /// <summary>

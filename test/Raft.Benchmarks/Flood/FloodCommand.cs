@@ -43,9 +43,9 @@ internal static class FloodCommand
             $"{Servers} processes on loopback whose disks take {writeTime} ms per write; {commands} commands of {bytes} bytes "
                 + $"sent to the leader without waiting");
 
-        var quiet = await LongestSilenceAsync(group, leader, Task.Delay(TimeSpan.FromSeconds(3)));
+        var gapBeforeFlood = await LongestContactGapAsync(group, leader, Task.Delay(TimeSpan.FromSeconds(3)));
         var flood = leader.AskAsync($"flood {commands} {bytes}");
-        var silence = await LongestSilenceAsync(group, leader, flood);
+        var gapDuringFlood = await LongestContactGapAsync(group, leader, flood);
         var result = FloodResult.Decode(await flood);
         var after = await leader.StatusAsync();
         Print(
@@ -57,7 +57,7 @@ internal static class FloodCommand
                 + $"(garbage included), {result.HeapAfter / MiB:0} after; working set at its peak "
                 + $"{result.WorkingSetPeak / MiB:0} MiB");
         Print(
-            $"longest time a follower had no contact with the leader: {silence:0} ms during the flood, {quiet:0} ms before it "
+            $"longest time a follower had no contact with the leader: {gapDuringFlood:0} ms during the flood, {gapBeforeFlood:0} ms before it "
                 + $"(heartbeats are 100 ms apart)");
         Print($"afterwards it is {after.Role} in term {after.Term} ({before.Role} in term {before.Term} before)");
         var health = WorkloadResult.Decode(await leader.AskAsync("run 64 256 3"));
@@ -68,7 +68,7 @@ internal static class FloodCommand
     /// <summary>
     /// Returns the longest time, in milliseconds, that any follower had no contact with the leader while a task was running.
     /// </summary>
-    private static async Task<double> LongestSilenceAsync(NodeGroup group, NodeProcess leader, Task until)
+    private static async Task<double> LongestContactGapAsync(NodeGroup group, NodeProcess leader, Task until)
     {
         var longest = 0.0;
         while (!until.IsCompleted)

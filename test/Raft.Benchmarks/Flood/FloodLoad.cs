@@ -49,15 +49,15 @@ internal static class FloodLoad
         using var measured = new CancellationTokenSource();
         var peaks = SampleAsync(measured.Token);
         var clock = Stopwatch.StartNew();
-        var each = commands / Senders;
+        var commandsPerSender = commands / Senders;
         var counting = Enumerable.Range(0, Senders).Select(_ =>
         {
             var finished = new TaskCompletionSource<Counts>(TaskCreationOptions.RunContinuationsAsynchronously);
-            return (Sender: system.ActorOf(Props.Create(() => new ResponseCounter(each, finished))), Finished: finished.Task);
+            return (Sender: system.ActorOf(Props.Create(() => new ResponseCounter(commandsPerSender, finished))), Finished: finished.Task);
         }).ToArray();
         await Task.WhenAll(
             counting.Select(counter => Task.Factory.StartNew(
-                () => SendCommands(raft, counter.Sender, each, bytes), TaskCreationOptions.LongRunning)));
+                () => SendCommands(raft, counter.Sender, commandsPerSender, bytes), TaskCreationOptions.LongRunning)));
         var sentIn = clock.Elapsed;
         var counts = await Task.WhenAll(counting.Select(static counter => counter.Finished)).WaitAsync(CompletionTimeout);
         var completedIn = clock.Elapsed;

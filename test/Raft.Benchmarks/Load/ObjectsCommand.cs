@@ -39,7 +39,7 @@ internal static class ObjectsCommand
 
             foreach (var (name, format) in Formats)
             {
-                double Median(Func<Run, double> figure) => Comparison.Median(runs[name].Select(figure));
+                double Median(Func<Run, double> metric) => Comparison.Median(runs[name].Select(metric));
                 Console.WriteLine(string.Create(
                     CultureInfo.InvariantCulture,
                     $"{clients,-9}{name,-10}{GetEncodedLength(format),7}"
@@ -75,7 +75,7 @@ internal static class ObjectsCommand
         async Task<double> GetCpuMicrosecondsAsync()
         {
             var used = await Task.WhenAll(group.Running.Select(static node => node.AskAsync("resources")));
-            return used.Sum(static one => ProcessResourceUsage.Decode(one).Microseconds);
+            return used.Sum(static usage => ProcessResourceUsage.Decode(usage).Microseconds);
         }
     }
 

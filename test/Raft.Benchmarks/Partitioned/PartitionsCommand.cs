@@ -120,9 +120,9 @@ internal sealed class PartitionsCommand(CommandOptions commandLine)
         {
             var baselineRuns = runs.FindAll(run => run.Side == sides[0] && run.Placement == otherRuns.Key.Placement);
             var throughput = Comparison.Median(
-                baselineRuns.Zip(otherRuns, static (one, other) => one.PerSecond / other.PerSecond));
+                baselineRuns.Zip(otherRuns, static (baselineRun, otherRun) => baselineRun.PerSecond / otherRun.PerSecond));
             var time = Comparison.Median(
-                baselineRuns.Zip(otherRuns, static (one, other) => one.Microseconds / other.Microseconds));
+                baselineRuns.Zip(otherRuns, static (baselineRun, otherRun) => baselineRun.Microseconds / otherRun.Microseconds));
             Console.WriteLine(
                 $"{sides[0].Name} / {otherRuns.Key.Name}, {otherRuns.Key.Placement}: "
                     + $"{throughput:0.00} in ops/s, {time:0.00} in cpu us");

@@ -46,9 +46,9 @@ internal sealed class NodeProcess : IDisposable
         {
             await _process.StandardInput.WriteLineAsync(command);
         }
-        catch (IOException closed)
+        catch (IOException exception)
         {
-            throw new InvalidOperationException("a server process has exited; see its error output", closed);
+            throw new InvalidOperationException("a server process has exited; see its error output", exception);
         }
 
         if (await _process.StandardOutput.ReadLineAsync().WaitAsync(timeout ?? DefaultTimeout) is { } response)

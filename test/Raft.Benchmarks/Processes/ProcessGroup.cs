@@ -161,6 +161,6 @@ internal abstract class ProcessGroup : IDisposable
 
     private sealed class Registrations(params IDisposable[] all) : IDisposable
     {
-        public void Dispose() => Array.ForEach(all, static one => one.Dispose());
+        public void Dispose() => Array.ForEach(all, static registration => registration.Dispose());
     }
 }

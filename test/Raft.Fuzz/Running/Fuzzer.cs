@@ -28,9 +28,9 @@ internal static class Fuzzer
                     await target.CheckAsync();
                 }
             }
-            catch (FuzzFindingException found)
+            catch (FuzzFindingException finding)
             {
-                return new FuzzReport(target.Name, firstSeed, done, clock.Elapsed, found);
+                return new FuzzReport(target.Name, firstSeed, done, clock.Elapsed, finding);
             }
         }
 
@@ -39,9 +39,9 @@ internal static class Fuzzer
             await target.CheckAsync();
             return new FuzzReport(target.Name, firstSeed, done, clock.Elapsed, null);
         }
-        catch (FuzzFindingException found)
+        catch (FuzzFindingException finding)
         {
-            return new FuzzReport(target.Name, firstSeed, done, clock.Elapsed, found);
+            return new FuzzReport(target.Name, firstSeed, done, clock.Elapsed, finding);
         }
     }
 

@@ -215,9 +215,9 @@ internal sealed class FuzzedServers : IDisposable
                 ? body
                 : throw new FuzzFindingException($"GET /{path} returned {(int)response.StatusCode}: {body} {GetRecentOutput()}");
         }
-        catch (Exception silent) when (silent is HttpRequestException or TaskCanceledException)
+        catch (Exception exception) when (exception is HttpRequestException or TaskCanceledException)
         {
-            throw new FuzzFindingException($"GET /{path} got no response; recent process output: {GetRecentOutput()}", silent);
+            throw new FuzzFindingException($"GET /{path} got no response; recent process output: {GetRecentOutput()}", exception);
         }
     }
 

@@ -76,9 +76,9 @@ internal sealed class HttpTarget(FuzzedServers servers) : IFuzzTarget
     {
         var method = Methods[random.Next(Methods.Length)];
         var path = Paths[random.Next(Paths.Length)];
-        var reads = method is "GET" or "HEAD"
-            && Array.Exists(ClientPaths, known => path.StartsWith(known, StringComparison.Ordinal));
-        var host = reads ? $"127.0.0.1:{servers.HttpPorts[0]}" : "evil.example";
+        var isRead = method is "GET" or "HEAD"
+            && Array.Exists(ClientPaths, clientPath => path.StartsWith(clientPath, StringComparison.Ordinal));
+        var host = isRead ? $"127.0.0.1:{servers.HttpPorts[0]}" : "evil.example";
         var text = new StringBuilder(
             $"{method} {path}{Queries[random.Next(Queries.Length)]} HTTP/1.1\r\nHost: {host}\r\nConnection: close\r\n");
         for (var left = random.Next(3); left > 0; left--)
@@ -97,7 +97,7 @@ internal sealed class HttpTarget(FuzzedServers servers) : IFuzzTarget
         byte[] whole = [.. head, .. body];
 
         // A request that could write is corrupted only after its first lines, so that it keeps its foreign Host header.
-        var intactLength = reads ? 0 : Encoding.Latin1.GetString(head).IndexOf("Connection", StringComparison.Ordinal);
+        var intactLength = isRead ? 0 : Encoding.Latin1.GetString(head).IndexOf("Connection", StringComparison.Ordinal);
         return random.Next(2) == 0 ? whole : [.. whole[..intactLength], .. ByteMutator.Mutate(whole[intactLength..], [], random)];
     }
 
@@ -121,14 +121,14 @@ internal sealed class HttpTarget(FuzzedServers servers) : IFuzzTarget
             var length = await stream.ReadAtLeastAsync(response, 13, throwOnEndOfStream: false, limit.Token);
             return Encoding.Latin1.GetString(response, 0, length).Split('\r')[0];
         }
-        catch (Exception closed) when (closed is IOException or SocketException)
+        catch (Exception exception) when (exception is IOException or SocketException)
         {
             return string.Empty;
         }
-        catch (OperationCanceledException silent)
+        catch (OperationCanceledException exception)
         {
             throw new FuzzFindingException(
-                $"{Encoding.Latin1.GetString(request)} got no response within {ResponseTimeout.TotalSeconds} s", silent);
+                $"{Encoding.Latin1.GetString(request)} got no response within {ResponseTimeout.TotalSeconds} s", exception);
         }
     }
 }

@@ -146,21 +146,21 @@ internal sealed class PayloadTarget : IFuzzTarget
         }
 
         var type = value.GetType();
-        var own = type.Assembly == typeof(Trap).Assembly;
-        if (depth > MaxDepth || (own && !PayloadSamples.AllowedTypes.Contains(type) && !type.IsArray)
-            || !(own || IsBuiltIn(type, depth)))
+        var isSampleType = type.Assembly == typeof(Trap).Assembly;
+        if (depth > MaxDepth || (isSampleType && !PayloadSamples.AllowedTypes.Contains(type) && !type.IsArray)
+            || !(isSampleType || IsBuiltIn(type, depth)))
         {
             throw new FuzzFindingException($"a payload produced an object of type {type} at depth {depth}");
         }
 
         if (value is IEnumerable collection)
         {
-            foreach (var one in Elements(collection))
+            foreach (var element in Elements(collection))
             {
-                Walk(one, depth + 1);
+                Walk(element, depth + 1);
             }
         }
-        else if (own)
+        else if (isSampleType)
         {
             foreach (var field in type.GetFields(BindingFlags.Instance | BindingFlags.NonPublic | BindingFlags.Public))
             {

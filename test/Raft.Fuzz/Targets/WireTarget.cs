@@ -159,7 +159,7 @@ internal sealed class WireTarget(FuzzedServers servers) : IFuzzTarget
                 await CloseAsync(server);
             }
         }
-        catch (Exception closed) when (closed is IOException or SocketException)
+        catch (Exception exception) when (exception is IOException or SocketException)
         {
             // The server may close the connection. The next input opens a new one.
             await CloseAsync(server);
@@ -188,7 +188,7 @@ internal sealed class WireTarget(FuzzedServers servers) : IFuzzTarget
                 {
                 }
             }
-            catch (Exception closed) when (closed is IOException or SocketException or OperationCanceledException)
+            catch (Exception exception) when (exception is IOException or SocketException or OperationCanceledException)
             {
                 // The server closed the connection first, or is keeping it open. Either way, there is nothing more to wait
                 // for.

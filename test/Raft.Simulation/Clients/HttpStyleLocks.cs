@@ -35,17 +35,17 @@ internal sealed class HttpStyleLocks(
             return null;
         }
 
-        AcquiredLock? taken = null;
+        AcquiredLock? acquired = null;
         try
         {
             var acquire = new Acquire(
                 resource, owner, 0, timeout is not null, LockTable.PermitsOf(resource), entered.Incarnation, _timeToLive);
-            taken = await AcquireAsync(acquire, timeout ?? TimeSpan.Zero, cancellationToken).ConfigureAwait(false);
-            return taken;
+            acquired = await AcquireAsync(acquire, timeout ?? TimeSpan.Zero, cancellationToken).ConfigureAwait(false);
+            return acquired;
         }
         finally
         {
-            if (taken is null && !isNamed)
+            if (acquired is null && !isNamed)
             {
                 _ = TrySendAsync(new Leave(owner, entered.Incarnation));
             }

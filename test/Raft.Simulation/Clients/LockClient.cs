@@ -108,21 +108,21 @@ internal sealed class LockClient : ISimulatedClient
             await client.DisposeAsync().ConfigureAwait(false);
             IsFinished = true;
         }
-        catch (Exception thrown)
+        catch (Exception exception)
         {
-            _history.Report($"the coordination client of {incarnation} threw {thrown}");
+            _history.Report($"the coordination client of {incarnation} threw {exception}");
         }
 
         async Task<AcquiredLock?> AcquireAsync(string name, TimeSpan? timeout)
         {
-            var taken = await acquire(name, timeout, neverCancelled.Token).ConfigureAwait(false);
-            if (taken is not null)
+            var acquired = await acquire(name, timeout, neverCancelled.Token).ConfigureAwait(false);
+            if (acquired is not null)
             {
-                _world.RecordEvent(_world.Outside, $"{incarnation} has '{name}' with token {taken.Token}");
-                _group.Rules.Locks.CheckAcquired(taken, incarnation, () => process.IsRunning);
+                _world.RecordEvent(_world.Outside, $"{incarnation} has '{name}' with token {acquired.Token}");
+                _group.Rules.Locks.CheckAcquired(acquired, incarnation, () => process.IsRunning);
             }
 
-            return taken;
+            return acquired;
         }
 
         // Returns whether the lock was acquired.
@@ -130,15 +130,15 @@ internal sealed class LockClient : ISimulatedClient
         {
             try
             {
-                await using var taken = await AcquireAsync(name, timeout).ConfigureAwait(false);
-                if (taken is null)
+                await using var acquired = await AcquireAsync(name, timeout).ConfigureAwait(false);
+                if (acquired is null)
                 {
                     return false;
                 }
 
                 // Sometimes take a second semaphore permit, to test that all permits of a process are released when it dies.
                 // An HTTP client can hold only one permit per name.
-                await using var another = !_usesHttpProtocol && LockTable.PermitsOf(name) > 1 && _random.Chance(0.5)
+                await using var secondPermit = !_usesHttpProtocol && LockTable.PermitsOf(name) > 1 && _random.Chance(0.5)
                     ? await AcquireAsync(name, null).ConfigureAwait(false)
                     : null;
                 await HoldAsync(process).ConfigureAwait(false);

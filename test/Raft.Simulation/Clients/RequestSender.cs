@@ -16,7 +16,7 @@ internal sealed class RequestSender(SimulatedWorld world, CheckedGroup group, Hi
     /// </summary>
     public static ServerId GetLeaderHint(object response, ServerId recipient) => response switch
     {
-        NotLeader refused => refused.LeaderId,
+        NotLeader notLeader => notLeader.LeaderId,
         RaftFailure => default,
         _ => recipient,
     };

@@ -129,8 +129,8 @@ internal sealed class RestoreClient : ISimulatedClient
             case RestoreBegun begun:
                 SendFrom(begun.RestoreId, begun.Offset);
                 break;
-            case RestoreBlockAccepted taken:
-                SendFrom(taken.RestoreId, taken.Offset);
+            case RestoreBlockAccepted accepted:
+                SendFrom(accepted.RestoreId, accepted.Offset);
                 break;
             case SnapshotRestored restored:
                 _history.Restored(_operations, restored.Index, restored.Term);

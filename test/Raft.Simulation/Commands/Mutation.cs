@@ -171,7 +171,7 @@ internal sealed record Mutation(string Name, string File, string Original, strin
         new("staleness: fresh as long as a leader is known", "Node/Follower/FollowerReadHandler.cs",
             "_reads.FreshAsOf is { } fresh ? state.Now - fresh : null", "state.KnownLeader is null ? null : TimeSpan.Zero"),
         new("staleness not checked against the bound after confirmation", "Node/StateMachine/StateMachineProxy.cs",
-            "staleness is not { } known || known > read.MaxStaleness", "staleness is not { } known"),
+            "staleness is not { } knownStaleness || knownStaleness > read.MaxStaleness", "staleness is not { } knownStaleness"),
         new("manual restore applied before the preceding entries", "Applying/StateMachineActor.cs",
             "if (entry.Kind == EntryKind.CompleteRestore && lastIndex > _lastApplied)",
             "if (entry.Kind == EntryKind.CompleteRestore && lastIndex < 0)"),

@@ -37,10 +37,10 @@ internal static partial class MutationsCommand
                 {
                     verdict = RunMutation(mutation, copy, seeds);
                 }
-                catch (InvalidOperationException outdated)
+                catch (InvalidOperationException exception)
                 {
                     // Continue with the remaining mutations.
-                    Console.WriteLine(outdated.Message);
+                    Console.WriteLine(exception.Message);
                     missed++;
                     continue;
                 }

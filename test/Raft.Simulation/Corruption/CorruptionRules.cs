@@ -41,7 +41,7 @@ internal sealed class CorruptionRules(SimulatedWorld world)
     public void ReportViolation(string rule) =>
         Violations.Add(FormattableString.Invariant($"at {world.Elapsed.TotalSeconds:F3} s: {rule}"));
 
-    public void Count(string what) => Counts[what] = Counts.GetValueOrDefault(what) + 1;
+    public void Count(string eventName) => Counts[eventName] = Counts.GetValueOrDefault(eventName) + 1;
 
     public void OnApplied(long index, long write)
     {
@@ -57,7 +57,7 @@ internal sealed class CorruptionRules(SimulatedWorld world)
 
     public void RequireWrite(long index, long write)
     {
-        if (!_writes.TryGetValue(index, out var known) || known.Write != write)
+        if (!_writes.TryGetValue(index, out var recorded) || recorded.Write != write)
         {
             ReportViolation(
                 $"write {write} was applied or acknowledged at index {index}, but the log has a different entry there");
@@ -105,7 +105,7 @@ internal sealed class CorruptionRules(SimulatedWorld world)
     private void Inspect(ConsistencyCheck check, int quorum)
     {
         var lastWrite = _writes.Keys.Last(index => index < check.Index);
-        var states = check.Replicas.Where(static one => one.Hash is not null).GroupBy(static one => one.Hash).ToList();
+        var states = check.Replicas.Where(static replicaCheck => replicaCheck.Hash is not null).GroupBy(static replicaCheck => replicaCheck.Hash).ToList();
         if (states.Count > 1 && !check.Replicas.Any(IsCorrupt))
         {
             ReportViolation($"false alarm: all states were correct, but {check.Summary}");
@@ -116,10 +116,10 @@ internal sealed class CorruptionRules(SimulatedWorld world)
             ReportViolation($"the hashes differed, but {check.Summary}");
         }
 
-        HasCorruptSource |= check.Replicas.Any(one => one.ServerId == check.Source && IsCorrupt(one));
-        foreach (var outvoted in check.Replicas.Where(static one => one.Outcome == ReplicaOutcome.Outvoted))
+        HasCorruptSource |= check.Replicas.Any(replicaCheck => replicaCheck.ServerId == check.Source && IsCorrupt(replicaCheck));
+        foreach (var outvoted in check.Replicas.Where(static replicaCheck => replicaCheck.Outcome == ReplicaOutcome.Outvoted))
         {
-            if (check.Source.IsNone && check.Replicas.Count(static one => one.Outcome == ReplicaOutcome.Agrees) < quorum)
+            if (check.Source.IsNone && check.Replicas.Count(static replicaCheck => replicaCheck.Outcome == ReplicaOutcome.Agrees) < quorum)
             {
                 ReportViolation($"{outvoted.ServerId} was repaired from a minority: {check.Summary}");
             }
@@ -129,7 +129,7 @@ internal sealed class CorruptionRules(SimulatedWorld world)
             }
         }
 
-        _allAgreedOnCorruptState |= check.Replicas.All(one => one.Outcome == ReplicaOutcome.Agrees && IsCorrupt(one));
+        _allAgreedOnCorruptState |= check.Replicas.All(replicaCheck => replicaCheck.Outcome == ReplicaOutcome.Agrees && IsCorrupt(replicaCheck));
 
         bool IsCorrupt(ReplicaCheck replica) => _corruptHashes.Contains((replica.ServerId.Value, lastWrite));
     }

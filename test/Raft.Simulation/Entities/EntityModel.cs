@@ -42,8 +42,8 @@ internal sealed class EntityModel
             }
         }
 
-        var fate = entity.Writes.Contains((write.Writer, last)) ? EntityWriteStatus.Stored : EntityWriteStatus.Refused;
-        return new WriteResult(last <= entity.DeletedTo ? EntityWriteStatus.Unknown : fate, entity.Highest);
+        var status = entity.Writes.Contains((write.Writer, last)) ? EntityWriteStatus.Stored : EntityWriteStatus.Refused;
+        return new WriteResult(last <= entity.DeletedTo ? EntityWriteStatus.Unknown : status, entity.Highest);
     }
 
     internal sealed class Entity

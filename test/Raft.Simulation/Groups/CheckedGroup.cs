@@ -39,10 +39,10 @@ internal sealed class CheckedGroup
         Network = new SimulatedNetwork(world)
         {
             Faults = swarm.Network,
-            OnSend = (server, message, asker) =>
+            OnSend = (server, message, requester) =>
             {
                 QuiesceCount += message is Quiesce ? 1 : 0;
-                Rules!.CheckSent(server, message, asker);
+                Rules!.CheckSent(server, message, requester);
             },
             Crash = Crash,
         };
@@ -150,7 +150,7 @@ internal sealed class CheckedGroup
             _codec,
             SeededRandom.Stream(_world.Seed, incarnation.Name).Next(int.MaxValue))
         {
-            CoalescedHeartbeat = _swarm.Settings.QuiesceAfter > TimeSpan.Zero
+            HeartbeatCoalescer = _swarm.Settings.QuiesceAfter > TimeSpan.Zero
                 ? Network.StartCoalescedHeartbeat(server, incarnation)
                 : null,
             ArePeersAuthenticated = _arePeersAuthenticated,
@@ -251,8 +251,8 @@ internal sealed class CheckedGroup
         {
             // A server refuses to open an on-disk state of a later version, so it may never receive the configuration that
             // names that version. Use the committed configuration's version as a lower bound.
-            var least = _swarm.IsDurable && Rules.Configuration.Contains(server.Id) ? Rules.Configuration.StateMachineVersion : 0;
-            if (Observe(server) is { } seen && Math.Max(seen.Configuration.StateMachineVersion, least) is var version
+            var minVersion = _swarm.IsDurable && Rules.Configuration.Contains(server.Id) ? Rules.Configuration.StateMachineVersion : 0;
+            if (Observe(server) is { } seen && Math.Max(seen.Configuration.StateMachineVersion, minVersion) is var version
                 && version > server.SupportedVersion)
             {
                 server.SupportedVersion = version;
@@ -313,7 +313,7 @@ internal sealed class CheckedGroup
     private IStateMachine WrapIfDurable(SimulatedServer server, RegisterMachine machine) => _swarm.IsDurable
         ? new DurableRegisters(
             machine, server.Disk.State, () => _random.Chance(10 * StateMachineFaultRate),
-            broken => Rules.Report($"durable state machine contract violated on {server.Id}: {broken}"))
+            violation => Rules.Report($"durable state machine contract violated on {server.Id}: {violation}"))
         : machine;
 
     private RegisterMachine NewStateMachine(SimulatedServer server, Incarnation incarnation, int version)

@@ -159,8 +159,8 @@ internal sealed partial class RaftRules
                         + $"index {now.CommitIndex})");
             }
 
-            var votes = ConfigurationCodec.Decode(previous.Data).Voters;
-            if (votes.Except(configuration.Voters).Count() + configuration.Voters.Except(votes).Count() > 1)
+            var previousVoters = ConfigurationCodec.Decode(previous.Data).Voters;
+            if (previousVoters.Except(configuration.Voters).Count() + configuration.Voters.Except(previousVoters).Count() > 1)
             {
                 Report(
                     $"{server} changed more than one voter in {latest}: from {ConfigurationCodec.Decode(previous.Data)} to "
@@ -182,12 +182,12 @@ internal sealed partial class RaftRules
     /// </summary>
     private LogEntry? FindLatestConfiguration(ServerId server, LogView log)
     {
-        var known = _latestConfigurationEntries.GetValueOrDefault(server);
-        var isStillInLog = known is not null
-            && known.Index >= log.FirstIndex
-            && known.Index <= log.LastIndex
-            && ReferenceEquals(log[known.Index], known);
-        var found = FindConfigurationBelow(log, log.LastIndex + 1, isStillInLog ? known!.Index : log.FirstIndex);
+        var previous = _latestConfigurationEntries.GetValueOrDefault(server);
+        var isStillInLog = previous is not null
+            && previous.Index >= log.FirstIndex
+            && previous.Index <= log.LastIndex
+            && ReferenceEquals(log[previous.Index], previous);
+        var found = FindConfigurationBelow(log, log.LastIndex + 1, isStillInLog ? previous!.Index : log.FirstIndex);
         if (found is not null)
         {
             _latestConfigurationEntries[server] = found;

@@ -70,9 +70,9 @@ internal sealed partial class RaftRules(SimulatedWorld world, List<SimulatedServ
             return;
         }
 
-        if (now.BrokenSafety is { } broken)
+        if (now.BrokenSafety is { } violation)
         {
-            Report($"{server.Id} detected a safety violation: {broken}");
+            Report($"{server.Id} detected a safety violation: {violation}");
             return;
         }
 
@@ -88,8 +88,8 @@ internal sealed partial class RaftRules(SimulatedWorld world, List<SimulatedServ
             _checks.Add(check.Index);
         }
 
-        var known = _lastObservations.TryGetValue(server.Id, out var seen) && ReferenceEquals(seen.Node, node);
-        var before = known ? seen.State : (NodeObservation?)null;
+        var isSameNode = _lastObservations.TryGetValue(server.Id, out var seen) && ReferenceEquals(seen.Node, node);
+        var before = isSameNode ? seen.State : (NodeObservation?)null;
         if (before is null && !server.Disk.HasUnreplayedWrite)
         {
             CheckRecovered(server, now);

@@ -114,8 +114,8 @@ internal sealed class PartitionNemesis
                 process.Pause(_random.Around(TimeSpan.FromSeconds(3)), withNodes: fault == "pause");
                 break;
             case "power failure":
-                _state.Processes.ForEach(static one => one.Kill());
-                _state.Processes.ForEach(one => ScheduleAfter(0.5, one.StartProcess));
+                _state.Processes.ForEach(static target => target.Kill());
+                _state.Processes.ForEach(target => ScheduleAfter(0.5, target.StartProcess));
                 break;
 
             // A group of three cannot survive two lost disks.

@@ -23,12 +23,12 @@ internal sealed class PartitionRules(SimulatedWorld world)
     /// <summary>A callback that runs when a move of key slots between partitions starts, commits or aborts.</summary>
     public Action<SlotMove>? OnMoveChanged { get; set; }
 
-    public void ReportViolation(string what) => Violations.Add($"at {world.Elapsed.TotalSeconds:0.000} s: {what}");
+    public void ReportViolation(string description) => Violations.Add($"at {world.Elapsed.TotalSeconds:0.000} s: {description}");
 
-    public void Count(string what)
+    public void Count(string eventName)
     {
-        world.RecordEvent(world.Outside, what);
-        Counts[what] = Counts.GetValueOrDefault(what) + 1;
+        world.RecordEvent(world.Outside, eventName);
+        Counts[eventName] = Counts.GetValueOrDefault(eventName) + 1;
     }
 
     public void Observe(PartitionMap map)
@@ -52,7 +52,7 @@ internal sealed class PartitionRules(SimulatedWorld world)
             }
         }
 
-        if (map.Partitions.FirstOrDefault(one => _retired.Contains(one.Id)) is { } reused)
+        if (map.Partitions.FirstOrDefault(candidate => _retired.Contains(candidate.Id)) is { } reused)
         {
             ReportViolation($"partition ID {reused.Id} was reused");
         }
@@ -81,7 +81,7 @@ internal sealed class PartitionRules(SimulatedWorld world)
     /// </summary>
     private void Check()
     {
-        foreach (var partition in Map.Partitions.Where(static one => one.IsBootstrapped))
+        foreach (var partition in Map.Partitions.Where(static candidate => candidate.IsBootstrapped))
         {
             var served = _partitions.GetValueOrDefault(partition.Id).Served ?? [];
             var moving = Map.Move?.Slots.Count(slot => Map.Owners[slot] == partition.Id && Array.BinarySearch(served, slot) < 0);

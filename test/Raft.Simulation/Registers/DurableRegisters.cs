@@ -111,9 +111,9 @@ internal sealed class DurableRegisters(RegisterMachine machine, SimulatedState d
     public IStateMachineSnapshot TakeChanges(ReadOnlyMemory<byte> mark)
     {
         var entityMarkLength = Entities.Mark().Length;
-        var known = mark[entityMarkLength..].ToArray().Chunk(RegisterBytes).ToArray();
+        var followerRegisters = mark[entityMarkLength..].ToArray().Chunk(RegisterBytes).ToArray();
         return TakeView(
-            [[], .. _committed.Where(block => !known.Any(block.SequenceEqual))], Entities.TakeChanges(mark[..entityMarkLength]));
+            [[], .. _committed.Where(block => !followerRegisters.Any(block.SequenceEqual))], Entities.TakeChanges(mark[..entityMarkLength]));
     }
 
     public IStateMachineRestore BeginRestore()

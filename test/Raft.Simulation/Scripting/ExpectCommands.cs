@@ -70,7 +70,7 @@ internal sealed record ScenarioFact(string Usage, Func<ScenarioWorld, ScenarioTo
     {
         if (tokens.TakeIf("none"))
         {
-            return () => world.Group.Leader is { } one ? $"{one.Id} leads" : null;
+            return () => world.Group.Leader is { } leader ? $"{leader.Id} leads" : null;
         }
 
         var server = world.Server(tokens.TakeServer(), tokens.Line);

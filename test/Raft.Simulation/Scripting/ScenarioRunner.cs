@@ -64,9 +64,9 @@ internal static class ScenarioRunner
             before = command.IsSetup ? before : StateText.Of(world);
             command.Run(world, tokens);
         }
-        catch (Raft.Actors.Settings.RaftConfigurationException mistake)
+        catch (Raft.Actors.Settings.RaftConfigurationException exception)
         {
-            throw line.Error(mistake.Message);
+            throw line.Error(exception.Message);
         }
 
         tokens.ExpectEnd();

@@ -105,10 +105,10 @@ internal sealed class CorruptionSimulation
     /// was down for longer than the log covers, or if the operator replaced its state with one that was then damaged. A
     /// server that moved its damaged files aside has an empty state, even after a restart.
     /// </summary>
-    private bool NeedsBackup() => _group.Leader?.Observe() is { } leader && Replicas.Any(static one => one.IsDamaged)
-        && Replicas.All(one => one.Server.Observe() is { } node
-            && (one.IsDamaged || node.Integrity.IsIsolated || node.Log.LastIndex < leader.Log.BaseIndex
-                || (node.Log.BaseIndex > 0 && one.Machine?.State.Index == 0)));
+    private bool NeedsBackup() => _group.Leader?.Observe() is { } leader && Replicas.Any(static replica => replica.IsDamaged)
+        && Replicas.All(replica => replica.Server.Observe() is { } node
+            && (replica.IsDamaged || node.Integrity.IsIsolated || node.Log.LastIndex < leader.Log.BaseIndex
+                || (node.Log.BaseIndex > 0 && replica.Machine?.State.Index == 0)));
 
     private Replica ReplicaOf(SimulatedServer server) =>
         _replicas.TryGetValue(server, out var replica) ? replica : _replicas[server] = new Replica(server);
@@ -195,18 +195,18 @@ internal sealed class CorruptionSimulation
     }
 
     private string? FindFault() =>
-        Replicas.FirstOrDefault(static one => one.IsDamaged || one.Machine is null || one.Integrity is not { Problem: null }
-            || one.Server.Observe() is not { HasState: true }) is { } faulty
+        Replicas.FirstOrDefault(static replica => replica.IsDamaged || replica.Machine is null || replica.Integrity is not { Problem: null }
+            || replica.Server.Observe() is not { HasState: true }) is { } faulty
             ? $"{faulty.Name} is not repaired ({faulty.Integrity?.Problem ?? "it reports no problem"})"
-        : Replicas.Select(static one => one.Machine!.State).GroupBy(static state => state.Index).ToList() is var states
+        : Replicas.Select(static replica => replica.Machine!.State).GroupBy(static state => state.Index).ToList() is var states
             && (states.Count > 1 || states[0].DistinctBy(static state => state.Digest).Count() > 1)
             ? "the replicas differ, and none reports a problem"
         : null;
 
-    private void Note(Replica replica, string what)
+    private void Note(Replica replica, string eventName)
     {
-        _rules.Count(what);
-        _world.RecordEvent(_world.Outside, $"{replica.Name}: {what}");
+        _rules.Count(eventName);
+        _world.RecordEvent(_world.Outside, $"{replica.Name}: {eventName}");
     }
 
     private void Repeat(TimeSpan interval, Action action) => _world.Schedule(_random.Around(interval), null, () =>

@@ -72,7 +72,7 @@ internal sealed class LivenessSimulation
             _clock.Seed, _clock.Trace.Hash, _world.Violations, _clock.Elapsed, _clock.Steps, Group.Network.Delivered,
             (int)(leader?.Term ?? 0), Group.Servers.Sum(static server => server.IncarnationCount - 1), 0, _counts,
             leader?.CommitIndex ?? 0, _world.History.Count,
-            _world.History.Count(static one => one.Outcome == OperationOutcome.Done), _clock.Trace.Text);
+            _world.History.Count(static operation => operation.Outcome == OperationOutcome.Done), _clock.Trace.Text);
     }
 
     /// <summary>Permanently kills or isolates the leader.</summary>

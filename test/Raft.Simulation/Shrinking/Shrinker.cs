@@ -123,10 +123,10 @@ internal sealed class Shrinker(ulong seed, SimulationOptions options, int maxRun
         return false;
     }
 
-    private SimulationResult RunOnce(SimulationOptions with)
+    private SimulationResult RunOnce(SimulationOptions runOptions)
     {
         Runs++;
-        return Seeds.Simulation.Run(seed, with);
+        return Seeds.Simulation.Run(seed, runOptions);
     }
 
     /// <summary>Records a case as the smallest so far, truncated at its violation.</summary>

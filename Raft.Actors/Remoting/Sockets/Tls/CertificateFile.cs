@@ -55,11 +55,11 @@ internal sealed record CertificateFile(string Path, string Password, X509KeyStor
         try
         {
             var all = X509CertificateLoader.LoadPkcs12Collection(bytes, Password, Flags);
-            var own = all.FirstOrDefault(static certificate => certificate.HasPrivateKey)
+            var leaf = all.FirstOrDefault(static certificate => certificate.HasPrivateKey)
                 ?? throw new ConfigurationException(
                     $"{Setting}.path = '{Path}': the file contains no certificate with a private key");
-            all.Remove(own);
-            return SslStreamCertificateContext.Create(own, all, offline: true);
+            all.Remove(leaf);
+            return SslStreamCertificateContext.Create(leaf, all, offline: true);
         }
         catch (CryptographicException malformed)
         {

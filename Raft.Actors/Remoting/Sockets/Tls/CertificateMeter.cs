@@ -20,9 +20,9 @@ internal static class CertificateMeter
             + "earliest expiry.");
 
     /// <summary>The number of days until the first certificate expires; null if there are no certificates.</summary>
-    public static double? DaysLeft => Certificates.Keys.Select(static own => (double?)own.RemainingValidity.TotalDays).Min();
+    public static double? DaysLeft => Certificates.Keys.Select(static certificate => (double?)certificate.RemainingValidity.TotalDays).Min();
 
-    public static void Add(LocalCertificate own) => Certificates[own] = true;
+    public static void Add(LocalCertificate certificate) => Certificates[certificate] = true;
 
-    public static void Remove(LocalCertificate own) => Certificates.TryRemove(own, out _);
+    public static void Remove(LocalCertificate certificate) => Certificates.TryRemove(certificate, out _);
 }

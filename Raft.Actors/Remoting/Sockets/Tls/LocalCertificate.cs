@@ -53,7 +53,7 @@ internal sealed class LocalCertificate : IDisposable
         (_file, _log, _time) = (file, log, time);
         (_current, _bytes) = read;
         WarnIfExpiring();
-        _timer = time.CreateTimer(static own => ((LocalCertificate)own!).Refresh(), this, PollInterval, PollInterval);
+        _timer = time.CreateTimer(static state => ((LocalCertificate)state!).Refresh(), this, PollInterval, PollInterval);
         CertificateMeter.Add(this);
     }
 

@@ -102,7 +102,7 @@ internal sealed record TlsSettings
         var location = section.GetString("store-location", "current-user") == "local-machine"
             ? StoreLocation.LocalMachine
             : StoreLocation.CurrentUser;
-        var name = section.GetString("store-name", string.Empty) is { Length: > 0 } given ? given : "My";
+        var name = section.GetString("store-name", string.Empty) is { Length: > 0 } configuredName ? configuredName : "My";
         using var store = new X509Store(name, location);
         store.Open(OpenFlags.ReadOnly);
         return store.Certificates.Find(X509FindType.FindByThumbprint, thumbprint, validOnly: false).FirstOrDefault()

@@ -32,7 +32,7 @@ internal sealed class TrustedAuthorities : IDisposable
         _pem = ReadFiles(setting, files);
         _current = Parse(setting, files, _pem);
         _timer = time.CreateTimer(
-            static own => ((TrustedAuthorities)own!).Refresh(), this,
+            static state => ((TrustedAuthorities)state!).Refresh(), this,
             LocalCertificate.PollInterval, LocalCertificate.PollInterval);
     }
 

@@ -80,7 +80,7 @@ public sealed class CoordinationClient : IAsyncDisposable
     /// Whether the Raft runtime stops this client, which makes disposal a no-op. A DI container would otherwise release the
     /// locks while services still rely on them.
     /// </summary>
-    internal bool IsStoppedByOwner { get; set; }
+    internal bool IsStoppedByRuntime { get; set; }
 
     /// <summary>
     /// Acquires one permit of a resource. A lock, lease or election has one permit; a semaphore has several.
@@ -155,7 +155,7 @@ public sealed class CoordinationClient : IAsyncDisposable
                             throw CoordinationException.From(result);
                     }
                 }
-                catch (RaftRequestException silence) when (!silence.IsPermanent && remaining > TimeSpan.Zero)
+                catch (RaftRequestException failure) when (!failure.IsPermanent && remaining > TimeSpan.Zero)
                 {
                     // A caller that waits for the resource also waits out an outage, and keeps its queue position if the
                     // group recovers in time.
@@ -194,14 +194,14 @@ public sealed class CoordinationClient : IAsyncDisposable
     public async IAsyncEnumerable<ResourceInfo> ObserveAsync(
         string name, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
-        ResourceInfo? known = null;
+        ResourceInfo? previous = null;
         while (true)
         {
-            if (await TryInspectAsync(name, cancellationToken).ConfigureAwait(false) is { } now
-                && !(known?.Holders.SequenceEqual(now.Holders) ?? false))
+            if (await TryInspectAsync(name, cancellationToken).ConfigureAwait(false) is { } current
+                && !(previous?.Holders.SequenceEqual(current.Holders) ?? false))
             {
-                known = now;
-                yield return now;
+                previous = current;
+                yield return current;
             }
 
             await Task.Delay(_settings.PollInterval, _time, cancellationToken).ConfigureAwait(false);
@@ -222,7 +222,7 @@ public sealed class CoordinationClient : IAsyncDisposable
             : throw CoordinationException.From(result);
 
     /// <summary>Releases all permits that this client holds, and stops it.</summary>
-    public ValueTask DisposeAsync() => IsStoppedByOwner ? ValueTask.CompletedTask : StopAsync(isLeaving: true);
+    public ValueTask DisposeAsync() => IsStoppedByRuntime ? ValueTask.CompletedTask : StopAsync(isLeaving: true);
 
     /// <summary>
     /// Stops the client. Its permits are released immediately if <paramref name="isLeaving"/> is true, and otherwise left to
@@ -303,7 +303,7 @@ public sealed class CoordinationClient : IAsyncDisposable
         {
             return await InspectAsync(name, cancellationToken).ConfigureAwait(false);
         }
-        catch (RaftRequestException silence) when (!silence.IsPermanent)
+        catch (RaftRequestException failure) when (!failure.IsPermanent)
         {
             return null;
         }
@@ -340,8 +340,8 @@ public sealed class CoordinationClient : IAsyncDisposable
             await bucket.StartLock.WaitAsync(ended.Token).ConfigureAwait(false);
             try
             {
-                return bucket.Incarnation is { IsExpired: false } known
-                    ? known
+                return bucket.Incarnation is { IsExpired: false } current
+                    ? current
                     : await StartIncarnationAsync(bucket, ended.Token).ConfigureAwait(false);
             }
             finally

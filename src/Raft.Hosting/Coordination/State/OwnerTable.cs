@@ -12,9 +12,9 @@ internal sealed class OwnerTable
         _owners = owners ?? ImmutableSortedDictionary.Create<string, Owner>(StringComparer.Ordinal);
         _byExpiry = new(
             _owners.Select(static owner => (owner.Value.ExpiresAt, owner.Key)),
-            Comparer<(long ExpiresAt, string Name)>.Create(static (one, other) => one.ExpiresAt != other.ExpiresAt
-                ? one.ExpiresAt.CompareTo(other.ExpiresAt)
-                : string.CompareOrdinal(one.Name, other.Name)));
+            Comparer<(long ExpiresAt, string Name)>.Create(static (left, right) => left.ExpiresAt != right.ExpiresAt
+                ? left.ExpiresAt.CompareTo(right.ExpiresAt)
+                : string.CompareOrdinal(left.Name, right.Name)));
     }
 
     /// <summary>An immutable view of the current owners.</summary>

@@ -96,9 +96,9 @@ internal abstract class MapActor(GroupAccess groups) : UntypedActor, IWithTimers
     protected void AskOnce(int partition, string address, IRaftRequest request, object step)
     {
         var direct = new DirectRequest(this, ++_lastDirect, address, step);
-        var responses = _direct[direct] = new ResponseRef(Self, direct, ReplyPath);
+        var replyRef = _direct[direct] = new ResponseRef(Self, direct, ReplyPath);
         Timers.StartSingleTimer(direct, direct, groups.Client.Timeout);
-        groups.Resolve(partition, address).Tell(request, responses);
+        groups.Resolve(partition, address).Tell(request, replyRef);
     }
 
     /// <summary>Applies a command to a partition. The result is a <see cref="StepResult"/>.</summary>
@@ -140,9 +140,9 @@ internal abstract class MapActor(GroupAccess groups) : UntypedActor, IWithTimers
 
     private void Complete(DirectRequest request, object response)
     {
-        if (_direct.Remove(request, out var responses))
+        if (_direct.Remove(request, out var replyRef))
         {
-            responses.Close();
+            replyRef.Close();
             Timers.Cancel(request);
             OnResult(request.Step, response);
         }

@@ -88,7 +88,7 @@ public sealed record Partition(int Id)
     public long Changed { get; init; }
 
     /// <summary>The name of a partition's group, such as <c>stock.p7</c>.</summary>
-    internal static string GroupOf(string state, int id) => id == MapId ? state : $"{state}.p{id}";
+    internal static string GroupOf(string group, int id) => id == MapId ? group : $"{group}.p{id}";
 }
 
 /// <summary>A server that can host replicas.</summary>

@@ -19,7 +19,7 @@ internal sealed class LocalReplicas : IReplicas
     private readonly RaftSettings _settings;
     private readonly ReplicaDirectories _directories;
     private readonly Func<(Func<IStateMachine> StateMachine, ChangeFeed? Changes)> _newReplica;
-    private readonly bool _arePeersProven;
+    private readonly bool _arePeersAuthenticated;
     private readonly Lock _gate = new();
     private readonly Dictionary<int, GroupStorage> _running = [];
 
@@ -44,7 +44,7 @@ internal sealed class LocalReplicas : IReplicas
             Journal = settings.Journal with { Plugin = SharedStorage.JournalPlugin },
             Snapshots = settings.Snapshots with { Plugin = SharedStorage.SnapshotPlugin, RestoreOnStart = true },
         };
-        _arePeersProven = RaftExtension.Get(system).ArePeersAuthenticated();
+        _arePeersAuthenticated = RaftExtension.Get(system).ArePeersAuthenticated();
         CoordinatedShutdown.Get(system).AddTask(
             CoordinatedShutdown.PhaseBeforeServiceUnbind, $"shut-down-partitions-{settings.Group}", ShutDownAsync);
         system.RegisterOnTermination(Release);
@@ -74,9 +74,9 @@ internal sealed class LocalReplicas : IReplicas
             {
                 Changes = changes,
                 StateDirectory = () => _directories.CreateStateDirectory(partition),
-                CoalescedHeartbeat = RaftExtension.Get(_system).GetHeartbeatCoalescer(_settings),
+                HeartbeatCoalescer = RaftExtension.Get(_system).GetHeartbeatCoalescer(_settings),
                 Elections = RaftExtension.Get(_system).Elections,
-                ArePeersAuthenticated = _arePeersProven,
+                ArePeersAuthenticated = _arePeersAuthenticated,
                 HasGauges = true,
                 AnnouncesBuild = true,
                 Files = _directories.FilesOf(partition),
@@ -149,6 +149,6 @@ internal sealed class LocalReplicas : IReplicas
     private sealed class MapPeerResolver(LocalReplicas replicas, IPeerResolver peers) : IPeerResolver
     {
         public IActorRef Resolve(Server server) => peers.Resolve(
-            replicas._map.FindServer(server.Id.Value) is { } known ? server with { Address = known.Address } : server);
+            replicas._map.FindServer(server.Id.Value) is { } mapped ? server with { Address = mapped.Address } : server);
     }
 }

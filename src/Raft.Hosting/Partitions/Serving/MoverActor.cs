@@ -137,16 +137,16 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
     private void Copy(SlotMove move, int offset) =>
         Query(move.From, new ReadSlotChunk(move.Id, offset, environment.ChunkBytes), new Reading(move));
 
-    private void OnChunkInstalled(SlotMove move, SlotChunk chunk, StepResult response)
+    private void OnChunkInstalled(SlotMove move, SlotChunk chunk, StepResult result)
     {
         _pause += TimeSpan.FromSeconds((double)chunk.Bytes.Length / environment.Settings.MaxBytesPerSecond);
-        if (response.IsDone)
+        if (result.IsDone)
         {
             Change(new DecideMove(move.Id, Commits: true), Step.Continue);
         }
-        else if (response.Taken > chunk.Offset)
+        else if (result.Taken > chunk.Offset)
         {
-            Copy(move, response.Taken);
+            Copy(move, result.Taken);
         }
         else
         {

@@ -250,13 +250,13 @@ internal sealed class PlannerActor(ServerEnvironment environment) : MapActor(env
 
         // A partition keeps its round-robin turn while its new replica is catching up, because the catch-up already uses the
         // available bandwidth.
-        bool HasCatchingUpReplica(Partition one) => survey.LeaderOf(one.Id)!.HasCatchingUpReplica;
+        bool HasCatchingUpReplica(Partition candidate) => survey.LeaderOf(candidate.Id)!.HasCatchingUpReplica;
 
-        bool CanProceed(Partition one) => one.IsBootstrapped && survey.LeaderOf(one.Id) is { } leader
-            && plan.NextMembershipChange(one, Members.Of(0, leader.Status.Configuration)) switch
+        bool CanProceed(Partition candidate) => candidate.IsBootstrapped && survey.LeaderOf(candidate.Id) is { } leader
+            && plan.NextMembershipChange(candidate, Members.Of(0, leader.Status.Configuration)) switch
             {
-                null => one.Replicas.Length > one.Wanted.Length,
-                AddVoter add => survey.IsRunning(one.Id, add.Server.Value),
+                null => candidate.Replicas.Length > candidate.Wanted.Length,
+                AddVoter add => survey.IsRunning(candidate.Id, add.Server.Value),
                 _ => true,
             };
     }

@@ -31,15 +31,15 @@ internal sealed class ReplicaHealth(ActorSystem system, RaftSettings settings)
             return "the server cannot read the map yet";
         }
 
-        if (map.Owners.IsEmpty || map.Partitions.Any(one => !one.IsBootstrapped && map.Owners.Contains(one.Id)))
+        if (map.Owners.IsEmpty || map.Partitions.Any(candidate => !candidate.IsBootstrapped && map.Owners.Contains(candidate.Id)))
         {
             return "the partitions have not been bootstrapped yet";
         }
 
-        var own = OwnPartitions(map).Where(id => before is null || before.Contains(id)).ToList();
+        var localPartitions = OwnPartitions(map).Where(id => before is null || before.Contains(id)).ToList();
         var query = PartitionJson.Write<PartitionQuery>(new ReadMembers());
-        var responses = await Task.WhenAll(own.Select(id => ReadAsync(id, query))).ConfigureAwait(false);
-        int[] behind = [.. own.Where((_, index) => responses[index] is null)];
+        var responses = await Task.WhenAll(localPartitions.Select(id => ReadAsync(id, query))).ConfigureAwait(false);
+        int[] behind = [.. localPartitions.Where((_, index) => responses[index] is null)];
         if (_behind is not [])
         {
             _behind = behind;
@@ -65,18 +65,18 @@ internal sealed class ReplicaHealth(ActorSystem system, RaftSettings settings)
             return null;
         }
 
-        var stranded = map.Partitions.Where(one => one.IsBootstrapped && !map.IsUnused(one.Id)
-            && 2 * one.Replicas.Count(id => map.FindServer(id) is { IsMember: true }) <= one.Replicas.Length);
-        if (string.Join(", ", stranded.Select(static one => one.Id)) is { Length: > 0 } strandedIds)
+        var stranded = map.Partitions.Where(partition => partition.IsBootstrapped && !map.IsUnused(partition.Id)
+            && 2 * partition.Replicas.Count(id => map.FindServer(id) is { IsMember: true }) <= partition.Replicas.Length);
+        if (string.Join(", ", stranded.Select(static partition => partition.Id)) is { Length: > 0 } strandedIds)
         {
             return $"most replicas of these partitions are on removed servers: {strandedIds}; keep those servers running until "
                 + "the replicas have moved";
         }
 
-        var own = OwnPartitions(map).ToList();
-        var statuses = await Task.WhenAll(own.Select(id => AskAsync(id, new GetStatus(), timeout / 2, cancellationToken)))
+        var localPartitions = OwnPartitions(map).ToList();
+        var statuses = await Task.WhenAll(localPartitions.Select(id => AskAsync(id, new GetStatus(), timeout / 2, cancellationToken)))
             .ConfigureAwait(false);
-        var leaderless = own.Where((_, index) => statuses[index] is not RaftStatus status
+        var leaderless = localPartitions.Where((_, index) => statuses[index] is not RaftStatus status
             || (status.LeaderId.IsNone && status.Configuration.IsVoter(status.ServerId)));
         return string.Join(", ", leaderless) is { Length: > 0 } ids
             ? $"the replicas of these partitions do not respond or know no leader: {ids}; see 'raftctl partitions'"
@@ -89,12 +89,12 @@ internal sealed class ReplicaHealth(ActorSystem system, RaftSettings settings)
     /// </summary>
     public async Task<string?> FindIntegrityProblemAsync(TimeSpan timeout, CancellationToken cancellationToken)
     {
-        List<int> own = await ReadOwnMapAsync(timeout / 2, cancellationToken).ConfigureAwait(false) is { } map
+        List<int> localPartitions = await ReadOwnMapAsync(timeout / 2, cancellationToken).ConfigureAwait(false) is { } map
             ? [.. OwnPartitions(map)]
             : [];
-        var statuses = await Task.WhenAll(own.Select(id => AskAsync(id, new GetStatus(), timeout / 2, cancellationToken)))
+        var statuses = await Task.WhenAll(localPartitions.Select(id => AskAsync(id, new GetStatus(), timeout / 2, cancellationToken)))
             .ConfigureAwait(false);
-        var problems = own.Zip(statuses, static (id, status) => (Id: id, (status as RaftStatus)?.Integrity.Problem))
+        var problems = localPartitions.Zip(statuses, static (id, status) => (Id: id, (status as RaftStatus)?.Integrity.Problem))
             .Where(static replica => replica.Problem is not null).ToList();
         return problems is [var first, .. var others]
             ? $"partition {first.Id} (raftctl verify --partition {first.Id}): {first.Problem}"
@@ -110,8 +110,8 @@ internal sealed class ReplicaHealth(ActorSystem system, RaftSettings settings)
     }
 
     private IEnumerable<int> OwnPartitions(PartitionMap map) => map.Partitions
-        .Where(one => one.IsBootstrapped && !map.IsUnused(one.Id) && one.Replicas.Contains(settings.ServerId.Value))
-        .Select(static one => one.Id);
+        .Where(partition => partition.IsBootstrapped && !map.IsUnused(partition.Id) && partition.Replicas.Contains(settings.ServerId.Value))
+        .Select(static partition => partition.Id);
 
     /// <summary>Returns the response of this server's replica, or null after the timeout.</summary>
     private async Task<object?> AskAsync(

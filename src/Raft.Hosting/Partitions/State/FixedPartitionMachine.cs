@@ -63,12 +63,12 @@ internal sealed class FixedPartitionMachine(IDurableStateMachine state, PayloadC
     }
 
     public object? Query(object query) =>
-        Unwrap(query) is { } own ? SlotEnvelope.WrapResult(state.Query(own))
+        Unwrap(query) is { } innerQuery ? SlotEnvelope.WrapResult(state.Query(innerQuery))
         : PartitionJson.TryRead<PartitionQuery>(query) is ReadMembers ? PartitionJson.Write(_header.Members)
         : SlotEnvelope.Refusal;
 
     public Func<object?>? BeginQuery(object query) =>
-        Unwrap(query) is { } own && state.BeginQuery(own) is { } work ? () => SlotEnvelope.WrapResult(work()) : null;
+        Unwrap(query) is { } innerQuery && state.BeginQuery(innerQuery) is { } work ? () => SlotEnvelope.WrapResult(work()) : null;
 
     public void OnConfiguration(long index, Configuration configuration) =>
         _header = _header with { Members = Members.Of(index, configuration) };

@@ -56,8 +56,8 @@ internal static class MapRules
     /// </summary>
     public static PartitionMap ApplyConfiguration(PartitionMap map, Configuration configuration)
     {
-        var members = configuration.Servers.Select(server => map.FindServer(server.Id.Value) is { } known
-            ? known with { Address = server.Address, IsMember = true }
+        var members = configuration.Servers.Select(server => map.FindServer(server.Id.Value) is { } existing
+            ? existing with { Address = server.Address, IsMember = true }
             : new PartitionServer(server.Id.Value, server.Address));
         var former = map.Servers
             .Where(server => !configuration.Contains(new ServerId(server.Id)))

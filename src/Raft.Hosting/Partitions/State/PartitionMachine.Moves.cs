@@ -39,7 +39,7 @@ internal sealed partial class PartitionMachine
             throw new InvalidOperationException($"no slots are frozen for move {read.Move}");
         }
 
-        if (_outgoing?.Name.Move != frozen.Move)
+        if (_outgoing?.Id.Move != frozen.Move)
         {
             using var snapshot = new SlotSnapshot(
                 frozen.Slots.Select(number => (number, _slots[number]!.Shift(frozen.Index, frozen.LogTime))));
@@ -51,32 +51,32 @@ internal sealed partial class PartitionMachine
             _outgoing = copy;
         }
 
-        return new SlotChunk(_outgoing.Name, read.Offset, _outgoing.Slice(read.Offset, read.MaxBytes));
+        return new SlotChunk(_outgoing.Id, read.Offset, _outgoing.Slice(read.Offset, read.MaxBytes));
     }
 
     private StepResult InstallChunk(SlotChunk chunk, int version)
     {
-        var name = chunk.Copy;
-        if (name.Move <= _lastConcludedMove || name.Version > version || name.Length > SlotCopy.MaxBytes)
+        var copyId = chunk.Copy;
+        if (copyId.Move <= _lastConcludedMove || copyId.Version > version || copyId.Length > SlotCopy.MaxBytes)
         {
             return new StepResult(false);
         }
 
         // Never replace a complete copy, because the map may already have committed the move based on it.
-        if (chunk.Offset == 0 && _incoming?.Name != name && !HasCopyOf(name.Move))
+        if (chunk.Offset == 0 && _incoming?.Id != copyId && !HasCopyOf(copyId.Move))
         {
-            _incoming = new SlotCopy(name);
+            _incoming = new SlotCopy(copyId);
         }
 
-        if (_incoming?.Name == name && _incoming.Bytes.Length == chunk.Offset && chunk.Offset < name.Length)
+        if (_incoming?.Id == copyId && _incoming.Bytes.Length == chunk.Offset && chunk.Offset < copyId.Length)
         {
             _incoming.Add(chunk.Bytes.Span);
         }
 
-        return new StepResult(HasCopyOf(name.Move), _incoming?.Name == name ? _incoming.Bytes.Length : 0);
+        return new StepResult(HasCopyOf(copyId.Move), _incoming?.Id == copyId ? _incoming.Bytes.Length : 0);
     }
 
-    private bool HasCopyOf(long move) => _incoming?.Name.Move == move && _incoming.IsComplete;
+    private bool HasCopyOf(long move) => _incoming?.Id.Move == move && _incoming.IsComplete;
 
     private bool Conclude(ConcludeMove conclude, in Command command)
     {

@@ -12,7 +12,7 @@ internal sealed partial class PartitionMachine
 
     public IStateMachineSnapshot TakeSnapshot()
     {
-        var header = new Header(_isOpen, _members, _lastConcludedMove, _frozen, _incoming?.Name, _incoming?.Bytes.Length ?? 0);
+        var header = new Header(_isOpen, _members, _lastConcludedMove, _frozen, _incoming?.Id, _incoming?.Bytes.Length ?? 0);
         List<ReadOnlyMemory<byte>> blocks = [PartitionJson.Write(header)];
         for (var offset = 0; offset < header.Taken; offset += BlockBytes)
         {
@@ -57,7 +57,7 @@ internal sealed partial class PartitionMachine
             if (_header is null)
             {
                 _header = PartitionJson.Read<Header>(block);
-                _incoming = _header.Incoming is { } name ? new SlotCopy(name) : null;
+                _incoming = _header.Incoming is { } copyId ? new SlotCopy(copyId) : null;
             }
             else if (_incoming?.Bytes.Length < _header.Taken)
             {

@@ -57,7 +57,7 @@ internal sealed partial class PartitionMachine
             RunTimedCommand timed => ApplyTo(timed.Slot, command with { Bytes = timed.Bytes }),
             OpenPartition open => PartitionJson.Write(new StepResult(Open(open))),
             FreezeSlots freeze => PartitionJson.Write(new StepResult(Freeze(freeze, command))),
-            InstallSlotChunk take => PartitionJson.Write(InstallChunk(take.Chunk, command.Version)),
+            InstallSlotChunk install => PartitionJson.Write(InstallChunk(install.Chunk, command.Version)),
             ConcludeMove conclude => PartitionJson.Write(new StepResult(Conclude(conclude, command))),
             _ => SlotEnvelope.Refusal,
         };

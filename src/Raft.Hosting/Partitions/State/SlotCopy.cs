@@ -10,23 +10,23 @@ namespace Raft.Partitions.State;
 /// A complete or partial serialized copy of the slots that are moving between partitions: the blocks of their snapshot, each
 /// prefixed with its length.
 /// </summary>
-internal sealed class SlotCopy(SlotCopyId name, ArrayBufferWriter<byte> bytes)
+internal sealed class SlotCopy(SlotCopyId id, ArrayBufferWriter<byte> bytes)
 {
     public const int MaxBytes = 256 * 1024 * 1024;
 
-    public SlotCopy(SlotCopyId name)
-        : this(name, new ArrayBufferWriter<byte>())
+    public SlotCopy(SlotCopyId id)
+        : this(id, new ArrayBufferWriter<byte>())
     {
     }
 
-    public SlotCopyId Name => name;
+    public SlotCopyId Id => id;
 
     /// <summary>
     /// The bytes received so far. They are append-only, so a snapshot can read them while later commands are applied.
     /// </summary>
     public ReadOnlyMemory<byte> Bytes => bytes.WrittenMemory;
 
-    public bool IsComplete => Bytes.Length == name.Length && HashOf(Bytes.Span) == name.Hash;
+    public bool IsComplete => Bytes.Length == id.Length && HashOf(Bytes.Span) == id.Hash;
 
     public static SlotCopy Of(SlotSnapshot snapshot, long move, int version)
     {

@@ -42,8 +42,8 @@ internal sealed class SlotFeeds(Func<ChangeFeed, IStateMachine> factory, long ma
     /// </summary>
     public IRaftReply Read(IStateMachine machine, ReadSlotChanges read)
     {
-        var feed = _feeds.TryGetValue(machine, out var own)
-            ? own
+        var feed = _feeds.TryGetValue(machine, out var found)
+            ? found
             : throw new InvalidOperationException("the slot's state machine has no change feed");
         var changes = new List<KeyChange>();
 

@@ -47,7 +47,7 @@ internal static unsafe class ChecksumVfs
         vfs->FileBytes = ShimOffset + sizeof(Shim);
         vfs->Name = Marshal.StringToCoTaskMemUTF8(Name);
         vfs->Open = &Open;
-        if (sqlite3_vfs_register(vfs, createDefault: 0) is not raw.SQLITE_OK and var code)
+        if (sqlite3_vfs_register(vfs, makeDefault: 0) is not raw.SQLITE_OK and var code)
         {
             throw new IOException($"Failed to register the VFS {Name} (SQLite error {code}).");
         }

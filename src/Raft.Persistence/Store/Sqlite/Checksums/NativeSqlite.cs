@@ -14,7 +14,7 @@ internal static unsafe class NativeSqlite
 
     [DllImport(Library, CallingConvention = CallingConvention.Cdecl)]
     [DefaultDllImportSearchPaths(SearchPath)]
-    public static extern int sqlite3_vfs_register(Vfs* vfs, int createDefault);
+    public static extern int sqlite3_vfs_register(Vfs* vfs, int makeDefault);
 
     [DllImport(Library, CallingConvention = CallingConvention.Cdecl)]
     [DefaultDllImportSearchPaths(SearchPath)]
