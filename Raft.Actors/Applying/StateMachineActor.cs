@@ -174,7 +174,8 @@ internal sealed partial class StateMachineActor(
                 var response = _responses[index - _lastApplied - 1] ?? Complete(entry, _batch.Results[nextResult++]);
                 if (nextReply < committed.Replies.Length && committed.Replies[nextReply].Index == index)
                 {
-                    committed.Replies[nextReply].Client.Tell(GetFilterRejection(entry) ?? _decoder.DecodeResponse(response, entry));
+                    committed.Replies[nextReply].Client.Tell(
+                        GetFilterRejection(entry) ?? _decoder.DecodeResponse(response, entry));
                     nextReply++;
                 }
             }

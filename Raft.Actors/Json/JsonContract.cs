@@ -116,7 +116,8 @@ internal sealed class JsonContract
         var info = GetTypeInfo(type);
         (Type Type, string Path)[] parts =
         [
-            .. (info.PolymorphismOptions?.DerivedTypes ?? []).Select(static derived => (derived.DerivedType, derived.DerivedType.ToString())),
+            .. (info.PolymorphismOptions?.DerivedTypes ?? []).Select(
+                static derived => (derived.DerivedType, derived.DerivedType.ToString())),
             .. info.Properties.Select(property => (property.PropertyType, $"{type}.{property.Name}")),
             .. new[] { info.KeyType, info.ElementType, Nullable.GetUnderlyingType(type) }.OfType<Type>()
                 .Select(part => (part, path)),

@@ -80,7 +80,8 @@ internal static class ConfigurationRules
         var existing = current.Find(id);
         var promotes = asVoter && existing is not { Suffrage: Suffrage.Voter };
         return existing is null ? new ConfigurationStep(current.With(new Server(id, address, Suffrage.Nonvoter)), promotes, null)
-            : existing.Address != address ? new ConfigurationStep(current.With(existing with { Address = address }), promotes, null)
+            : existing.Address != address
+                ? new ConfigurationStep(current.With(existing with { Address = address }), promotes, null)
             : new ConfigurationStep(null, promotes, null);
     }
 

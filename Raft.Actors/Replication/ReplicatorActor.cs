@@ -307,7 +307,8 @@ internal sealed class ReplicatorActor : UntypedActor, IWithTimers
         // Cap the commit index, so that a follower cannot apply a skipped entry before it has received the skip.
         var commitIndex = SkippedEntries.GetApplyLimit(_skips, previous + entries.Length, _commitIndex);
         var message = new AppendEntries(_link.Header, sequence, previous, previousTerm, entries, commitIndex);
-        _link.Peer.Tell(Traces.LastTraceParent(entries) is { } traceParent ? message with { TraceParent = traceParent } : message, Self);
+        _link.Peer.Tell(
+            Traces.LastTraceParent(entries) is { } traceParent ? message with { TraceParent = traceParent } : message, Self);
         if (!Timers.IsTimerActive(Tick.ResponseDeadline))
         {
             Timers.StartSingleTimer(Tick.ResponseDeadline, Tick.ResponseDeadline, _settings.ResponseTimeout);

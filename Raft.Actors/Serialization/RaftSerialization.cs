@@ -48,7 +48,8 @@ internal static class RaftSerialization
         object read;
         try
         {
-            read = system.Serialization.Deserialize(serializer.ToBinary(sample), serializer.Identifier, serializer.Manifest(sample));
+            read = system.Serialization.Deserialize(
+                serializer.ToBinary(sample), serializer.Identifier, serializer.Manifest(sample));
         }
         catch (Exception exception)
         {

@@ -82,7 +82,9 @@ internal sealed class CompactionPlanner(int maxEventsPerDelete)
     /// backlog; otherwise the journal could grow without bound (found by a randomized test, seed 330003659).
     /// </remarks>
     public long? NextDeleteTo(long belowIndex) =>
-        CountDeletableSlices(belowIndex) is > 0 and var deletable ? _slices[(deletable - 1) / BacklogDivisor].LastSequenceNr : null;
+        CountDeletableSlices(belowIndex) is > 0 and var deletable
+            ? _slices[(deletable - 1) / BacklogDivisor].LastSequenceNr
+            : null;
 
     /// <summary>
     /// Returns the highest journal sequence number up to which events can be deleted if no trailing entries are kept, or 0 if
@@ -104,7 +106,8 @@ internal sealed class CompactionPlanner(int maxEventsPerDelete)
     private int CountDeletableSlices(long belowIndex)
     {
         var deletable = 0;
-        while (deletable < _slices.Count && _slices[deletable].LastIndex < belowIndex && _slices[deletable].LastSequenceNr < CompletedSequenceNr)
+        while (deletable < _slices.Count && _slices[deletable].LastIndex < belowIndex
+            && _slices[deletable].LastSequenceNr < CompletedSequenceNr)
         {
             deletable++;
         }
@@ -118,7 +121,8 @@ internal sealed class CompactionPlanner(int maxEventsPerDelete)
         for (var i = 0; i < _slices.Count / 2; i++)
         {
             var (earlier, later) = (_slices[2 * i], _slices[(2 * i) + 1]);
-            _slices[i] = new Slice(later.LastSequenceNr, Math.Max(earlier.LastIndex, later.LastIndex), earlier.Events + later.Events);
+            _slices[i] = new Slice(
+                later.LastSequenceNr, Math.Max(earlier.LastIndex, later.LastIndex), earlier.Events + later.Events);
         }
 
         _slices.RemoveRange(_slices.Count / 2, _slices.Count - (_slices.Count / 2));

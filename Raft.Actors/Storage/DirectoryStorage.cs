@@ -222,7 +222,8 @@ internal sealed class DirectoryStorage : GroupStorage
             when (exception is IOException or UnauthorizedAccessException or DbException or InvalidDataException)
         {
             throw new RaftConfigurationException(
-                $"{Location} could not be converted ({exception.Message.TrimEnd('.')}); no data was lost: run the command again, or "
+                $"{Location} could not be converted ({exception.Message.TrimEnd('.')}); no data was lost: run the "
+                    + $"command again, or "
                 + $"start the server",
                 exception);
         }

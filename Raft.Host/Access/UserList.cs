@@ -34,7 +34,8 @@ internal sealed class UserList(ImmutableArray<User> users)
     public static UserList Create(Config config)
     {
         var section = config.GetConfig(Section);
-        return new UserList([.. (section is null ? [] : section.AsEnumerable()).Select(static entry => Read(entry.Key, entry.Value))]);
+        return new UserList(
+            [.. (section is null ? [] : section.AsEnumerable()).Select(static entry => Read(entry.Key, entry.Value))]);
     }
 
     /// <summary>Returns the user that owns a token, or null.</summary>

@@ -24,7 +24,8 @@ internal static class CertificatesCommand
             "--authority", "Store the certificate authority's private key in this separate directory");
         var servers = CommandHelpers.NonEmpty<string[]>("--servers", "n1=HOST,n2=HOST+ADDRESS,...");
         var clients = CommandHelpers.NonEmpty<string[]>("--clients", "app=HOST,...");
-        var groups = CommandHelpers.NonEmpty<string[]>("--group", "The groups that the certificates are valid for: kv,locks,... Default: kv");
+        var groups = CommandHelpers.NonEmpty<string[]>(
+            "--group", "The groups that the certificates are valid for: kv,locks,... Default: kv");
         var days = CommandHelpers.Number("--days", $"Validity period in days. Default: {DefaultDays}", 1, 3650);
         var renew = new Option<bool>("--renew")
         {

@@ -90,7 +90,8 @@ internal static class RecoverCommand
                     var other => throw new ArgumentException($"the suffrage '{other}' is unknown, use voter or nonvoter"),
                 }))]);
         }
-        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException or JsonException or ArgumentException)
+        catch (Exception exception)
+            when (exception is IOException or UnauthorizedAccessException or JsonException or ArgumentException)
         {
             throw new RaftConfigurationException($"the file '{file}': {exception.Message}", exception);
         }

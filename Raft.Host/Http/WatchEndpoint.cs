@@ -155,7 +155,8 @@ internal sealed class WatchEndpoint(
             {
                 case FillResult.Written:
                     break;
-                case FillResult.NoChanges when await Task.WhenAny(moreAvailable, Task.Delay(settings.WatchKeepAlive, end)) == moreAvailable:
+                case FillResult.NoChanges
+                    when await Task.WhenAny(moreAvailable, Task.Delay(settings.WatchKeepAlive, end)) == moreAvailable:
                     hadLeader = true;
                     continue;
                 case FillResult.NoChanges:
@@ -196,7 +197,8 @@ internal sealed class WatchEndpoint(
     private FillResult Fill(PipeWriter output, Watcher watcher, out Task moreAvailable)
     {
         var changes = new List<KeyChange>();
-        var state = feed.Take(watcher.From, watcher.Prefix, ChangeEventWriter.ChunkBytes, changes, out moreAvailable, out var next);
+        var state = feed.Take(
+            watcher.From, watcher.Prefix, ChangeEventWriter.ChunkBytes, changes, out moreAvailable, out var next);
         if (state == FeedState.Compacted)
         {
             return FillResult.Compacted;

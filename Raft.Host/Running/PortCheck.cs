@@ -26,7 +26,8 @@ internal static class PortCheck
         }
         catch (Exception exception) when (exception is SocketException or ArgumentException or IndexOutOfRangeException)
         {
-            throw new HostStartException($"the host name '{host}' ({setting}) cannot be resolved: {exception.Message}", exception);
+            throw new HostStartException(
+                $"the host name '{host}' ({setting}) cannot be resolved: {exception.Message}", exception);
         }
 
         RequireFree(address, port, setting);
@@ -53,7 +54,8 @@ internal static class PortCheck
         }
         catch (SocketException exception)
         {
-            throw new HostStartException($"cannot listen on port {port} of {address} ({setting}): {exception.Message}", exception);
+            throw new HostStartException(
+                $"cannot listen on port {port} of {address} ({setting}): {exception.Message}", exception);
         }
     }
 }

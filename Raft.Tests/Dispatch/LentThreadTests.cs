@@ -85,7 +85,8 @@ public sealed class LentThreadTests
 
     private static ActionRunnable Work(Action? work = null) => new(work ?? (static () => { }));
 
-    private sealed class FakeDedicatedThreads(string name, TimeSpan? borrowTime, ConcurrentQueue<string> steps) : IDedicatedThreads
+    private sealed class FakeDedicatedThreads(string name, TimeSpan? borrowTime, ConcurrentQueue<string> steps)
+        : IDedicatedThreads
     {
         public TimeSpan? BorrowTime => borrowTime;
 

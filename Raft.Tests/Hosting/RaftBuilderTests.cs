@@ -277,7 +277,8 @@ public sealed class RaftBuilderTests : IDisposable
 
         var report = await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync();
 
-        Assert.Equal(["raft-locks-ready"], report.Entries.Where(static entry => entry.Value.Status != HealthStatus.Healthy).Select(
+        Assert.Equal(
+            ["raft-locks-ready"], report.Entries.Where(static entry => entry.Value.Status != HealthStatus.Healthy).Select(
             static entry => entry.Key));
     }
 

@@ -186,7 +186,8 @@ public abstract class GroupTest : IDisposable
         var receiverStatus = await StatusOf(receiver);
         return new PeerHeader(ProtocolVersion.Current, "test", from, receiver.Id, term)
         {
-            Identity = new PeerIdentity(receiverStatus.Identity, receiverStatus.Configuration.Find(from)?.Journal ?? default, receiverStatus.Journal),
+            Identity = new PeerIdentity(
+                receiverStatus.Identity, receiverStatus.Configuration.Find(from)?.Journal ?? default, receiverStatus.Journal),
         };
     }
 

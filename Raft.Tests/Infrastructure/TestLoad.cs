@@ -38,7 +38,8 @@ public sealed class TestLoad
         for (var number = 0; !_isStopping; number++)
         {
             var servers = _servers();
-            var server = servers.FirstOrDefault(candidate => candidate.Id == leader) ?? servers[(writer + number) % servers.Length];
+            var server = servers.FirstOrDefault(candidate => candidate.Id == leader)
+                ?? servers[(writer + number) % servers.Length];
             var request = new TrackedRequest(_system, server, $"w{writer}.{number}");
             _sent.Enqueue(request);
             server.Supervisor.Tell(new Apply(GroupTest.Bytes(request.Command)), request);

@@ -47,7 +47,8 @@ public sealed class StateMachineIdentityTests(ITestOutputHelper output) : Integr
     {
         var (leader, _, _) = await StartThree();
 
-        var status = await AwaitStatus(leader, static current => current.Followers.All(static follower => follower.Build is not null));
+        var status = await AwaitStatus(
+            leader, static current => current.Followers.All(static follower => follower.Build is not null));
 
         Assert.All(status.Followers, follower => Assert.Equal(status.Build, follower.Build));
         Assert.StartsWith("Raft.Tests ", status.Build!.Build, StringComparison.Ordinal);

@@ -151,7 +151,8 @@ public sealed class PeerFilterTests
     [InlineData(1, 0, false, false)]
     [InlineData(1, 0, true, true)]
     [InlineData(1, 1, false, true)]
-    public void Sender_with_another_group_kind_is_rejected(byte localKind, byte senderKind, bool hasGroupIdentity, bool isAccepted)
+    public void Sender_with_another_group_kind_is_rejected(
+        byte localKind, byte senderKind, bool hasGroupIdentity, bool isAccepted)
     {
         var header = ValidHeader with { Identity = ValidHeader.Identity! with { Kind = (GroupKind)senderKind } };
         var entries = new AppendEntries(header, 1, 0, 0, [], 0);

@@ -43,7 +43,9 @@ internal sealed record HostOptions
     /// for example to test the build in the container image (<c>.ci/image</c>).
     /// </summary>
     public static string CurrentBuild { get; } =
-        System.Environment.GetEnvironmentVariable("RAFT_TEST_HOST") is { Length: > 0 } directory ? directory : AppContext.BaseDirectory;
+        System.Environment.GetEnvironmentVariable("RAFT_TEST_HOST") is { Length: > 0 } directory
+            ? directory
+            : AppContext.BaseDirectory;
 
     /// <summary>The directory that contains the host's assemblies.</summary>
     public string ProgramDirectory { get; init; } = CurrentBuild;

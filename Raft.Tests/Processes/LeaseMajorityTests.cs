@@ -42,7 +42,8 @@ public sealed class LeaseMajorityTests(ITestOutputHelper output)
                 var others = members.Remove(leader).Shuffle().ToArray();
                 HostProcess[] minority = cut % 2 == 1 ? [leader, others[0]] : others[..2];
                 var majority = members.Except(minority).ToArray();
-                var incarnations = members.ToDictionary(static member => member, static member => LastValue(member, "incarnation"));
+                var incarnations = members.ToDictionary(
+                    static member => member, static member => LastValue(member, "incarnation"));
                 foreach (var (one, other) in minority.SelectMany(one => majority.Select(other => (Number(one), Number(other)))))
                 {
                     network.Cut(one, other);

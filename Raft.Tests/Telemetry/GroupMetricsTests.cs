@@ -29,7 +29,8 @@ public sealed class GroupMetricsTests
         var survivors = group.Servers.Where(server => server != first).Order().ToArray();
         Assert.Equal(
             survivors,
-            after.Where(static measured => measured.Name == "raft.leader.changes").Select(static measured => measured.Tags["server"]).Order());
+            after.Where(static measured => measured.Name == "raft.leader.changes")
+                .Select(static measured => measured.Tags["server"]).Order());
         var won = Assert.Single(after, static measured => measured.Name == "raft.elections" && measured.Tags["result"] == "won");
         Assert.Equal(group.Leader, won.Tags["server"]);
     }
@@ -62,7 +63,8 @@ public sealed class GroupMetricsTests
 
             group.WaitForAgreement();
             group.TakeSnapshot(group.Leader);
-            Assert.Single(recorder.All, static measured => measured.Name == "raft.snapshot.duration" && measured.Tags["activity"] == "take");
+            Assert.Single(recorder.All, static measured => measured.Name == "raft.snapshot.duration"
+                && measured.Tags["activity"] == "take");
             return [.. recorder.All];
         }
     }

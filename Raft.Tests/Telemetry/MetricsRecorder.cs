@@ -39,7 +39,8 @@ internal sealed class MetricsRecorder : IDisposable
     }
 
     /// <summary>The instruments, sorted by name.</summary>
-    public IReadOnlyList<Instrument> Instruments => [.. _instruments.OrderBy(static instrument => instrument.Name, StringComparer.Ordinal)];
+    public IReadOnlyList<Instrument> Instruments =>
+        [.. _instruments.OrderBy(static instrument => instrument.Name, StringComparer.Ordinal)];
 
     /// <summary>The counter and histogram measurements recorded so far.</summary>
     public IReadOnlyList<Measured> All

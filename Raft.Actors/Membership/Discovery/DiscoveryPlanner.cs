@@ -83,7 +83,9 @@ internal static class DiscoveryPlanner
             .OrderBy(static server => server.Id.Value, StringComparer.Ordinal)
             .ToList();
         var request = (MembershipRequest?)PlanMove(current.Configuration, trusted)
-            ?? (FindForeignServer(current.Configuration, discovered) is null ? PlanJoin(policy, current.Configuration, trusted) : null)
+            ?? (FindForeignServer(current.Configuration, discovered) is null
+                ? PlanJoin(policy, current.Configuration, trusted)
+                : null)
             ?? (MembershipRequest?)PlanPromotion(policy, current.Configuration, contacts, healthyWithin)
             ?? PlanRemoval(policy, self, current.Configuration, discovered, contacts, healthyWithin);
         return request is null ? null : request with { PreviousIndex = current.Index };
@@ -113,7 +115,8 @@ internal static class DiscoveryPlanner
     /// was removed from this one. Neither is a server that gave its bootstrap vote to a non-member, because it may be about
     /// to join another group.
     /// </summary>
-    private static MembershipRequest? PlanJoin(DiscoveryPolicy policy, Configuration configuration, List<DiscoveredServer> discovered) =>
+    private static MembershipRequest? PlanJoin(
+        DiscoveryPolicy policy, Configuration configuration, List<DiscoveredServer> discovered) =>
         policy.JoinAs == JoinPolicy.None ? null : discovered
             .Where(server => server.IsEmpty
                 && (server.BootstrapVotedFor.IsNone || configuration.Contains(server.BootstrapVotedFor))

@@ -281,7 +281,8 @@ internal sealed class ProposalQueue(AdmissionSettings settings, ServerMetrics? m
 
     private static bool IsWithinShare(AdmissionUsage? senderUsage, AdmissionUsage totalUsage, int maxCount, long maxBytes) =>
         senderUsage is null or { Count: 0 }
-        || (senderUsage.Count < (long)FairShareFactor * (maxCount - totalUsage.Count) && senderUsage.Bytes / FairShareFactor <= maxBytes - totalUsage.Bytes);
+        || (senderUsage.Count < (long)FairShareFactor * (maxCount - totalUsage.Count)
+            && senderUsage.Bytes / FairShareFactor <= maxBytes - totalUsage.Bytes);
 
     private bool Fits(Proposal proposal) => Fits(_inFlight, proposal, settings.MaxCommandsInFlight, settings.MaxBytesInFlight);
 

@@ -85,7 +85,8 @@ public sealed class ImportedOffsetTests : IAsyncLifetime, IDisposable
         Assert.Equal(new Checkpoint(3, offset), recovered.OfType<Checkpoint>().Last());
         Assert.Equal(
             Enumerable.Range(4, 100),
-            await target.ToListAsync(target.Queries.CurrentEventsByTag(Tag, offset).Select(static envelope => (int)envelope.SequenceNr)));
+            await target.ToListAsync(
+                target.Queries.CurrentEventsByTag(Tag, offset).Select(static envelope => (int)envelope.SequenceNr)));
         Assert.Equal(offset, await JournalImport.CarryOverAsync(target.System, report, projection));
         Assert.Equal(recovered, await target.RecoverAsync("projection"));
 

@@ -38,7 +38,8 @@ public sealed class FailoverTests(EntityGroup group) : IClassFixture<EntityGroup
         await EntityGroup.EventuallyAsync(() => seen.Count >= 4 * 8 * 20 || projection.IsCompleted);
 
         Assert.Null(projection.Exception);
-        Assert.Equal(Enumerable.Range(1, 640).Select(static at => Offset.Sequence(at)), seen.Select(static envelope => envelope.Offset));
+        Assert.Equal(
+            Enumerable.Range(1, 640).Select(static at => Offset.Sequence(at)), seen.Select(static envelope => envelope.Offset));
         Assert.All(
             seen.GroupBy(static envelope => envelope.PersistenceId, static envelope => (int)envelope.SequenceNr),
             static numbers => Assert.Equal(Enumerable.Range(1, 80), numbers));

@@ -38,7 +38,8 @@ internal sealed class PartitionEndpoints(PartitionClient client, EndpointSetting
     private static int ParsePartitionId(string? text, string description) =>
         int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number)
             ? number
-            : throw new RequestRefusedException(StatusCodes.Status400BadRequest, $"{description} must name a partition, such as 7");
+            : throw new RequestRefusedException(
+                StatusCodes.Status400BadRequest, $"{description} must name a partition, such as 7");
 
     private static object ShowReshaping(PartitionMap map) => new
     {
@@ -76,7 +77,8 @@ internal sealed class PartitionEndpoints(PartitionClient client, EndpointSetting
     private Task SplitAsync(HttpContext context)
     {
         _ = Allow(context);
-        return RespondAsync(context, client.SplitAsync(ParsePartitionId(IdOf(context), "the path"), context.RequestAborted), ShowReshaping);
+        return RespondAsync(
+            context, client.SplitAsync(ParsePartitionId(IdOf(context), "the path"), context.RequestAborted), ShowReshaping);
     }
 
     private Task MergeAsync(HttpContext context)
@@ -88,7 +90,8 @@ internal sealed class PartitionEndpoints(PartitionClient client, EndpointSetting
 
     private Task VerifyAsync(HttpContext context) => RespondAsync(
         context,
-        client.VerifyReplicasAsync(ParsePartitionId(IdOf(context), "the path"), VerifyEndpoints.SourceOf(context), context.RequestAborted),
+        client.VerifyReplicasAsync(
+            ParsePartitionId(IdOf(context), "the path"), VerifyEndpoints.SourceOf(context), context.RequestAborted),
         VerifyEndpoints.Show);
 
     private Task CancelAsync(HttpContext context)

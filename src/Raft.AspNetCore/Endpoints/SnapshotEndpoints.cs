@@ -205,7 +205,8 @@ internal sealed partial class SnapshotEndpoints(RaftGateway gateway, EndpointSet
         {
             throw Refused(
                 $"the snapshot belongs to a different group that is also named '{head.Group}' (identity "
-                + $"{content.Configuration.Identity}; this group's is {localIdentity}); to import it anyway, add ?from={head.Group}");
+                + $"{content.Configuration.Identity}; this group's is {localIdentity}); to import it anyway, add "
+                + $"?from={head.Group}");
         }
 
         await CheckVersionAsync(content, aborted);
@@ -252,7 +253,9 @@ internal sealed partial class SnapshotEndpoints(RaftGateway gateway, EndpointSet
         }
 
         var (status, _) = await gateway.StatusAsync(Deadline.After(settings.RequestTimeout), aborted);
-        return status is { Identity: { IsNone: false } localIdentity } && localIdentity != snapshotIdentity ? localIdentity : null;
+        return status is { Identity: { IsNone: false } localIdentity } && localIdentity != snapshotIdentity
+            ? localIdentity
+            : null;
     }
 
     private async Task<GatewayResponse> SendAsync(Stream body, SnapshotDescriptor content, CancellationToken aborted)

@@ -76,14 +76,16 @@ internal sealed class LeaseClients : IExtension
             // one. The runtime's address is unique, because servers connect to it. Without remoting, two actor systems cannot
             // be distinguished, so no address is used.
             var runtime = RaftRuntime.Of(_system);
-            var settings = group.ToSettings($"{localAddress} {((ExtendedActorSystem)runtime.ActorSystem).Provider.DefaultAddress}");
+            var settings = group.ToSettings(
+                $"{localAddress} {((ExtendedActorSystem)runtime.ActorSystem).Provider.DefaultAddress}");
             return runtime.CreateLockClient(
                 _system.Provider.DefaultAddress.HasGlobalScope ? settings : settings with { Address = null });
         }
 
         var client = RaftClient.Start(
             _system,
-            new RaftClientSettings { Group = group.Name, Contacts = group.ContactsFrom(localAddress), Timeout = group.OperationTimeout },
+            new RaftClientSettings { Group = group.Name, Contacts = group.ContactsFrom(
+                localAddress), Timeout = group.OperationTimeout },
             string.Create(CultureInfo.InvariantCulture, $"raft-leases-{group.Name}-{number}"));
         return new CoordinationClient(client, group.ToSettings(localAddress));
     }

@@ -80,7 +80,9 @@ internal sealed record LocalServer(int Port, string? TemporaryDirectory)
 
     private string SectionOf(string group, Config userConfig)
     {
-        var groupConfig = GroupSections.Sections(userConfig).ContainsKey(group) ? GroupSections.ForGroup(userConfig, group) : userConfig;
+        var groupConfig = GroupSections.Sections(userConfig).ContainsKey(group)
+            ? GroupSections.ForGroup(userConfig, group)
+            : userConfig;
         var storage = TemporaryDirectory is null ? string.Empty : $$"""
             storage { provider = files, journal = auto, connection-string = "", directory = {{Quote(TemporaryDirectory)}} }
             journal.plugin = ""

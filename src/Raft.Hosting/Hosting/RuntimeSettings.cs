@@ -47,10 +47,12 @@ internal sealed class RuntimeSettings
         WithSettingPaths(() =>
         {
             Local = builder.UsesTemporaryServer ? LocalServer.Temporary()
-                : isDevelopment && application is null && !LocalServer.IsConfigured(userConfig) ? LocalServer.Development(userConfig)
+                : isDevelopment && application is null && !LocalServer.IsConfigured(userConfig)
+                    ? LocalServer.Development(userConfig)
                 : null;
             RaftSettings.Check(
-                Local is not null || application is not null || LocalServer.IsConfigured(userConfig), "raft.server-id", string.Empty,
+                Local is not null || application is not null || LocalServer.IsConfigured(userConfig), "raft.server-id",
+                string.Empty,
                 "no server is configured; set it and raft.servers. Only a host in the Development environment needs neither");
             Config = Complete(Local?.Apply(userConfig, builder.Groups.Select(static one => one.Name)) ?? userConfig, reference);
             Validate();
@@ -135,7 +137,8 @@ internal sealed class RuntimeSettings
 
     private Config Complete(Config userConfig, Config reference)
     {
-        var types = userConfig.GetStringList("raft.types", []).Concat(Builder.Types.Select(static one => one.AssemblyQualifiedName!));
+        var types = userConfig.GetStringList("raft.types", []).Concat(
+            Builder.Types.Select(static one => one.AssemblyQualifiedName!));
 
         // Put all group sections in one HOCON document, because each section lookup merges every fallback again.
         var sections = string.Join('\n', Builder.Groups.Select(group => SectionOf(group, userConfig)));

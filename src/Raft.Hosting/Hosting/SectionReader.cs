@@ -80,7 +80,8 @@ internal sealed partial class SectionReader(
             section.Path, $"{ConfigurationPath.GetParentPath(section.Path)}:{Pascal(setting.New[prefix.Length..])}"))
         .FirstOrDefault();
 
-    private static IEnumerable<IConfigurationSection> Children(IConfigurationSection section) => string.IsNullOrEmpty(section.Value)
+    private static IEnumerable<IConfigurationSection> Children(IConfigurationSection section) => string.IsNullOrEmpty(
+        section.Value)
         ? section.GetChildren()
         : throw new RaftConfigurationException($"{section.Path} is a section and takes no value; set the keys below it");
 
@@ -205,7 +206,8 @@ internal sealed partial class SectionReader(
         string[] fields = ["Id", "Address", "Suffrage"];
         return section.GetChildren().FirstOrDefault(field => !fields.Any(known => HasKey(field, known))) is { } unknown
             ? throw UnknownKey(unknown, fields)
-            : Server(section, section["Id"] ?? section.Key, section.Value ?? section["Address"], section["Suffrage"]?.ToLowerInvariant());
+            : Server(section, section["Id"] ?? section.Key, section.Value
+                ?? section["Address"], section["Suffrage"]?.ToLowerInvariant());
     }
 
     private string Server(IConfigurationSection section, string id, string? address, string? suffrage = null)

@@ -110,7 +110,8 @@ internal sealed class PendingEntityWrite : INoSerializationVerificationNeeded
     /// </summary>
     public void Respond(RaftPersistenceException? failure, IActorRef journal, EntityMetrics metrics)
     {
-        Actor.Tell(failure is null ? WriteMessagesSuccessful.Instance : new WriteMessagesFailed(failure, _atomicWrites.Count), journal);
+        Actor.Tell(
+            failure is null ? WriteMessagesSuccessful.Instance : new WriteMessagesFailed(failure, _atomicWrites.Count), journal);
         var index = 0;
         for (var next = 0; next < _envelopes.Count; next++)
         {

@@ -154,7 +154,8 @@ public static class EntityBackup
         }
 
         Task<RestoreProgress[]> SendToAllAsync(long after) => Task.WhenAll(groups.All.Select(client =>
-            client.ApplyAsync<RestoreProgress>(new RestoreItems(backups[client].Id, after, [], [], [], -1), null, cancellationToken)));
+            client.ApplyAsync<RestoreProgress>(
+                new RestoreItems(backups[client].Id, after, [], [], [], -1), null, cancellationToken)));
     }
 
     /// <summary>

@@ -57,7 +57,8 @@ internal static class FloodCommand
                 + $"(garbage included), {result.HeapAfter / MiB:0} after; working set at its peak "
                 + $"{result.WorkingSetPeak / MiB:0} MiB");
         Print(
-            $"longest time a follower had no contact with the leader: {gapDuringFlood:0} ms during the flood, {gapBeforeFlood:0} ms before it "
+            $"longest time a follower had no contact with the leader: {gapDuringFlood:0} ms during the flood, "
+                + $"{gapBeforeFlood:0} ms before it "
                 + $"(heartbeats are 100 ms apart)");
         Print($"afterwards it is {after.Role} in term {after.Term} ({before.Role} in term {before.Term} before)");
         var health = WorkloadResult.Decode(await leader.AskAsync("run 64 256 3"));

@@ -38,7 +38,8 @@ public class EntityLogBenchmarks
             var data = new EventData(_number, DateTime.UtcNow.Ticks, 4, string.Empty, string.Empty, BenchmarkEntity.Payload, []);
             foreach (var batch in _entities.Chunk(100))
             {
-                var append = new AppendEvents([.. batch.Select(entity => new EntityWrite(entity.Name, entity.Writer, after, [data]))]);
+                var append = new AppendEvents(
+                    [.. batch.Select(entity => new EntityWrite(entity.Name, entity.Writer, after, [data]))]);
                 _log.Apply(new Command(++_index, 1, EntityCodec.Encode(append), null, default, 0));
             }
         }

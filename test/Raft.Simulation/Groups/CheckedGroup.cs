@@ -251,7 +251,9 @@ internal sealed class CheckedGroup
         {
             // A server refuses to open an on-disk state of a later version, so it may never receive the configuration that
             // names that version. Use the committed configuration's version as a lower bound.
-            var minVersion = _swarm.IsDurable && Rules.Configuration.Contains(server.Id) ? Rules.Configuration.StateMachineVersion : 0;
+            var minVersion = _swarm.IsDurable && Rules.Configuration.Contains(server.Id)
+                ? Rules.Configuration.StateMachineVersion
+                : 0;
             if (Observe(server) is { } seen && Math.Max(seen.Configuration.StateMachineVersion, minVersion) is var version
                 && version > server.SupportedVersion)
             {

@@ -86,7 +86,8 @@ internal sealed class EntityRules(Action<string> report)
         }
     }
 
-    private static string Format(IEnumerable<StoredEvent> events) => $"[{string.Join(' ', events.Select(stored => stored.Position))}]";
+    private static string Format(IEnumerable<StoredEvent> events) =>
+        $"[{string.Join(' ', events.Select(stored => stored.Position))}]";
 
     private static string Format(byte[] response) => EntityCodec.DecodeResult(response) switch
     {

@@ -110,7 +110,8 @@ internal sealed class LockRules(Action<string> report)
 
             // Count only grants made by the owner's own Acquire. A waiter that is granted the lock by another command finds
             // out only by sending Acquire again.
-            if (request is Acquire acquire && acquire.Owner == granted.Claim.Owner && _owners.TryGetValue(acquire.Owner, out var tenure))
+            if (request is Acquire acquire && acquire.Owner == granted.Claim.Owner && _owners.TryGetValue(
+                acquire.Owner, out var tenure))
             {
                 _owners[acquire.Owner] = tenure with { Grants = tenure.Grants + 1 };
             }

@@ -171,7 +171,8 @@ internal sealed class RegisterMachine(
     /// differ on purpose.
     /// </summary>
     public IStateMachineSnapshot WithDigest(IStateMachineSnapshot snapshot) => IsCanonical
-        ? new DigestSnapshot(snapshot, DigestOf(new(_registers.Where(static register => register.Key != PoisonKey).ToDictionary()), Locks))
+        ? new DigestSnapshot(
+            snapshot, DigestOf(new(_registers.Where(static register => register.Key != PoisonKey).ToDictionary()), Locks))
         : snapshot;
 
     public IStateMachineRestore BeginRestore() => new Restore(Locks?.BeginRestore(), (lastIndex, origin, registers) =>

@@ -50,7 +50,8 @@ internal static class PartitionSimulation
             seed, world.Trace.Hash, rules.Violations, world.Elapsed, world.Steps, state.Messages,
             (int)leaders.Sum(static leader => leader?.Term - 1 ?? 0), rules.Counts.GetValueOrDefault("crash"),
             rules.Counts.GetValueOrDefault("cut"), rules.Counts, leaders.Sum(static leader => leader?.CommitIndex ?? 0),
-            load.History.Count, load.History.Count(static operation => operation.Outcome == OperationOutcome.Done), world.Trace.Text);
+            load.History.Count, load.History.Count(static operation => operation.Outcome == OperationOutcome.Done),
+            world.Trace.Text);
 
         void Await(string failureMessage, Func<bool> condition)
         {

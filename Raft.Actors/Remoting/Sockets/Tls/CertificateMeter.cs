@@ -20,7 +20,8 @@ internal static class CertificateMeter
             + "earliest expiry.");
 
     /// <summary>The number of days until the first certificate expires; null if there are no certificates.</summary>
-    public static double? DaysLeft => Certificates.Keys.Select(static certificate => (double?)certificate.RemainingValidity.TotalDays).Min();
+    public static double? DaysLeft =>
+        Certificates.Keys.Select(static certificate => (double?)certificate.RemainingValidity.TotalDays).Min();
 
     public static void Add(LocalCertificate certificate) => Certificates[certificate] = true;
 

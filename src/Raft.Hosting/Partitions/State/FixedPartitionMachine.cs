@@ -68,7 +68,9 @@ internal sealed class FixedPartitionMachine(IDurableStateMachine state, PayloadC
         : SlotEnvelope.Refusal;
 
     public Func<object?>? BeginQuery(object query) =>
-        Unwrap(query) is { } innerQuery && state.BeginQuery(innerQuery) is { } work ? () => SlotEnvelope.WrapResult(work()) : null;
+        Unwrap(query) is { } innerQuery && state.BeginQuery(innerQuery) is { } work
+            ? () => SlotEnvelope.WrapResult(work())
+            : null;
 
     public void OnConfiguration(long index, Configuration configuration) =>
         _header = _header with { Members = Members.Of(index, configuration) };
