@@ -113,7 +113,7 @@ internal sealed partial class RaftNode
     private void PublishIntegrity()
     {
         var integrity = _machine.Integrity;
-        _state.Metrics.SetStatus(_reports.Integrity);
+        _state.Metrics.SetIntegrity(_reports.Integrity);
         _leader?.Followers.AnnounceTrust(integrity.IsTrusted);
         var changed = new IntegrityChanged(integrity.History, integrity.IsolationReason);
         if (changed != _reportedIntegrity)

@@ -59,7 +59,7 @@ internal static class JournalDirectory
         FilesOf(directory, JournalKind.Sql).Concat(FilesOf(directory, JournalKind.Segments)).Append(directory)
             .Select(FileOwner.Of).First();
 
-#pragma warning disable CA1308 // The settings write these names in small letters.
+#pragma warning disable CA1308 // Setting values are lowercase.
     /// <summary>Returns the name of a journal kind as it is written in <c>raft.storage.journal</c>.</summary>
     public static string NameOf(JournalKind kind) => kind.ToString().ToLowerInvariant();
 #pragma warning restore CA1308

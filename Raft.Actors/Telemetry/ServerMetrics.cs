@@ -126,7 +126,7 @@ internal sealed class ServerMetrics(string group, ServerId server)
 
         if (observation is SnapshotProgress progress)
         {
-            RecordObservation(progress);
+            RecordSnapshotProgress(progress);
         }
     }
 
@@ -137,7 +137,7 @@ internal sealed class ServerMetrics(string group, ServerId server)
     public void RecordRepair() => Instruments.Repairs.Add(1, _tags);
 
     /// <summary>Sets the integrity status that the gauges report.</summary>
-    public void SetStatus(IntegrityStatus integrity) => Integrity = integrity;
+    public void SetIntegrity(IntegrityStatus integrity) => Integrity = integrity;
 
     /// <summary>Sets the callback that reads the length of the node's current mailbox.</summary>
     public void SetMailboxLengthSource(Func<int> mailboxLength) => _mailboxLength = mailboxLength;
@@ -146,7 +146,7 @@ internal sealed class ServerMetrics(string group, ServerId server)
     public void RecordSnapshot(long bytes) => Snapshot = new SnapshotSample(bytes, Now);
 
     /// <summary>Sets the followers' replication progress for a term in which this server is the leader.</summary>
-    public void SetStatus(long term, ImmutableArray<FollowerSample> followers) =>
+    public void SetFollowers(long term, ImmutableArray<FollowerSample> followers) =>
         _followers = new FollowerSamples(term, followers);
 
     /// <summary>Buffers the count and latency of committed proposals until <see cref="OnMessageHandled"/> is called.</summary>
@@ -272,7 +272,7 @@ internal sealed class ServerMetrics(string group, ServerId server)
         _ => "unavailable",
     };
 
-    private void RecordObservation(SnapshotProgress progress)
+    private void RecordSnapshotProgress(SnapshotProgress progress)
     {
         switch (progress.Activity)
         {

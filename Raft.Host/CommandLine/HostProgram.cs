@@ -29,10 +29,10 @@ internal static class HostProgram
         yield return """
 
             HTTP: PUT, GET and DELETE /kv/{key}, GET /kv?prefix=, /locks/{name}, /members, /snapshots/latest,
-                  /status, /health/live, /health/ready; with several groups (raft.groups) each below /groups/NAME,
-                  which goes into --url too
+                  /status, /health/live, /health/ready. With several groups (raft.groups), each group is
+                  under /groups/NAME; include that prefix in --url.
 
-            Environment variables, which win over the files (not for dev):
+            Environment variables (they override the files; dev ignores them):
             """;
         foreach (var variable in EnvironmentOverrides.Table)
         {

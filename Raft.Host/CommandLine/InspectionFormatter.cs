@@ -119,7 +119,7 @@ internal static class InspectionFormatter
             }),
         };
 
-#pragma warning disable CA1308 // The documents write these names in small letters.
+#pragma warning disable CA1308 // The output uses lowercase names.
     private static string Kind(EntryKind kind) => kind.ToString().ToLowerInvariant();
 #pragma warning restore CA1308
 

@@ -186,7 +186,7 @@ public sealed class ClusterLeaseTests : IAsyncLifetime, IDisposable
     }
 
     /// <summary>Joins the cluster while another owner holds the named lease.</summary>
-    private async Task<(ActorSystem System, HeldResource Taken)> JoinWithoutLeaseAsync(string name)
+    private async Task<(ActorSystem System, HeldResource Held)> JoinWithoutLeaseAsync(string name)
     {
         var held = await Coordination.AcquireAsync(name, Timeout);
         Assert.NotNull(held);

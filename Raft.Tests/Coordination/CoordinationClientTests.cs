@@ -34,7 +34,7 @@ public sealed class CoordinationClientTests : CoordinationTest
         await using var client = ClientOf(Connect(), "a");
         foreach (var number in Enumerable.Range(1, 1000))
         {
-            Assert.NotNull(await client.AcquireAsync($"inbound-filter {number}"));
+            Assert.NotNull(await client.AcquireAsync($"door {number}"));
         }
 
         var before = Commands;

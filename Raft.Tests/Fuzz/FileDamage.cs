@@ -10,7 +10,7 @@ internal static class FileDamage
 
     /// <summary>Corrupts or deletes one of the files, or swaps two of them.</summary>
     /// <returns>The resulting files, the names of the affected files, and a description of the damage.</returns>
-    public static (ImmutableSortedDictionary<string, byte[]> Files, string Hit, string Words) Apply(
+    public static (ImmutableSortedDictionary<string, byte[]> Files, string AffectedFiles, string Description) Apply(
         Random random, ImmutableSortedDictionary<string, byte[]> files)
     {
         var names = files.Where(static file => file.Value.Length > 0).Select(static file => file.Key).ToArray();

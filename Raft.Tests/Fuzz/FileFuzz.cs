@@ -60,7 +60,7 @@ internal sealed class FileFuzz(Action<string> report)
         }
     }
 
-    private static (string End, string Words) Run(Random random, StoredFiles kind, string root)
+    private static (string Outcome, string Description) Run(Random random, StoredFiles kind, string root)
     {
         var (files, affectedFiles, description) = FileDamage.Apply(random, kind.Files);
         if (random.Next(4) == 0)
@@ -187,7 +187,7 @@ internal sealed class FileFuzz(Action<string> report)
         return bytes;
     }
 
-    private static async Task<(string End, string Words)> SnapshotAsync(Random random, byte[] original)
+    private static async Task<(string Outcome, string Description)> SnapshotAsync(Random random, byte[] original)
     {
         var files = ImmutableSortedDictionary<string, byte[]>.Empty.Add("snapshot", original);
         var (damaged, _, description) = FileDamage.Apply(random, files);

@@ -75,7 +75,7 @@ public sealed class DiscoveryTests(ITestOutputHelper output)
         await group.EventuallyAsync(async () =>
         {
             var status = (await isolated.Client.AdministerAsync(HttpMethod.Get, "/status")).Text;
-            Assert.DoesNotContain("\"reachable\":false", status, StringComparison.OrdinalIgnoreCase);
+            Assert.DoesNotContain("\"reachable\": false", status, StringComparison.OrdinalIgnoreCase);
         });
         Assert.Equal(processes, group.Hosts.Select(static host => host.ProcessId));
         Assert.All(

@@ -103,7 +103,7 @@ public sealed class SocketTransportTests : TransportTests
         await Next(there);
 
         Assert.True(ending.Write(Payload(100_000)));
-#pragma warning disable CS0618 // Akka.Remote itself ends a connection so.
+#pragma warning disable CS0618 // Akka.Remote closes connections this way too.
         ending.Disassociate();
 #pragma warning restore CS0618
 
@@ -178,7 +178,7 @@ public sealed class SocketTransportTests : TransportTests
             // Write until the buffers are full.
         }
 
-#pragma warning disable CS0618 // Akka.Remote itself ends a connection so.
+#pragma warning disable CS0618 // Akka.Remote closes connections this way too.
         outgoing.Disassociate();
 #pragma warning restore CS0618
 

@@ -87,17 +87,17 @@ public sealed class SnapshotKillTests(ITestOutputHelper output)
         }
 
         await load.ProgressAsync(group, 50);
-        var sent = CountSnapshotLogLines(group);
+        var sent = CountSnapshotTransfers(group);
         var clock = Stopwatch.StartNew();
         follower.Start();
         await meanwhile();
         await AssertNoWriteLostAsync(group, load);
-        Assert.True(CountSnapshotLogLines(group) > sent, "no snapshot was sent");
+        Assert.True(CountSnapshotTransfers(group) > sent, "no snapshot was sent");
         return clock.Elapsed;
     }
 
-    private static int CountSnapshotLogLines(HostGroup group) =>
-        group.Hosts.Sum(static host => host.Output.Split("the snapshot at index").Length - 1);
+    private static int CountSnapshotTransfers(HostGroup group) =>
+        group.Hosts.Sum(static host => host.Output.Split("started sending").Length - 1);
 
     private static HostOptions WithManualSnapshots(HostOptions options) => options with
     {

@@ -92,7 +92,7 @@ public sealed class MetricNamesTests
         }
 
         server.RecordSnapshot(9);
-        server.SetStatus(term: 1, [new FollowerSample(N2, 3, TimeSpan.Zero)]);
+        server.SetFollowers(term: 1, [new FollowerSample(N2, 3, TimeSpan.Zero)]);
         server.RecordRoundTrip(N2, TimeSpan.Zero);
         server.RecordCommitted(1, TimeSpan.Zero);
         server.RecordJournalWrite(TimeSpan.Zero, 1);

@@ -90,7 +90,7 @@ public sealed class ReleaseCheckTests : IDisposable
     public sealed record Later(string Item, int Count, Size Size, string? Customer = null);
 
     [PayloadName("Shop.Reserve")]
-    public sealed record Renamed(string Item, int Chunks, Size Size);
+    public sealed record Renamed(string Item, int Quantity, Size Size);
 
     [PayloadName("Shop.Reserve")]
     public sealed record Retyped(int Item, int Count);

@@ -11,7 +11,7 @@ public sealed class Worker(string name, IRaftGroup<string, long> jobs) : Backgro
         {
             try
             {
-                var job = await jobs.ApplyAsync(name, cancellation: stoppingToken);
+                var job = await jobs.ApplyAsync(name, cancellationToken: stoppingToken);
                 Console.WriteLine($"job {job} is done by worker {name}");
                 await Task.Delay(TimeSpan.FromMilliseconds(100), stoppingToken);
             }

@@ -50,7 +50,7 @@ internal sealed class FollowerMonitor(
     }
 
     /// <summary>Updates the gauges for follower lag and last contact.</summary>
-    public void UpdateMetrics() => state.Metrics.SetStatus(leadership.Term, [.. followers.Members.Select(MetricsOf)]);
+    public void UpdateMetrics() => state.Metrics.SetFollowers(leadership.Term, [.. followers.Members.Select(MetricsOf)]);
 
     /// <summary>Returns the replication status of each follower.</summary>
     public IEnumerable<FollowerStatus> Statuses() => followers.Members.Select(StatusOf);

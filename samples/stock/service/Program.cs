@@ -28,12 +28,12 @@ app.MapHealthChecks("/health");
 
 app.MapGet("/items/{item}", (string item, IRaftGroup<StockCommand, Receipt> stock) => stock.ReadAsync<long>(item));
 app.MapPost("/items/{item}/deliveries", (string item, int count, IRaftGroup<StockCommand, Receipt> stock) =>
-    ResponseAsync(stock.ApplyAsync(new Deliver(item, count))));
+    RespondAsync(stock.ApplyAsync(new Deliver(item, count))));
 app.MapPost("/items/{item}/sales", (string item, int count, IRaftGroup<StockCommand, Receipt> stock) =>
-    ResponseAsync(stock.ApplyAsync(new Sell(item, count))));
+    RespondAsync(stock.ApplyAsync(new Sell(item, count))));
 app.Run();
 
-static async Task<IResult> ResponseAsync(Task<Receipt> booking)
+static async Task<IResult> RespondAsync(Task<Receipt> booking)
 {
     try
     {
