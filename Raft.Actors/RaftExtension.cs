@@ -300,8 +300,8 @@ public sealed class RaftExtension : IExtension
             ? plugin
             : throw new RaftConfigurationException(
                 $"raft.journal.plugin = '': group '{settings.Group}' would keep its log in memory and lose acknowledged "
-                + $"writes; open a RaftStorage for it and create the actor system with it, or name a journal plugin "
-                + $"explicitly (an in-memory one is allowed)");
+                + "writes; open a RaftStorage for it and create the actor system with it, or name a journal plugin "
+                + "explicitly (an in-memory one is allowed)");
     }
 
     /// <summary>
@@ -326,8 +326,8 @@ public sealed class RaftExtension : IExtension
             ? plugin
             : throw new RaftConfigurationException(
                 $"raft.snapshots.plugin = '': group '{settings.Group}' has no snapshot store; open a RaftStorage for it and "
-                + $"create the actor system with it, name a snapshot store plugin, or set it to none, in which case the log "
-                + $"grows without limit");
+                + "create the actor system with it, name a snapshot store plugin, or set it to none, in which case the log "
+                + "grows without limit");
     }
 
     // Each server and client gets its own random seed, from which its election timeouts and backoff jitter are derived.

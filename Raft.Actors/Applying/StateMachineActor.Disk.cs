@@ -184,7 +184,7 @@ internal sealed partial class StateMachineActor
         {
             throw new InvalidOperationException(
                 $"the state in {directory()} belongs to group {_group}, but the journal belongs to group {group}; restore the "
-                + $"state's own journal, or move the state elsewhere (docs/guide/state-machines.md, Failures)");
+                + "state's own journal, or move the state elsewhere (docs/guide/state-machines.md, Failures)");
         }
 
         _group = group;

@@ -30,7 +30,7 @@ public sealed record ClientRequest(IRaftRequest Request, TimeSpan? Timeout = nul
     /// <param name="identity">The group's current identity; null if it is not known.</param>
     internal ChangesCompacted? CheckGroupIdentity(string? identity) =>
         Poll?.GroupIdentity is { } watchIdentity && identity is not null && watchIdentity != identity
-            && Request is ReadChanges read
+        && Request is ReadChanges read
             ? new ChangesCompacted(read.From)
             : null;
 }

@@ -273,7 +273,7 @@ public sealed partial class RaftClient
         {
             var reason =
                 $"the client's actor has still not responded {GracePeriod.TotalSeconds} s after the timeout; check the log "
-                + $"for a restart of the actor, and look for code that blocks the thread pool";
+                + "for a restart of the actor, and look for code that blocks the thread pool";
             throw new RaftRequestException(new DeadlineExceeded(Outcome.Unknown, 0, reason), timeout);
         }
         finally

@@ -37,8 +37,8 @@ internal static class HealthRules
     /// <param name="threshold">The number of entries after which a snapshot is due.</param>
     /// <param name="limit">The maximum age of the newest snapshot while another is overdue.</param>
     public static string? FindSnapshotProblem(RaftStatus status, TimeSpan? age, long threshold, TimeSpan limit) =>
-        status.LastApplied - status.Snapshot.Index is var entriesSinceSnapshot && entriesSinceSnapshot > 2 * threshold
-            && !(age <= limit)
+        status.LastApplied - status.Snapshot.Index is var entriesSinceSnapshot
+        && entriesSinceSnapshot > 2 * threshold && !(age <= limit)
             ? $"no snapshot has been taken for {entriesSinceSnapshot} entries; check the server's log for the cause"
             : null;
 }

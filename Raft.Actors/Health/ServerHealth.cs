@@ -43,15 +43,15 @@ internal sealed class ServerHealth(ActorSystem system, string group, HealthLimit
     }
 
     /// <summary>Returns the reason why the node with this status is not ready, or null.</summary>
-    public string? FindReadinessProblem(RaftStatus status) => FindMissedRemoval(status) ?? HealthRules.FindReadinessProblem(
-        status);
+    public string? FindReadinessProblem(RaftStatus status) =>
+        FindMissedRemoval(status) ?? HealthRules.FindReadinessProblem(status);
 
     /// <summary>
     /// Returns whether the server is a member: its own configuration lists it, and no other server has reported that it was
     /// removed.
     /// </summary>
-    public bool IsMember(RaftStatus status) => status.Configuration.Contains(status.ServerId) && FindMissedRemoval(
-        status) is null;
+    public bool IsMember(RaftStatus status) =>
+        status.Configuration.Contains(status.ServerId) && FindMissedRemoval(status) is null;
 
     /// <summary>
     /// Runs the registered check for problems that the group's own node cannot see, such as an unhealthy partition replica.

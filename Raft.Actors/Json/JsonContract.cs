@@ -116,8 +116,8 @@ internal sealed class JsonContract
         var info = GetTypeInfo(type);
         (Type Type, string Path)[] parts =
         [
-            .. (info.PolymorphismOptions?.DerivedTypes ?? []).Select(
-                static derived => (derived.DerivedType, derived.DerivedType.ToString())),
+            .. (info.PolymorphismOptions?.DerivedTypes ?? [])
+                .Select(static derived => (derived.DerivedType, derived.DerivedType.ToString())),
             .. info.Properties.Select(property => (property.PropertyType, $"{type}.{property.Name}")),
             .. new[] { info.KeyType, info.ElementType, Nullable.GetUnderlyingType(type) }.OfType<Type>()
                 .Select(part => (part, path)),
@@ -211,7 +211,7 @@ internal sealed class JsonContract
             if (!IsFrameworkType(level) && level.GetFields(Declared).Length > 0)
             {
                 return $"only the elements of a collection are serialized, but '{level}' has additional fields; use an object "
-                    + $"that holds the collection in a property";
+                    + "that holds the collection in a property";
             }
         }
 
@@ -257,7 +257,7 @@ internal sealed class JsonContract
                     return IsFrameworkType(info.Type)
                         ? "this .NET type has no JSON representation; use a string or a number instead"
                         : $"its member '{name}' would be lost, because the deserializer cannot set it; expose it as a public "
-                            + $"property with init, add [JsonInclude], or add [JsonIgnore] if it is not needed";
+                            + "property with init, add [JsonInclude], or add [JsonIgnore] if it is not needed";
                 }
             }
         }

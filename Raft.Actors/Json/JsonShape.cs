@@ -178,8 +178,11 @@ internal sealed class JsonShape
         for (var round = 0; round < FingerprintDepth; round++)
         {
             var previousHashes = hashes;
-            hashes = children.ToDictionary(static shape => shape.Key, shape => Hash(
-                $"{shape.Key.Kind}{string.Concat(shape.Value.Select(child => $"\n{child.Label}={previousHashes[child.Shape]}"))}"));
+            hashes = children.ToDictionary(
+                static shape => shape.Key,
+                shape => Hash(
+                    $"{shape.Key.Kind}"
+                    + $"{string.Concat(shape.Value.Select(child => $"\n{child.Label}={previousHashes[child.Shape]}"))}"));
         }
 
         return hashes[this];

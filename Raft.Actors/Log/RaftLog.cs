@@ -72,7 +72,7 @@ internal sealed class RaftLog
         {
             throw new InvalidOperationException(
                 $"entry {entry.Index}/{entry.Term} cannot follow {LastIndex}/{LastTerm}: indexes must be consecutive and "
-                + $"terms must not decrease");
+                + "terms must not decrease");
         }
 
         var offset = entry.Index - _origin;

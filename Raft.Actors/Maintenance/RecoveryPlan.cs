@@ -89,7 +89,7 @@ public sealed record RecoveryPlan
             }
             : throw new RecoveryRefusedException(
                 $"{server} is not a voter in the new configuration ({next}); recover one of its voters, because the recovered "
-                + $"server's log becomes the group's");
+                + "server's log becomes the group's");
     }
 
     /// <summary>

@@ -41,7 +41,7 @@ internal sealed class RecoveryWriter : UntypedPersistentActor
         {
             _client.Tell(new Status.Failure(new InvalidOperationException(
                 $"the journal ends with event {LastSequenceNr} instead of {_expectedSequenceNr}: it was modified after it was "
-                + $"read")));
+                + "read")));
             return;
         }
 

@@ -79,7 +79,8 @@ internal static class ConfigurationRules
         // A new voter starts as a nonvoter and is promoted after it has caught up.
         var existing = current.Find(id);
         var promotes = asVoter && existing is not { Suffrage: Suffrage.Voter };
-        return existing is null ? new ConfigurationStep(current.With(new Server(id, address, Suffrage.Nonvoter)), promotes, null)
+        return existing is null
+                ? new ConfigurationStep(current.With(new Server(id, address, Suffrage.Nonvoter)), promotes, null)
             : existing.Address != address
                 ? new ConfigurationStep(current.With(existing with { Address = address }), promotes, null)
             : new ConfigurationStep(null, promotes, null);

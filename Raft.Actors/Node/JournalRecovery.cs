@@ -186,7 +186,7 @@ internal sealed class JournalRecovery(NodeState state, Outbox outbox, RetainedSn
         {
             throw new InvalidOperationException(
                 $"the journal of {state.Name} continues from a snapshot at index {newest.Index}, but no snapshot store is "
-                + $"configured: set raft.snapshots.plugin");
+                + "configured: set raft.snapshots.plugin");
         }
     }
 }

@@ -49,7 +49,7 @@ internal sealed class PeerFilter(string group, ServerId self, GroupKind groupKin
             return new(
                 PeerRefusalKind.Group,
                 $"its sender runs '{group}' as {peer.Kind.Describe()}, but this server runs it as {groupKind.Describe()}. "
-                + $"Rename one of the groups");
+                + "Rename one of the groups");
         }
 
         if (header.To != self)
@@ -112,7 +112,7 @@ internal sealed class PeerFilter(string group, ServerId self, GroupKind groupKin
         return localGroup.IsNone || localGroup == peer
             ? null
             : $"it belongs to another group of this name (identity {peer}; this server's is {localGroup}): one of the groups was "
-                + $"bootstrapped again, or a server has another group's data";
+                + "bootstrapped again, or a server has another group's data";
     }
 
     /// <summary>

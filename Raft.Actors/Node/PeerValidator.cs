@@ -99,9 +99,8 @@ internal sealed class PeerValidator(NodeState state, Outbox outbox)
         && peerStateMachine != state.Identity.StateMachine
             ? new PeerRefusal(
                 PeerRefusalKind.Group,
-                $"server {header.From} runs a different state machine than '{localBuild.StateMachine}'; its status "
-                    + $"shows which. If "
-                + $"you renamed the class, set raft.state-machine.name to the old name")
+                $"server {header.From} runs a different state machine than '{localBuild.StateMachine}'; its status shows which. "
+                + "If you renamed the class, set raft.state-machine.name to the old name")
             : null;
 
     /// <summary>

@@ -89,7 +89,7 @@ internal sealed partial class RaftNode
             UnreadableRequest unreadable => new InvalidRequest(unreadable.Reason),
             _ when _state.Leader.Id.IsNone && isNonMember => new Unavailable(
                 $"server {_state.Self} is not in the group's configuration at index {_state.Configurations.LatestIndex}: it "
-                + $"was removed, or has not been added yet"),
+                + "was removed, or has not been added yet"),
             _ => new NotLeader(_state.Leader.Id, _state.LeaderAddress),
         };
         _outbox.Reply(refusal);

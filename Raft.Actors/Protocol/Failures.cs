@@ -55,7 +55,7 @@ public sealed record EnqueueTimedOut(TimeSpan Waited) : RaftFailure(Outcome.NotD
     /// <inheritdoc />
     public override string Message =>
         $"the command was not accepted within {Waited.TotalMilliseconds:0} ms because the leader stayed at its in-flight "
-        + $"limit; send fewer commands at once or raise the enqueue timeout";
+        + "limit; send fewer commands at once or raise the enqueue timeout";
 }
 
 /// <summary>Admission control rejected the request because too many are in flight. The request was not applied.</summary>
@@ -81,7 +81,7 @@ public sealed record TooLarge(long Size, long Limit) : RaftFailure(Outcome.NotDo
     /// <inheritdoc />
     public override string Message =>
         $"the command has {Size} bytes, but the limit is {Limit} (raft.admission.max-command-bytes, or the frame size); split "
-        + $"it, or raise the limit and Akka.Remote's maximum-frame-size on every node";
+        + "it, or raise the limit and Akka.Remote's maximum-frame-size on every node";
 }
 
 /// <summary>
@@ -121,7 +121,7 @@ public sealed record LeaderGone(ServerId Leader, long Term) : RaftFailure(Outcom
     /// <inheritdoc />
     public override string Message =>
         $"the request was forwarded to leader {Leader} of term {Term}, which was lost before it responded; the request may "
-            + $"have been applied";
+            + "have been applied";
 }
 
 /// <summary>

@@ -38,7 +38,7 @@ public sealed record ReadTimedOut(TimeSpan Waited) : RaftFailure(Outcome.NotDone
     /// <inheritdoc />
     public override string Message =>
         $"the read was not confirmed within {Waited.TotalMilliseconds:0} ms: the node may be partitioned from the group; "
-            + $"retry, or use another server";
+            + "retry, or use another server";
 }
 
 /// <summary>The failure returned when a node cannot serve a read within the requested staleness bound.</summary>
@@ -53,5 +53,5 @@ public sealed record TooStale(TimeSpan? Staleness, TimeSpan MaxStaleness) : Raft
         ? $"the node may be {staleness.TotalMilliseconds:0} ms behind, but the maximum staleness is "
             + $"{MaxStaleness.TotalMilliseconds:0} ms; use another server, or allow more staleness"
         : $"the node's staleness is unknown, and the maximum staleness is {MaxStaleness.TotalMilliseconds:0} ms; use another "
-            + $"server";
+            + "server";
 }

@@ -60,7 +60,7 @@ public sealed record SessionExpired(long SessionId) : RaftFailure(Outcome.Unknow
     /// <inheritdoc />
     public override string Message =>
         $"session {SessionId} has expired or was closed; this attempt of the command was not applied, but an earlier one may "
-        + $"have been";
+        + "have been";
 }
 
 /// <summary>
@@ -92,7 +92,7 @@ public sealed record ResultNotRetained(long SessionId, long Sequence, Outcome Ou
     /// <inheritdoc />
     public override string Message => Outcome == Outcome.Done
         ? $"command {Sequence} of session {SessionId} was applied, but its result was too large to retain "
-            + $"(raft.sessions.max-result-bytes)"
+            + "(raft.sessions.max-result-bytes)"
         : $"command {Sequence} of session {SessionId} is below the client's lowest pending sequence number; it was not "
-            + $"applied again";
+            + "applied again";
 }

@@ -43,5 +43,5 @@ public sealed record CommandSkipped(long Index) : RaftFailure(Outcome.NotDone)
     /// <inheritdoc />
     public override string Message =>
         $"the command at index {Index} was not applied: it made the state machines throw, and an operator skipped it. Do not "
-        + $"retry it";
+        + "retry it";
 }

@@ -52,5 +52,5 @@ public sealed record ChangesCompacted(long CompactedIndex) : RaftFailure(Outcome
     /// <inheritdoc />
     public override string Message =>
         $"changes up to index {CompactedIndex} have been compacted; read the current state, "
-            + $"then watch from the index after that read";
+            + "then watch from the index after that read";
 }

@@ -47,7 +47,7 @@ internal static class FrameSizeCheck
                 throw new RaftConfigurationException(
                     $"{limitName} = {limit} does not fit into {frameName} = {frame}: a message needs up to {Overhead} bytes "
                     + $"of overhead, so raise the frame size to at least {limit + (long)Overhead} on every node, or lower the "
-                    + $"limit");
+                    + "limit");
             }
         }
     }

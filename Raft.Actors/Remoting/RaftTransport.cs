@@ -108,7 +108,7 @@ internal sealed class RaftTransport : Transport
             case "dot-netty" when config.GetBoolean("enable-ssl", false):
                 throw new RaftConfigurationException(
                     $"{Setting} = dot-netty cannot be combined with akka.remote.dot-netty.tcp.enable-ssl = on: that transport "
-                    + $"shuts down the whole process when a peer's certificate is rejected; use sockets");
+                    + "shuts down the whole process when a peer's certificate is rejected; use sockets");
             case "dot-netty":
                 return CreateDotNettyTransport(system, config);
             case var other:

@@ -26,8 +26,8 @@ internal static class JournalFormat
         {
             throw new MalformedMessageException(
                 $"{description} has format {version}, which no release of RaftAkka wrote; this version reads format {supported}. "
-                    + $"If a build before 0.1.0 wrote it, export a snapshot with that build, "
-                    + $"and import it into a new group");
+                    + "If a build before 0.1.0 wrote it, export a snapshot with that build, "
+                    + "and import it into a new group");
         }
     }
 

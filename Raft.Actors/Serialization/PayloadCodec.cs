@@ -94,7 +94,7 @@ internal sealed class PayloadCodec
             {
                 throw new RaftConfigurationException(
                     $"raft.types: the type '{name}' was not found ({cause.Message}); use the form 'Namespace.Type, "
-                        + $"Assembly'", cause);
+                        + "Assembly'", cause);
             }
         }
 

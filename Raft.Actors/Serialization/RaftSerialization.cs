@@ -31,7 +31,7 @@ internal static class RaftSerialization
         {
             throw new RaftConfigurationException(
                 $"akka.actor.serializers.raft = '{bound.GetType()}': this name is reserved by the library; rename your "
-                    + $"serializer");
+                    + "serializer");
         }
 
         RequireUniqueIdentifier(system, serializer);
@@ -43,7 +43,7 @@ internal static class RaftSerialization
     {
         var conflictMessage =
             $"akka.actor.serializers: another serializer has the Identifier {serializer.Identifier}, which is reserved by the "
-                + $"library; change its Identifier";
+                + "library; change its Identifier";
         var sample = new GetLeader();
         object read;
         try

@@ -222,7 +222,7 @@ internal sealed class SessionTable(PayloadCodec codec)
         {
             return SessionVerdict.Reply(new SessionLimitReached(
                 $"the group has {_sessions.Count} sessions and has reached raft.sessions.max-sessions; close some or wait "
-                + $"until they expire"));
+                + "until they expire"));
         }
 
         var session = new ClientSession(NewId(entry), _limits.Timeout);

@@ -82,8 +82,9 @@ internal static class ConfigurationKeys
             .Select(key => new UnknownKey(key, IsShared(key[(path.Length + 1)..])
                 ? $"raft{key[path.Length..]}"
                 : Nearest(key, candidates)))
-            .Concat(
-                configured.Items.TryGetValue("servers", out var servers) ? FindUnknownInServers(servers, $"{path}.servers") : []);
+            .Concat(configured.Items.TryGetValue("servers", out var servers)
+                ? FindUnknownInServers(servers, $"{path}.servers")
+                : []);
     }
 
     /// <summary>Returns whether all groups of an actor system share a key, given without the <c>raft.</c> prefix.</summary>
@@ -137,7 +138,10 @@ internal static class ConfigurationKeys
         candidates.MinBy(candidate => (Distance(key, candidate), candidate.Length))!;
 
     private static void Collect(
-        HoconObject configured, HoconObject defined, string prefix, ImmutableArray<string> uncheckedSections,
+        HoconObject configured,
+        HoconObject defined,
+        string prefix,
+        ImmutableArray<string> uncheckedSections,
         List<string> unknown)
     {
         foreach (var (name, value) in configured.Items)

@@ -40,7 +40,7 @@ internal static partial class GroupSections
         var sections = Sections(config);
         return sections.IsEmpty || sections.ContainsKey(main) ? main : throw new RaftConfigurationException(
             $"raft.group = '{main}': is not listed in {Path} ({string.Join(", ", sections.Keys.Order())}); set it to the "
-            + $"group that should be the default");
+            + "group that should be the default");
     }
 
     /// <summary>Returns a configuration whose <c>raft</c> section includes a group's overrides.</summary>

@@ -46,6 +46,6 @@ public sealed record ReadSettings
         RaftSettings.Check(
             !Lease || MaxClockDrift < heartbeatTimeout, "raft.reads.max-clock-drift", MaxClockDrift,
             $"must be below raft.heartbeat-timeout ({heartbeatTimeout.TotalMilliseconds:0.###} ms), or no time is left for "
-                + $"the leader lease");
+                + "the leader lease");
     }
 }

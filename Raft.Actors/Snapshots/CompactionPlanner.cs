@@ -106,7 +106,8 @@ internal sealed class CompactionPlanner(int maxEventsPerDelete)
     private int CountDeletableSlices(long belowIndex)
     {
         var deletable = 0;
-        while (deletable < _slices.Count && _slices[deletable].LastIndex < belowIndex
+        while (deletable < _slices.Count
+            && _slices[deletable].LastIndex < belowIndex
             && _slices[deletable].LastSequenceNr < CompletedSequenceNr)
         {
             deletable++;

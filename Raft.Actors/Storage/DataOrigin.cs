@@ -48,8 +48,8 @@ internal sealed class DataOrigin(string directory, string journalFile)
                 throw new RaftConfigurationException(
                     $"{directory} is a copy: {fields[0]} was created at {creationTime}, "
                     + $"but this server's original was created at {fields[1]}. "
-                    + $"A copy may lack entries that this server has since acknowledged, and the group could lose "
-                    + $"them. Start the server with an empty directory and let it catch up from the group; or, if the server "
+                    + "A copy may lack entries that this server has since acknowledged, and the group could lose "
+                    + "them. Start the server with an empty directory and let it catch up from the group; or, if the server "
                     + $"was stopped before it was copied and has not run elsewhere since, remove {Path}");
             }
         }

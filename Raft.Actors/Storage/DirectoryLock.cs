@@ -43,8 +43,8 @@ internal sealed class DirectoryLock : IDisposable
                 second!.Dispose();
                 throw new RaftConfigurationException(
                     $"{path}: file locking does not work here, so a second process could open this journal; set "
-                    + $"raft.storage.directory to a directory on a local disk, and do not set "
-                    + $"DOTNET_SYSTEM_IO_DISABLEFILELOCKING");
+                    + "raft.storage.directory to a directory on a local disk, and do not set "
+                    + "DOTNET_SYSTEM_IO_DISABLEFILELOCKING");
             }
 
             WriteOwner(directory);
@@ -77,7 +77,7 @@ internal sealed class DirectoryLock : IDisposable
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
             note = $"{path} cannot be locked ({exception.Message}): reading without a lock; if the server starts meanwhile, "
-                + $"the data read may be inconsistent";
+                + "the data read may be inconsistent";
             return null;
         }
     }
@@ -87,7 +87,7 @@ internal sealed class DirectoryLock : IDisposable
     private static JournalInUseException InUse(string directory, string group, ServerId server) =>
         new(
             $"{DescribeOwner(directory)} is running server {server} of group {group} in {directory}; stop it first, "
-                + $"or give this server its own directory (raft.storage.directory)");
+                + "or give this server its own directory (raft.storage.directory)");
 
     private static bool TryLock(string path, out FileStream? file)
     {

@@ -117,7 +117,7 @@ internal sealed class DirectoryStorage : GroupStorage
                 {
                     throw new RaftConfigurationException(
                         $"{directory}: the journal conversion was interrupted; start the server or run convert again to "
-                        + $"complete it");
+                        + "complete it");
                 }
             }, isReadOnly, note);
         });
@@ -164,7 +164,7 @@ internal sealed class DirectoryStorage : GroupStorage
         {
             throw new RaftConfigurationException(
                 $"raft.storage.directory = '{settings.Directory}': {error.Message.TrimEnd('.')}; set it to a directory that "
-                + $"this process can write to",
+                + "this process can write to",
                 error);
         }
     }
@@ -222,9 +222,8 @@ internal sealed class DirectoryStorage : GroupStorage
             when (exception is IOException or UnauthorizedAccessException or DbException or InvalidDataException)
         {
             throw new RaftConfigurationException(
-                $"{Location} could not be converted ({exception.Message.TrimEnd('.')}); no data was lost: run the "
-                    + $"command again, or "
-                + $"start the server",
+                $"{Location} could not be converted ({exception.Message.TrimEnd('.')}); no data was lost: "
+                + "run the command again, or start the server",
                 exception);
         }
     }

@@ -29,7 +29,7 @@ internal static class GroupKindMarker
             throw new RaftConfigurationException(
                 $"raft.storage.directory = '{root}': the stored group '{server.Group}' is {stored.Describe()}, but this server "
                 + $"runs {server.Kind.Describe()}; give this group another name and copy the data. Move the directory away "
-                + $"only if it was created by mistake");
+                + "only if it was created by mistake");
         }
     }
 }

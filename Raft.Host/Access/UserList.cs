@@ -121,7 +121,7 @@ internal sealed class UserList(ImmutableArray<User> users)
             ? Hash(token)
             : throw new RaftConfigurationException(
                 $"{Section}.{name}: the token has {token.Length} characters; use at least {MinTokenLength} random characters, "
-                + $"for example from: openssl rand -hex 32");
+                + "for example from: openssl rand -hex 32");
     }
 
     private static ImmutableArray<byte> Hash(string token) => [.. SHA256.HashData(Encoding.UTF8.GetBytes(token))];

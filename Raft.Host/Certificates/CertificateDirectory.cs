@@ -37,7 +37,7 @@ internal sealed class CertificateDirectory(string directory, string authorityDir
         {
             throw new HostStartException(
                 $"'{AuthorityFile}' exists, but its key '{AuthorityKey}' is missing; pass the key's directory with "
-                + $"--authority, or use another --out");
+                + "--authority, or use another --out");
         }
 
         if (hasKey != hasCertificate)
@@ -45,7 +45,7 @@ internal sealed class CertificateDirectory(string directory, string authorityDir
             throw new HostStartException(
                 $"'{(hasKey ? AuthorityCertificate : AuthorityKey)}' is missing, but "
                 + $"'{(hasKey ? AuthorityKey : AuthorityCertificate)}' exists; restore the missing file, or use another "
-                + $"--authority");
+                + "--authority");
         }
 
         X509Certificate2 authority;
@@ -71,7 +71,7 @@ internal sealed class CertificateDirectory(string directory, string authorityDir
         {
             throw new HostStartException(
                 $"'{AuthorityFile}' does not contain the CA certificate '{AuthorityCertificate}'; use another --out or "
-                    + $"--authority");
+                    + "--authority");
         }
 
         return authority;

@@ -32,7 +32,7 @@ internal sealed record CertificateOwner(string Name, bool IsServer, ImmutableArr
         {
             throw new FormatException(
                 $"{option}: '{name}' is not a valid name; use 1 to {ServerId.MaxLength} characters from A-Z a-z 0-9 . _ -, "
-                + $"other than 'authority'");
+                + "other than 'authority'");
         }
 
         return hosts.FirstOrDefault(static host => !IsHost(host)) is { } invalidHost

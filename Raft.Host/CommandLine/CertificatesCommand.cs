@@ -122,7 +122,7 @@ internal static class CertificatesCommand
 
             await output.WriteLineAsync(
                 $"give each server and client its own directory and {directory.AuthorityFile}: RAFT_TLS_CERTIFICATE=…/n1.pfx "
-                + $"RAFT_TLS_AUTHORITY=…/authority.pem (docs/operations/security.md, Certificates)");
+                + "RAFT_TLS_AUTHORITY=…/authority.pem (docs/operations/security.md, Certificates)");
             return ExitCode.Success;
         }
         catch (CryptographicException exception)

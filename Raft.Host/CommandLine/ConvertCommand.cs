@@ -35,7 +35,7 @@ internal static class ConvertCommand
         {
             await output.WriteLineAsync(
                 $"before you start the server, set raft.storage.journal to {name} or auto: it is configured for the other "
-                    + $"format");
+                    + "format");
         }
 
         return ExitCode.Success;

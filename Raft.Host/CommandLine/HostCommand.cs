@@ -110,7 +110,7 @@ internal static class HostCommand
             {
                 await Console.Error.WriteLineAsync(
                     $"no leader was elected within {LeaderTimeout.TotalSeconds:0} s; is a majority of the servers running? "
-                    + $"Still waiting.");
+                    + "Still waiting.");
                 timeout = Task.Delay(Timeout.InfiniteTimeSpan);
             }
 

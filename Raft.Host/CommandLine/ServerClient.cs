@@ -85,7 +85,7 @@ internal static class ServerClient
                 throw new HttpRequestException(
                     $"{request.RequestUri} returned {(int)response.StatusCode} with "
                     + $"{(type is null ? "no content" : "a web page")}, which is not a response of the Raft endpoints; an "
-                    + $"application's URL must include the MapRaft prefix, such as /raft",
+                    + "application's URL must include the MapRaft prefix, such as /raft",
                     inner: null,
                     response.StatusCode);
             }

@@ -19,7 +19,7 @@ internal sealed class ServerOptions(IReadOnlyDictionary<string, string> environm
 
     public Option<string[]> Urls { get; } = new("--url", "-u")
     {
-        Description = $"The URL of a server, or of one of its groups: http://10.0.0.1:8080/groups/locks. Give several to fail "
+        Description = "The URL of a server, or of one of its groups: http://10.0.0.1:8080/groups/locks. Give several to fail "
             + $"over if a server is down. Default: {Variable} (separated by spaces), or {DefaultUrl}",
         Arity = ArgumentArity.OneOrMore,
     };

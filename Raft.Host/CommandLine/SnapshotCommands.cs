@@ -223,7 +223,7 @@ internal static class SnapshotCommands
             await parsed.Output().WriteLineAsync(
                 $"{name}: the state of group {head.Group} at entry {head.Content.Index}, {head.Content.Bytes} bytes. "
                 + $"Importing it would replace the state of the group at {client.BaseAddress} on all of its servers. All "
-                + $"writes between the export and the end of the import would be lost. Export the current state first.");
+                + "writes between the export and the end of the import would be lost. Export the current state first.");
             await parsed.Error().WriteLineAsync("nothing was changed; add --yes to proceed");
             return ExitCode.Failure;
         }

@@ -101,7 +101,7 @@ internal sealed record HostSettings
             throw Invalid(
                 "host.http-url", httpUrl,
                 $"https uses the same certificate as peer traffic; set {Tcp}.enable-ssl and ssl.certificate "
-                + $"(RAFT_TLS_CERTIFICATE)");
+                + "(RAFT_TLS_CERTIFICATE)");
         }
 
         if (settings.Users.AcceptsCertificates

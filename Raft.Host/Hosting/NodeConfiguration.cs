@@ -212,8 +212,8 @@ internal sealed record NodeConfiguration(
         if (groups.FirstOrDefault(group => OwnAddress(group) is { } other && other != advertised) is { } mismatched)
         {
             throw new RaftConfigurationException(
-                $"raft.servers lists '{mismatched.ServerId}' at {OwnAddress(mismatched)}, but this node would "
-                    + $"advertise {advertised} "
+                $"raft.servers lists '{mismatched.ServerId}' at {OwnAddress(mismatched)}, "
+                + $"but this node would advertise {advertised} "
                 + $"(host.system-name, {Tcp}: hostname, public-hostname, port, public-port, enable-ssl); the two must match");
         }
 
@@ -234,7 +234,8 @@ internal sealed record NodeConfiguration(
             : [];
         foreach (var seed in seeds)
         {
-            if (!Address.TryParse(seed, out var address) || address.Protocol != ownAddress.Protocol
+            if (!Address.TryParse(seed, out var address)
+                || address.Protocol != ownAddress.Protocol
                 || address.System != ownAddress.System)
             {
                 throw new RaftConfigurationException(

@@ -28,7 +28,7 @@ internal static class ConditionParser
                 ? KeyValueCondition.Absent
                 : throw Refused(
                     $"If-None-Match: {ForDisplay(headers.IfNoneMatch)} is not supported; use * to require that the key does not "
-                    + $"exist"));
+                    + "exist"));
         }
 
         if (target.Parameter(ExpectParameter) is { } expected)
@@ -59,7 +59,7 @@ internal static class ConditionParser
                 ? KeyValueCondition.VersionIs(version)
                 : throw Refused(
                     $"If-Match: {ForDisplay(header)} is not supported; use \"<version>\" including the quotes, as returned in "
-                    + $"ETag, or * to require that the key exists");
+                    + "ETag, or * to require that the key exists");
     }
 
     private static string ForDisplay(StringValues header) => RequestTarget.Truncate(header.ToString());

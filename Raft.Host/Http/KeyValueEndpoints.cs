@@ -86,7 +86,7 @@ internal sealed class KeyValueEndpoints(RaftGateway gateway, HttpApiSettings set
             : throw new RequestRefusedException(
                 StatusCodes.Status400BadRequest,
                 $"{MaxStalenessParameter} '{RequestTarget.Truncate(text)}' must be a number of milliseconds, and requires "
-                + $"consistency=bounded");
+                + "consistency=bounded");
     }
 
     private static void WriteStateHeaders(HttpContext context, GatewayResponse.Completed completed)

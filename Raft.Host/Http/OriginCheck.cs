@@ -36,7 +36,7 @@ internal sealed class OriginCheck(IEnumerable<string> names)
         if (!IsAllowedHost(NameOf(source.Host)) && (source.IsMutating || !IsHealth(source.Path)))
         {
             return $"'{RequestTarget.Truncate(source.Host)}' (Host) is not an allowed host name; if clients reach this "
-                + $"server by that name, add it to host.http.allowed-hosts";
+                + "server by that name, add it to host.http.allowed-hosts";
         }
 
         return source.GetCrossOriginRejection();

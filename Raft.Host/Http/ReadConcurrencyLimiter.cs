@@ -31,7 +31,7 @@ internal sealed class ReadConcurrencyLimiter
             : throw new RequestRefusedException(
                 StatusCodes.Status503ServiceUnavailable,
                 $"the request timed out waiting behind {MaxConcurrentReads} concurrent reads "
-                    + $"of this consistency level; try again");
+                    + "of this consistency level; try again");
     }
 
     /// <summary>A permit for one read.</summary>

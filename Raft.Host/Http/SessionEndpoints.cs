@@ -83,7 +83,7 @@ internal sealed class SessionEndpoints(RaftGateway gateway, HttpApiSettings sett
         var reservation = quota.TryReserve(context.Connection.RemoteIpAddress) ?? throw new RequestRefusedException(
             StatusCodes.Status429TooManyRequests,
             $"your address already has {settings.Limits.MaxSessionsPerClient} sessions on this server "
-            + $"(host.http.max-sessions-per-client): close some, or let them expire");
+            + "(host.http.max-sessions-per-client): close some, or let them expire");
         var deadline = Deadline.After(settings.RequestTimeout);
         var response = await gateway.AdministerAsync(new RegisterSession(), deadline, context.RequestAborted);
         switch (response)

@@ -118,7 +118,8 @@ internal sealed class SessionQuota(int limit, TimeSpan lifetime, TimeProvider ti
     {
         if (_clients.TryGetValue(client, out var reservations))
         {
-            foreach (var expired in reservations.Where(reservation => time.GetElapsedTime(reservation.LastUsed) > lifetime)
+            foreach (var expired in reservations
+                .Where(reservation => time.GetElapsedTime(reservation.LastUsed) > lifetime)
                 .ToArray())
             {
                 Remove(expired);

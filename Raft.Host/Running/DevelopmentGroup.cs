@@ -61,7 +61,7 @@ internal static class DevelopmentGroup
         var ids = string.Join(", ", servers.Select(static server => server.Raft.ServerId));
         var data = Path.GetFullPath(servers[0].System.GetString("raft.storage.directory", "."));
         return $"Starting {ids} of group {servers[0].Raft.Group} in this process, with data in {data}. Electing a leader "
-            + $"takes a few seconds.";
+            + "takes a few seconds.";
     }
 
     /// <summary>Returns example commands to print once the group is running.</summary>

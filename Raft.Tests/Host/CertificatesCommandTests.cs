@@ -84,8 +84,9 @@ public sealed class CertificatesCommandTests : IDisposable
         {
             using var certificate = X509CertificateLoader.LoadPkcs12FromFile(_directory[$"{name}/{name}.pfx"], string.Empty);
             var identity = CertificateIdentity.Of(certificate, []);
-            return identity.Servers.Concat(identity.Clients).Where(owner => owner.Name == name).Select(
-                static owner => owner.Group);
+            return identity.Servers.Concat(identity.Clients)
+                .Where(owner => owner.Name == name)
+                .Select(static owner => owner.Group);
         }
     }
 

@@ -63,8 +63,9 @@ public sealed class GroupHistoryTests : Akka.TestKit.Xunit2.TestKit
         history.Tell(GetHistory.Instance, TestActor);
         var recorded = ExpectMsg<GroupHistory>();
         Assert.Equal(("n1", "n2"), (recorded.Own!.ServerId.Value, recorded.Leader!.ServerId.Value));
-        Assert.Equal(["n3 stopped responding", "n2 became leader in term 3"], recorded.Events.Select(
-            static groupEvent => groupEvent.Text));
+        Assert.Equal(
+            ["n3 stopped responding", "n2 became leader in term 3"],
+            recorded.Events.Select(static groupEvent => groupEvent.Text));
 
         // The leader's status is dropped once the leader stops responding.
         time.Advance(GroupHistory.Interval * 2);

@@ -92,8 +92,9 @@ public sealed class ManyGroupsTests(ITestOutputHelper output) : IAsyncLifetime, 
         List<WebApplication> applications, Func<RaftStatus, bool> condition, int consecutivePolls = 1)
     {
         using var timeout = new CancellationTokenSource(Timeout);
-        var servers = applications.SelectMany(static application =>
-            application.Services.GetRequiredService<RaftRuntime>().Servers).ToList();
+        var servers = applications
+            .SelectMany(static application => application.Services.GetRequiredService<RaftRuntime>().Servers)
+            .ToList();
         for (var held = 0; held < consecutivePolls; await Task.Delay(100))
         {
             var all = await Task.WhenAll(servers.Select(static server => server.Actor.Ask<object>(new GetStatus(), Timeout)));

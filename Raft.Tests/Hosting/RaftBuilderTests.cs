@@ -278,8 +278,8 @@ public sealed class RaftBuilderTests : IDisposable
         var report = await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync();
 
         Assert.Equal(
-            ["raft-locks-ready"], report.Entries.Where(static entry => entry.Value.Status != HealthStatus.Healthy).Select(
-            static entry => entry.Key));
+            ["raft-locks-ready"],
+            report.Entries.Where(static entry => entry.Value.Status != HealthStatus.Healthy).Select(static entry => entry.Key));
     }
 
     /// <summary>

@@ -19,6 +19,6 @@ public sealed class ChangelogTests
         Assert.All(released, static heading => Assert.True(
             RecordedRelease.Versions.Contains(heading.Split(' ')[1]),
             $"CHANGELOG.md has '{heading}', but that release has no recorded data (docs/internals/testing.md, Recorded "
-                + $"releases)"));
+                + "releases)"));
     }
 }

@@ -133,7 +133,7 @@ public sealed class PlacementTests
 
     private static bool AreBalanced(IEnumerable<string?> servers, int count) =>
         !servers.Contains(null)
-            && servers.CountBy(static server => server!).Select(static one => one.Value).ToList() is var counts
+        && servers.CountBy(static server => server!).Select(static one => one.Value).ToList() is var counts
         && counts.Count == count && counts.Max() == counts.Min();
 
     private void Start(PartitionPlan plan)

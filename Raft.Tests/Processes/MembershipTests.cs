@@ -49,7 +49,7 @@ public sealed class MembershipTests(ITestOutputHelper output)
             group.Log(
                 $"{host.Id} restarted{(wasLeader ? ", which led" : string.Empty)}: longest gap "
                     + $"{load.LongestGap().TotalMilliseconds:0} ms overall, {gaps[^1].TotalMilliseconds:0} ms during the "
-                    + $"shutdown");
+                    + "shutdown");
         }
 
         await load.ProgressAsync(group);

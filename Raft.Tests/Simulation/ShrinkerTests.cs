@@ -26,8 +26,8 @@ public sealed class ShrinkerTests(ITestOutputHelper output)
 
         Assert.NotNull(smallest);
         output.WriteLine(
-            $"seed {seed}: {faultCount} faults, after {shrinker.Runs} runs:\n{smallest.Schedule}\n"
-                + $"{smallest.Result.Violations[0]}");
+            $"seed {seed}: {faultCount} faults, after {shrinker.Runs} runs:\n"
+            + $"{smallest.Schedule}\n{smallest.Result.Violations[0]}");
         Assert.InRange(smallest.Schedule.Faults.Count, 0, 9);
         Assert.InRange(smallest.Options.SwarmOf(seed).Load.Clients, 0, 5);
     }

@@ -33,8 +33,8 @@ public sealed class SnapshotFilesTests : IDisposable
     {
         await using var harness = StorageHarness.Start(Settings, "kv");
         _ = RaftExtension.Get(harness.System);
-        var store = Akka.Persistence.Persistence.Instance.Apply(harness.System).SnapshotStoreFor(
-            RaftStorage.SnapshotPlugin("kv"));
+        var store = Akka.Persistence.Persistence.Instance.Apply(harness.System)
+            .SnapshotStoreFor(RaftStorage.SnapshotPlugin("kv"));
         var keys = new SnapshotKeys(SnapshotKeys.PersistenceIdOf("raft/kv/n1"));
         var save = keys.Save(new SnapshotChunk(1, 1, new byte[] { 1, 2, 3 }));
         Assert.IsType<SaveSnapshotSuccess>(await store.Ask<object>(save, Timeout));

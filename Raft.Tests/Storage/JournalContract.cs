@@ -83,7 +83,7 @@ internal static class JournalContract
                 1,
                 first.Tamper(
                     group,
-                    $"UPDATE raft_journal SET identifier = 9999 WHERE sequence_number = 2 AND persistence_id = "
+                    "UPDATE raft_journal SET identifier = 9999 WHERE sequence_number = 2 AND persistence_id = "
                         + $"'raft/{group}/n1'"));
         }
 

@@ -129,7 +129,7 @@ public sealed class PostgresStorageTests(PostgresFixture postgres)
         await StorageHarness.Write(probe, "a");
         Execute(
             postgres.ConnectionString,
-            $"SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = "
+            "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = "
                 + $"'{new NpgsqlConnectionStringBuilder(connectionInfo).Database}'");
         probe.Tell(new JournalProbe.Write("on a session that is gone"), Akka.Actor.ActorRefs.NoSender);
         await first.Failure();

@@ -97,8 +97,8 @@ public sealed class SqliteStorageTests : IDisposable
     {
         await using var harness = StorageHarness.Start(Settings, "kv");
         _ = RaftExtension.Get(harness.System);
-        var store = Akka.Persistence.Persistence.Instance.Apply(harness.System).SnapshotStoreFor(
-            RaftStorage.SnapshotPlugin("kv"));
+        var store = Akka.Persistence.Persistence.Instance.Apply(harness.System)
+            .SnapshotStoreFor(RaftStorage.SnapshotPlugin("kv"));
         var keys = new SnapshotKeys("raft/kv/n1/snapshot");
         Assert.IsType<SaveSnapshotSuccess>(await store.Ask<object>(keys.Save(new SnapshotChunk(1, 1, new byte[9])), Timeout));
 

@@ -30,7 +30,8 @@ public sealed class GroupMetricsTests
         Assert.Equal(
             survivors,
             after.Where(static measured => measured.Name == "raft.leader.changes")
-                .Select(static measured => measured.Tags["server"]).Order());
+                .Select(static measured => measured.Tags["server"])
+                .Order());
         var won = Assert.Single(after, static measured => measured.Name == "raft.elections" && measured.Tags["result"] == "won");
         Assert.Equal(group.Leader, won.Tags["server"]);
     }
@@ -63,8 +64,9 @@ public sealed class GroupMetricsTests
 
             group.WaitForAgreement();
             group.TakeSnapshot(group.Leader);
-            Assert.Single(recorder.All, static measured => measured.Name == "raft.snapshot.duration"
-                && measured.Tags["activity"] == "take");
+            Assert.Single(
+                recorder.All,
+                static measured => measured.Name == "raft.snapshot.duration" && measured.Tags["activity"] == "take");
             return [.. recorder.All];
         }
     }

@@ -119,7 +119,7 @@ internal sealed class ApplicationGroups
     private Group GroupOf(HttpContext context) => context.Request.RouteValues[Parameter] is string name
         ? All.FirstOrDefault(group => group.Server.Settings.Group == name)
             ?? throw NotFound($"this process has no server of group '{RequestTarget.Truncate(name)}'; the status endpoint "
-                + $"lists its groups")
+                + "lists its groups")
         : All.FirstOrDefault() ?? throw NotFound("this process has no server of any group; add one in services.AddRaft(…)");
 
     private sealed record Group(StartedServer Server, GroupEndpoints Endpoints, LockEndpoints Locks)

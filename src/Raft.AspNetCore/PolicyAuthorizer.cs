@@ -28,7 +28,7 @@ internal sealed class PolicyAuthorizer
                 grant.Policy!,
                 policies?.GetPolicyAsync(grant.Policy!).GetAwaiter().GetResult() ?? throw new InvalidOperationException(
                     $"MapRaft({RoleName(grant.Role)}: \"{grant.Policy}\"): the application has no such policy; add it with "
-                    + $"services.AddAuthorizationBuilder().AddPolicy(…), or correct the name."))),
+                    + "services.AddAuthorizationBuilder().AddPolicy(…), or correct the name."))),
         ];
     }
 
@@ -65,7 +65,7 @@ internal sealed class PolicyAuthorizer
             StatusCodes.Status403Forbidden,
             names.Length > 0
                 ? $"this request requires the application's policy {names}, which you do not satisfy"
-                : $"this request is disabled: the application configures no policy for it, "
+                : "this request is disabled: the application configures no policy for it, "
                     + $"as in MapRaft({RoleName(role)}: \"…\")");
     }
 

@@ -61,7 +61,7 @@ public static class RaftResourceExtensions
         {
             throw new NotSupportedException(
                 $"Group '{name}' cannot be published: its servers would have no persistent disks or stable names, and would "
-                + $"lose their data. Add it only if builder.ExecutionContext.IsRunMode, and deploy it as a StatefulSet.");
+                + "lose their data. Add it only if builder.ExecutionContext.IsRunMode, and deploy it as a StatefulSet.");
         }
 
         var all = Enumerable.Range(1, servers).Select(number => (Number: number, Port: firstPort + number - 1)).ToArray();
@@ -70,7 +70,7 @@ public static class RaftResourceExtensions
         {
             throw new ArgumentException(
                 $"Group '{name}' needs the ports {firstPort} to {all[^1].Port}, but '{other.Name}' uses one of them; choose "
-                    + $"other ports.",
+                    + "other ports.",
                 nameof(firstPort));
         }
 

@@ -112,8 +112,8 @@ internal sealed class HyperionFormat : IObjectFormat
         ? PayloadException.NotListed(outermost)
         : new PayloadException(
             $"the type '{outermost}', or a type that it contains, is not listed here or has different properties than where "
-            + $"the object was written. Hyperion can read an object only with the properties that it was written with: undo "
-            + $"the change, put the new properties in a new type, or serialize objects as JSON (raft.object-formats)");
+            + "the object was written. Hyperion can read an object only with the properties that it was written with: undo "
+            + "the change, put the new properties in a new type, or serialize objects as JSON (raft.object-formats)");
 
     private static Serializer CreateSerializer(PayloadTypes types)
     {

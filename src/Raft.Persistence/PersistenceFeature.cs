@@ -140,7 +140,7 @@ internal sealed class PersistenceFeature(
                 count == 0 ? !Directory.Exists(other) : GroupKindMarker.Detect(other) != GroupKind.FixedMap,
                 "raft.storage.directory", root,
                 $"{other} was created with AddPersistence(partitions: {count}), but the number is now {partitions}. Restore "
-                + $"the old number. Move that directory away only if it was created by mistake");
+                + "the old number. Move that directory away only if it was created by mistake");
         }
     }
 

@@ -164,7 +164,7 @@ public sealed class RaftTestPartitionedGroup
         {
             throw new TimeoutException(
                 $"The partitions did not converge to the partition map within {SettleTimeout.TotalMinutes} minutes of virtual "
-                + $"time. Check that a majority is running and that snapshots can be restored. The last warning was: "
+                + "time. Check that a majority is running and that snapshots can be restored. The last warning was: "
                 + $"{_lastWarning}");
         }
     });

@@ -78,7 +78,7 @@ public sealed class ReleaseCheck(string file)
         {
             throw new StateMachineCheckException(
                 $"{file} is missing samples that this release writes. Run the test on your machine and commit the file. "
-                    + $"Missing samples:\n"
+                    + "Missing samples:\n"
                 + string.Join('\n', added),
                 cause: null);
         }
@@ -145,7 +145,7 @@ public sealed class ReleaseCheck(string file)
             .Where(path => !Removed.Contains(path))
             .Select(static path =>
                 $"{path} is not read. If the property was renamed, keep its old JSON name with [JsonPropertyName]; if its "
-                + $"type changed, give the new property a new name; if it is no longer needed, list it in Removed");
+                + "type changed, give the new property a new name; if it is no longer needed, list it in Removed");
         return lost.Concat(shapes.FindUnexpectedNulls(name, read).Select(static path =>
             $"{path} is null, although it is declared non-nullable: give it a default value or declare it with ?"));
     }
@@ -156,6 +156,6 @@ public sealed class ReleaseCheck(string file)
         return payload.Format == PayloadFormat.Json
             ? Encoding.UTF8.GetString(payload.Bytes.Span)
             : throw new ArgumentException($"the sample '{value}' is not an object; pass only objects, because strings, "
-                + $"numbers and bytes can always be read");
+                + "numbers and bytes can always be read");
     }
 }

@@ -25,7 +25,8 @@ internal sealed class DiscoveredPeerResolver(IPeerResolver inner) : IPeerResolve
         _moved = discovered
             .Where(server => server.HasMovedIn(configuration) && discovered.Count(other => other.Id == server.Id) == 1)
             .ToImmutableDictionary(
-                server => (server.Id, configuration.Find(server.Id)!.Address), static server => server.Address);
+                server => (server.Id, configuration.Find(server.Id)!.Address),
+                static server => server.Address);
 
     private Route RouteTo(Server server)
     {

@@ -301,8 +301,8 @@ internal sealed class DiscoveryActor : UntypedActor, IWithTimers
             .Append(new MemberContact(status.ServerId, TimeSpan.Zero))
             .ToImmutableArray();
         if (_configuration is { } current
-            && DiscoveryPlanner.PlanNextChange(
-                _policy, status.ServerId, current, discovered, contacts, healthyWithin) is { } change)
+            && DiscoveryPlanner.PlanNextChange(_policy, status.ServerId, current, discovered, contacts, healthyWithin)
+                is { } change)
         {
             LogOnce($"requested {change}");
             _pending = change;

@@ -152,7 +152,7 @@ internal sealed class GroupBootstrapper(NodeState state, Outbox outbox)
         : CoordinatorOf(_planned) is var coordinator && coordinator != state.Self
             ? $"{coordinator} will bootstrap the group once every initial voter is running and empty"
         : _refusal ?? $"{string.Join(", ", _planned.Voters.Where(voter => !_votes.ContainsKey(voter)))} has not responded. "
-            + $"A group bootstraps once every initial voter is running and empty";
+            + "A group bootstraps once every initial voter is running and empty";
 
     /// <summary>Handles a bootstrap request that another server has relayed to this server as the coordinator.</summary>
     private void OnRequestBootstrap(RequestBootstrap request)
@@ -247,7 +247,7 @@ internal sealed class GroupBootstrapper(NodeState state, Outbox outbox)
         if (response.Refusal is { } refusal)
         {
             _refusal = $"{server} refused: {refusal}. If the group already exists, its leader will catch this server up; if "
-                + $"it has lost its majority, recover a server that still has data (docs/operations/troubleshooting.md)";
+                + "it has lost its majority, recover a server that still has data (docs/operations/troubleshooting.md)";
             CancelBootstrap(refusal);
             return;
         }

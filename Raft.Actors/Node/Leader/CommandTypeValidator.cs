@@ -42,7 +42,7 @@ internal sealed class CommandTypeValidator(NodeState state, StateMachineProxy ma
                 && FirstUnsupported(payloadTypes, capabilities) is { } name)
             {
                 return $"server {follower.Server.Id} does not support the type '{name}' yet: upgrade it, or list the type in "
-                    + $"its raft.types; until then, commands with that type are rejected";
+                    + "its raft.types; until then, commands with that type are rejected";
             }
         }
 

@@ -31,7 +31,7 @@ internal sealed class ConfigurationChanges(
     public string? BlockedReason =>
         leadership.TimeSinceQuorumContact > state.Settings.LeaderLeaseTimeout
             ? $"the leader has had no response from a quorum for {state.Settings.LeaderLeaseTimeout.TotalSeconds:0.###} s; "
-                + $"try again in a moment"
+                + "try again in a moment"
         : !leadership.Commitment.HasCommittedInTerm
             ? $"the leader has not committed an entry of its term {state.Term} yet; try again in a moment"
         : !state.Configurations.IsLatestCommitted
@@ -129,9 +129,9 @@ internal sealed class ConfigurationChanges(
             Complete(new ConfigurationRefused(
                 change.DelayReason is { } reason
                     ? $"server {server} stays a nonvoter: it did not become eligible to vote within {timeout}: {reason}. Once "
-                        + $"that is resolved, add it as a voter again"
+                        + "that is resolved, add it as a voter again"
                     : $"server {server} did not catch up within {timeout} and stays a nonvoter; is it running, and can it "
-                        + $"reach the leader? Add it as a voter again to continue"));
+                        + "reach the leader? Add it as a voter again to continue"));
         }
 
         bool IsCaughtUp() =>
@@ -173,8 +173,8 @@ internal sealed class ConfigurationChanges(
                 change.Client,
                 new ConfigurationRefused(
                     $"no response at {address} from server {server} of group '{state.Settings.Group}' within {waited:0.###} "
-                    + $"s. Is it running with that id, and can the leader reach it? A server with another group's data does "
-                    + $"not respond either; check its log. Force the change if the server is expected to be down"));
+                    + "s. Is it running with that id, and can the leader reach it? A server with another group's data does "
+                    + "not respond either; check its log. Force the change if the server is expected to be down"));
         }
     }
 
@@ -282,7 +282,7 @@ internal sealed class ConfigurationChanges(
         && state.Configuration.Servers is [var only] && only.Id == state.Self
         && SingleServerBootstrap.FindCause(state.Settings) is { } setting
             ? $"{setting}: if it lost its disk, it would bootstrap a second group by itself. List the future servers too, or "
-                + $"leave the list empty, and restart it; it keeps its data"
+                + "leave the list empty, and restart it; it keeps its data"
             : null;
 
     /// <summary>

@@ -227,8 +227,8 @@ internal sealed class ConsistencyChecks(
             CanLeadRepair(check.Source) ? check.Source : default);
         state.Append(admission.NewEntry(EntryKind.Barrier, IntegrityFormat.Encode(result)));
         (_startedIndex, _concludedIndex) = (state.Log.LastIndex, check.Index);
-        _comparedIncarnations = [.. Reports.Where(report => HasReported(report, check.Index)).Select(
-            static report => report.Incarnation)];
+        _comparedIncarnations =
+            [.. Reports.Where(report => HasReported(report, check.Index)).Select(static report => report.Incarnation)];
         _dueAt = null;
         outbox.Timers.Cancel(NodeTick.Check);
     }

@@ -25,8 +25,8 @@ internal sealed class SnapshotExporter(NodeState state, Outbox outbox, RetainedS
         {
             outbox.Reply(new SnapshotNotFound(
                 $"'{state.Settings.Group}' is a partitioned state, and its snapshot contains only the partition map, not the "
-                + $"data. Backup across partitions is not supported yet; export the data with queries "
-                + $"(docs/guide/partitions.md, Limits)"));
+                + "data. Backup across partitions is not supported yet; export the data with queries "
+                + "(docs/guide/partitions.md, Limits)"));
             return;
         }
 

@@ -148,7 +148,7 @@ internal sealed class NodeState
         {
             throw new SafetyBrokenException(
                 $"a leader of term {Term} tried to replace entry {fromIndex}, but entries up to {committed} are committed on "
-                    + $"this server",
+                    + "this server",
                 contradictsCommitted: true);
         }
 
@@ -207,7 +207,7 @@ internal sealed class NodeState
         {
             throw new SafetyBrokenException(
                 $"leader {leader} of term {Term} has entry {index} with term {term}, but entry {index} with term {committed} "
-                + $"is committed on this server",
+                + "is committed on this server",
                 contradictsCommitted: true);
         }
     }

@@ -20,10 +20,10 @@ internal sealed class SafetyStatus
     public string? NotServing =>
         Violation is { } broken
             ? $"it is excluded from its group because the group's safety is broken: {broken}. It stays excluded until an "
-                + $"operator readmits it (Raft.Host readmit)"
+                + "operator readmits it (Raft.Host readmit)"
         : Contradiction is { } contradiction
             ? $"it waits for its leader to agree with its committed entries: {contradiction}. Either the leader's message was "
-                + $"forged, or the group's safety is broken"
+                + "forged, or the group's safety is broken"
         : null;
 
     /// <summary>Records a safety violation.</summary>

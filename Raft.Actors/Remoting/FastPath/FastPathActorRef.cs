@@ -41,8 +41,9 @@ internal sealed class FastPathActorRef(IActorRef remote, FastPathConnections con
     private bool TrySend(IFastPathConnection connection, object message, IActorRef sender)
     {
         // The sender rarely changes, so its encoded field is cached.
-        if (_sender is not { } cached || !ReferenceEquals(cached.Actor, sender) || !ReferenceEquals(
-            cached.Connection, connection))
+        if (_sender is not { } cached
+            || !ReferenceEquals(cached.Actor, sender)
+            || !ReferenceEquals(cached.Connection, connection))
         {
             _sender = cached = new CachedSender(sender, connection, EnvelopeWriter.EncodeSenderField(sender, connection.Self));
         }

@@ -84,5 +84,5 @@ internal readonly record struct FrameRejection(FrameRejectionKind Kind, int Seri
 
     private static string AllowHint(int serializer) =>
         $"if your application needs it, add {serializer} to raft.inbound-filter.serializers "
-            + $"(docs/operations/security.md, Inbound filter)";
+            + "(docs/operations/security.md, Inbound filter)";
 }

@@ -42,5 +42,5 @@ internal sealed record InboundFilterSettings
             ? number
             : throw new RaftConfigurationException(
                 $"raft.inbound-filter.serializers: '{text}' is not a number; list serializers by their Identifier, as in [ "
-                    + $"17, 4711 ]");
+                    + "17, 4711 ]");
 }

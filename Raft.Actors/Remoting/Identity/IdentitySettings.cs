@@ -61,7 +61,7 @@ internal sealed record IdentitySettings
         {
             throw new RaftConfigurationException(
                 $"{Section}.identities = '{raft.GetString("tls.identities")}' requires {Section}.authority: without it, any "
-                + $"certificate authority that this machine trusts could issue a certificate for any server");
+                + "certificate authority that this machine trusts could issue a certificate for any server");
         }
 
         return new IdentitySettings
@@ -133,7 +133,7 @@ internal sealed record IdentitySettings
             {
                 throw new RaftConfigurationException(
                     $"{Section}.servers.{key}: identify the certificate by its DNS name, common name or URI, or as "
-                    + $"sha256:THUMBPRINT");
+                    + "sha256:THUMBPRINT");
             }
 
             listed.AddRange(

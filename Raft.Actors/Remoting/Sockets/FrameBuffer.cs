@@ -127,7 +127,7 @@ internal sealed class FrameBuffer(int maxFrame, bool littleEndian)
             ? length
             : throw new InvalidDataException(
                 $"the peer sent a frame of {length} bytes, but the limit is {MaxFrame} (maximum-frame-size; lower during the "
-                    + $"handshake)");
+                    + "handshake)");
     }
 
     private void BeginLarge(int length, int available)

@@ -252,7 +252,7 @@ public sealed class SocketTransport : Transport
             LogWarning(
                 remote.ToString(),
                 $"{FormatAddress(remote)} closed the connection ({detail}): it may have rejected this server's certificate; "
-                    + $"see its log for the reason");
+                    + "see its log for the reason");
         }
         else if (failure is InvalidDataException)
         {

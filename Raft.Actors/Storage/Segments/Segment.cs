@@ -100,7 +100,7 @@ internal sealed class Segment : IDisposable
                 : "the damage is not a torn write";
             throw new InvalidDataException(
                 $"{path} is damaged at byte {scan.End}, after event {scan.LastSequenceNr}, and {detail}: restore the file, or "
-                + $"remove this server's data and let it rejoin");
+                + "remove this server's data and let it rejoin");
         }
 
         var file = File.OpenHandle(

@@ -199,7 +199,7 @@ internal sealed class SegmentedLog : IDisposable
         {
             throw new InvalidDataException(
                 $"{_directory} is missing events {DeletedTo + 1} to {first.Header.FirstSequenceNr - 1}, which were never "
-                + $"deleted: restore the journal, or remove this server's data and let it rejoin");
+                + "deleted: restore the journal, or remove this server's data and let it rejoin");
         }
 
         if (LastSequenceNr < confirmed)
@@ -235,7 +235,7 @@ internal sealed class SegmentedLog : IDisposable
         {
             throw new InvalidDataException(
                 $"{_directory} is missing {Segment.NameOf(_segments[^1].Ordinal + 1)}: restore it, or remove this server's "
-                + $"data and let it rejoin");
+                + "data and let it rejoin");
         }
 
         var segment = Segment.Open(path, ordinal, isLast, _isReadOnly);
@@ -250,7 +250,7 @@ internal sealed class SegmentedLog : IDisposable
         {
             throw new InvalidDataException(
                 $"{_segments[^2].Path} ends with event {LastSequenceNr}, but the next segment starts with {first}: the file "
-                + $"is damaged; restore it, or remove this server's data and let it rejoin");
+                + "is damaged; restore it, or remove this server's data and let it rejoin");
         }
 
         _segments.ForEach(earlier => earlier.DiscardFrom(earlier == segment ? long.MaxValue : first));

@@ -43,8 +43,10 @@ public sealed class ListedServersTests
     private int[] ProbedPorts(Configuration configuration, bool hasLeader = true) => ProbedPorts(configuration, [], hasLeader);
 
     private int[] ProbedPorts(Configuration configuration, ServerId seen, int port) =>
-        ProbedPorts(configuration, [new DiscoveredServer(
-            seen, Address(port), TimeSpan.Zero, IsEmpty: false, configuration)], hasLeader: true);
+        ProbedPorts(
+            configuration,
+            [new DiscoveredServer(seen, Address(port), TimeSpan.Zero, IsEmpty: false, configuration)],
+            hasLeader: true);
 
     private int[] ProbedPorts(Configuration configuration, ImmutableArray<DiscoveredServer> seen, bool hasLeader)
     {

@@ -28,8 +28,10 @@ internal sealed class NodeComponentFixture
     {
         var raftSettings = RaftSettings.Create($"raft {{ group = g, server-id = n1, snapshots.plugin = store\n{settings} }}");
         var codec = new PayloadCodec([]);
-        State = new NodeState(
-            raftSettings, new ServerMetrics("g", Server1), () => Now, new Random(1)) { Role = RaftRole.Follower };
+        State = new NodeState(raftSettings, new ServerMetrics("g", Server1), () => Now, new Random(1))
+        {
+            Role = RaftRole.Follower,
+        };
         Outbox = new RecordingOutbox(State);
         Observations = new ObservationPublisher(State, Outbox);
         var integrity = new ReplicaIntegrity(State, Outbox, IntegrityHistory.Empty);

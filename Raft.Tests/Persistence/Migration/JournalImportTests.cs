@@ -23,8 +23,8 @@ public sealed class JournalImportTests
 
     private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(90);
     private static readonly DateTime SnapshotTime = new(2020, 1, 2, 3, 4, 5, DateTimeKind.Utc);
-    private static readonly long[] NumbersWithGaps = [.. Enumerable.Range(1, 520).Select(
-        static number => number + (number / 100L))];
+    private static readonly long[] NumbersWithGaps =
+        [.. Enumerable.Range(1, 520).Select(static number => number + (number / 100L))];
 
     [Fact]
     public async Task Import_resumes_after_a_failure_and_skips_entities_that_have_written_to_the_target()

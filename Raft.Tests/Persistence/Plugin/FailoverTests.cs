@@ -39,7 +39,8 @@ public sealed class FailoverTests(EntityGroup group) : IClassFixture<EntityGroup
 
         Assert.Null(projection.Exception);
         Assert.Equal(
-            Enumerable.Range(1, 640).Select(static at => Offset.Sequence(at)), seen.Select(static envelope => envelope.Offset));
+            Enumerable.Range(1, 640).Select(static at => Offset.Sequence(at)),
+            seen.Select(static envelope => envelope.Offset));
         Assert.All(
             seen.GroupBy(static envelope => envelope.PersistenceId, static envelope => (int)envelope.SequenceNr),
             static numbers => Assert.Equal(Enumerable.Range(1, 80), numbers));

@@ -117,8 +117,9 @@ public sealed class QueryTests(EntityGroup group) : IAsyncLifetime
 
         foreach (var offset in new[] { Offset.NoOffset(), Offset.FromEnd(100) })
         {
-            Assert.Equal(["a", "b", "c"], await _application.ToListAsync(
-                Current("tag", offset).Select(static envelope => envelope.Event)));
+            Assert.Equal(
+                ["a", "b", "c"],
+                await _application.ToListAsync(Current("tag", offset).Select(static envelope => envelope.Event)));
         }
     }
 

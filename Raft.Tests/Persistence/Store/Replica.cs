@@ -42,9 +42,8 @@ internal sealed class Replica : IDisposable
 
     public int Applied { get; private set; }
 
-    public static AppendEvents Append(string entity, long after, int count, int bytes = 1, string writer = "w") =>
-        new([new EntityWrite(
-            entity, writer, after, [.. Enumerable.Range(1, count).Select(offset => Event(after + offset, bytes))])]);
+    public static AppendEvents Append(string entity, long after, int count, int bytes = 1, string writer = "w") => new(
+        [new EntityWrite(entity, writer, after, [.. Enumerable.Range(1, count).Select(offset => Event(after + offset, bytes))])]);
 
     public static EventData Event(long number, int bytes = 1) => new(number, 7, -3, "s", "a", new byte[bytes], ["t"]);
 

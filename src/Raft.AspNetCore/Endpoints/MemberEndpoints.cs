@@ -37,7 +37,7 @@ internal sealed class MemberEndpoints(RaftGateway gateway, ActorSystem system, E
         ? new ServerId(text)
         : throw Refused(
             $"'{RequestTarget.Truncate(text ?? string.Empty)}' is not a valid server id: use 1 to {ServerId.MaxLength} "
-            + $"characters from A-Z a-z 0-9 . _ -");
+            + "characters from A-Z a-z 0-9 . _ -");
 
     private static RequestRefusedException Refused(string reason) => new(StatusCodes.Status400BadRequest, reason);
 

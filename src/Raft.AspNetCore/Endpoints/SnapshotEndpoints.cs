@@ -204,9 +204,9 @@ internal sealed partial class SnapshotEndpoints(RaftGateway gateway, EndpointSet
         if (target.Parameter("from") is null && await FindIdentityMismatchAsync(content, aborted) is { } localIdentity)
         {
             throw Refused(
-                $"the snapshot belongs to a different group that is also named '{head.Group}' (identity "
-                + $"{content.Configuration.Identity}; this group's is {localIdentity}); to import it anyway, add "
-                + $"?from={head.Group}");
+                $"the snapshot belongs to a different group that is also named '{head.Group}' "
+                + $"(identity {content.Configuration.Identity}; this group's is {localIdentity}); "
+                + $"to import it anyway, add ?from={head.Group}");
         }
 
         await CheckVersionAsync(content, aborted);
@@ -234,7 +234,7 @@ internal sealed partial class SnapshotEndpoints(RaftGateway gateway, EndpointSet
                 throw new RequestRefusedException(StatusCodes.Status409Conflict, status is null ? error! :
                     $"the snapshot has state machine version {needed}, but this group is at version "
                     + $"{status.Configuration.StateMachineVersion}: upgrade all servers to software that supports it (see "
-                    + $"/members on the leader)");
+                    + "/members on the leader)");
             }
 
             await Task.Delay(PollInterval, aborted);

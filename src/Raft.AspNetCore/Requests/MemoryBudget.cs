@@ -56,7 +56,7 @@ internal sealed class RequestMemory(MemoryBudget budget)
             throw new RequestRefusedException(
                 StatusCodes.Status503ServiceUnavailable,
                 $"failed to reserve {bytes} bytes, because other large requests are in progress (host.http.max-memory); try "
-                    + $"again");
+                    + "again");
         }
 
         _reserved = bytes;

@@ -41,7 +41,7 @@ internal sealed record RequestSource(string Method, string Path, string Host, st
 
         return FetchSite is not (null or "same-origin" or "none")
             ? $"rejected a request from another site (Sec-Fetch-Site: {RequestTarget.Truncate(FetchSite)}): only this "
-                + $"server's own pages may make changes"
+                + "server's own pages may make changes"
             : null;
     }
 

@@ -84,8 +84,12 @@ internal sealed class LeaseClients : IExtension
 
         var client = RaftClient.Start(
             _system,
-            new RaftClientSettings { Group = group.Name, Contacts = group.ContactsFrom(
-                localAddress), Timeout = group.OperationTimeout },
+            new RaftClientSettings
+            {
+                Group = group.Name,
+                Contacts = group.ContactsFrom(localAddress),
+                Timeout = group.OperationTimeout,
+            },
             string.Create(CultureInfo.InvariantCulture, $"raft-leases-{group.Name}-{number}"));
         return new CoordinationClient(client, group.ToSettings(localAddress));
     }

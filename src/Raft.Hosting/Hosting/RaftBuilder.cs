@@ -356,8 +356,8 @@ public sealed class RaftBuilder
         }
 
         var derived = Array.FindAll(
-            type.Assembly.GetTypes(), candidate => candidate is { IsAbstract: false, IsGenericType: false }
-                && candidate.IsAssignableTo(type));
+            type.Assembly.GetTypes(),
+            candidate => candidate is { IsAbstract: false, IsGenericType: false } && candidate.IsAssignableTo(type));
         return derived.Length > 0
             ? derived
             : throw new ArgumentException(

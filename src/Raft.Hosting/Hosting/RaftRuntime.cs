@@ -204,8 +204,8 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
     }
 
     private GroupDefinition Require(string group) => Builder.FindGroup(group) ?? throw new InvalidOperationException(
-        $"The Raft builder has no group '{group}', only "
-            + $"{string.Join(", ", Builder.Groups.Select(static definition => definition.Name))}.");
+        $"The Raft builder has no group '{group}', "
+        + $"only {string.Join(", ", Builder.Groups.Select(static definition => definition.Name))}.");
 
     private object ClientOf(GroupDefinition group) => _clients.GetOrAdd(group.Name, name => new Lazy<object>(() =>
         group.IsPartitioned

@@ -59,8 +59,10 @@ internal static class RaftServices
     {
         services.AddSingleton(new DictionaryName<TKey, TValue>(name)).TryAddSingleton(static provider =>
         {
-            var names = provider.GetServices<DictionaryName<TKey, TValue>>().Select(static registration => registration.Value)
-                .Distinct().ToArray();
+            var names = provider.GetServices<DictionaryName<TKey, TValue>>()
+                .Select(static registration => registration.Value)
+                .Distinct()
+                .ToArray();
             return names is [var only]
                 ? provider.GetRequiredKeyedService<IReplicatedDictionary<TKey, TValue>>(only)
                 : throw new InvalidOperationException(

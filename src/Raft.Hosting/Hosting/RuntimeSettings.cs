@@ -51,7 +51,8 @@ internal sealed class RuntimeSettings
                     ? LocalServer.Development(userConfig)
                 : null;
             RaftSettings.Check(
-                Local is not null || application is not null || LocalServer.IsConfigured(userConfig), "raft.server-id",
+                Local is not null || application is not null || LocalServer.IsConfigured(userConfig),
+                "raft.server-id",
                 string.Empty,
                 "no server is configured; set it and raft.servers. Only a host in the Development environment needs neither");
             Config = Complete(Local?.Apply(userConfig, builder.Groups.Select(static one => one.Name)) ?? userConfig, reference);
@@ -137,8 +138,8 @@ internal sealed class RuntimeSettings
 
     private Config Complete(Config userConfig, Config reference)
     {
-        var types = userConfig.GetStringList("raft.types", []).Concat(
-            Builder.Types.Select(static one => one.AssemblyQualifiedName!));
+        var types = userConfig.GetStringList("raft.types", [])
+            .Concat(Builder.Types.Select(static one => one.AssemblyQualifiedName!));
 
         // Put all group sections in one HOCON document, because each section lookup merges every fallback again.
         var sections = string.Join('\n', Builder.Groups.Select(group => SectionOf(group, userConfig)));
@@ -229,7 +230,7 @@ internal sealed class RuntimeSettings
             ? IsClientOnly ? $"{ListeningAddress.Tcp}.port = 0" : Config.Empty
             : throw new RaftConfigurationException(IsClientOnly
                 ? $"{ListeningAddress.HostAndPort}: not set; set the address at which servers can send responses to this "
-                    + $"client, such as 10.0.0.9 with port 0 for any free port"
+                    + "client, such as 10.0.0.9 with port 0 for any free port"
                 : $"raft.servers has no address of server '{GroupSections.ForGroup(Config, Builder.Groups[0].Name)
                     .GetString("raft.server-id")}' to listen at; add it, or set {ListeningAddress.HostAndPort}");
     }

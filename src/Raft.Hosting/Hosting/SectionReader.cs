@@ -80,10 +80,10 @@ internal sealed partial class SectionReader(
             section.Path, $"{ConfigurationPath.GetParentPath(section.Path)}:{Pascal(setting.New[prefix.Length..])}"))
         .FirstOrDefault();
 
-    private static IEnumerable<IConfigurationSection> Children(IConfigurationSection section) => string.IsNullOrEmpty(
-        section.Value)
-        ? section.GetChildren()
-        : throw new RaftConfigurationException($"{section.Path} is a section and takes no value; set the keys below it");
+    private static IEnumerable<IConfigurationSection> Children(IConfigurationSection section) =>
+        string.IsNullOrEmpty(section.Value)
+            ? section.GetChildren()
+            : throw new RaftConfigurationException($"{section.Path} is a section and takes no value; set the keys below it");
 
     private static string Text(IConfigurationSection section) => section.GetChildren().FirstOrDefault() is { } below
         ? throw new RaftConfigurationException($"{below.Path} is not a known setting; {section.Path} takes a single value")
@@ -206,8 +206,11 @@ internal sealed partial class SectionReader(
         string[] fields = ["Id", "Address", "Suffrage"];
         return section.GetChildren().FirstOrDefault(field => !fields.Any(known => HasKey(field, known))) is { } unknown
             ? throw UnknownKey(unknown, fields)
-            : Server(section, section["Id"] ?? section.Key, section.Value
-                ?? section["Address"], section["Suffrage"]?.ToLowerInvariant());
+            : Server(
+                section,
+                section["Id"] ?? section.Key,
+                section.Value ?? section["Address"],
+                section["Suffrage"]?.ToLowerInvariant());
     }
 
     private string Server(IConfigurationSection section, string id, string? address, string? suffrage = null)
@@ -246,7 +249,7 @@ internal sealed partial class SectionReader(
             .FirstOrDefault() ?? throw InvalidValue(
                 root.GetSection("Listen"),
                 $"{root.Path}:Servers does not list {root.Path}:ServerId; set {root.Path}:Address to the address at which "
-                    + $"other servers reach this one");
+                    + "other servers reach this one");
         return $$"""
             {{Tcp}} {
               hostname = {{Quote(bindAddress.Host!)}}, port = {{bindAddress.Port}}

@@ -53,7 +53,8 @@ internal sealed class EntityGroups(ImmutableArray<EntityClient> all, PartitionCl
             var group = RaftClient.Start(system, client, "entity-client");
             var servers = Enumerable.Range(0, ReplicasToPoll).Select(group.ServerAt);
             return new(
-                [new(settings, group, [.. servers], system.Scheduler, ownServer: localServer) { Logger = system.Log }], null);
+                [new(settings, group, [.. servers], system.Scheduler, ownServer: localServer) { Logger = system.Log }],
+                null);
         }
 
         // Only administrative commands use a session. Entity commands are sent as idempotent.

@@ -153,8 +153,8 @@ public static class EntityBackup
             backups.Values.ToList().ForEach(static backup => backup.Dispose());
         }
 
-        Task<RestoreProgress[]> SendToAllAsync(long after) => Task.WhenAll(groups.All.Select(client =>
-            client.ApplyAsync<RestoreProgress>(
+        Task<RestoreProgress[]> SendToAllAsync(long after) =>
+            Task.WhenAll(groups.All.Select(client => client.ApplyAsync<RestoreProgress>(
                 new RestoreItems(backups[client].Id, after, [], [], [], -1), null, cancellationToken)));
     }
 
@@ -197,7 +197,7 @@ public static class EntityBackup
         groups.All.FirstOrDefault(group => group.Slots == slots) ?? throw new RaftPersistenceException(
             $"{path} contains {(slots is { } range ? $"a partition with {range.Count} of the 1,024 slots" : "a whole group")}, "
             + $"but AddPersistence has {groups.Settings.Partitions} partitions. Use the number that the file was written "
-            + $"with.");
+            + "with.");
 
     private static void Open(EntityGroups groups, string path, Dictionary<EntityClient, BackupFile> backups)
     {
@@ -279,7 +279,7 @@ public static class EntityBackup
             throw new RaftPersistenceException(
                 $"{source.Path} has changes that the group does not have, "
                     + $"at offset {local.Position} of {statistics.LastPosition}. It belongs to another group, "
-                    + $"or predates a restore. Pass the directory of a running server.");
+                    + "or predates a restore. Pass the directory of a running server.");
         }
     }
 
@@ -295,7 +295,7 @@ public static class EntityBackup
             {
                 throw new RaftPersistenceException(
                     $"{source.Path} is lagging behind its group, at offset {local.Position} of {statistics.LastPosition}. "
-                        + $"Take the backup from a running server that has caught up.");
+                        + "Take the backup from a running server that has caught up.");
             }
 
             await Task.Delay(PollInterval, cancellationToken).ConfigureAwait(false);

@@ -28,9 +28,9 @@ internal static class ImportedOffsets
                 throw new RaftPersistenceException(
                     $"Group {group.Name} already has {statistics.Entities} entities "
                     + $"and offsets up to {statistics.LastPosition}, which a query could not distinguish "
-                    + $"from the source's offsets. Import into new servers. Or, with RunAsync, "
+                    + "from the source's offsets. Import into new servers. Or, with RunAsync, "
                     + $"set {nameof(ImportOptions.AllowOverlappingOffsets)} and reset the offset of every projection "
-                    + $"yourself.");
+                    + "yourself.");
             }
         }
 

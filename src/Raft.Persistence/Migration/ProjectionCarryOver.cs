@@ -29,7 +29,7 @@ internal sealed class ProjectionCarryOver(
         {
             throw Failure(
                 $"the group had data before the import, so its offset {FormatOffset(end)} cannot be distinguished "
-                    + $"from an offset of the source. Set the projection's offset yourself, or import into a new group");
+                    + "from an offset of the source. Set the projection's offset yourself, or import into a new group");
         }
 
         var state = await _group.ReadAsync<EntityState>(new ReadEntity(_id), null, cancellationToken).ConfigureAwait(false);
@@ -79,7 +79,7 @@ internal sealed class ProjectionCarryOver(
 
         return newest ?? throw Failure(
             $"{nameof(projection.GetOffset)} found no offset in its newest snapshot or in later events. Check the persistence "
-            + $"id and the types. A projection that has stored no offset needs no carry-over");
+            + "id and the types. A projection that has stored no offset needs no carry-over");
 
         void Consider(object payload, SnapshotHeader? snapshot) =>
             newest = projection.GetOffset(payload) is { } offset ? new Checkpoint(payload, offset, snapshot) : newest;

@@ -30,7 +30,7 @@ internal sealed class SourceJournal : IEntitySource
         {
             throw new ArgumentException(
                 $"{options.Queries} does not support the CurrentPersistenceIds and CurrentEventsByPersistenceId queries. Use "
-                    + $"a read journal that does.", nameof(options));
+                    + "a read journal that does.", nameof(options));
         }
 
         var config = system.Settings.Config;

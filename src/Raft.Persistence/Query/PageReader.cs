@@ -99,15 +99,15 @@ internal sealed class PageReader(EntityClient client, ILoggingAdapter logger, bo
         {
             throw new RaftPersistenceException(
                 $"Offset {offset} is beyond the last offset of group {client.Name}, {lastPosition}. It comes from another "
-                + $"journal, or the group was restored from a backup. Rebuild the projection.");
+                + "journal, or the group was restored from a backup. Rebuild the projection.");
         }
 
         if (OffsetEpoch.StartOf(OffsetEpoch.Of(lastPosition)) is var first && offset > 0 && offset < first)
         {
             throw new RaftPersistenceException(
                 $"Offset {offset} does not belong to group {client.Name}, whose offsets have started at {first} since its "
-                + $"import. It comes from the journal that was imported. Set it to the import's LastOffset, call "
-                + $"JournalImport.CarryOverAsync if the projection stores it in the journal, or rebuild the projection.");
+                + "import. It comes from the journal that was imported. Set it to the import's LastOffset, call "
+                + "JournalImport.CarryOverAsync if the projection stores it in the journal, or rebuild the projection.");
         }
     }
 
@@ -135,5 +135,5 @@ internal sealed class PageReader(EntityClient client, ILoggingAdapter logger, bo
         : throw new RaftPersistenceException(
             $"Group {client.Name} was restored from a backup or lost its data while this query ran. Its last offset was "
             + $"{_version.LastPosition}, and now it is {version.LastPosition}. A projection whose offset is within the "
-            + $"restore's LastOffset can resume from that offset. Rebuild any other projection.");
+            + "restore's LastOffset can resume from that offset. Rebuild any other projection.");
 }

@@ -86,7 +86,7 @@ internal sealed class RaftSnapshotStore : UntypedActor
             {
                 throw new RaftPersistenceException(
                     $"The snapshot of '{entity}' has the sequence number {number} of an event that was not stored, so it "
-                    + $"could hide another incarnation's event. Save it after the next stored event.");
+                    + "could hide another incarnation's event. Save it after the next stored event.");
             }
 
             // Serialize now rather than when the request is dequeued, because many actors pass a state object that they keep

@@ -85,7 +85,7 @@ internal sealed class PostgresGroupStorage : GroupStorage
             {
                 throw new RaftConfigurationException(
                     $"raft.storage.connection-string: {location}: {error.Message.TrimEnd('.')}; check that the database server "
-                    + $"is running, that the connection string is correct, and that the user may create tables there",
+                    + "is running, that the connection string is correct, and that the user may create tables there",
                     error);
             }
 
@@ -167,7 +167,7 @@ internal sealed class PostgresGroupStorage : GroupStorage
             // The connection string is omitted from the message because it may contain a password.
             throw new RaftConfigurationException(
                 $"raft.storage.connection-string: {error.Message}; use the form "
-                + $"Host=db;Database=raft;Username=raft;Password=secret",
+                + "Host=db;Database=raft;Username=raft;Password=secret",
                 error);
         }
     }
@@ -243,7 +243,7 @@ internal sealed class PostgresGroupStorage : GroupStorage
         {
             throw new JournalInUseException(
                 $"{DescribeLockHolder(connection, key)} is running server {server} of group {group} on {location}; "
-                    + $"stop it first, "
+                    + "stop it first, "
                 + "or give this server an id or a database of its own (raft.server-id, raft.storage.connection-string)",
                 held);
         }

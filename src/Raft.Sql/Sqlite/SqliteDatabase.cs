@@ -109,6 +109,6 @@ internal sealed class SqliteDatabase
 
     private RaftConfigurationException Unusable(SqliteException error) => new(
         $"{File} cannot be used ({error.Message}); it must be a SQLite file created by this library, writable by this "
-        + $"process, and on a local disk with free space (raft.storage.directory)",
+        + "process, and on a local disk with free space (raft.storage.directory)",
         error);
 }

@@ -55,7 +55,7 @@ internal static class SqliteJournalCheck
             else if (Scalar<string>(connection, "SELECT MIN(name) FROM sqlite_master") is { } other)
             {
                 return $"{location} has no table {JournalTable.Name}, but contains {other.ReplaceLineEndings(" ")}: it is "
-                    + $"damaged, or it is not a journal";
+                    + "damaged, or it is not a journal";
             }
 
             return last < confirmed ? ConfirmedMark.DataLossMessage(location, last, confirmed) : null;

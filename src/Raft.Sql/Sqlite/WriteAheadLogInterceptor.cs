@@ -102,8 +102,8 @@ internal sealed class WriteAheadLogInterceptor(string? schema) : ConnectionInter
         {
             throw new RaftConfigurationException(
                 $"{connection.DataSource}: SQLite reports journal_mode={mode} and synchronous={synchronous}, but a Raft "
-                + $"journal needs wal and 2 (FULL), or an acknowledged write could be lost; set raft.storage.directory to a "
-                + $"directory on a local disk");
+                + "journal needs wal and 2 (FULL), or an acknowledged write could be lost; set raft.storage.directory to a "
+                + "directory on a local disk");
         }
     }
 }

@@ -102,7 +102,7 @@ internal sealed class JsonShapes
             {
                 yield return
                     $"{name}.{member.Name} changed from {member.Value} to {number}: enums are stored as numbers, so restore "
-                        + $"the old value";
+                        + "the old value";
             }
         }
     }

@@ -122,6 +122,6 @@ internal sealed class GroupFaults
 
     private void Record(string description, TimeSpan duration) => _injected.Add(string.Create(
         CultureInfo.InvariantCulture,
-        $"{_world.Elapsed.TotalSeconds:F2} s: "
-            + $"{description}{(duration > TimeSpan.Zero ? $" for {duration.TotalSeconds:F2} s" : "")}"));
+        $"{_world.Elapsed.TotalSeconds:F2} s: {description}"
+        + $"{(duration > TimeSpan.Zero ? $" for {duration.TotalSeconds:F2} s" : "")}"));
 }

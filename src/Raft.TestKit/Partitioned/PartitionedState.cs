@@ -117,8 +117,8 @@ internal sealed class PartitionedState
     {
         var (groups, codec) = (GroupsFrom(default), RaftSerialization.CodecOf(World.System));
         var router = Spawn("router", Props.Create(() => new RouterActor(groups, codec))).Actor;
-        return (request, onResponse) => router.Tell(
-            request, new CallbackActorRef(World, router.Path, (response, _) => onResponse(response)));
+        return (request, onResponse) =>
+            router.Tell(request, new CallbackActorRef(World, router.Path, (response, _) => onResponse(response)));
     }
 
     public GroupAccess GroupsFrom(ServerId from) => new(

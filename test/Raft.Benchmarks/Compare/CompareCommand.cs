@@ -68,7 +68,7 @@ internal static class CompareCommand
         var estimatedDuration = TimeSpan.FromSeconds(rounds * sides.Length * workloads.Length * (seconds + warmUp + 3));
         Console.WriteLine(
             $"{nodes} processes on loopback each, clients in the leader's process; ours with journal {journal} and default "
-                + $"timeouts, an fsync per commit on both sides");
+                + "timeouts, an fsync per commit on both sides");
         Console.WriteLine(
             $"{rounds} rounds of {seconds} s after {warmUp} s of warm-up: about {estimatedDuration.TotalMinutes:0} minutes, "
                 + $"done about {DateTime.Now + estimatedDuration:HH:mm}");

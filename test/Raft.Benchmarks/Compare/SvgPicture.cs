@@ -74,8 +74,8 @@ internal sealed class SvgPicture
         var shown = series.Values.Select(static (value, point) => (value, point))
             .Where(static sample => IsShown(sample.value)).ToArray();
         var path = string.Join(
-            ' ', shown.Select(
-                sample => string.Create(CultureInfo.InvariantCulture, $"{x(sample.point):0.0},{y(sample.value):0.0}")));
+            ' ',
+            shown.Select(sample => string.Create(CultureInfo.InvariantCulture, $"{x(sample.point):0.0},{y(sample.value):0.0}")));
         Add($"<polyline points=\"{path}\" fill=\"none\" stroke=\"{colour}\" stroke-width=\"2\"/>");
         foreach (var (value, point) in shown)
         {

@@ -41,7 +41,7 @@ internal static class FloodCommand
         var before = await leader.StatusAsync();
         Console.WriteLine(
             $"{Servers} processes on loopback whose disks take {writeTime} ms per write; {commands} commands of {bytes} bytes "
-                + $"sent to the leader without waiting");
+                + "sent to the leader without waiting");
 
         var gapBeforeFlood = await LongestContactGapAsync(group, leader, Task.Delay(TimeSpan.FromSeconds(3)));
         var flood = leader.AskAsync($"flood {commands} {bytes}");
@@ -58,8 +58,7 @@ internal static class FloodCommand
                 + $"{result.WorkingSetPeak / MiB:0} MiB");
         Print(
             $"longest time a follower had no contact with the leader: {gapDuringFlood:0} ms during the flood, "
-                + $"{gapBeforeFlood:0} ms before it "
-                + $"(heartbeats are 100 ms apart)");
+                + $"{gapBeforeFlood:0} ms before it (heartbeats are 100 ms apart)");
         Print($"afterwards it is {after.Role} in term {after.Term} ({before.Role} in term {before.Term} before)");
         var health = WorkloadResult.Decode(await leader.AskAsync("run 64 256 3"));
         Print($"64 clients then: {health.OperationsPerSecond:0} commands/s, p50 {health.P50:0.0} ms, {health.Failures} failed");

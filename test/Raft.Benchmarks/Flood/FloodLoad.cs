@@ -53,8 +53,9 @@ internal static class FloodLoad
         var counting = Enumerable.Range(0, Senders).Select(_ =>
         {
             var finished = new TaskCompletionSource<Counts>(TaskCreationOptions.RunContinuationsAsynchronously);
-            return (Sender: system.ActorOf(
-                Props.Create(() => new ResponseCounter(commandsPerSender, finished))), Finished: finished.Task);
+            return (
+                Sender: system.ActorOf(Props.Create(() => new ResponseCounter(commandsPerSender, finished))),
+                Finished: finished.Task);
         }).ToArray();
         await Task.WhenAll(
             counting.Select(counter => Task.Factory.StartNew(

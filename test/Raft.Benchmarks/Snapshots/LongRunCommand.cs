@@ -28,7 +28,7 @@ internal static class LongRunCommand
         var index = Enumerable.Range(0, servers).First(i => group[i] == leader);
         Console.WriteLine(
             $"{servers} server(s), journal {journal}, {CommandBytes} B per command, {Outstanding} outstanding; measured on "
-                + $"the leader");
+                + "the leader");
         Console.WriteLine($"{"entries",12}{"ops/s",10}{"memory MiB",12}{"journal MiB",13}{"snapshots MiB",15}{"snapshot at",14}");
         while (true)
         {

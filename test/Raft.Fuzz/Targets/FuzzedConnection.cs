@@ -85,7 +85,7 @@ internal sealed class FuzzedConnection(FuzzedConnectionListener listener, Socket
         else if (!_expected.TryDequeue(out var expected) || !payload.Span.SequenceEqual(expected))
         {
             _fault ??= $"a frame of {payload.Length} bytes was delivered, but one of {expected?.Length ?? -1} bytes was sent "
-                + $"(-1: none)";
+                + "(-1: none)";
         }
     }
 

@@ -204,7 +204,7 @@ internal sealed class Client : ISimulatedClient
                 {
                     _history.Report(
                         $"{operation} was served at index {result.Index}, but entry {acknowledgedBefore} was acknowledged "
-                            + $"before it was called");
+                            + "before it was called");
                 }
 
                 _history.Return(operation, DecodeValue(result.Result));

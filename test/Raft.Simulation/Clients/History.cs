@@ -110,7 +110,7 @@ internal sealed class History(RaftRules rules, ReadDeadlines reads)
             {
                 Report(
                     $"{Describe(id)} arrived at {incarnation}, which is still running, "
-                        + $"but got no response although no message was lost");
+                        + "but got no response although no message was lost");
                 return;
             }
         }

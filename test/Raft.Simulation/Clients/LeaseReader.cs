@@ -59,7 +59,7 @@ internal sealed class LeaseReader
             {
                 _history.Report(
                     $"a lease read on {server.Id} was served at index {result.Index}, but entry {acknowledged} was "
-                        + $"acknowledged before it was called");
+                        + "acknowledged before it was called");
             }
         }, () => _history.OnResponseSent(id));
         _group.Network.Request(server, read, address, incarnation => _history.OnRequestArrived(id, incarnation, read));

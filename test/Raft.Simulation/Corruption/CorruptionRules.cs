@@ -105,8 +105,10 @@ internal sealed class CorruptionRules(SimulatedWorld world)
     private void Inspect(ConsistencyCheck check, int quorum)
     {
         var lastWrite = _writes.Keys.Last(index => index < check.Index);
-        var states = check.Replicas.Where(static replicaCheck => replicaCheck.Hash is not null)
-            .GroupBy(static replicaCheck => replicaCheck.Hash).ToList();
+        var states = check.Replicas
+            .Where(static replicaCheck => replicaCheck.Hash is not null)
+            .GroupBy(static replicaCheck => replicaCheck.Hash)
+            .ToList();
         if (states.Count > 1 && !check.Replicas.Any(IsCorrupt))
         {
             ReportViolation($"false alarm: all states were correct, but {check.Summary}");
@@ -120,8 +122,8 @@ internal sealed class CorruptionRules(SimulatedWorld world)
         HasCorruptSource |= check.Replicas.Any(replicaCheck => replicaCheck.ServerId == check.Source && IsCorrupt(replicaCheck));
         foreach (var outvoted in check.Replicas.Where(static replicaCheck => replicaCheck.Outcome == ReplicaOutcome.Outvoted))
         {
-            if (check.Source.IsNone && check.Replicas.Count(
-                static replicaCheck => replicaCheck.Outcome == ReplicaOutcome.Agrees) < quorum)
+            if (check.Source.IsNone
+                && check.Replicas.Count(static replicaCheck => replicaCheck.Outcome == ReplicaOutcome.Agrees) < quorum)
             {
                 ReportViolation($"{outvoted.ServerId} was repaired from a minority: {check.Summary}");
             }
@@ -131,8 +133,8 @@ internal sealed class CorruptionRules(SimulatedWorld world)
             }
         }
 
-        _allAgreedOnCorruptState |= check.Replicas.All(
-            replicaCheck => replicaCheck.Outcome == ReplicaOutcome.Agrees && IsCorrupt(replicaCheck));
+        _allAgreedOnCorruptState |=
+            check.Replicas.All(replicaCheck => replicaCheck.Outcome == ReplicaOutcome.Agrees && IsCorrupt(replicaCheck));
 
         bool IsCorrupt(ReplicaCheck replica) => _corruptHashes.Contains((replica.ServerId.Value, lastWrite));
     }

@@ -54,7 +54,7 @@ internal sealed class EntityRules(Action<string> report)
             || page.Highest > entity.Highest || page.DeletedTo > entity.DeletedTo)
         {
             report($"entities: {read.Entity} recovered events {page.DeletedTo + 1} to {page.Highest} after {acknowledged} was "
-                + $"acknowledged to a client");
+                + "acknowledged to a client");
         }
         else if (!EntityModel.AreEqual(page.HasMore ? expected.Take(Math.Max(1, page.Events.Length)) : expected, page.Events))
         {

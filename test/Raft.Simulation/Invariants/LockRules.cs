@@ -88,7 +88,7 @@ internal sealed class LockRules(Action<string> report)
                 {
                     report(
                         $"{description} revoked '{LockTable.Names[position]}' from {ended}, "
-                            + $"which has neither expired nor released it");
+                            + "which has neither expired nor released it");
                 }
             }
         }
@@ -110,8 +110,9 @@ internal sealed class LockRules(Action<string> report)
 
             // Count only grants made by the owner's own Acquire. A waiter that is granted the lock by another command finds
             // out only by sending Acquire again.
-            if (request is Acquire acquire && acquire.Owner == granted.Claim.Owner && _owners.TryGetValue(
-                acquire.Owner, out var tenure))
+            if (request is Acquire acquire
+                && acquire.Owner == granted.Claim.Owner
+                && _owners.TryGetValue(acquire.Owner, out var tenure))
             {
                 _owners[acquire.Owner] = tenure with { Grants = tenure.Grants + 1 };
             }

@@ -93,7 +93,7 @@ internal sealed partial class RaftRules
             case RequestVote when durable.VoteIn(term) != server.Id:
                 Report(
                     $"{server.Id} requested votes in term {term}, but its journal holds a vote for {durable.VoteIn(term)} in "
-                        + $"that term");
+                        + "that term");
                 break;
             case VoteResponse { Granted: true } when durable.VoteIn(term) != message.Header.To:
                 Report(

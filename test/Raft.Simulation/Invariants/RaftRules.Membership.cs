@@ -58,7 +58,7 @@ internal sealed partial class RaftRules
         Report(
             $"entry {index} was reported to an operator as configuration {reported}, but "
                 + $"{(ConfigurationCommittedAt(index) is { IsEmpty: false } other ? $"{other} is" : "none is")} committed "
-                + $"there");
+                + "there");
 
     private Configuration ConfigurationCommittedAt(long index) =>
         _configurations.Find(known => known.Index == index).Configuration ?? Configuration.Empty;

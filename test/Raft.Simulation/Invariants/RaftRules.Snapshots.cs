@@ -85,7 +85,7 @@ internal sealed partial class RaftRules
             {
                 Report(
                     $"{server.Id} marked snapshot {newest.Number} as complete, but chunk {chunk} of {newest.Chunks} is not in "
-                        + $"the store");
+                        + "the store");
                 return;
             }
         }

@@ -317,7 +317,7 @@ internal sealed partial class RaftRules(SimulatedWorld world, List<SimulatedServ
             {
                 Report(
                     $"{server} leads term {now.Term} and committed {DescribeEntry(now.Log, now.CommitIndex)}, "
-                        + $"an entry of another term, by counting replicas");
+                        + "an entry of another term, by counting replicas");
             }
 
             // If a leader promotes a server in the same step in which it commits that server's addition, it has counted the

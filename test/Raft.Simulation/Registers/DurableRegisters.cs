@@ -113,8 +113,8 @@ internal sealed class DurableRegisters(RegisterMachine machine, SimulatedState d
         var entityMarkLength = Entities.Mark().Length;
         var followerRegisters = mark[entityMarkLength..].ToArray().Chunk(RegisterBytes).ToArray();
         return TakeView(
-            [[], .. _committed.Where(block => !followerRegisters.Any(block.SequenceEqual))], Entities.TakeChanges(
-                mark[..entityMarkLength]));
+            [[], .. _committed.Where(block => !followerRegisters.Any(block.SequenceEqual))],
+            Entities.TakeChanges(mark[..entityMarkLength]));
     }
 
     public IStateMachineRestore BeginRestore()

@@ -108,7 +108,7 @@ internal sealed class ScenarioClient(SimulatedWorld world, CheckedGroup group, H
             case ReadResult result when result.Index < acknowledgedBefore:
                 history.Report(
                     $"{operation} was served at index {result.Index}, but entry {acknowledgedBefore} was acknowledged before "
-                        + $"it was called");
+                        + "it was called");
                 break;
             case ReadResult:
                 history.Return(operation, ValueOf(response)!.Value);

@@ -195,8 +195,8 @@ internal sealed class CorruptionSimulation
     }
 
     private string? FindFault() =>
-        Replicas.FirstOrDefault(
-            static replica => replica.IsDamaged || replica.Machine is null || replica.Integrity is not { Problem: null }
+        Replicas.FirstOrDefault(static replica =>
+            replica.IsDamaged || replica.Machine is null || replica.Integrity is not { Problem: null }
             || replica.Server.Observe() is not { HasState: true }) is { } faulty
             ? $"{faulty.Name} is not repaired ({faulty.Integrity?.Problem ?? "it reports no problem"})"
         : Replicas.Select(static replica => replica.Machine!.State).GroupBy(static state => state.Index).ToList() is var states

@@ -48,10 +48,10 @@ internal static class PartitionSimulation
         var leaders = state.Map.Partitions.Select(partition => state.LeaderOf(partition.Id)?.Observe()).ToList();
         return new SimulationResult(
             seed, world.Trace.Hash, rules.Violations, world.Elapsed, world.Steps, state.Messages,
-            (int)leaders.Sum(static leader => leader?.Term - 1 ?? 0), rules.Counts.GetValueOrDefault("crash"),
-            rules.Counts.GetValueOrDefault("cut"), rules.Counts, leaders.Sum(static leader => leader?.CommitIndex ?? 0),
-            load.History.Count, load.History.Count(static operation => operation.Outcome == OperationOutcome.Done),
-            world.Trace.Text);
+            (int)leaders.Sum(static leader => leader?.Term - 1 ?? 0),
+            rules.Counts.GetValueOrDefault("crash"), rules.Counts.GetValueOrDefault("cut"), rules.Counts,
+            leaders.Sum(static leader => leader?.CommitIndex ?? 0), load.History.Count,
+            load.History.Count(static operation => operation.Outcome == OperationOutcome.Done), world.Trace.Text);
 
         void Await(string failureMessage, Func<bool> condition)
         {

@@ -87,7 +87,7 @@ internal sealed record TlsSettings
                 ? flag
                 : throw new ConfigurationException(
                     $"{Tcp}.ssl.certificate.flags: '{name}' is not one of default-key-set, exportable, machine-key-set, "
-                    + $"persist-key-set, user-key-set, user-protected");
+                    + "persist-key-set, user-key-set, user-protected");
         }
 
         return new CertificateFile(section.GetString("path", string.Empty), section.GetString("password", string.Empty), flags);

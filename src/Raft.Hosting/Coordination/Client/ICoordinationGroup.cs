@@ -43,6 +43,6 @@ internal sealed class CoordinationGroup(RaftClient client) : ICoordinationGroup
         ReadOnlyMemory<byte> bytes => bytes.Span,
         _ => throw new InvalidOperationException(
             $"The group returned {result?.GetType().ToString() ?? "nothing"} instead of bytes; check that its state machine "
-                + $"is a Coordinator"),
+                + "is a Coordinator"),
     };
 }

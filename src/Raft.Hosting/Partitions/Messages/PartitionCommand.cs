@@ -84,8 +84,11 @@ internal sealed record SlotChunk(SlotCopyId Copy, int Offset, ReadOnlyMemory<byt
 internal sealed record Members(long Index, ImmutableArray<Member> All)
 {
     public static Members Of(long index, Configuration configuration) => new(
-        index, [.. configuration.Servers.Select(
-            server => new Member(server.Id.Value, server.Address, configuration.IsVoter(server.Id)))]);
+        index,
+        [
+            .. configuration.Servers
+                .Select(server => new Member(server.Id.Value, server.Address, configuration.IsVoter(server.Id))),
+        ]);
 }
 
 internal sealed record Member(string Id, string Address, bool IsVoter);

@@ -87,7 +87,7 @@ internal sealed class ReplicaDirectories(RaftSettings server, RaftStorageSetting
         {
             throw new InvalidOperationException(
                 $"{directory} does not belong to the map {map.Identity}; restore the map that it belongs to, or move the "
-                    + $"directory away");
+                    + "directory away");
         }
     }
 

@@ -74,8 +74,8 @@ internal sealed class ReplicaHealth(ActorSystem system, RaftSettings settings)
         }
 
         var localPartitions = OwnPartitions(map).ToList();
-        var statuses = await Task.WhenAll(localPartitions.Select(
-            id => AskAsync(id, new GetStatus(), timeout / 2, cancellationToken)))
+        var statuses = await Task
+            .WhenAll(localPartitions.Select(id => AskAsync(id, new GetStatus(), timeout / 2, cancellationToken)))
             .ConfigureAwait(false);
         var leaderless = localPartitions.Where((_, index) => statuses[index] is not RaftStatus status
             || (status.LeaderId.IsNone && status.Configuration.IsVoter(status.ServerId)));
@@ -93,8 +93,8 @@ internal sealed class ReplicaHealth(ActorSystem system, RaftSettings settings)
         List<int> localPartitions = await ReadOwnMapAsync(timeout / 2, cancellationToken).ConfigureAwait(false) is { } map
             ? [.. OwnPartitions(map)]
             : [];
-        var statuses = await Task.WhenAll(localPartitions.Select(
-            id => AskAsync(id, new GetStatus(), timeout / 2, cancellationToken)))
+        var statuses = await Task
+            .WhenAll(localPartitions.Select(id => AskAsync(id, new GetStatus(), timeout / 2, cancellationToken)))
             .ConfigureAwait(false);
         var problems = localPartitions.Zip(statuses, static (id, status) => (Id: id, (status as RaftStatus)?.Integrity.Problem))
             .Where(static replica => replica.Problem is not null).ToList();
@@ -112,8 +112,8 @@ internal sealed class ReplicaHealth(ActorSystem system, RaftSettings settings)
     }
 
     private IEnumerable<int> OwnPartitions(PartitionMap map) => map.Partitions
-        .Where(partition => partition.IsBootstrapped && !map.IsUnused(partition.Id) && partition.Replicas.Contains(
-            settings.ServerId.Value))
+        .Where(partition =>
+            partition.IsBootstrapped && !map.IsUnused(partition.Id) && partition.Replicas.Contains(settings.ServerId.Value))
         .Select(static partition => partition.Id);
 
     /// <summary>Returns the response of this server's replica, or null after the timeout.</summary>

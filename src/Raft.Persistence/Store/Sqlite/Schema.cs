@@ -103,7 +103,7 @@ internal static class Schema
         {
             throw new InvalidDataException(
                 $"{database.Path} has format {format}, but this version reads only formats 1 to {Format}. Run the version "
-                    + $"that wrote it.");
+                    + "that wrote it.");
         }
 
         return format == 1 || database.HasChecksums ? format : throw database.Damage($"it has format {format}, but no checksums");
