@@ -73,7 +73,9 @@ internal sealed class ReplicaFiles(string directory) : IReplicaFiles
         var target = Path.Combine(quarantine, StateName);
         if (state.LinkTarget is { } linked)
         {
-            throw new IOException($"{state.FullName} is a link to {linked}, so a new state would be created on another disk");
+            throw new IOException(
+                $"cannot quarantine {state.FullName}: it is a link to {linked}, and the directory that replaces it would "
+                    + "not be on the link's disk");
         }
 
         if (marks.IsQuarantined && Directory.Exists(target))

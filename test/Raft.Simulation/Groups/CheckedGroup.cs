@@ -445,7 +445,7 @@ internal sealed class CheckedGroup
 
     /// <summary>
     /// Returns whether no other server in the initial server list has data. If this server then lost its disk, the listed
-    /// servers would bootstrap a new group (docs/operations/troubleshooting.md says to keep the lists up to date; seed
+    /// servers would bootstrap a new group (docs/operations/maintenance.md says to keep the lists up to date; seed
     /// 731008252).
     /// </summary>
     private bool IsLastListedServerWithData(SimulatedServer server) => _configuration.Voters.Contains(server.Id)

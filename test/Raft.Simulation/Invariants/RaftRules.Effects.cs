@@ -123,9 +123,8 @@ internal sealed partial class RaftRules
     {
         if (server.Disk.HasUnreplayedWrite)
         {
-            // A write reached the disk after the node had replayed its journal. The node acknowledges the log that it
-            // recovered, as it legitimately could have before it received the message that caused that write
-            // (docs/internals/testing.md).
+            // Skip the check: a write from before the crash reached the disk only after the node had replayed its journal.
+            // The node does not know of that write, and may still acknowledge the log that it recovered.
             return;
         }
 
