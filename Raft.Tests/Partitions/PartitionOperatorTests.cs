@@ -147,7 +147,7 @@ public sealed class PartitionOperatorTests(ITestOutputHelper output) : IAsyncLif
     private async Task<string[]> AwaitSlotsAsync(params int[] slots)
     {
         var status = await AwaitAsync("readers/partitions", response => (bool?)response["isReshaping"] == false
-            && !response.ToJsonString().Contains("\"begin\"", StringComparison.Ordinal)
+            && !response.ToJsonString().Contains("\"bootstrap", StringComparison.Ordinal)
             && response["partitions"]!.AsArray().Select(static partition => (int)partition!["slots"]!).SequenceEqual(slots));
         return [.. status["partitions"]!.AsArray().Select(static partition => partition!["id"]!.ToString())];
     }

@@ -38,7 +38,7 @@ public sealed class SurveyReportTests
 
         Assert.Equal("n3", Assert.Single(report.SilentServers));
         Assert.Equal(
-            ["n1|100|n3|transfer leadership to n2: the leader counts are uneven", "n1|200|n3|move 2 slots to 3", "|||begin"],
+            ["n1|100|n3|transfer leadership to n2: the leader counts are uneven", "n1|200|n3|move 2 slots to 3", "|||bootstrap"],
             report.Partitions.Select(static partitionStatus =>
                 $"{partitionStatus.Leader}|{partitionStatus.EntriesPerSecond:0}|"
                 + $"{string.Join(',', partitionStatus.Behind)}|{partitionStatus.Plans.Single()}"));
