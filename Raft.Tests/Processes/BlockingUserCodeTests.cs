@@ -72,7 +72,7 @@ public sealed class BlockingUserCodeTests : IAsyncLifetime, IDisposable
     {
         _servers[1 - _leader].Machine.OnApply = () =>
         {
-            if (Thread.CurrentThread.Name!.StartsWith("reads", StringComparison.Ordinal))
+            if (Thread.CurrentThread.Name!.StartsWith("reader", StringComparison.Ordinal))
             {
                 Block();
             }

@@ -36,7 +36,7 @@ public sealed class IdentityTests(ITestOutputHelper output)
         foreach (var host in new[] { victim, leader })
         {
             Assert.IsType<LeaderInfo>(await To(attacker, group, host).Ask<object>(new GetLeader(), Timeout));
-            await WaitForLogAsync(group, host, $"the sender's certificate is that of server '{compromised.Id}' of group 'kv'");
+            await WaitForLogAsync(group, host, $"the sender's certificate is issued to server '{compromised.Id}' of group 'kv'");
         }
 
         await AssertUnchangedAsync(group, leader, term, before);
@@ -61,7 +61,7 @@ public sealed class IdentityTests(ITestOutputHelper output)
         await ForgeAsync(group, client, leader, victim, term, repeat: 20);
         Assert.IsType<LeaderInfo>(await To(client, group, victim).Ask<object>(new GetLeader(), Timeout));
         await AssertUnchangedAsync(group, leader, term, before);
-        await WaitForLogAsync(group, victim, "the sender's certificate is that of client 'app' of group 'kv'");
+        await WaitForLogAsync(group, victim, "the sender's certificate is issued to client 'app' of group 'kv'");
 
         // The response arrives on a connection that the server opens to the client, and authenticates with its server
         // certificate.
@@ -176,7 +176,7 @@ public sealed class IdentityTests(ITestOutputHelper output)
         Assert.NotEqual(0, await group.Hosts[0].ExitAsync());
         var line = Assert.Single(group.Hosts[0].Error.Split('\n', StringSplitOptions.RemoveEmptyEntries));
         Assert.Contains(
-            "the certificate is that of server 'n2' of group 'kv', but this is server 'n1' of group 'kv'",
+            "the certificate is issued to server 'n2' of group 'kv', but this is server 'n1' of group 'kv'",
             line,
             StringComparison.Ordinal);
     }

@@ -97,7 +97,7 @@ public sealed class SnapshotKillTests(ITestOutputHelper output)
     }
 
     private static int CountSnapshotTransfers(HostGroup group) =>
-        group.Hosts.Sum(static host => host.Output.Split("started sending").Length - 1);
+        group.Hosts.Sum(static host => host.Output.Split("started receiving a snapshot").Length - 1);
 
     private static HostOptions WithManualSnapshots(HostOptions options) => options with
     {

@@ -100,7 +100,7 @@ public sealed class PostgresStorageTests(PostgresFixture postgres)
         using var child = ChildProcess.HoldStorage(StorageProvider.Postgres, postgres.ConnectionString, group, "n1");
         var refusal = Assert.Throws<JournalInUseException>(() => RaftStorage.Open(Settings, N1, group));
         Assert.StartsWith($"another process (raft pid {child.Id} on ", refusal.Message, StringComparison.Ordinal);
-        Assert.Contains($"runs server n1 of group {group} on database ", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains($"is running server n1 of group {group} on database ", refusal.Message, StringComparison.Ordinal);
         RaftStorage.Open(Settings, new ServerId("n2"), group).Dispose();
         child.Kill();
         RaftStorage.Open(Settings, N1, group).Dispose();
