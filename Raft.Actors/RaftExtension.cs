@@ -57,6 +57,11 @@ public sealed class RaftExtension : IExtension
     /// <summary>The servers of this actor system, in the order in which they were started.</summary>
     internal ImmutableList<StartedServer> Servers => Volatile.Read(ref _servers);
 
+    /// <summary>
+    /// The servers that another package starts and deletes at run time, by group name. They are not in <see cref="Servers"/>.
+    /// </summary>
+    internal ConcurrentDictionary<string, StartedServer> DynamicServers { get; } = new();
+
     /// <summary>The election rate limiter that all groups of this actor system share.</summary>
     internal ElectionRateLimiter Elections { get; } = new();
 

@@ -9,12 +9,13 @@ namespace Raft.Actors.Health;
 /// <param name="system">The server's actor system.</param>
 /// <param name="group">The group's name.</param>
 /// <param name="limits">The thresholds at which checks fail.</param>
-internal sealed class ServerHealth(ActorSystem system, string group, HealthLimits limits)
+/// <param name="settingsGroup">The group whose settings apply, if the group has no section of its own.</param>
+internal sealed class ServerHealth(ActorSystem system, string group, HealthLimits limits, string? settingsGroup = null)
 {
-    private readonly Lazy<RaftSettings> _settings = new(() => RaftSettings.Create(system.Settings.Config, group));
+    private readonly Lazy<RaftSettings> _settings = new(() => RaftSettings.Create(system.Settings.Config, settingsGroup ?? group));
 
     private readonly Lazy<RaftStorageSettings> _storage =
-        new(() => GroupSections.Read(system.Settings.Config, group, RaftStorageSettings.Read));
+        new(() => GroupSections.Read(system.Settings.Config, settingsGroup ?? group, RaftStorageSettings.Read));
 
     private RaftExtension? Extension => system.HasExtension<RaftExtension>() ? RaftExtension.Get(system) : null;
 

@@ -49,6 +49,13 @@ internal static class PartitionCommands
             status.GetProperty("servers"),
             ["server", "state", "zone", "use", "replicas", "leaders"],
             ["id", "state", "zone", "use", "replicas", "leaders"]));
+        foreach (var partition in status.GetProperty("partitions").EnumerateArray())
+        {
+            if (partition.TryGetProperty("problem", out var problem))
+            {
+                parsed.Output().WriteLine($"Partition {partition.GetProperty("id")}, on {problem}");
+            }
+        }
     }
 
     private static Table TableOf(JsonElement rows, string[] titles, string[] properties)

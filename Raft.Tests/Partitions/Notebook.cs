@@ -15,6 +15,9 @@ internal sealed class Notebook(Action? beforeChange = null) : IStateMachine
     /// </summary>
     public const string SignedKey = "signed";
 
+    /// <summary>A note with this key makes <see cref="Apply"/> throw.</summary>
+    public const string PoisonKey = "poison";
+
     public static readonly Type[] Types = [typeof(Note), typeof(ReadNotes), typeof(Notes)];
 
     private List<string> _keys = [];
@@ -25,6 +28,11 @@ internal sealed class Notebook(Action? beforeChange = null) : IStateMachine
     {
         beforeChange?.Invoke();
         var key = ((Note)command.Value!).Key;
+        if (key == PoisonKey)
+        {
+            throw new InvalidOperationException("this note is poison");
+        }
+
         _keys.Add(key == SignedKey ? Signature : key);
         return _keys.Count - 1;
     }

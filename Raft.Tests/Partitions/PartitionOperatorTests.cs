@@ -6,6 +6,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Logging;
 using PuppeteerSharp;
+using Raft.Actors.Client;
 using Raft.AspNetCore;
 using Raft.Hosting;
 using Raft.Partitions;
@@ -92,6 +93,55 @@ public sealed class PartitionOperatorTests(ITestOutputHelper output) : IAsyncLif
 
         _mayChange.Set();
         await AwaitAsync("raft/health/ready", static response => (bool?)response["ready"] == true);
+    }
+
+    [Fact]
+    [Trait("Category", ProcessGroup.Smoke)]
+    public async Task Partition_stopped_by_a_poison_command_is_reported_and_resumes_after_a_skip()
+    {
+        var client = _application.Services.GetRequiredService<PartitionClient>();
+        await client.ForSlot(1).ApplyAsync(new Note("before"), WaitTimeout);
+        var id = (await client.GetMapAsync()).Owners[0];
+        var partition = $"raft/groups/notes.p{id}";
+
+        await Assert.ThrowsAsync<RaftRequestException>(
+            () => client.ForSlot(0).ApplyAsync(new Note(Notebook.PoisonKey), WaitTimeout));
+
+        await AwaitAsync("raft/health", health => $"{health["replication"]}".Contains($"groups/notes.p{id}/status"));
+        await AwaitAsync("raft/partitions", static status => status.ToJsonString().Contains("this note is poison"));
+        Assert.Matches($"Partition {id}, on n1: .*this note is poison", await RunAsync("raft", 0));
+        var failure = (await AwaitAsync($"{partition}/status", static status => status["stateMachineFailure"] is not null))
+            ["stateMachineFailure"]!;
+        await AwaitAsync($"{partition}/health", static health => $"{health["ready"]}".Contains("this note is poison"));
+        await AwaitAsync($"{partition}/dashboard", static page => $"{page["notServing"]}".Contains("this note is poison"));
+
+        var (code, _, error) = await HostCommands.RunAsync(
+            ["entry", "skip", $"{failure["index"]}", $"{failure["term"]}", "--url", $"{Url}/{partition}"]);
+
+        Assert.Equal((0, string.Empty), (code, error));
+        await AwaitAsync("raft/health", static health => $"{health["replication"]}" == "ok");
+        Assert.Equal(1, (await client.ForSlot(1).ApplyAsync(new Note("after"), WaitTimeout)).Result);
+    }
+
+    [Theory]
+    [InlineData("DELETE", "raft/groups/notes.p1/members/n1", 409, "placed automatically")]
+    [InlineData("POST", "raft/groups/notes.p1/members/n1/promote", 409, "placed automatically")]
+    [InlineData("POST", "raft/groups/notes.p1/snapshots/export", 409, "not a backup")]
+    [InlineData("GET", "raft/groups/notes.p1/snapshots/latest", 409, "not a backup")]
+    [InlineData("PUT", "raft/groups/notes.p1/snapshots/latest", 409, "not a backup")]
+    [InlineData("POST", "raft/groups/notes.p1/locks/a", 404, "no lock group")]
+    [InlineData("GET", "raft/groups/notes.p99/status", 404, "n1 has no replica of")]
+    [InlineData("GET", "raft/groups/other.p1/status", 404, "no server of group")]
+    [InlineData("GET", "closed/groups/notes.p1/status", 403, "this request is disabled")]
+    public async Task Unsuitable_request_to_a_partition_is_refused(string method, string path, int status, string reason)
+    {
+        await AwaitAsync("raft/health/ready", static response => (bool?)response["ready"] == true);
+
+        using var request = new HttpRequestMessage(new HttpMethod(method), $"{Url}/{path}");
+        using var response = await _http.SendAsync(request);
+
+        Assert.Contains(reason, await response.Content.ReadAsStringAsync());
+        Assert.Equal(status, (int)response.StatusCode);
     }
 
     public async Task InitializeAsync()

@@ -10,6 +10,7 @@ using Raft.AspNetCore.Requests;
 using Raft.Coordination;
 using Raft.Hosting;
 using Raft.Partitions;
+using Raft.Partitions.Model;
 
 namespace Raft.AspNetCore;
 
@@ -25,6 +26,10 @@ internal sealed class ApplicationGroups
 
     private readonly Lazy<ImmutableArray<Group>> _groups;
     private readonly CancellationToken _started;
+    private readonly Lock _replicasLock = new();
+
+    // The partition replicas that requests have addressed. Each is added by its first request, which starts its history.
+    private readonly Dictionary<string, Group> _replicas = [];
 
     public ApplicationGroups(IServiceProvider services, PolicyAuthorizer access)
     {
@@ -88,7 +93,8 @@ internal sealed class ApplicationGroups
         };
     }
 
-    private static Group CreateGroup(StartedServer server, HostProcessInfo process, RaftRuntime? runtime)
+    private static Group CreateGroup(
+        StartedServer server, HostProcessInfo process, RaftRuntime? runtime, string? partitionOf = null)
     {
         var (system, settings, actor, _) = server;
         var gateway = new RaftGateway(system, settings.Group, actor, Settings)
@@ -97,14 +103,14 @@ internal sealed class ApplicationGroups
         };
         var history = system.ActorOf(
             Props.Create(() => new HistoryActor(settings.Group, settings.ServerId, actor, TimeProvider.System)));
-        var endpoints = new GroupEndpoints(system, gateway, history, Settings, process);
+        var endpoints = new GroupEndpoints(system, gateway, history, Settings, process, partitionOf);
         if (runtime is null || !process.IsPartitioned(settings.Group))
         {
-            return new(server, endpoints, new LockEndpoints(gateway, Settings));
+            return new(server, process, history, endpoints, new LockEndpoints(gateway, Settings));
         }
 
         var partitions = runtime.GetPartitionClient(settings.Group);
-        return new(server, endpoints, new LockEndpoints(partitions, Settings))
+        return new(server, process, history, endpoints, new LockEndpoints(partitions, Settings))
         {
             Partitions = partitions,
             HasPartitionedLocks = runtime.Builder.Locks?.Group == settings.Group,
@@ -118,11 +124,48 @@ internal sealed class ApplicationGroups
 
     private Group GroupOf(HttpContext context) => context.Request.RouteValues[Parameter] is string name
         ? All.FirstOrDefault(group => group.Server.Settings.Group == name)
+            ?? FindReplica(name)
             ?? throw NotFound($"this process has no server of group '{RequestTarget.Truncate(name)}'; the status endpoint "
                 + "lists its groups")
         : All.FirstOrDefault() ?? throw NotFound("this process has no server of any group; add one in services.AddRaft(…)");
 
-    private sealed record Group(StartedServer Server, GroupEndpoints Endpoints, LockEndpoints Locks)
+    /// <summary>Returns this server's replica of a partition, or null if the name is not that of a partition's group.</summary>
+    /// <exception cref="RequestRefusedException">This server hosts no replica of the partition.</exception>
+    private Group? FindReplica(string name)
+    {
+        var parentName = Partition.ParentOf(name);
+        if (All.FirstOrDefault(group => group.Partitions is not null && group.Server.Settings.Group == parentName)
+            is not { } parent)
+        {
+            return null;
+        }
+
+        var running = RaftExtension.Get(parent.Server.System).DynamicServers;
+        lock (_replicasLock)
+        {
+            foreach (var (cached, replica) in _replicas)
+            {
+                if (!ReferenceEquals(running.GetValueOrDefault(cached), replica.Server))
+                {
+                    replica.Server.System.Stop(replica.History);
+                    _replicas.Remove(cached);
+                }
+            }
+
+            if (!_replicas.TryGetValue(name, out var group))
+            {
+                var server = running.GetValueOrDefault(name) ?? throw NotFound(
+                    $"server {parent.Server.Settings.ServerId} has no replica of '{RequestTarget.Truncate(name)}'; "
+                        + $"'partitions' at groups/{parentName} lists the servers that have one");
+                _replicas[name] = group = CreateGroup(server, parent.Process, runtime: null, partitionOf: parentName);
+            }
+
+            return group;
+        }
+    }
+
+    private sealed record Group(
+        StartedServer Server, HostProcessInfo Process, IActorRef History, GroupEndpoints Endpoints, LockEndpoints Locks)
     {
         public PartitionClient? Partitions { get; init; }
 

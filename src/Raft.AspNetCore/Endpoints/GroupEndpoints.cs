@@ -16,11 +16,16 @@ internal sealed class GroupEndpoints
     private readonly DashboardEndpoints _dashboard;
 
     public GroupEndpoints(
-        ActorSystem system, RaftGateway gateway, IActorRef history, EndpointSettings settings, HostProcessInfo process)
+        ActorSystem system,
+        RaftGateway gateway,
+        IActorRef history,
+        EndpointSettings settings,
+        HostProcessInfo process,
+        string? partitionOf = null)
     {
-        var health = new ServerHealth(system, gateway.Group, HealthLimits.Default);
-        _members = new(gateway, system, settings);
-        _snapshots = new(gateway, settings);
+        var health = new ServerHealth(system, gateway.Group, HealthLimits.Default, partitionOf);
+        _members = new(gateway, system, settings) { PartitionOf = partitionOf };
+        _snapshots = new(gateway, settings) { IsPartition = partitionOf is not null };
         _entries = new(gateway, settings);
         _verify = new(gateway, settings);
         _status = new(gateway, health, settings, process);

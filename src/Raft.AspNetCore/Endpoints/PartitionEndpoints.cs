@@ -60,6 +60,7 @@ internal sealed class PartitionEndpoints(PartitionClient client, EndpointSetting
             report.Map.Find(partition.Id)!.Replicas,
             partition.Behind,
             partition.Plans,
+            partition.Problem,
         }),
         Servers = report.Map.Servers.Select(server => new
         {

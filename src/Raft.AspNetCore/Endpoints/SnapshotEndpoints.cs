@@ -28,6 +28,9 @@ internal sealed partial class SnapshotEndpoints(RaftGateway gateway, EndpointSet
     private static readonly TimeSpan VersionUpgradeTimeout = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
+    /// <summary>Whether the group is a partition, whose snapshots cannot be imported and so are not exported either.</summary>
+    public bool IsPartition { get; init; }
+
     public static void Map(IEndpointRouteBuilder routes, Func<HttpContext, SnapshotEndpoints> resolve)
     {
         routes.MapPost("/snapshots", context => resolve(context).TakeAsync(context));
@@ -54,6 +57,7 @@ internal sealed partial class SnapshotEndpoints(RaftGateway gateway, EndpointSet
     /// </summary>
     private async Task ExportCurrentAsync(HttpContext context)
     {
+        RequireUnpartitioned();
         Target(context).AllowOnly();
         var response = await gateway.AskLeaderAsync(new VerifyLeader(), StepTimeout, context.RequestAborted);
         if (response is GatewayResponse.Replied { Reply: LeaderVerified verified })
@@ -131,6 +135,7 @@ internal sealed partial class SnapshotEndpoints(RaftGateway gateway, EndpointSet
     /// </summary>
     private async Task ExportAsync(HttpContext context)
     {
+        RequireUnpartitioned();
         Target(context).AllowOnly();
         var response = await ReadChunkAsync(context, 0, 0);
         if (response is not GatewayResponse.Replied { Reply: SnapshotChunkRead chunk })
@@ -170,11 +175,23 @@ internal sealed partial class SnapshotEndpoints(RaftGateway gateway, EndpointSet
         }
     }
 
+    private void RequireUnpartitioned()
+    {
+        if (IsPartition)
+        {
+            throw new RequestRefusedException(
+                StatusCodes.Status409Conflict,
+                $"group '{gateway.Group}' is a partition, and a partition's snapshot is not a backup: it cannot be imported "
+                    + "(docs/operations/backup.md)");
+        }
+    }
+
     private Task<GatewayResponse> ReadChunkAsync(HttpContext context, long number, long offset) =>
         gateway.AskLocalAsync(new ReadSnapshot(number, offset), Deadline.After(settings.RequestTimeout), context.RequestAborted);
 
     private async Task ImportAsync(HttpContext context)
     {
+        RequireUnpartitioned();
         var target = Target(context);
         target.AllowOnly("from");
         var expected = target.Parameter("from") ?? gateway.Group;

@@ -185,25 +185,32 @@ function fillTable(table, items, columns, isBad) {
   table.createTHead().insertRow().append(...Object.values(columns).map(title => element('th', title)));
   table.createTBody().append(...items.map(item => {
     const row = element('tr', '', { class: isBad(item) ? 'bad' : '' });
-    row.append(...Object.entries(columns).map(([key, title]) =>
-      element('td', [item[key] ?? '?'].flat().join(', '), { 'data-name': title })));
+    row.append(...Object.entries(columns).map(([key, title]) => {
+      const cell = element('td', '', { 'data-name': title });
+      cell.append(item[key] instanceof Node ? item[key] : [item[key] ?? '?'].flat().join(', '));
+      return cell;
+    }));
     return row;
   }));
 }
 
 // Polled separately, because this request takes a second and needs a quorum.
-async function pollPartitions() {
+async function pollPartitions(group, server) {
   const data = await send('GET', '/partitions', 20000).then(response => response.json())
     .catch(() => ({ error: 'This server is not responding.' }));
-  find('partition-trouble').textContent = data.error ?? '';
-  fillTable(find('partitions'), data.partitions, {
+  find('partition-trouble').textContent = data.error ?? (data.partitions.filter(partition => partition.problem)
+    .map(partition => `Partition ${partition.id}, on ${partition.problem}`).join(' '));
+  // A server has a dashboard only for the partitions that it hosts.
+  const withLink = partition => !partition.replicas.includes(server) ? partition
+    : { ...partition, id: element('a', partition.id, { href: `?group=${encodeURIComponent(`${group}.p${partition.id}`)}` }) };
+  fillTable(find('partitions'), data.partitions?.map(withLink), {
     id: 'Partition', slots: 'Slots', leader: 'Leader', entriesPerSecond: 'Entries per second', replicas: 'Replicas',
     behind: 'Behind', plans: 'Plans',
-  }, partition => partition.slots > 0 && !partition.leader);
+  }, partition => partition.problem || (partition.slots > 0 && !partition.leader));
   fillTable(find('partition-servers'), data.servers,
     { id: 'Server', state: 'State', zone: 'Zone', use: 'Use', replicas: 'Replicas', leaders: 'Leaders' },
     server => server.state === 'silent');
-  setTimeout(pollPartitions, 2000);
+  setTimeout(pollPartitions, 2000, group, server);
 }
 
 function show(data) {
@@ -225,9 +232,9 @@ function show(data) {
   if (!find('members').matches(':active')) {
     find('members').replaceChildren(...(data.members ?? []).map(member => memberRow(member, data)));
   }
-  if (data.isPartitioned && find('partitioned').hidden) {
+  if (data.isPartitioned && data.server && find('partitioned').hidden) {
     find('partitioned').hidden = false;
-    pollPartitions();
+    pollPartitions(data.group, data.server);
   }
   showHistory(data);
   showServer(data);

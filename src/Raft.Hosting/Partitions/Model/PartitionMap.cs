@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text.Json.Serialization;
 
 namespace Raft.Partitions.Model;
@@ -89,6 +90,13 @@ public sealed record Partition(int Id)
 
     /// <summary>The name of a partition's group, such as <c>stock.p7</c>.</summary>
     internal static string GroupOf(string group, int id) => id == MapId ? group : $"{group}.p{id}";
+
+    /// <summary>Returns the partitioned group's name in a partition's group name, or null if the name has another form.</summary>
+    internal static string? ParentOf(string group) =>
+        group.LastIndexOf(".p", StringComparison.Ordinal) is > 0 and var end
+        && int.TryParse(group.AsSpan(end + 2), NumberStyles.None, CultureInfo.InvariantCulture, out _)
+            ? group[..end]
+            : null;
 }
 
 /// <summary>A server that can host replicas.</summary>

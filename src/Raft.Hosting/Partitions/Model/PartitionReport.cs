@@ -18,4 +18,10 @@ public sealed record PartitionReport(
 /// </param>
 /// <param name="Plans">Descriptions of the changes that are in progress or planned next.</param>
 public sealed record PartitionStatus(
-    int Id, string? Leader, double? EntriesPerSecond, ImmutableArray<string> Behind, ImmutableArray<string> Plans);
+    int Id, string? Leader, double? EntriesPerSecond, ImmutableArray<string> Behind, ImmutableArray<string> Plans)
+{
+    /// <summary>
+    /// Why a replica serves no requests, such as a command at which its state machine threw; null if all that responded serve.
+    /// </summary>
+    public string? Problem { get; init; }
+}

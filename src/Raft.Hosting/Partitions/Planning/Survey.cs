@@ -68,6 +68,9 @@ internal sealed class Survey(TimeSpan startedAt)
 
     public bool IsRunning(int partition, string server) => _lastRound.GetValueOrDefault((partition, server)) is not null;
 
+    /// <summary>Returns why a replica serves no requests; null if it serves, or did not respond in the last round.</summary>
+    public string? NotServing(int partition, string server) => _lastRound.GetValueOrDefault((partition, server))?.NotServing;
+
     /// <summary>Whether a replica is a voter and has applied everything that was committed one polling round ago.</summary>
     public bool CouldLead(int partition, string server) =>
         LeaderOf(partition) is { } leadership && leadership.Status.Configuration.IsVoter(new ServerId(server))

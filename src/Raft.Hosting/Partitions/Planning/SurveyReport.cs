@@ -16,7 +16,12 @@ internal static class SurveyReport
             survey.LeaderOf(partition.Id)?.Server,
             survey.LeaderOf(partition.Id)?.Load,
             partition.Replicas.RemoveAll(server => survey.CouldLead(partition.Id, server)),
-            [.. plans[partition.Id]]));
+            [.. plans[partition.Id]])
+        {
+            Problem = partition.Replicas
+                .Select(server => survey.NotServing(partition.Id, server) is { } reason ? $"{server}: {reason}" : null)
+                .FirstOrDefault(static problem => problem is not null),
+        });
         return new(map, [.. partitions], [.. map.Servers.Select(static server => server.Id).Where(id => !survey.IsUp(id))]);
     }
 

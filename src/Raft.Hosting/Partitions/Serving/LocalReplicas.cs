@@ -65,10 +65,16 @@ internal sealed class LocalReplicas : IReplicas
             var storage = _running[partition] = _directories.Open(map, partition);
             SharedStorage.Of(_system).Add(storage);
             var (stateMachine, changes) = _newReplica();
+            Type? stateMachineType = null;
             var environment = new RaftEnvironment(
                 _settings with { Group = storage.Group, InitialConfiguration = initialConfiguration },
                 new MapPeerResolver(this, RaftExtension.Get(_system).CreatePeerResolver(storage.Group)),
-                stateMachine,
+                () =>
+                {
+                    var created = stateMachine();
+                    Volatile.Write(ref stateMachineType, created.GetType());
+                    return created;
+                },
                 RaftSerialization.CodecOf(_system),
                 RaftExtension.NewSeed())
             {
@@ -90,6 +96,9 @@ internal sealed class LocalReplicas : IReplicas
                 _supervisors[partition] =
                     _system.ActorOf(RaftSupervisor.Props(environment), RaftSupervisor.NameOf(storage.Group));
             }
+
+            RaftExtension.Get(_system).DynamicServers[storage.Group] = new StartedServer(
+                _system, environment.Settings, _supervisors[partition], () => Volatile.Read(ref stateMachineType));
         }
     }
 
@@ -99,6 +108,7 @@ internal sealed class LocalReplicas : IReplicas
         {
             if (_running.TryGetValue(partition, out var storage))
             {
+                RaftExtension.Get(_system).DynamicServers.TryRemove(storage.Group, out _);
                 RaftExtension.ShutDownAsync(_supervisors[partition], _settings).GetAwaiter().GetResult();
                 SharedStorage.Of(_system).RemoveAsync(storage).GetAwaiter().GetResult();
                 storage.Dispose();

@@ -54,9 +54,9 @@ internal sealed class ReplicaHealth(ActorSystem system, RaftSettings settings)
     }
 
     /// <summary>
-    /// Reports partitions that have at least half of their replicas on removed servers, or whose local replica is down or is
-    /// a voter without a leader. Returns null if there are none, or if the partition map is unavailable; the readiness check
-    /// reports that case.
+    /// Reports partitions that have at least half of their replicas on removed servers, or whose local replica is down, is not
+    /// serving, or is a voter without a leader. Returns null if there are none, or if the partition map is unavailable; the
+    /// readiness check reports that case.
     /// </summary>
     public async Task<string?> FindReplicationProblemAsync(TimeSpan timeout, CancellationToken cancellationToken)
     {
@@ -77,6 +77,15 @@ internal sealed class ReplicaHealth(ActorSystem system, RaftSettings settings)
         var statuses = await Task
             .WhenAll(localPartitions.Select(id => AskAsync(id, new GetStatus(), timeout / 2, cancellationToken)))
             .ConfigureAwait(false);
+        var stopped = localPartitions.Zip(statuses, static (id, status) => (Id: id, (status as RaftStatus)?.NotServing))
+            .Where(static replica => replica.NotServing is not null).ToList();
+        if (stopped is [var first, .. var others])
+        {
+            return $"the replica of partition {first.Id} is not serving (see groups/"
+                + $"{Partition.GroupOf(settings.Group, first.Id)}/status): {first.NotServing}"
+                + (others is [] ? null : $"; also partitions {string.Join(", ", others.Select(static other => other.Id))}");
+        }
+
         var leaderless = localPartitions.Where((_, index) => statuses[index] is not RaftStatus status
             || (status.LeaderId.IsNone && status.Configuration.IsVoter(status.ServerId)));
         return string.Join(", ", leaderless) is { Length: > 0 } ids
