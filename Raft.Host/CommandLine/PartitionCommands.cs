@@ -49,6 +49,11 @@ internal static class PartitionCommands
             status.GetProperty("servers"),
             ["server", "state", "zone", "use", "replicas", "leaders"],
             ["id", "state", "zone", "use", "replicas", "leaders"]));
+        if (status.TryGetProperty("reshapingError", out var error))
+        {
+            parsed.Output().WriteLine($"The last split or merge was given up: {error}");
+        }
+
         foreach (var partition in status.GetProperty("partitions").EnumerateArray())
         {
             if (partition.TryGetProperty("problem", out var problem))

@@ -31,7 +31,9 @@ public sealed class PartitionFormatTests
         """{"$type":"retire","Id":1,"Changed":2}""",
         """{"$type":"move","Slots":8}""",
         """{"$type":"decide","Move":1,"Commits":true}""",
-        """{"$type":"moved","Move":1}""");
+        """{"$type":"moved","Move":1}""",
+        """{"$type":"abandon","Move":1,"Reason":"r"}""",
+        """{"$type":"finish","Partition":2,"Move":1}""");
 
     [Fact]
     public void Commands_for_splittable_partitions_omit_the_fixed_partition_fields()

@@ -6,7 +6,7 @@ namespace Raft.Tests.Partitions;
 public sealed class SurveyReportTests
 {
     [Fact]
-    public void Report_lists_leaders_load_unresponsive_servers_and_pending_leadership_transfers()
+    public void Report_lists_leaders_load_unresponsive_servers_plans_and_what_they_wait_for()
     {
         ImmutableArray<string> servers = ["n1", "n2", "n3"];
         var partition = new Partition(1) { Replicas = servers, Wanted = servers, IsBootstrapped = true };
@@ -38,9 +38,19 @@ public sealed class SurveyReportTests
 
         Assert.Equal("n3", Assert.Single(report.SilentServers));
         Assert.Equal(
-            ["n1|100|n3|transfer leadership to n2: the leader counts are uneven", "n1|200|n3|move 2 slots to 3", "|||bootstrap"],
+            [
+                "n1|100|n3|transfer leadership to n2: the leader counts are uneven",
+                "n1|200|n3|move 2 slots to 3, once 3 is bootstrapped",
+                "|||bootstrap, once enough servers are up and in use",
+            ],
             report.Partitions.Select(static partitionStatus =>
                 $"{partitionStatus.Leader}|{partitionStatus.EntriesPerSecond:0}|"
                 + $"{string.Join(',', partitionStatus.Behind)}|{partitionStatus.Plans.Single()}"));
+
+        var draining = map with { Servers = map.Servers.SetItem(1, map.Servers[1] with { Use = ServerUse.None }) };
+
+        Assert.Contains(
+            "waiting for another server to take a replica: n2 is being drained",
+            SurveyReport.Of(draining, survey).Partitions[0].Plans);
     }
 }

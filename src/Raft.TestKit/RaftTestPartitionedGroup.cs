@@ -103,7 +103,7 @@ public sealed class RaftTestPartitionedGroup
     /// Moves half of a partition's key slots to a new partition, by transferring snapshots of their state machines.
     /// </summary>
     /// <param name="partition">The partition's ID in <see cref="Map"/>.</param>
-    /// <exception cref="RaftRequestException">The partition map refused the operation.</exception>
+    /// <exception cref="RaftRequestException">The operation was refused, or slots could not be copied.</exception>
     /// <exception cref="TimeoutException">The operation did not complete within five minutes of virtual time.</exception>
     public void Split(int partition) => Reshape(new SplitPartition(partition));
 
@@ -155,6 +155,10 @@ public sealed class RaftTestPartitionedGroup
         }
 
         Settle();
+        if (Map.ReshapingError is { } error)
+        {
+            throw new RaftRequestException(new ConfigurationRefused(error));
+        }
     }
 
     private void Settle() => Run(() =>

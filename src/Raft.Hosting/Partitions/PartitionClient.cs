@@ -115,7 +115,7 @@ public sealed class PartitionClient
     /// <param name="cancellationToken">Cancels the wait. The split may still start.</param>
     /// <returns>
     /// The updated map. The operation has finished when <see cref="PartitionMap.Reshaping"/> and
-    /// <see cref="PartitionMap.Move"/> are both null.
+    /// <see cref="PartitionMap.Move"/> are both null, and has failed if <see cref="PartitionMap.ReshapingError"/> is set.
     /// </returns>
     /// <exception cref="RaftRequestException">The request was refused, or its outcome is unknown.</exception>
     public Task<PartitionMap> SplitAsync(int partition, CancellationToken cancellationToken = default) =>
@@ -127,13 +127,16 @@ public sealed class PartitionClient
     /// <param name="cancellationToken">Cancels the wait. The merge may still start.</param>
     /// <returns>
     /// The updated map. The operation has finished when <see cref="PartitionMap.Reshaping"/> and
-    /// <see cref="PartitionMap.Move"/> are both null.
+    /// <see cref="PartitionMap.Move"/> are both null, and has failed if <see cref="PartitionMap.ReshapingError"/> is set.
     /// </returns>
     /// <exception cref="RaftRequestException">The request was refused, or its outcome is unknown.</exception>
     public Task<PartitionMap> MergeAsync(int from, int into, CancellationToken cancellationToken = default) =>
         ChangeAsync(new MergePartitions(from, into), cancellationToken);
 
-    /// <summary>Cancels the split or merge in progress. Slots that have already moved are not moved back.</summary>
+    /// <summary>
+    /// Cancels the split or merge in progress, also if one of its partitions is down. Slots that have already moved are not
+    /// moved back.
+    /// </summary>
     /// <param name="cancellationToken">Cancels the wait. The request may still be applied.</param>
     /// <returns>
     /// The updated map. The operation has finished when <see cref="PartitionMap.Reshaping"/> and

@@ -70,8 +70,8 @@ internal sealed class PartitionedState
     /// </summary>
     public bool IsSettled => Map is { Owners.IsEmpty: false, Reshaping: null, Move: null }
         && HasFullMembership(Partition.MapId, null)
-        && Map.Partitions.All(one => one.IsBootstrapped && !Map.IsUnused(one.Id) && one.Replicas.Length == one.Wanted.Length
-            && HasFullMembership(one.Id, one.Wanted));
+        && Map.Partitions.All(one => Map.CanMoveSlots(one.Id) && !Map.IsUnused(one.Id)
+            && one.Replicas.Length == one.Wanted.Length && HasFullMembership(one.Id, one.Wanted));
 
     public SimulatedNetwork NetworkOf(int partition) => GroupOf(partition).Network;
 
@@ -142,6 +142,19 @@ internal sealed class PartitionedState
     {
         _cuts.Remove((from, to));
         _groups.Values.ToList().ForEach(group => group.Network.Heal(from, to));
+    }
+
+    /// <summary>Cuts or heals all links between the replicas of one partition. Other partitions are not affected.</summary>
+    public void SetOutage(int partition, bool isDown)
+    {
+        Action<ServerId, ServerId> change = isDown ? NetworkOf(partition).Cut : NetworkOf(partition).Heal;
+        foreach (var from in Processes)
+        {
+            foreach (var to in Processes.Where(to => to != from))
+            {
+                change(from.Id, to.Id);
+            }
+        }
     }
 
     /// <summary>Heals all faults.</summary>

@@ -27,12 +27,21 @@ internal sealed class PartitionNemesis
         Repeat(1, Reshape);
         Repeat(_random.Pick(4, 15), ChangeServers);
         var targetLeaderRate = _random.Pick(0, 0.1, 0.3);
+        var outageRate = _random.Pick(0, 0.05, 0.2);
         rules.OnMoveChanged = move => ScheduleAfter(0.03, () =>
         {
             if (_random.Chance(targetLeaderRate)
                 && state.LeaderOf(_random.Pick(Partition.MapId, move.From, move.To)) is { } leader)
             {
                 InjectFault(state.Processes.Find(process => process.Id == leader.Id)!);
+            }
+            else if (_random.Chance(outageRate))
+            {
+                StartOutage(_random.Pick(move.From, move.To));
+            }
+            else if (_random.Chance(outageRate))
+            {
+                SendMapCommand(new CancelReshaping());
             }
         });
     }
@@ -129,6 +138,15 @@ internal sealed class PartitionNemesis
         }
 
         _rules.Count(fault);
+    }
+
+    /// <summary>Takes the quorum of one partition away for a while. The operator then cancels the split or merge.</summary>
+    private void StartOutage(int partition)
+    {
+        _rules.Count("partition outage");
+        _state.SetOutage(partition, isDown: true);
+        ScheduleAfter(1, () => SendMapCommand(new CancelReshaping()));
+        _state.World.Schedule(_random.Around(TimeSpan.FromSeconds(8)), null, () => _state.SetOutage(partition, isDown: false));
     }
 
     private void Cut(SimulatedProcess process)

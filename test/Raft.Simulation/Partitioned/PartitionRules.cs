@@ -50,6 +50,10 @@ internal sealed class PartitionRules(SimulatedWorld world)
             {
                 Count("replica moved");
             }
+            else if (old.UnfinishedMove is { } cancelled && now.UnfinishedMove is null)
+            {
+                Count(cancelled.IsCommitted == true ? "cancelled move committed" : "cancelled move aborted");
+            }
         }
 
         if (map.Partitions.FirstOrDefault(candidate => _retired.Contains(candidate.Id)) is { } reused)
@@ -84,7 +88,8 @@ internal sealed class PartitionRules(SimulatedWorld world)
         foreach (var partition in Map.Partitions.Where(static candidate => candidate.IsBootstrapped))
         {
             var served = _partitions.GetValueOrDefault(partition.Id).Served ?? [];
-            var moving = Map.Move?.Slots.Count(slot => Map.Owners[slot] == partition.Id && Array.BinarySearch(served, slot) < 0);
+            var moving = (partition.UnfinishedMove ?? Map.Move)?.Slots
+                .Count(slot => Map.Owners[slot] == partition.Id && Array.BinarySearch(served, slot) < 0);
             if (served.Any(slot => Map.Owners[slot] != partition.Id))
             {
                 ReportViolation($"partition {partition.Id} serves a slot that the map assigns to another partition");

@@ -198,8 +198,9 @@ function fillTable(table, items, columns, isBad) {
 async function pollPartitions(group, server) {
   const data = await send('GET', '/partitions', 20000).then(response => response.json())
     .catch(() => ({ error: 'This server is not responding.' }));
-  find('partition-trouble').textContent = data.error ?? (data.partitions.filter(partition => partition.problem)
-    .map(partition => `Partition ${partition.id}, on ${partition.problem}`).join(' '));
+  find('partition-trouble').textContent = data.error ?? data.partitions.filter(partition => partition.problem)
+    .map(partition => `Partition ${partition.id}, on ${partition.problem}`)
+    .concat(data.reshapingError ? [`The last split or merge was given up: ${data.reshapingError}`] : []).join('. ');
   // A server has a dashboard only for the partitions that it hosts.
   const withLink = partition => !partition.replicas.includes(server) ? partition
     : { ...partition, id: element('a', partition.id, { href: `?group=${encodeURIComponent(`${group}.p${partition.id}`)}` }) };

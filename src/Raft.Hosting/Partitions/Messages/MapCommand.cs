@@ -22,6 +22,8 @@ namespace Raft.Partitions.Messages;
 [JsonDerivedType(typeof(BeginMove), "move")]
 [JsonDerivedType(typeof(DecideMove), "decide")]
 [JsonDerivedType(typeof(EndMove), "moved")]
+[JsonDerivedType(typeof(AbandonReshaping), "abandon")]
+[JsonDerivedType(typeof(FinishMove), "finish")]
 internal abstract record MapCommand;
 
 internal sealed record InitializeMap(int Partitions) : MapCommand
@@ -69,6 +71,12 @@ internal sealed record BeginMove(int Slots) : MapCommand;
 internal sealed record DecideMove(long Move, bool Commits) : MapCommand;
 
 internal sealed record EndMove(long Move) : MapCommand;
+
+/// <summary>Ends the split or merge that the given aborted move belongs to, because retrying cannot succeed.</summary>
+internal sealed record AbandonReshaping(long Move, string Reason) : MapCommand;
+
+/// <summary>Records that a partition has received the outcome of its <see cref="Partition.UnfinishedMove"/>.</summary>
+internal sealed record FinishMove(int Partition, long Move) : MapCommand;
 
 /// <summary>Reads the partition map. The result contains the map only if it differs from the caller's cached one.</summary>
 /// <param name="Known">The generation of the cached map.</param>

@@ -76,7 +76,15 @@ internal sealed record ReadMembers : PartitionQuery;
 /// <param name="Length">The length in bytes.</param>
 /// <param name="Hash">The SHA-256 hash of the bytes.</param>
 /// <param name="Version">The state machine version that is required to read the copy.</param>
-internal sealed record SlotCopyId(long Move, int Length, string Hash, int Version);
+internal sealed record SlotCopyId(long Move, int Length, string Hash, int Version)
+{
+    /// <summary>The maximum length of a copy, in bytes. The target holds the whole copy in memory.</summary>
+    public const int MaxLength = 256 * 1024 * 1024;
+
+    /// <summary>Whether the slots exceed <see cref="MaxLength"/>. No copy then exists, and no target accepts this ID.</summary>
+    [JsonIgnore]
+    public bool IsTooLarge => Length > MaxLength;
+}
 
 internal sealed record SlotChunk(SlotCopyId Copy, int Offset, ReadOnlyMemory<byte> Bytes);
 

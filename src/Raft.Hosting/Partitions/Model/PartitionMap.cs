@@ -46,6 +46,12 @@ public sealed record PartitionMap
     /// <summary>The batch of slots that is currently moving; null if there is none.</summary>
     public SlotMove? Move { get; init; }
 
+    /// <summary>
+    /// Why the servers gave up the last split or merge; null if they did not. The next split or merge clears it.
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? ReshapingError { get; init; }
+
     /// <summary>Returns the partition with the given ID, or null if there is none.</summary>
     public Partition? Find(int id) => Partitions.FirstOrDefault(partition => partition.Id == id);
 
@@ -56,7 +62,11 @@ public sealed record PartitionMap
     public ImmutableArray<int> SlotsOf(int id) => [.. Enumerable.Range(0, Owners.Length).Where(slot => Owners[slot] == id)];
 
     /// <summary>Whether a partition owns no slots, and is not receiving or giving up any.</summary>
-    internal bool IsUnused(int id) => !Owners.Contains(id) && Reshaping?.To != id && Move?.From != id && Move?.To != id;
+    internal bool IsUnused(int id) => !Owners.Contains(id) && Reshaping?.To != id && Move?.From != id && Move?.To != id
+        && Find(id)?.UnfinishedMove is not { IsCommitted: true };
+
+    /// <summary>Whether slots may start to move out of or into a partition.</summary>
+    internal bool CanMoveSlots(int id) => Find(id) is { IsBootstrapped: true, UnfinishedMove: null };
 
     internal ImmutableArray<string> AddressesOf(IEnumerable<string> servers) =>
         [.. servers.Select(id => FindServer(id)!.Address)];
@@ -87,6 +97,13 @@ public sealed record Partition(int Id)
 
     /// <summary>The map generation in which the partition last changed.</summary>
     public long Changed { get; init; }
+
+    /// <summary>
+    /// The last move of a cancelled split or merge, until this partition has received its outcome; null otherwise. Meanwhile
+    /// the partition takes part in no other move, but other partitions do.
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public SlotMove? UnfinishedMove { get; init; }
 
     /// <summary>The name of a partition's group, such as <c>stock.p7</c>.</summary>
     internal static string GroupOf(string group, int id) => id == MapId ? group : $"{group}.p{id}";

@@ -65,6 +65,13 @@ internal sealed class ReplicaPlan(PartitionMap map, Survey survey, PartitionSett
             : null;
     }
 
+    /// <summary>Describes a replica that should leave its server but cannot; null if the partition has none.</summary>
+    public string? FindBlockedEviction(Partition partition) =>
+        partition.Wanted.Select(GetEvictionReason).FirstOrDefault(static reason => reason is not null) is not { } reason ? null
+        : survey.LeaderOf(partition.Id) is null ? $"waiting for a leader to move a replica: {reason}"
+        : Repair(partition) is null ? $"waiting for another server to take a replica: {reason}"
+        : null;
+
     private string? GetEvictionReason(string id) => map.FindServer(id) switch
     {
         null or { IsMember: false } => $"{id} was removed",

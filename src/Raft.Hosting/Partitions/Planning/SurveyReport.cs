@@ -27,21 +27,27 @@ internal static class SurveyReport
 
     private static IEnumerable<(int Partition, string Text)> PlansOf(PartitionMap map, Survey survey)
     {
+        // A client knows neither the servers' settings nor how long a leader has been in office, so it also shows steps that
+        // the planner will delay.
+        var replicas = new ReplicaPlan(map, survey, new PartitionSettings());
         foreach (var partition in map.Partitions)
         {
-            if (map.IsUnused(partition.Id) || !partition.IsBootstrapped)
+            if (PlanOf(map, partition, replicas) is { } plan)
             {
-                yield return (partition.Id, map.IsUnused(partition.Id) ? "retire" : "bootstrap");
+                yield return (partition.Id, plan);
             }
-            else if (partition.Replicas.RemoveRange(partition.Wanted) is [_, ..] spare)
+
+            if (partition.UnfinishedMove is { } cancelled)
             {
-                yield return (partition.Id, $"remove replicas from {string.Join(", ", spare)}");
+                var delay = survey.LeaderOf(partition.Id) is null ? ", once it has a leader" : null;
+                yield return (partition.Id, $"finish the cancelled move from {cancelled.From} to {cancelled.To}{delay}");
             }
         }
 
         if (map.Reshaping is { } reshaping)
         {
-            yield return (reshaping.From, $"move {reshaping.Slots.Length} slots to {reshaping.To}");
+            var delay = DelayOf(map, survey, reshaping.From) ?? DelayOf(map, survey, reshaping.To);
+            yield return (reshaping.From, $"move {reshaping.Slots.Length} slots to {reshaping.To}{delay}");
         }
 
         if (map.Move is { } move)
@@ -49,9 +55,7 @@ internal static class SurveyReport
             yield return (move.To, $"receiving {move.Slots.Length} slots from {move.From}");
         }
 
-        // A client knows neither the servers' settings nor how long a leader has been in office, so it also shows steps that
-        // the planner will delay.
-        if (new ReplicaPlan(map, survey, new PartitionSettings()).Next() is { } placement)
+        if (replicas.Next() is { } placement)
         {
             yield return (placement.Partition.Id, $"move to {string.Join(", ", placement.Servers)}: {placement.Reason}");
         }
@@ -61,4 +65,20 @@ internal static class SurveyReport
             yield return (step.Partition, $"transfer leadership to {step.To}: {step.Reason}");
         }
     }
+
+    private static string? PlanOf(PartitionMap map, Partition partition, ReplicaPlan replicas) =>
+        map.IsUnused(partition.Id) ? "retire"
+        : partition.Replicas.IsEmpty && replicas.PlanInitialPlacement(partition) is null
+            ? "bootstrap, once enough servers are up and in use"
+        : !partition.IsBootstrapped ? "bootstrap"
+        : partition.Replicas.RemoveRange(partition.Wanted) is [_, ..] spare ? $"remove replicas from {string.Join(", ", spare)}"
+        : replicas.FindBlockedEviction(partition);
+
+    /// <summary>Returns the clause that says what a split or merge awaits from one of its partitions, or null.</summary>
+    private static string? DelayOf(PartitionMap map, Survey survey, int id) =>
+        !map.Find(id)!.IsBootstrapped ? $", once {id} is bootstrapped"
+        : survey.LeaderOf(id) is not { } leader ? $", once {id} has a leader"
+        : leader.Status.NotServing is not null ? $", once {id} serves again"
+        : !map.CanMoveSlots(id) ? $", once {id} has finished a cancelled move"
+        : null;
 }

@@ -1,4 +1,5 @@
 using Akka.Event;
+using Raft.Actors.Logging;
 using Raft.Partitions.Client;
 using Raft.Partitions.Messages;
 using Raft.Partitions.Model;
@@ -15,7 +16,13 @@ internal sealed record ReshapingDue : INoSerializationVerificationNeeded;
 /// </summary>
 internal sealed class MoverActor(ServerEnvironment environment) : MapActor(environment.Groups)
 {
+    private const int MaxFailedMoves = 10;
+
     private bool _isBusy;
+    private int _failedMoves;
+
+    // Lowered while the next slots are too large to move together.
+    private int _slotsPerMove = environment.Settings.SlotsPerMove;
     private TimeSpan _notifiedAt;
 
     // The delay after a move, to honor the bandwidth limit or to back off after a failure. It never applies while slots are
@@ -27,7 +34,7 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
         /// <summary>Takes the next action that the current partition map requires.</summary>
         Continue,
 
-        /// <summary>The target partition has responded, so the next batch of slots may move.</summary>
+        /// <summary>Both partitions have responded, so the next batch of slots may move.</summary>
         BeginMove,
 
         /// <summary>A batch of slots has finished moving; wait before starting the next.</summary>
@@ -64,7 +71,13 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
                 Continue();
                 break;
             case (Step.BeginMove, _):
-                Change(new BeginMove(environment.Settings.SlotsPerMove), Step.Continue);
+                Change(new BeginMove(_slotsPerMove), Step.Continue);
+                break;
+            case (ProbingSource probing, _):
+                Query(probing.Target, new ReadMembers(), Step.BeginMove);
+                break;
+            case (AbandonReshaping abandon, _):
+                Change(abandon, Step.Continue);
                 break;
             case (Step.Pause, _):
                 Timers.StartSingleTimer(Step.Continue, Step.Continue, _pause);
@@ -75,6 +88,13 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
                 break;
             case (Freezing freezing, _):
                 Copy(freezing.Move, 0);
+                break;
+            case (Reading { Move: { Slots: [var slot] } move }, SlotChunk { Copy.IsTooLarge: true }):
+                Abort(move, $"slot {slot} exceeds the limit of {SlotCopyId.MaxLength >> 20} MiB for a move", canRetry: false);
+                break;
+            case (Reading reading, SlotChunk { Copy.IsTooLarge: true }):
+                _slotsPerMove = reading.Move.Slots.Length / 2;
+                Change(new DecideMove(reading.Move.Id, false), Step.Continue);
                 break;
             case (Reading reading, SlotChunk chunk):
                 Command(reading.Move.To, new InstallSlotChunk(chunk), new Writing(reading.Move, chunk));
@@ -124,9 +144,13 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
                 var conclude = new ConcludeMove(move.Id, isCommitted);
                 Command(owner, conclude, new Concluding(move, conclude, owner, other));
                 break;
-            case { Reshaping: { } reshaping } when isLeader && Map.Find(reshaping.To)!.IsBootstrapped:
-                // Probe the target first, so that no slot is frozen for a target that does not respond.
-                Query(reshaping.To, new ReadMembers(), Step.BeginMove);
+            case { Reshaping: { } reshaping }
+                when isLeader && Map.CanMoveSlots(reshaping.From) && Map.CanMoveSlots(reshaping.To):
+                // Probe both partitions first: a move that one of them cannot finish would block all others.
+                Query(reshaping.From, new ReadMembers(), new ProbingSource(reshaping.To));
+                break;
+            case { Reshaping: null }:
+                (_isBusy, _failedMoves, _slotsPerMove) = (false, 0, environment.Settings.SlotsPerMove);
                 break;
             default:
                 _isBusy = false;
@@ -142,6 +166,7 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
         _pause += TimeSpan.FromSeconds((double)chunk.Bytes.Length / environment.Settings.MaxBytesPerSecond);
         if (result.IsDone)
         {
+            (_failedMoves, _slotsPerMove) = (0, Math.Min(2 * _slotsPerMove, environment.Settings.SlotsPerMove));
             Change(new DecideMove(move.Id, Commits: true), Step.Continue);
         }
         else if (result.Taken > chunk.Offset)
@@ -154,14 +179,19 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
         }
     }
 
-    private void Abort(SlotMove move, string reason)
+    private void Abort(SlotMove move, string reason, bool canRetry = true)
     {
+        var willRetry = canRetry && _failedMoves + 1 < MaxFailedMoves;
+        _failedMoves = willRetry ? _failedMoves + 1 : 0;
         Log.Warning(
-            "{Group} failed to copy slots from partition {Source} to {Target}; will retry: {Reason}",
-            Name, move.From, move.To, reason);
+            "{Group} failed to copy slots from partition {Source} to {Target}; {Consequence}: {Reason}",
+            Name, move.From, move.To, willRetry ? "will retry" : "giving up the split or merge", reason);
         _pause += 5 * environment.Settings.Interval;
-        Change(new DecideMove(move.Id, Commits: false), Step.Continue);
+        var error = $"failed to move slots from partition {move.From} to {move.To}: {LogText.Sanitize(reason)}";
+        Change(new DecideMove(move.Id, Commits: false), willRetry ? Step.Continue : new AbandonReshaping(move.Id, error));
     }
+
+    private sealed record ProbingSource(int Target);
 
     /// <summary>
     /// A step of a slot move that precedes the commit or abort decision. If the step fails, the move is aborted.

@@ -75,6 +75,12 @@ internal sealed class PlannerActor(ServerEnvironment environment) : MapActor(env
             case (Opening opening, _):
                 Change(opening.Confirmation, new LastStep(opening.Job));
                 break;
+            case (Finishing finishing, StepResult { IsDone: true }):
+                Change(finishing.Confirmation, new LastStep(finishing.Job));
+                break;
+            case (Finishing finishing, _):
+                Fail(finishing.Job, $"partition {finishing.Job.Partition} rejected {nameof(ConcludeMove)}");
+                break;
             case (ReadingMembers reading, Members members):
                 // Read the partition map again. If the partition's entry is unchanged, that entry and the Raft configuration
                 // just read were both current at the same moment.
@@ -151,6 +157,7 @@ internal sealed class PlannerActor(ServerEnvironment environment) : MapActor(env
         }
 
         BalanceLeaders(survey);
+        FinishCancelledMoves(survey);
         if (Map.Reshaping is not null || Map.Move is not null)
         {
             _mover.Tell(new ReshapingDue());
@@ -285,6 +292,22 @@ internal sealed class PlannerActor(ServerEnvironment environment) : MapActor(env
         }
     }
 
+    private void FinishCancelledMoves(Survey survey)
+    {
+        foreach (var partition in Map.Partitions)
+        {
+            // The source of a committed move drops its data, so it waits until the target has taken over.
+            if (partition.UnfinishedMove is { IsCommitted: { } isCommitted } move
+                && !(isCommitted && partition.Id == move.From && Map.Find(move.To)?.UnfinishedMove?.Id == move.Id)
+                && survey.LeaderOf(partition.Id) is not null
+                && TryBegin("finishing a cancelled move", partition.Id) is { } job)
+            {
+                var confirmation = new FinishMove(partition.Id, move.Id);
+                Command(partition.Id, new ConcludeMove(move.Id, isCommitted), new Finishing(job, confirmation));
+            }
+        }
+    }
+
     private void BalanceLeaders(Survey survey)
     {
         if (Now < _noTransfersUntil)
@@ -330,6 +353,8 @@ internal sealed class PlannerActor(ServerEnvironment environment) : MapActor(env
     private sealed record Placing(Job Job, Survey Survey) : JobStep(Job);
 
     private sealed record Opening(Job Job, ConfirmBootstrap Confirmation) : JobStep(Job);
+
+    private sealed record Finishing(Job Job, FinishMove Confirmation) : JobStep(Job);
 
     private sealed record ReadingMembers(Job Job, Survey Survey, Partition Partition) : JobStep(Job);
 

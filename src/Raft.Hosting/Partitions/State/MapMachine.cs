@@ -9,10 +9,9 @@ namespace Raft.Partitions.State;
 internal sealed class MapMachine : IStateMachine, IConfigurationObserver, IVersionedStateMachine, ICommandFilter, IRemovalGuard
 {
     /// <summary>
-    /// Greater than 0, so that a release that runs an ordinary state machine under this group name does not apply the map's
-    /// entries.
+    /// Version 1 keeps a release that runs an ordinary state machine under this group name from applying the map's entries.
     /// </summary>
-    public int SupportedVersion => 1;
+    public int SupportedVersion => MapRules.CancellationVersion;
 
     public PartitionMap Map { get; private set; } = new();
 
@@ -27,7 +26,7 @@ internal sealed class MapMachine : IStateMachine, IConfigurationObserver, IVersi
 
     public object? Apply(in Command command)
     {
-        var result = MapRules.Apply(Map, PartitionJson.TryRead<MapCommand>(command.Bytes));
+        var result = MapRules.Apply(Map, PartitionJson.TryRead<MapCommand>(command.Bytes), command.Version);
         Map = result.Map ?? Map;
         return PartitionJson.Write(result with { Map = Map });
     }

@@ -12,12 +12,18 @@ internal static class MapRules
     public const string NotAMapCommand =
         "this group holds the map of a partitioned state; send commands through a PartitionClient";
 
+    /// <summary>
+    /// The state machine version from which a cancellation also detaches the move in progress, and servers may abandon a
+    /// split or merge.
+    /// </summary>
+    public const int CancellationVersion = 2;
+
     private static readonly MapResult Outdated = Refuse("the map has changed meanwhile");
 
     /// <summary>
     /// Applies a command to the partition map. The result holds either the new map or the reason for refusing the command.
     /// </summary>
-    public static MapResult Apply(PartitionMap before, MapCommand? command)
+    public static MapResult Apply(PartitionMap before, MapCommand? command, int version)
     {
         var map = before with { Generation = before.Generation + 1 };
         return command switch
@@ -28,16 +34,24 @@ internal static class MapRules
                 Refuse("these partitions are fixed, because each keeps one state on disk; copy the data into a new state"),
             SplitPartition or MergePartitions when map.Reshaping is not null || map.Move is not null =>
                 Refuse("another split or merge is under way; wait for its end, or cancel it"),
-            SplitPartition split => Split(map, split.Id),
-            MergePartitions merge => Merge(map, merge),
-            CancelReshaping => new(map with { Reshaping = null }),
+            SplitPartition split => Split(map with { ReshapingError = null }, split.Id),
+            MergePartitions merge => Merge(map with { ReshapingError = null }, merge),
+
+            // Servers that support only version 1 cannot parse these commands, and respond like this.
+            AbandonReshaping or FinishMove when version < CancellationVersion => Refuse(NotAMapCommand),
+            CancelReshaping => new((version < CancellationVersion ? map : DetachMove(map)) with { Reshaping = null }),
+            AbandonReshaping abandon when map is { Reshaping: not null, Move: { IsCommitted: false } move }
+                && move.Id == abandon.Move => new(map with { Reshaping = null, ReshapingError = abandon.Reason }),
+            FinishMove finish when map.Find(finish.Partition)?.UnfinishedMove?.Id == finish.Move =>
+                new(WithUnfinishedMove(map, finish.Partition, null)),
             ServerChange change => map.FindServer(change.Server) is { } server
                 ? Change(map, server, change)
                 : Refuse($"there is no such server, only {string.Join(", ", map.Servers.Select(static one => one.Id))}"),
             PartitionChange change when map.Find(change.Id) is { } partition && partition.Changed == change.Changed =>
                 Change(map, partition, change),
             BeginMove { Slots: > 0 } begin
-                when map is { Move: null, Reshaping: { } reshaping } && map.Find(reshaping.To)!.IsBootstrapped =>
+                when map is { Move: null, Reshaping: { } reshaping }
+                    && map.CanMoveSlots(reshaping.From) && map.CanMoveSlots(reshaping.To) =>
                 new(map with
                 {
                     Move = new(map.Generation, reshaping.From, reshaping.To, [.. reshaping.Slots.Take(begin.Slots)], null),
@@ -119,6 +133,27 @@ internal static class MapRules
         !map.Owners.Contains(id) ? $"no partition {id} has slots"
         : !map.Find(id)!.IsBootstrapped ? $"partition {id} has not begun yet; try again in a moment"
         : null;
+
+    // Leaves the move in progress to its two partitions, so that one that is down does not block the moves of others. A move
+    // without a decision is aborted.
+    private static PartitionMap DetachMove(PartitionMap map)
+    {
+        if (map.Move is not { } move)
+        {
+            return map;
+        }
+
+        var decided = move with { IsCommitted = move.IsCommitted ?? false };
+        return WithUnfinishedMove(WithUnfinishedMove(map with { Move = null }, move.From, decided), move.To, decided);
+    }
+
+    private static PartitionMap WithUnfinishedMove(PartitionMap map, int id, SlotMove? move) => map with
+    {
+        Partitions =
+        [
+            .. map.Partitions.Select(partition => partition.Id == id ? partition with { UnfinishedMove = move } : partition),
+        ],
+    };
 
     private static PartitionMap AddPartition(PartitionMap map, out int id)
     {

@@ -41,9 +41,13 @@ internal sealed partial class PartitionMachine
 
         if (_outgoing?.Id.Move != frozen.Move)
         {
-            using var snapshot = new SlotSnapshot(
-                frozen.Slots.Select(number => (number, _slots[number]!.Shift(frozen.Index, frozen.LogTime))));
-            var copy = SlotCopy.Of(snapshot, frozen.Move, frozen.Version);
+            if (Measure(frozen) is not { } length)
+            {
+                return new SlotChunk(new SlotCopyId(frozen.Move, int.MaxValue, string.Empty, frozen.Version), 0, default);
+            }
+
+            using var snapshot = SnapshotOf(frozen);
+            var copy = SlotCopy.Of(snapshot, length, frozen.Move, frozen.Version);
 
             // Verify that the application can restore the snapshot. A failure here only fails this query, whereas later it
             // would stop the target's whole group.
@@ -54,10 +58,19 @@ internal sealed partial class PartitionMachine
         return new SlotChunk(_outgoing.Id, read.Offset, _outgoing.Slice(read.Offset, read.MaxBytes));
     }
 
+    private int? Measure(Frozen frozen)
+    {
+        using var snapshot = SnapshotOf(frozen);
+        return SlotCopy.Measure(snapshot);
+    }
+
+    private SlotSnapshot SnapshotOf(Frozen frozen) =>
+        new(frozen.Slots.Select(number => (number, _slots[number]!.Shift(frozen.Index, frozen.LogTime))));
+
     private StepResult InstallChunk(SlotChunk chunk, int version)
     {
         var copyId = chunk.Copy;
-        if (copyId.Move <= _lastConcludedMove || copyId.Version > version || copyId.Length > SlotCopy.MaxBytes)
+        if (copyId.Move <= _lastConcludedMove || copyId.Version > version || copyId.IsTooLarge)
         {
             return new StepResult(false);
         }

@@ -12,8 +12,6 @@ namespace Raft.Partitions.State;
 /// </summary>
 internal sealed class SlotCopy(SlotCopyId id, ArrayBufferWriter<byte> bytes)
 {
-    public const int MaxBytes = 256 * 1024 * 1024;
-
     public SlotCopy(SlotCopyId id)
         : this(id, new ArrayBufferWriter<byte>())
     {
@@ -28,19 +26,31 @@ internal sealed class SlotCopy(SlotCopyId id, ArrayBufferWriter<byte> bytes)
 
     public bool IsComplete => Bytes.Length == id.Length && HashOf(Bytes.Span) == id.Hash;
 
-    public static SlotCopy Of(SlotSnapshot snapshot, long move, int version)
+    /// <summary>Returns the length of a copy of the snapshot without storing it, or null if it exceeds the limit.</summary>
+    public static int? Measure(SlotSnapshot snapshot)
     {
-        var bytes = new ArrayBufferWriter<byte>();
+        var length = 0L;
+        foreach (var block in snapshot.Blocks())
+        {
+            length += sizeof(int) + block.Length;
+            if (length > SlotCopyId.MaxLength)
+            {
+                return null;
+            }
+        }
+
+        return (int)length;
+    }
+
+    /// <summary>Serializes a snapshot whose length is known from <see cref="Measure"/>.</summary>
+    public static SlotCopy Of(SlotSnapshot snapshot, int length, long move, int version)
+    {
+        var bytes = new ArrayBufferWriter<byte>(length);
         foreach (var block in snapshot.Blocks())
         {
             BinaryPrimitives.WriteInt32LittleEndian(bytes.GetSpan(sizeof(int)), block.Length);
             bytes.Advance(sizeof(int));
             bytes.Write(block.Span);
-            if (bytes.WrittenCount > MaxBytes)
-            {
-                throw new InvalidOperationException(
-                    $"the slots exceed {MaxBytes} bytes; lower raft.partitions.slots-per-move");
-            }
         }
 
         return new SlotCopy(new SlotCopyId(move, bytes.WrittenCount, HashOf(bytes.WrittenSpan), version), bytes);

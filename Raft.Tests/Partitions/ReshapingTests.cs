@@ -1,0 +1,157 @@
+using Raft.Actors.Client;
+using Raft.Actors.StateMachine;
+using Raft.Partitions.Client;
+using Raft.Partitions.Messages;
+using Raft.Partitions.Model;
+using Raft.Partitions.State;
+using Raft.TestKit.Partitioned;
+using Raft.TestKit.World;
+
+namespace Raft.Tests.Partitions;
+
+/// <summary>Tests that a split or merge always ends, with the real actors in virtual time.</summary>
+public sealed class ReshapingTests
+{
+    private const string Huge = "huge";
+    private const string Unreadable = "unreadable";
+    private const int FirstSlotOfSplit = 171;
+
+    private static readonly TimeSpan Limit = TimeSpan.FromMinutes(10);
+
+    private readonly SimulatedWorld _world = new(1, new Trace(false));
+    private readonly PartitionedState _state;
+    private readonly Action<object, Action<object>> _send;
+
+    public ReshapingTests()
+    {
+        var plan = new PartitionPlan(Servers: 3, Partitions: 3) { Settings = new PartitionSettings { SlotsPerMove = 64 } };
+        _state = new PartitionedState(_world, plan, static _ => new Text());
+        _send = _state.StartClient();
+        Await(() => _state.IsSettled);
+    }
+
+    private PartitionMap Map => _state.Map;
+
+    [Fact]
+    public void No_move_starts_from_a_partition_that_is_down()
+    {
+        _state.SetOutage(3, isDown: true);
+        _world.RunUntil(_world.Elapsed + TimeSpan.FromSeconds(5));
+
+        Change(new MergePartitions(3, 1));
+        _world.RunUntil(_world.Elapsed + TimeSpan.FromSeconds(30), () => Map.Move is not null);
+
+        Assert.Null(Map.Move);
+    }
+
+    [Theory]
+    [InlineData(3, false)]
+    [InlineData(1, false)]
+    [InlineData(3, true)]
+    [InlineData(1, true)]
+    public void Cancelling_a_move_whose_partition_went_down_frees_the_others_and_loses_nothing(int down, bool isCommitted)
+    {
+        var slot = Map.SlotsOf(3)[0];
+        Write(slot, "kept");
+        Change(new MergePartitions(3, 1));
+        Await(() => Map.Move is { } move && move.IsCommitted == (isCommitted ? true : null));
+        _state.SetOutage(down, isDown: true);
+
+        Change(new CancelReshaping());
+        Change(new SplitPartition(2));
+        Await(() => Map is { Reshaping: null, Move: null });
+
+        Assert.Equal(171, Map.SlotsOf(4).Length);
+        Assert.Equal(isCommitted, Map.Find(down)!.UnfinishedMove?.IsCommitted);
+
+        _state.SetOutage(down, isDown: false);
+        Await(() => _state.IsSettled);
+
+        Assert.Equal(isCommitted ? 1 : 3, Map.Owners[slot]);
+        Assert.Equal("kept", Write(slot, "next"));
+    }
+
+    [Fact]
+    public void Split_stops_at_a_slot_that_is_too_large_and_reports_it()
+    {
+        const int Slot = FirstSlotOfSplit + 5;
+        Write(Slot, Huge);
+
+        Change(new SplitPartition(1));
+        Await(() => _state.IsSettled);
+
+        Assert.EndsWith($"from partition 1 to 4: slot {Slot} exceeds the limit of 256 MiB for a move", Map.ReshapingError);
+        Assert.Equal(Enumerable.Range(FirstSlotOfSplit, 5), Map.SlotsOf(4));
+        Assert.Equal(Huge, Write(Slot, "small"));
+
+        Change(new SplitPartition(1));
+        Await(() => _state.IsSettled);
+
+        Assert.Null(Map.ReshapingError);
+        Assert.Equal(5, Map.Owners[Slot]);
+    }
+
+    [Fact]
+    public void Split_whose_copy_keeps_failing_is_given_up_with_the_reason()
+    {
+        Write(FirstSlotOfSplit, Unreadable);
+
+        Change(new SplitPartition(1));
+        Await(() => _state.IsSettled);
+
+        Assert.Contains("this text cannot be restored", Map.ReshapingError);
+        Assert.Equal(Unreadable, Write(FirstSlotOfSplit, "next"));
+    }
+
+    [Fact]
+    public void Map_at_version_1_responds_like_release_0_1_0()
+    {
+        var moving = Map with { Reshaping = new Reshaping(3, 1, [1023]), Move = new SlotMove(7, 3, 1, [1023], false) };
+
+        Assert.Same(moving.Move, MapRules.Apply(moving, new CancelReshaping(), version: 1).Map!.Move);
+        Assert.All<MapCommand>(
+            [new AbandonReshaping(7, "reason"), new FinishMove(3, 7)],
+            command => Assert.Equal(MapRules.Apply(moving, null, version: 1), MapRules.Apply(moving, command, version: 1)));
+    }
+
+    private void Await(Func<bool> condition)
+    {
+        _world.RunUntil(_world.Elapsed + Limit, condition);
+        Assert.True(condition(), $"timed out with {Map.Reshaping}, {Map.Move}");
+    }
+
+    private void Change(MapCommand command) => Assert.Null(
+        PartitionJson.Read<MapResult>(Send(new ClientRequest(new Apply(PartitionJson.Write(command)), Limit))).Refusal);
+
+    /// <summary>Replaces a slot's text, and returns the previous one.</summary>
+    private object? Write(int slot, string text) => Send(new SlotRequest(slot, new ClientRequest(new Apply(text), Limit)));
+
+    private object? Send(object request)
+    {
+        object? response = null;
+        _send(request, received => response = received);
+        Await(() => response is not null);
+        return Assert.IsType<Applied>(response).Result;
+    }
+
+    private sealed class Text : IStateMachine
+    {
+        private string _text = string.Empty;
+
+        public object? Apply(in Command command)
+        {
+            (var previous, _text) = (_text, (string)command.Value!);
+            return previous;
+        }
+
+        public object? Query(object query) => _text;
+
+        // The same block again and again, so that the test needs no 257 MiB.
+        public IStateMachineSnapshot TakeSnapshot() => _text == Huge
+            ? new BlockSnapshot([.. Enumerable.Repeat<ReadOnlyMemory<byte>>(new byte[1 << 20], 257)])
+            : JsonSnapshot.Of(_text);
+
+        public IStateMachineRestore BeginRestore() => JsonSnapshot.Restore<string>(
+            text => _text = text == Unreadable ? throw new FormatException("this text cannot be restored") : text);
+    }
+}
