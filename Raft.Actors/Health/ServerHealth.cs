@@ -12,7 +12,8 @@ namespace Raft.Actors.Health;
 /// <param name="settingsGroup">The group whose settings apply, if the group has no section of its own.</param>
 internal sealed class ServerHealth(ActorSystem system, string group, HealthLimits limits, string? settingsGroup = null)
 {
-    private readonly Lazy<RaftSettings> _settings = new(() => RaftSettings.Create(system.Settings.Config, settingsGroup ?? group));
+    private readonly Lazy<RaftSettings> _settings =
+        new(() => RaftSettings.Create(system.Settings.Config, settingsGroup ?? group));
 
     private readonly Lazy<RaftStorageSettings> _storage =
         new(() => GroupSections.Read(system.Settings.Config, settingsGroup ?? group, RaftStorageSettings.Read));
