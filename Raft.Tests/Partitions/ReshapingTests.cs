@@ -114,6 +114,21 @@ public sealed class ReshapingTests
             command => Assert.Equal(MapRules.Apply(moving, null, version: 1), MapRules.Apply(moving, command, version: 1)));
     }
 
+    [Fact]
+    public void Emptied_source_of_a_cancelled_move_can_be_retired_once_the_target_has_taken_over()
+    {
+        var emptied = Map with
+        {
+            Owners = [.. Map.Owners.Select(static owner => owner == 3 ? 1 : owner)],
+            Move = new SlotMove(7, 3, 1, [1023], IsCommitted: true),
+        };
+
+        var cancelled = MapRules.Apply(emptied, new CancelReshaping(), MapRules.CancellationVersion).Map!;
+        var takenOver = MapRules.Apply(cancelled, new FinishMove(1, 7), MapRules.CancellationVersion).Map!;
+
+        Assert.Equal((false, true), (cancelled.IsUnused(3), takenOver.IsUnused(3)));
+    }
+
     private void Await(Func<bool> condition)
     {
         _world.RunUntil(_world.Elapsed + Limit, condition);

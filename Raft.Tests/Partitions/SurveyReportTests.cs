@@ -53,4 +53,17 @@ public sealed class SurveyReportTests
             "waiting for another server to take a replica: n2 is being drained",
             SurveyReport.Of(draining, survey).Partitions[0].Plans);
     }
+
+    [Theory]
+    [InlineData(Suffrage.Voter, "loading")]
+    [InlineData(Suffrage.Nonvoter, null)]
+    public void Replica_that_is_not_serving_has_a_problem_unless_it_is_a_new_nonvoter(Suffrage suffrage, string? problem)
+    {
+        var id = new ServerId("n2");
+        var members = new Configuration(
+            [new Server(new ServerId("n1"), "akka.tcp://r@n1:1"), new Server(id, "akka.tcp://r@n2:1", suffrage)]);
+        var status = new RaftStatus("any", id, RaftRole.Follower, 5, id, default, null, 1, 1, 1, 1, 5, 1, members, 0, null, []);
+
+        Assert.Equal(problem, Survey.ProblemOf(status with { NotServing = "loading" }));
+    }
 }

@@ -106,11 +106,11 @@ internal sealed class ApplicationGroups
         var endpoints = new GroupEndpoints(system, gateway, history, Settings, process, partitionOf);
         if (runtime is null || !process.IsPartitioned(settings.Group))
         {
-            return new(server, process, history, endpoints, new LockEndpoints(gateway, Settings));
+            return new(server, process, history, gateway, endpoints, new LockEndpoints(gateway, Settings));
         }
 
         var partitions = runtime.GetPartitionClient(settings.Group);
-        return new(server, process, history, endpoints, new LockEndpoints(partitions, Settings))
+        return new(server, process, history, gateway, endpoints, new LockEndpoints(partitions, Settings))
         {
             Partitions = partitions,
             HasPartitionedLocks = runtime.Builder.Locks?.Group == settings.Group,
@@ -148,6 +148,7 @@ internal sealed class ApplicationGroups
                 if (!ReferenceEquals(running.GetValueOrDefault(cached), replica.Server))
                 {
                     replica.Server.System.Stop(replica.History);
+                    replica.Gateway.Stop();
                     _replicas.Remove(cached);
                 }
             }
@@ -165,7 +166,12 @@ internal sealed class ApplicationGroups
     }
 
     private sealed record Group(
-        StartedServer Server, HostProcessInfo Process, IActorRef History, GroupEndpoints Endpoints, LockEndpoints Locks)
+        StartedServer Server,
+        HostProcessInfo Process,
+        IActorRef History,
+        RaftGateway Gateway,
+        GroupEndpoints Endpoints,
+        LockEndpoints Locks)
     {
         public PartitionClient? Partitions { get; init; }
 

@@ -51,6 +51,7 @@ internal sealed class PartitionEndpoints(PartitionClient client, EndpointSetting
     {
         report.Map.Generation,
         IsReshaping = report.Map is not { Reshaping: null, Move: null },
+        HasUnfinishedMove = report.Map.Partitions.Any(static partition => partition.UnfinishedMove is not null),
         report.Map.ReshapingError,
         Partitions = report.Partitions.Select(partition => new
         {

@@ -34,6 +34,15 @@ internal sealed class RaftGateway(ActorSystem system, string group, IActorRef ra
     /// <summary>The group's name.</summary>
     public string Group => group;
 
+    /// <summary>Stops the gateway's client actor, if it has started one.</summary>
+    public void Stop()
+    {
+        if (_client.IsValueCreated)
+        {
+            system.Stop(_client.Value.Actor);
+        }
+    }
+
     /// <summary>
     /// Whether the gateway itself resends a request to the leader, because the node redirects instead of forwarding.
     /// </summary>

@@ -139,8 +139,8 @@ public sealed class PartitionClient
     /// </summary>
     /// <param name="cancellationToken">Cancels the wait. The request may still be applied.</param>
     /// <returns>
-    /// The updated map. The operation has finished when <see cref="PartitionMap.Reshaping"/> and
-    /// <see cref="PartitionMap.Move"/> are both null.
+    /// The updated map. The slots of the last move may be unavailable until <see cref="PartitionMap.Move"/> and each
+    /// <see cref="Partition.UnfinishedMove"/> are null.
     /// </returns>
     /// <exception cref="RaftRequestException">The request was refused, or its outcome is unknown.</exception>
     public Task<PartitionMap> CancelReshapingAsync(CancellationToken cancellationToken = default) =>

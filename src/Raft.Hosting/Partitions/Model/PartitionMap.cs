@@ -63,7 +63,14 @@ public sealed record PartitionMap
 
     /// <summary>Whether a partition owns no slots, and is not receiving or giving up any.</summary>
     internal bool IsUnused(int id) => !Owners.Contains(id) && Reshaping?.To != id && Move?.From != id && Move?.To != id
-        && Find(id)?.UnfinishedMove is not { IsCommitted: true };
+        && !AwaitsTarget(id);
+
+    /// <summary>
+    /// Whether a partition is the source of a committed, cancelled move whose target has not taken over yet. Until then the
+    /// source keeps its data.
+    /// </summary>
+    internal bool AwaitsTarget(int id) => Find(id)?.UnfinishedMove is { IsCommitted: true } move && move.From == id
+        && Find(move.To)?.UnfinishedMove?.Id == move.Id;
 
     /// <summary>Whether slots may start to move out of or into a partition.</summary>
     internal bool CanMoveSlots(int id) => Find(id) is { IsBootstrapped: true, UnfinishedMove: null };

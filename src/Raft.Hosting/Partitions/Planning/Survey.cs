@@ -68,8 +68,14 @@ internal sealed class Survey(TimeSpan startedAt)
 
     public bool IsRunning(int partition, string server) => _lastRound.GetValueOrDefault((partition, server)) is not null;
 
-    /// <summary>Returns why a replica serves no requests; null if it serves, or did not respond in the last round.</summary>
-    public string? NotServing(int partition, string server) => _lastRound.GetValueOrDefault((partition, server))?.NotServing;
+    /// <summary>Returns why a replica serves no requests, or null. A nonvoter that is catching up has no problem.</summary>
+    public static string? ProblemOf(RaftStatus? status) =>
+        status is not null && (status.Failure is not null || status.Configuration.IsVoter(status.ServerId))
+            ? status.NotServing
+            : null;
+
+    /// <summary>Returns the problem that a replica reported in the last round, or null.</summary>
+    public string? ProblemOf(int partition, string server) => ProblemOf(_lastRound.GetValueOrDefault((partition, server)));
 
     /// <summary>Whether a replica is a voter and has applied everything that was committed one polling round ago.</summary>
     public bool CouldLead(int partition, string server) =>

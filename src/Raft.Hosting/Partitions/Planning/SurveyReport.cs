@@ -19,7 +19,7 @@ internal static class SurveyReport
             [.. plans[partition.Id]])
         {
             Problem = partition.Replicas
-                .Select(server => survey.NotServing(partition.Id, server) is { } reason ? $"{server}: {reason}" : null)
+                .Select(server => survey.ProblemOf(partition.Id, server) is { } reason ? $"{server}: {reason}" : null)
                 .FirstOrDefault(static problem => problem is not null),
         });
         return new(map, [.. partitions], [.. map.Servers.Select(static server => server.Id).Where(id => !survey.IsUp(id))]);
@@ -52,7 +52,8 @@ internal static class SurveyReport
 
         if (map.Move is { } move)
         {
-            yield return (move.To, $"receiving {move.Slots.Length} slots from {move.From}");
+            var delay = DelayOf(map, survey, move.From) ?? DelayOf(map, survey, move.To);
+            yield return (move.To, $"receive {move.Slots.Length} slots from {move.From}{delay}");
         }
 
         if (replicas.Next() is { } placement)

@@ -3,6 +3,7 @@ using Raft.Actors.Logging;
 using Raft.Partitions.Client;
 using Raft.Partitions.Messages;
 using Raft.Partitions.Model;
+using Raft.Partitions.State;
 
 namespace Raft.Partitions.Serving;
 
@@ -17,8 +18,12 @@ internal sealed record ReshapingDue : INoSerializationVerificationNeeded;
 internal sealed class MoverActor(ServerEnvironment environment) : MapActor(environment.Groups)
 {
     private const int MaxFailedMoves = 10;
+    private const int IntervalsAfterRefusedAbandon = 60;
 
     private bool _isBusy;
+
+    // The split or merge that the two fields below refer to.
+    private (int From, int To) _reshaping;
     private int _failedMoves;
 
     // Lowered while the next slots are too large to move together.
@@ -39,6 +44,9 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
 
         /// <summary>A batch of slots has finished moving; wait before starting the next.</summary>
         Pause,
+
+        /// <summary>The partition map has responded to <see cref="AbandonReshaping"/>.</summary>
+        Abandoned,
     }
 
     protected override void OnReceive(object message)
@@ -77,7 +85,10 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
                 Query(probing.Target, new ReadMembers(), Step.BeginMove);
                 break;
             case (AbandonReshaping abandon, _):
-                Change(abandon, Step.Continue);
+                Change(abandon, Step.Abandoned);
+                break;
+            case (Step.Abandoned, MapResult abandoned):
+                OnAbandoned(abandoned);
                 break;
             case (Step.Pause, _):
                 Timers.StartSingleTimer(Step.Continue, Step.Continue, _pause);
@@ -131,6 +142,11 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
 
     private void Continue()
     {
+        if (Map.Reshaping is { } current && (current.From, current.To) != _reshaping)
+        {
+            (_reshaping, _failedMoves, _slotsPerMove) = ((current.From, current.To), 0, environment.Settings.SlotsPerMove);
+        }
+
         var isLeader = Now - _notifiedAt < 3 * environment.Settings.Interval;
         switch (Map)
         {
@@ -148,9 +164,6 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
                 when isLeader && Map.CanMoveSlots(reshaping.From) && Map.CanMoveSlots(reshaping.To):
                 // Probe both partitions first: a move that one of them cannot finish would block all others.
                 Query(reshaping.From, new ReadMembers(), new ProbingSource(reshaping.To));
-                break;
-            case { Reshaping: null }:
-                (_isBusy, _failedMoves, _slotsPerMove) = (false, 0, environment.Settings.SlotsPerMove);
                 break;
             default:
                 _isBusy = false;
@@ -189,6 +202,20 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
         _pause += 5 * environment.Settings.Interval;
         var error = $"failed to move slots from partition {move.From} to {move.To}: {LogText.Sanitize(reason)}";
         Change(new DecideMove(move.Id, Commits: false), willRetry ? Step.Continue : new AbandonReshaping(move.Id, error));
+    }
+
+    private void OnAbandoned(MapResult result)
+    {
+        if (result.Refusal == MapRules.NotAMapCommand)
+        {
+            Log.Warning(
+                "{Group} cannot give up the split or merge until all its servers are upgraded; will retry. To end it now, run "
+                    + "'raftctl partitions cancel'",
+                Name);
+            _pause += IntervalsAfterRefusedAbandon * environment.Settings.Interval;
+        }
+
+        Continue();
     }
 
     private sealed record ProbingSource(int Target);

@@ -296,9 +296,8 @@ internal sealed class PlannerActor(ServerEnvironment environment) : MapActor(env
     {
         foreach (var partition in Map.Partitions)
         {
-            // The source of a committed move drops its data, so it waits until the target has taken over.
             if (partition.UnfinishedMove is { IsCommitted: { } isCommitted } move
-                && !(isCommitted && partition.Id == move.From && Map.Find(move.To)?.UnfinishedMove?.Id == move.Id)
+                && !Map.AwaitsTarget(partition.Id)
                 && survey.LeaderOf(partition.Id) is not null
                 && TryBegin("finishing a cancelled move", partition.Id) is { } job)
             {

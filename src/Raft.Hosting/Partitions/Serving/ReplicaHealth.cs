@@ -2,6 +2,7 @@ using Raft.Actors.Node;
 using Raft.Actors.Settings;
 using Raft.Partitions.Messages;
 using Raft.Partitions.Model;
+using Raft.Partitions.Planning;
 
 namespace Raft.Partitions.Serving;
 
@@ -77,12 +78,13 @@ internal sealed class ReplicaHealth(ActorSystem system, RaftSettings settings)
         var statuses = await Task
             .WhenAll(localPartitions.Select(id => AskAsync(id, new GetStatus(), timeout / 2, cancellationToken)))
             .ConfigureAwait(false);
-        var stopped = localPartitions.Zip(statuses, static (id, status) => (Id: id, (status as RaftStatus)?.NotServing))
-            .Where(static replica => replica.NotServing is not null).ToList();
+        var stopped = localPartitions
+            .Zip(statuses, static (id, status) => (Id: id, Problem: Survey.ProblemOf(status as RaftStatus)))
+            .Where(static replica => replica.Problem is not null).ToList();
         if (stopped is [var first, .. var others])
         {
             return $"the replica of partition {first.Id} is not serving (see groups/"
-                + $"{Partition.GroupOf(settings.Group, first.Id)}/status): {first.NotServing}"
+                + $"{Partition.GroupOf(settings.Group, first.Id)}/status): {first.Problem}"
                 + (others is [] ? null : $"; also partitions {string.Join(", ", others.Select(static other => other.Id))}");
         }
 
