@@ -40,7 +40,11 @@ public sealed record Branch(string Id, string Host, int ClusterPort, int RaftPor
         raft.storage.directory = data
         """;
 
-    public WebApplication Build(IReadOnlyList<Branch> all, string hocon = "raft {}", int partitions = 0)
+    public WebApplication Build(
+        IReadOnlyList<Branch> all,
+        string hocon = "raft {}",
+        int partitions = 0,
+        Action<AkkaConfigurationBuilder>? beforeAccounts = null)
     {
         var builder = WebApplication.CreateSlimBuilder();
         builder.WebHost.UseUrls(Http.ToString());
@@ -48,15 +52,17 @@ public sealed record Branch(string Id, string Host, int ClusterPort, int RaftPor
 
         // This call replaces a database.
         builder.Services.AddRaft(raft => raft.AddHocon(RaftSettings(all)).AddHocon(hocon).AddPersistence(partitions: partitions));
-        builder.Services.AddAkka("bank", akka => akka
-            .ConfigureLoggers(static loggers => loggers.ClearLoggers().AddLoggerFactory())
-            .AddHocon(Times, HoconAddMode.Prepend)
-            .WithRemoting(Host, ClusterPort)
-            .WithClustering(new ClusterOptions
-            {
-                SeedNodes = [.. all.Select(static one => $"akka.tcp://bank@{one.Host}:{one.ClusterPort}")],
-            })
-            .WithShardRegion<Account>(
+        builder.Services.AddAkka("bank", akka =>
+        {
+            akka.ConfigureLoggers(static loggers => loggers.ClearLoggers().AddLoggerFactory())
+                .AddHocon(Times, HoconAddMode.Prepend)
+                .WithRemoting(Host, ClusterPort)
+                .WithClustering(new ClusterOptions
+                {
+                    SeedNodes = [.. all.Select(static one => $"akka.tcp://bank@{one.Host}:{one.ClusterPort}")],
+                });
+            beforeAccounts?.Invoke(akka);
+            akka.WithShardRegion<Account>(
                 "accounts",
                 static (system, _) => name => Props.Create<Account>(name, ClusterSharding.Get(system).ShardRegion("accounts")),
                 HashCodeMessageExtractor.Create(30, static message => (message as IToAccount)?.Account),
@@ -65,7 +71,8 @@ public sealed record Branch(string Id, string Host, int ClusterPort, int RaftPor
                     StateStoreMode = StateStoreMode.DData,
                     RememberEntities = true,
                     RememberEntitiesStore = RememberEntitiesStore.Eventsourced,
-                }));
+                });
+        });
 
         var app = builder.Build();
         app.MapHealthChecks("/ready", new() { Predicate = static check => check.Tags.Contains("ready") });

@@ -1,9 +1,6 @@
-using Akka.Cluster.Sharding;
-using Akka.Configuration;
-using Akka.Persistence.Query;
+using Akka.Hosting;
 using Akka.Persistence.Sql;
-using Akka.Persistence.Sql.Query;
-using Microsoft.Data.Sqlite;
+using Microsoft.Extensions.Hosting;
 using Raft.Hosting;
 using Raft.Persistence;
 using Raft.Persistence.Client;
@@ -16,9 +13,9 @@ public sealed class Maintenance(Branch here, IReadOnlyList<Branch> all)
 {
     public const string Usage = """
         bank 1|2|3 backup FILE   writes a backup from this running branch.
-        bank 1|2|3 server        runs only this branch's server. Start all three so for the next two commands.
+        bank 1|2|3 server        runs only this branch's server. Start all three so for the next command.
         bank 1|2|3 restore FILE  fills new servers from a backup.
-        bank 1|2|3 import FILE   copies the accounts from a SQLite file of Akka.Persistence.Sql.
+        bank 1|2|3 import FILE   runs this branch, after moving in from a SQLite file of Akka.Persistence.Sql.
         """;
 
     /// <summary>Runs a command and returns the process exit code.</summary>
@@ -74,35 +71,16 @@ public sealed class Maintenance(Branch here, IReadOnlyList<Branch> all)
             return Fail($"{file} does not exist.");
         }
 
-        await using var database = new SqliteConnection($"Data Source={file.Replace('\\', '/')}");
-        await database.OpenAsync();
-        var source = $$"""{ connection-string = "{{database.ConnectionString}}", provider-name = SQLite.MS }""";
-
-        // Akka.Remote provides serializers that the branches use, such as the one for strings.
-        Config plugins = $"""
-            akka.loglevel = WARNING
-            akka.actor.provider = remote
-            akka.remote.dot-netty.tcp.hostname = 127.0.0.1
-            akka.remote.dot-netty.tcp.port = 0
-            akka.persistence.journal.plugin = akka.persistence.journal.sql
-            akka.persistence.journal.sql {source}
-            akka.persistence.snapshot-store.sql {source}
-            akka.persistence.query.journal.sql {source}
-            """;
-
-        // Cluster Sharding persists which accounts are running (remember entities), and those events need its serializer.
-        var defaults = SqlPersistence.DefaultConfiguration.WithFallback(ClusterSharding.DefaultConfig());
-        await using var client = StartClient();
-        var setup = BootstrapSetup.Create().WithConfig(plugins.WithFallback(defaults)).And(client);
-        using var system = ActorSystem.Create("import", setup);
-        var queries = PersistenceQuery.Get(system).ReadJournalFor<SqlReadJournal>(SqlReadJournal.Identifier);
-        var options = new ImportOptions("akka.persistence.journal.sql", "akka.persistence.snapshot-store.sql", queries)
-        {
-            MoreEntities = JournalImport.UnlistedSqlEntities(database),
-            OnEntity = Console.WriteLine,
-        };
-        var report = await JournalImport.RunAsync(system, options);
-        Console.WriteLine(report);
-        return report.Conflicts == 0 ? 0 : 1;
+        var source = $$"""{ connection-string = "Data Source={{file.Replace('\\', '/')}}", provider-name = SQLite.MS }""";
+        var options = new ImportOptions { Progress = new Progress<ImportProgress>(Console.WriteLine) };
+        await here.Build(all, beforeAccounts: akka => akka
+            .AddHocon($"akka.persistence {{ journal.sql {source}, snapshot-store.sql {source} }}", HoconAddMode.Prepend)
+            .AddHocon(SqlPersistence.DefaultConfiguration, HoconAddMode.Append)
+            .WithActors(async (system, _, services) =>
+            {
+                var stopping = services.GetService<IHostApplicationLifetime>().ApplicationStopping;
+                Console.WriteLine(await JournalImport.RunAsync(system, [ImportSource.Sql()], options, stopping));
+            })).RunAsync();
+        return Environment.ExitCode;
     }
 }

@@ -34,7 +34,7 @@ public sealed class ImportedOffsetTests : IAsyncLifetime, IDisposable
 
         foreach (var (source, target) in groups.Zip(groups[1..]))
         {
-            await JournalImport.CopyAsync(source[0], target[0]);
+            await JournalImport.RunAsync(target.Application.System, [ImportSource.Raft(source[0])]);
 
             var (application, queries) = (target.Application, target.Application.Queries);
             var foreign =
@@ -62,24 +62,20 @@ public sealed class ImportedOffsetTests : IAsyncLifetime, IDisposable
         await WriteOrdersAsync(groups[0], 3);
         var read = await source.ToListAsync(source.Queries.CurrentEventsByTag(Tag, Offset.NoOffset()));
         var actor = await source.StartAsync("projection");
-        var projection = new StoredProjection(
-            "projection",
-            offset => source.Queries.CurrentEventsByTag(Tag, offset),
-            static stored => (stored as Checkpoint)?.Offset,
-            static (stored, offset) => (Checkpoint)stored with { Offset = offset });
+        var plain = ImportSource.Raft(groups[0][0]);
+        var projected = plain.WithProjection<Checkpoint>(
+            "projection", Tag, static stored => stored.Offset, static (stored, offset) => stored with { Offset = offset });
 
         await StoreAsync(1);
-        var early = await JournalImport.CopyAsync(groups[0][0], groups[1][0]);
         var refusal = await Assert.ThrowsAsync<RaftPersistenceException>(
-            () => JournalImport.CarryOverAsync(target.System, early, projection));
+            () => JournalImport.RunAsync(target.System, [projected]));
         Assert.Contains("has not read event 3 of 'orders'", refusal.Message, StringComparison.Ordinal);
 
-        // The application starts too early, and the operator reruns the import to get its report.
+        // The operator forgets the projection, and repeats the import after the application has started.
         await StoreAsync(2);
-        await JournalImport.CopyAsync(groups[0][0], groups[1][0]);
+        await JournalImport.RunAsync(target.System, [plain]);
         await WriteOrdersAsync(groups[1], 100);
-        var report = await JournalImport.CopyAsync(groups[0][0], groups[1][0]);
-        var offset = await JournalImport.CarryOverAsync(target.System, report, projection);
+        var offset = (await JournalImport.RunAsync(target.System, [projected])).LastOffset;
         var recovered = await target.RecoverAsync("projection");
 
         Assert.Equal(new Checkpoint(3, offset), recovered.OfType<Checkpoint>().Last());
@@ -87,7 +83,7 @@ public sealed class ImportedOffsetTests : IAsyncLifetime, IDisposable
             Enumerable.Range(4, 100),
             await target.ToListAsync(
                 target.Queries.CurrentEventsByTag(Tag, offset).Select(static envelope => (int)envelope.SequenceNr)));
-        Assert.Equal(offset, await JournalImport.CarryOverAsync(target.System, report, projection));
+        Assert.Equal(offset, (await JournalImport.RunAsync(target.System, [projected])).LastOffset);
         Assert.Equal(recovered, await target.RecoverAsync("projection"));
 
         async Task StoreAsync(int last)

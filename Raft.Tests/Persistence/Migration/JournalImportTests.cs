@@ -38,17 +38,15 @@ public sealed class JournalImportTests
             "UPDATE journal SET created = sequence_number, manifest = 'System.String'", database);
         await setTimestamps.ExecuteNonQueryAsync();
         await server.ApplyAsync(Replica.Append("taken", 0, 1));
-        var queries = PersistenceQuery.Get(system).ReadJournalFor<SqlReadJournal>(SqlReadJournal.Identifier);
-        var options = new ImportOptions(Journal, Snapshots, queries)
-        {
-            MoreEntities = JournalImport.UnlistedSqlEntities(database),
-        };
+        var (source, options) = (ImportSource.Sql(), new ImportOptions());
 
         // One entity wrote events before the import, so the group's offsets overlap the source's.
-        var overlap = await Assert.ThrowsAsync<RaftPersistenceException>(() => JournalImport.RunAsync(system, options));
+        var overlap = await Assert.ThrowsAsync<RaftPersistenceException>(() => JournalImport.RunAsync(system, [source]));
         Assert.Contains(nameof(options.AllowOverlappingOffsets), overlap.Message, StringComparison.Ordinal);
         options = options with { AllowOverlappingOffsets = true };
-        await Assert.ThrowsAsync<ArgumentException>(() => JournalImport.RunAsync(system, options with { Journal = "adapted" }));
+        var adapted = await Assert.ThrowsAsync<ArgumentException>(
+            () => JournalImport.RunAsync(system, [ImportSource.Sql("adapted", null)], options));
+        Assert.Contains("adapted.event-adapter-bindings", adapted.Message, StringComparison.Ordinal);
 
         // The last event's tags are too long, so the first run fails partway through that entity.
         using var corruptTags = new SqliteCommand(
@@ -56,41 +54,49 @@ public sealed class JournalImportTests
         using var repairTags = new SqliteCommand("UPDATE tags SET tag = ltrim(tag, '0')", database);
         await corruptTags.ExecuteNonQueryAsync();
         var failure = await Assert.ThrowsAsync<RaftPersistenceException>(
-            () => JournalImport.RunAsync(system, options with { Includes = static entity => entity == "long" }));
+            () => JournalImport.RunAsync(system, [source.Where(static entity => entity == "long")], options));
         Assert.Contains("'long'", failure.Message, StringComparison.Ordinal);
         await repairTags.ExecuteNonQueryAsync();
 
         // The entity's two snapshots were imported before its events.
         var missing = 525 - await server.HighestAsync("long");
         Assert.InRange(missing, 1, 18);
-        Assert.Equal(new ImportReport(3, 0, 0, 1, missing, 1, 519), await JournalImport.RunAsync(system, options));
+        var others = source.Where(static entity => entity != "taken");
+        Assert.Equal(
+            new ImportReport(3, 0, 0, 0, missing, 1, Offset.Sequence(519)),
+            await JournalImport.RunAsync(system, [others], options));
+        var conflict = await Assert.ThrowsAsync<RaftPersistenceException>(
+            () => JournalImport.RunAsync(system, [source], options));
+        Assert.True(conflict.IsConflict);
+        Assert.Contains("diverged: 'taken'.", conflict.Message, StringComparison.Ordinal);
         await AssertCopiedAsync(server, new EntityPayloadSerializer(system));
 
         await server.ApplyAsync(Replica.Append("long", 525, 1));
         await new SnapshotClient(server.System.Groups.All[0]).DeleteAsync("long", SnapshotRange.All);
-        Assert.Equal(new ImportReport(0, 2, 1, 1, 0, 0, 519), await JournalImport.RunAsync(system, options));
+        Assert.Equal(
+            new ImportReport(0, 2, 1, 0, 0, 0, Offset.Sequence(519)), await JournalImport.RunAsync(system, [others], options));
     }
 
     [Fact]
-    public async Task Offset_from_the_SQL_journal_is_rejected_after_the_import()
+    public async Task Import_through_a_read_journal_adds_the_given_entities_and_rejects_old_offsets()
     {
         await using var server = new SingleEntityServer();
         await using var database = new SqliteConnection($"Data Source={server.Directory["source.db"]};Pooling=False");
         using var system = StartApplication(server, database.ConnectionString);
         await SeedSourceAsync(system);
-        await database.OpenAsync();
         system.Settings.InjectTopLevelFallback(RaftPersistence.Defaults);
         var source = PersistenceQuery.Get(system).ReadJournalFor<SqlReadJournal>(SqlReadJournal.Identifier);
 
         var report = await JournalImport.RunAsync(
-            system, new ImportOptions(Journal, null, source) { MoreEntities = JournalImport.UnlistedSqlEntities(database) });
+            system, [ImportSource.Journal(Journal, null, source, ["deleted", "long"])]);
 
+        Assert.Equal((3, 0, 3), (report.Copied, report.Unchanged, await server.HighestAsync("deleted")));
         var application = new Application(system);
         var refusal = await Assert.ThrowsAsync<RaftPersistenceException>(
             () => application.ToListAsync(application.Queries.CurrentAllEvents(Offset.Sequence(10))));
         Assert.Contains("the journal that was imported", refusal.Message, StringComparison.Ordinal);
-        Assert.Equal(1_000_000_000_000_000 + report.Events, report.LastOffset);
-        Assert.Empty(await application.ToListAsync(application.Queries.CurrentAllEvents(Offset.Sequence(report.LastOffset))));
+        Assert.Equal(Offset.Sequence(1_000_000_000_000_000 + report.Events), report.LastOffset);
+        Assert.Empty(await application.ToListAsync(application.Queries.CurrentAllEvents(report.LastOffset)));
     }
 
     private static async Task AssertCopiedAsync(SingleEntityServer server, EntityPayloadSerializer payloads)
@@ -119,6 +125,8 @@ public sealed class JournalImportTests
             """;
         var config = ConfigurationFactory.ParseString($$"""
             akka { loglevel = OFF, stdout-loglevel = OFF }
+            adapted {{source}}
+            adapted.class = "Akka.Persistence.Sql.Journal.SqlWriteJournal, Akka.Persistence.Sql"
             adapted.event-adapter-bindings { "System.String" = tagger }
             akka.persistence.journal.plugin = "{{Journal}}"
             {{Journal}} {{source}}

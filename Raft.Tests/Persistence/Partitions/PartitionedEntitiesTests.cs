@@ -243,14 +243,14 @@ public sealed class PartitionedEntitiesTests(ThreePartitions partitions) : IClas
         await shortened.DeleteAsync(3);
         await (await first.Application.StartAsync(ids[1])).WriteAsync([.. Enumerable.Repeat(new string('e', 1000), 20)]);
 
-        var report = await JournalImport.CopyAsync(first[0], second[0]);
-        var repeatedReport = await JournalImport.CopyAsync(first[0], second[0]);
-        var back = await JournalImport.CopyAsync(second[0], third[0]);
+        var report = await CopyAsync(first, second);
+        var repeatedReport = await CopyAsync(first, second);
+        var back = await CopyAsync(second, third);
 
         Assert.Equal((ids.Length, (3 * ids.Length) + 17, 1), (report.Copied, report.Events, report.Snapshots));
-        Assert.Equal((ids.Length, report.LastOffsets), (repeatedReport.Unchanged, repeatedReport.LastOffsets));
-        Assert.Equal(report with { LastOffset = back.LastOffset, LastOffsets = null }, back);
-        Assert.Empty(await second.Application.ToListAsync(second.Application.Queries.CurrentAllEvents(report.LastOffsets!)));
+        Assert.Equal((ids.Length, report.LastOffset), (repeatedReport.Unchanged, repeatedReport.LastOffset));
+        Assert.Equal(report with { LastOffset = back.LastOffset }, back);
+        Assert.Empty(await second.Application.ToListAsync(second.Application.Queries.CurrentAllEvents(report.LastOffset)));
         foreach (var application in new[] { second.Application, third.Application })
         {
             foreach (var id in ids)
@@ -261,6 +261,14 @@ public sealed class PartitionedEntitiesTests(ThreePartitions partitions) : IClas
             var tagged = await application.ToListAsync(application.Queries.CurrentEventsByTag("copied", Offset.NoOffset()));
             Assert.Equal(3 * (ids.Length - 1), tagged.Count);
             Assert.Equal(4, await (await application.StartAsync(ids[0])).WriteAsync("next"));
+        }
+
+        // As in docs/guide/entities.md, the actor system has none of the application's settings.
+        static async Task<ImportReport> CopyAsync(EntityGroup source, EntityGroup target)
+        {
+            var quiet = BootstrapSetup.Create().WithConfig("akka { loglevel = OFF, stdout-loglevel = OFF }");
+            using var system = ActorSystem.Create("copy", quiet.And(target[0].Runtime));
+            return await JournalImport.RunAsync(system, [ImportSource.Raft(source[0])]);
         }
     }
 

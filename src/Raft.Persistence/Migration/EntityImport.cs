@@ -1,33 +1,34 @@
-using Raft.Actors.Protocol;
 using Raft.Persistence.Client;
 using Raft.Persistence.Messages;
 
 namespace Raft.Persistence.Migration;
 
+/// <summary>The outcome of importing one entity.</summary>
+internal enum ImportOutcome
+{
+    /// <summary>Events or snapshots were copied, and the group now has all of the entity's data.</summary>
+    Copied,
+
+    /// <summary>Nothing was copied, because the group already had everything or the source has no data.</summary>
+    Unchanged,
+
+    /// <summary>The entity was skipped, because it has written to the group after all its events were copied.</summary>
+    WrittenOn,
+
+    /// <summary>The entity was skipped, because it has written to the group although some events were never copied.</summary>
+    Conflict,
+}
+
 /// <summary>
 /// Imports one entity: first its snapshots, then its events. The progress of an earlier run is read from the group, so an
 /// import can be resumed.
 /// </summary>
-internal sealed class EntityImport(IEntitySource source, EntityClient group, string entity, CancellationToken cancellationToken)
+internal sealed class EntityImport(
+    IEntitySource source, EntityClient group, string entity, ImportTracker tracker, CancellationToken cancellationToken)
 {
-    private long _events;
-    private long _snapshots;
+    private bool _hasCopiedSnapshot;
 
-    public async Task<ImportedEntity> RunAsync()
-    {
-        try
-        {
-            var outcome = await CopyAsync().ConfigureAwait(false);
-            return new ImportedEntity(entity, outcome, _events, _snapshots);
-        }
-        catch (Exception failure) when (failure is not OperationCanceledException || !cancellationToken.IsCancellationRequested)
-        {
-            throw new RaftPersistenceException(
-                $"The import stopped at '{entity}'; fix the cause and run it again. {failure.Message}", Outcome.Unknown, failure);
-        }
-    }
-
-    private async Task<ImportOutcome> CopyAsync()
+    public async Task<ImportOutcome> RunAsync()
     {
         var highest = await source.HighestAsync(entity, cancellationToken).ConfigureAwait(false);
         var first = await ApplyAsync(new ImportEvents(entity, 0, [], 0)).ConfigureAwait(false);
@@ -42,7 +43,7 @@ internal sealed class EntityImport(IEntitySource source, EntityClient group, str
 
         return result is WrittenSinceImport written
             ? (written.ImportedTo < highest ? ImportOutcome.Conflict : ImportOutcome.WrittenOn)
-            : result == first && _snapshots == 0 ? ImportOutcome.Unchanged
+            : result == first && !_hasCopiedSnapshot ? ImportOutcome.Unchanged
             : ImportOutcome.Copied;
     }
 
@@ -59,7 +60,8 @@ internal sealed class EntityImport(IEntitySource source, EntityClient group, str
                 break;
             }
 
-            (after, _events) = (last, _events + batch.Length);
+            after = last;
+            tracker.AddEvents(batch.Length);
         }
 
         // Import the highest sequence number even if no events remain, so that the sequence numbers of deleted events are not
@@ -69,20 +71,21 @@ internal sealed class EntityImport(IEntitySource source, EntityClient group, str
 
     private async Task<WrittenSinceImport?> CopySnapshotsAsync(long revision)
     {
-        var to = long.MaxValue;
+        var (to, writer) = (long.MaxValue, new SnapshotWriter(group, entity, isImport: true, cancellationToken));
         while (await source.LoadAsync(entity, to, cancellationToken).ConfigureAwait(false) is var (header, bytes))
         {
             to = header.Number - 1;
             var same = new FindSnapshot(entity, new(header.Number, header.Number, header.Timestamp, header.Timestamp));
             while (await group.ReadAsync<EntityResult>(same, null, cancellationToken).ConfigureAwait(false) is NoSnapshot)
             {
-                switch (await SaveAsync(header, bytes, revision).ConfigureAwait(false))
+                switch (await writer.TrySaveAsync(header, bytes, revision).ConfigureAwait(false))
                 {
                     case SnapshotsChanged changed:
-                        (revision, _snapshots) = (changed.Revision, _snapshots + 1);
+                        (revision, _hasCopiedSnapshot) = (changed.Revision, true);
+                        tracker.AddSnapshot();
                         break;
                     case RevisionOutdated outdated:
-                        // A delayed part from an earlier run was applied in between, so retry with the new revision.
+                        // A part from another run was applied in between, so retry with the new revision.
                         revision = outdated.Revision;
                         break;
                     case var other:
@@ -92,22 +95,6 @@ internal sealed class EntityImport(IEntitySource source, EntityClient group, str
         }
 
         return null;
-    }
-
-    private async Task<EntityResult> SaveAsync(SnapshotHeader header, ReadOnlyMemory<byte> bytes, long revision)
-    {
-        foreach (var part in SnapshotClient.Split(entity, header, bytes, group.Settings.PageBytes))
-        {
-            var result = await ApplyAsync(new ImportSnapshotPart(part with { Revision = revision })).ConfigureAwait(false);
-            if (result is not SnapshotsChanged changed)
-            {
-                return result;
-            }
-
-            revision = changed.Revision;
-        }
-
-        return new SnapshotsChanged(revision);
     }
 
     private Task<EntityResult> ApplyAsync(EntityCommand command) =>

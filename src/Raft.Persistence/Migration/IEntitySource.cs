@@ -1,3 +1,4 @@
+using Akka.Persistence.Query;
 using Raft.Persistence.Messages;
 
 namespace Raft.Persistence.Migration;
@@ -5,6 +6,18 @@ namespace Raft.Persistence.Migration;
 /// <summary>The journal and snapshot store that an import reads from.</summary>
 internal interface IEntitySource
 {
+    /// <summary>The journal's plugin ID or group name, for messages.</summary>
+    string Name { get; }
+
+    /// <summary>The snapshot store's plugin ID; null if the source has no such plugin.</summary>
+    string? SnapshotStore { get; }
+
+    /// <summary>Lists each entity once. Unlike the methods below, it may be called before <see cref="StartAsync"/>.</summary>
+    IAsyncEnumerable<string> Entities();
+
+    /// <summary>Prepares the source for reading, and returns the <see cref="OffsetEpoch"/> of its offsets.</summary>
+    Task<long> StartAsync(CancellationToken cancellationToken);
+
     /// <summary>Returns the highest sequence number that an entity ever stored.</summary>
     Task<long> HighestAsync(string entity, CancellationToken cancellationToken);
 
@@ -16,4 +29,10 @@ internal interface IEntitySource
 
     /// <summary>Loads the latest snapshot up to a sequence number, as a single part; null if there is none.</summary>
     Task<(SnapshotHeader Header, byte[] Bytes)?> LoadAsync(string entity, long to, CancellationToken cancellationToken);
+
+    /// <summary>Lists the current events with a tag (null for all events) after an offset of this source.</summary>
+    IAsyncEnumerable<(string Entity, long Number)> EventsAfter(string? tag, Offset offset);
+
+    /// <summary>Checks the target's copy of a payload. Throws if the application cannot deserialize it.</summary>
+    bool IsValidCopy(int serializer, string manifest, ReadOnlyMemory<byte> original, ReadOnlyMemory<byte> copy);
 }

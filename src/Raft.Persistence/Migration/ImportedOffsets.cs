@@ -10,34 +10,54 @@ internal static class ImportedOffsets
 
     /// <summary>
     /// Sets the starting offset of each empty target group to the start of the next <see cref="OffsetEpoch"/>, so that its
-    /// offsets never overlap those of the source.
+    /// offsets never overlap those of a source.
     /// </summary>
     public static async Task StartEpochAsync(
-        EntityGroups target, long sourceEpoch, bool allowsOverlap, CancellationToken cancellationToken)
+        EntityGroups target, long[] sourceEpochs, ImportOptions options, CancellationToken cancellationToken)
     {
+        // The servers may be starting together with this process.
+        var deadline = target.Now + options.Timeout;
         var empty = new List<EntityClient>();
-        foreach (var (group, statistics) in
-            target.All.Zip(await target.ReadStatisticsAsync(cancellationToken).ConfigureAwait(false)))
+        foreach (var group in target.All)
         {
+            var statistics = await ReadStatisticsAsync(group, deadline).ConfigureAwait(false);
             if (statistics is { Entities: 0, LastPosition: 0, Changes: 0 })
             {
                 empty.Add(group);
             }
-            else if (!allowsOverlap && OffsetEpoch.Of(statistics.LastPosition) == sourceEpoch)
+            else if (!options.AllowOverlappingOffsets && sourceEpochs.Contains(OffsetEpoch.Of(statistics.LastPosition)))
             {
                 throw new RaftPersistenceException(
                     $"Group {group.Name} already has {statistics.Entities} entities "
                     + $"and offsets up to {statistics.LastPosition}, which a query could not distinguish "
-                    + "from the source's offsets. Import into new servers. Or, with RunAsync, "
+                    + "from the source's offsets. Import into new servers, before any persistent actor starts. Or "
                     + $"set {nameof(ImportOptions.AllowOverlappingOffsets)} and reset the offset of every projection "
                     + "yourself.");
             }
         }
 
         // Restoring an empty backup sets the last position, and servers of every release apply that command identically.
-        var start = new RestoreItems(Guid.NewGuid(), 0, [], [], [], OffsetEpoch.StartOf(sourceEpoch + 1));
-        await Task.WhenAll(empty.Select(group => group.ApplyAsync<RestoreProgress>(start, null, cancellationToken)))
-            .ConfigureAwait(false);
+        var start = new RestoreItems(Guid.NewGuid(), 0, [], [], [], OffsetEpoch.StartOf(sourceEpochs.Max() + 1));
+        await Task.WhenAll(empty.Select(StartAsync)).ConfigureAwait(false);
+
+        Task<EntityStatistics> ReadStatisticsAsync(EntityClient group, TimeSpan? end) =>
+            group.ReadAsync<EntityStatistics>(new ReadStatistics(), end, cancellationToken);
+
+        async Task StartAsync(EntityClient group)
+        {
+            try
+            {
+                await group.ApplyAsync<RestoreProgress>(start, null, cancellationToken).ConfigureAwait(false);
+            }
+            catch (RaftPersistenceException)
+            {
+                // The group refuses the command if a concurrent run has started the epoch first.
+                if ((await ReadStatisticsAsync(group, null).ConfigureAwait(false)).LastPosition < start.EndPosition)
+                {
+                    throw;
+                }
+            }
+        }
     }
 
     /// <summary>

@@ -2,19 +2,15 @@ using Akka.Actor;
 using Akka.Event;
 using Akka.Persistence;
 using Akka.Persistence.Query;
-using Akka.Streams;
-using Akka.Streams.Dsl;
 using Raft.Persistence.Client;
 using Raft.Persistence.Messages;
 using Raft.Persistence.Query;
 
 namespace Raft.Persistence.Migration;
 
-/// <summary>
-/// Replaces the source journal's offset in an imported projection. Implements <see cref="JournalImport.CarryOverAsync"/>.
-/// </summary>
+/// <summary>Replaces the source journal's offset in an imported projection with the end of the imported events.</summary>
 internal sealed class ProjectionCarryOver(
-    ActorSystem application, StoredProjection projection, CancellationToken cancellationToken)
+    ActorSystem application, StoredProjection projection, OpenSource source, Offset end, CancellationToken cancellationToken)
 {
     private readonly string _id = projection.PersistenceId;
     private readonly EntityClient _group = RaftPersistence.Get(application).Groups.For(projection.PersistenceId);
@@ -23,27 +19,47 @@ internal sealed class ProjectionCarryOver(
     private readonly EntityPayloadSerializer _snapshots =
         new(application, application.Settings.Config.GetConfig(RaftPersistence.SnapshotPlugin));
 
-    public async Task<Offset> RunAsync(Offset end)
+    public static string FormatOffset(Offset offset) => offset is Sequence sequence ? $"{sequence.Value}" : $"{offset}";
+
+    /// <summary>Throws unless the projection can be moved, or has been.</summary>
+    public async Task CheckAsync()
     {
-        if (EpochOf(end) == 0)
+        if (EpochOf(end) == 0 || EpochOf(end) == source.Epoch)
         {
             throw Failure(
                 $"the group had data before the import, so its offset {FormatOffset(end)} cannot be distinguished "
                     + "from an offset of the source. Set the projection's offset yourself, or import into a new group");
         }
 
-        var state = await _group.ReadAsync<EntityState>(new ReadEntity(_id), null, cancellationToken).ConfigureAwait(false);
-        var (payload, offset, snapshot) = await FindCheckpointAsync().ConfigureAwait(false);
-        if (EpochOf(offset) == EpochOf(end))
-        {
-            return offset;
-        }
+        await FindUnmovedAsync().ConfigureAwait(false);
+    }
 
-        await RequireFullyReadAsync(offset).ConfigureAwait(false);
-        var replacement = projection.WithOffset(payload, end);
-        var storing = snapshot is null ? AppendAsync(replacement, state.Highest) : ReplaceAsync(replacement, snapshot);
-        await storing.ConfigureAwait(false);
-        return end;
+    /// <summary>
+    /// Moves the projection, unless another run has. Each change is conditional on the state that was read before the
+    /// checkpoint, so it cannot overwrite the progress of a projection that another process has already started.
+    /// </summary>
+    public async Task RunAsync()
+    {
+        var writer = new SnapshotWriter(_group, _id, isImport: false, cancellationToken);
+        for (var isStored = false; !isStored;)
+        {
+            var state = await _group.ReadAsync<EntityState>(new ReadEntity(_id), null, cancellationToken).ConfigureAwait(false);
+            if (await FindUnmovedAsync().ConfigureAwait(false) is not var (payload, _, snapshot))
+            {
+                return;
+            }
+
+            var replacement = projection.WithOffset(payload, end);
+            if (projection.GetOffset(replacement) is not { } stored || FormatOffset(stored) != FormatOffset(end))
+            {
+                throw Failure($"getOffset does not return {FormatOffset(end)} for the result of withOffset. Fix one of them");
+            }
+
+            var storing = snapshot is null
+                ? TryAppendAsync(replacement, state.Highest)
+                : TryReplaceAsync(writer, replacement, snapshot, state.Revision);
+            isStored = await storing.ConfigureAwait(false);
+        }
     }
 
     private static long EpochOf(Offset offset) => OffsetEpoch.Of(offset switch
@@ -53,7 +69,18 @@ internal sealed class ProjectionCarryOver(
         _ => 0,
     });
 
-    private static string FormatOffset(Offset offset) => offset is Sequence sequence ? $"{sequence.Value}" : $"{offset}";
+    /// <summary>Returns the checkpoint to replace; null if the projection already has an offset of the target.</summary>
+    private async Task<Checkpoint?> FindUnmovedAsync()
+    {
+        var checkpoint = await FindCheckpointAsync().ConfigureAwait(false);
+        if (EpochOf(checkpoint.Offset) == EpochOf(end))
+        {
+            return null;
+        }
+
+        await RequireFullyReadAsync(checkpoint.Offset).ConfigureAwait(false);
+        return checkpoint;
+    }
 
     /// <summary>
     /// Finds the offset that the projection would recover: the last one in the events after its newest snapshot, or else the
@@ -78,7 +105,7 @@ internal sealed class ProjectionCarryOver(
         }
 
         return newest ?? throw Failure(
-            $"{nameof(projection.GetOffset)} found no offset in its newest snapshot or in later events. Check the persistence "
+            "getOffset found no offset in its newest snapshot or in later events. Check the persistence "
             + "id and the types. A projection that has stored no offset needs no carry-over");
 
         void Consider(object payload, SnapshotHeader? snapshot) =>
@@ -91,39 +118,38 @@ internal sealed class ProjectionCarryOver(
     /// </summary>
     private async Task RequireFullyReadAsync(Offset offset)
     {
-        using var materializer = ActorMaterializer.Create(application);
-        var unread = await projection.SourceQuery(offset)
-            .Where(envelope => envelope.PersistenceId != _id)
-            .RunWith(Sink.FirstOrDefault<EventEnvelope>(), materializer)
-            .WaitAsync(cancellationToken)
+        var (entity, number) = await source.Reader.EventsAfter(projection.Tag, offset)
+            .FirstOrDefaultAsync(
+                unread => projection.Handles(unread.Entity)
+                    && !source.Settings.Projections.Exists(other => other.PersistenceId == unread.Entity),
+                cancellationToken)
             .ConfigureAwait(false);
-        if (unread is not null)
+        if (entity is not null)
         {
             throw Failure(
-                $"at offset {FormatOffset(offset)} it has not read event {unread.SequenceNr} of '{unread.PersistenceId}' in the "
+                $"at offset {FormatOffset(offset)} it has not read event {number} of '{entity}' in the "
                 + "source. Let it read the source to the end and store its offset, then run the import again");
         }
     }
 
-    private async Task AppendAsync(object payload, long highest)
+    private async Task<bool> TryAppendAsync(object payload, long highest)
     {
         var data = _events.Write(new Persistent(payload, highest + 1, _id), application.Scheduler.Now.UtcTicks);
         var append = new AppendEvents([new EntityWrite(_id, Guid.NewGuid().ToString(), highest, [data])]);
         var appended = await _group.ApplyAsync<EventsAppended>(append, null, cancellationToken).ConfigureAwait(false);
-        if (appended.Results[0] is { Status: not EntityWriteStatus.Stored } result)
+        return appended.Results[0] switch
         {
-            throw Failure(
-                $"its event {highest + 1} was not stored ({result.Status}), and its highest sequence number is "
-                + $"{result.Highest}. Stop the projection, check the event's size, and try again");
-        }
+            { Status: EntityWriteStatus.Stored } => true,
+            { Status: EntityWriteStatus.Refused or EntityWriteStatus.Unknown } => false,
+            var result => throw Failure($"its event {highest + 1} was not stored ({result.Status}). Check the event's size"),
+        };
     }
 
-    private Task ReplaceAsync(object state, SnapshotHeader old)
+    private async Task<bool> TryReplaceAsync(SnapshotWriter writer, object state, SnapshotHeader old, long revision)
     {
         var (serializer, manifest, bytes) = _snapshots.Write(state);
-        return new SnapshotClient(_group)
-            .SaveAsync(_id, old with { Serializer = serializer, Manifest = manifest }, bytes)
-            .WaitAsync(cancellationToken);
+        var header = old with { Serializer = serializer, Manifest = manifest };
+        return await writer.TrySaveAsync(header, bytes, revision).ConfigureAwait(false) is SnapshotsChanged;
     }
 
     private RaftPersistenceException Failure(string reason) => new($"Failed to carry projection '{_id}' over: {reason}.");

@@ -1,4 +1,5 @@
 using Akka.Event;
+using Akka.Persistence.Query;
 using Raft.Persistence.Client;
 using Raft.Persistence.Messages;
 using Raft.Persistence.Query;
@@ -10,9 +11,17 @@ namespace Raft.Persistence.Migration;
 /// </summary>
 internal sealed class SourceGroups(EntityGroups groups) : IEntitySource
 {
+    public string Name => $"group {groups.Settings.Group}";
+
+    public string? SnapshotStore => null;
+
     public IAsyncEnumerable<string> Entities() => groups.All.ToAsyncEnumerable()
         .SelectMany(static group => new PageReader(group, NoLogger.Instance, isLive: false).EntitiesAsync())
         .SelectMany(static page => page.AsEnumerable());
+
+    public async Task<long> StartAsync(CancellationToken cancellationToken) =>
+        (await groups.ReadStatisticsAsync(cancellationToken).ConfigureAwait(false))
+        .Max(static group => OffsetEpoch.Of(group.LastPosition));
 
     public async Task<long> HighestAsync(string entity, CancellationToken cancellationToken) =>
         (await groups.For(entity).ReadAsync<EntityState>(new ReadEntity(entity), null, cancellationToken).ConfigureAwait(false))
@@ -30,4 +39,22 @@ internal sealed class SourceGroups(EntityGroups groups) : IEntitySource
             ? null
             : await new SnapshotClient(groups.For(entity)).LoadAsync(entity, new SnapshotRange(0, to, 0, long.MaxValue))
                 .WaitAsync(cancellationToken).ConfigureAwait(false);
+
+    public IAsyncEnumerable<(string Entity, long Number)> EventsAfter(string? tag, Offset offset)
+    {
+        var positions = offset switch
+        {
+            NoOffset or Sequence { Value: <= 0 } => new long[groups.All.Length],
+            Sequence sequence when groups.All.Length == 1 => [sequence.Value],
+            RaftOffset partitions when partitions.Positions.Count == groups.All.Length => partitions.Positions,
+            _ => throw new NotSupportedException($"The offset does not have a position for each partition of {Name}."),
+        };
+        return groups.All.Zip(positions).ToAsyncEnumerable()
+            .SelectMany(start =>
+                new PageReader(start.First, NoLogger.Instance, isLive: false).EventsAsync(tag, Offset.Sequence(start.Second)))
+            .SelectMany(static page => page.Select(static stored => (stored.Entity, stored.Data.Number)));
+    }
+
+    public bool IsValidCopy(int serializer, string manifest, ReadOnlyMemory<byte> original, ReadOnlyMemory<byte> copy) =>
+        original.Span.SequenceEqual(copy.Span);
 }

@@ -17,39 +17,54 @@ internal sealed class SourceJournal : IEntitySource
     private const int PageEvents = 500;
 
     private readonly ActorSystem _system;
-    private readonly ImportOptions _options;
-    private readonly IMaterializer _materializer;
-    private readonly IActorRef _journal;
-    private readonly IActorRef? _snapshotStore;
+    private readonly TimeSpan _timeout;
+    private readonly IJournalCatalog _catalog;
     private readonly EntityPayloadSerializer _events;
     private readonly EntityPayloadSerializer _snapshots;
+    private IActorRef _journal = ActorRefs.Nobody;
+    private IActorRef? _snapshotStore;
+    private IReadJournal? _queries;
 
-    public SourceJournal(ActorSystem system, ImportOptions options, IMaterializer materializer)
+    public SourceJournal(ActorSystem system, string journal, string? snapshotStore, TimeSpan timeout, IJournalCatalog catalog)
     {
-        if (options.Queries is not (ICurrentPersistenceIdsQuery and ICurrentEventsByPersistenceIdQuery))
-        {
-            throw new ArgumentException(
-                $"{options.Queries} does not support the CurrentPersistenceIds and CurrentEventsByPersistenceId queries. Use "
-                    + "a read journal that does.", nameof(options));
-        }
-
         var config = system.Settings.Config;
-        var bindings = $"{options.Journal}.event-adapter-bindings";
+        var bindings = $"{journal}.event-adapter-bindings";
         if (config.GetConfig(bindings) is { IsEmpty: false } bound && bound.AsEnumerable().Any())
         {
             throw new ArgumentException(
-                $"{bindings} is not empty. Remove it for the import, or each event would be adapted twice.", nameof(options));
+                $"{bindings} is not empty. Move the adapters to AddPersistence, or each event would be adapted twice.");
         }
 
-        var persistence = Akka.Persistence.Persistence.Instance.Apply(system);
-        (_system, _options, _materializer, _journal) = (system, options, materializer, persistence.JournalFor(options.Journal));
-        _snapshotStore = options.SnapshotStore is null ? null : persistence.SnapshotStoreFor(options.SnapshotStore);
+        (_system, Name, SnapshotStore, _timeout, _catalog) = (system, journal, snapshotStore, timeout, catalog);
         _events = new EntityPayloadSerializer(system, config.GetConfig(RaftPersistence.JournalPlugin));
         _snapshots = new EntityPayloadSerializer(system, config.GetConfig(RaftPersistence.SnapshotPlugin));
     }
 
-    public IAsyncEnumerable<string> Entities() =>
-        ((ICurrentPersistenceIdsQuery)_options.Queries).CurrentPersistenceIds().RunAsAsyncEnumerable(_materializer);
+    public string Name { get; }
+
+    public string? SnapshotStore { get; }
+
+    public IAsyncEnumerable<string> Entities() => _catalog.Entities();
+
+    public async Task<long> StartAsync(CancellationToken cancellationToken)
+    {
+        var persistence = Akka.Persistence.Persistence.Instance.Apply(_system);
+        try
+        {
+            _journal = persistence.JournalFor(Name);
+            _snapshotStore = SnapshotStore is null ? null : persistence.SnapshotStoreFor(SnapshotStore);
+
+            // Wait for the journal here, because Akka.Persistence.Sql's read journal gives it only five seconds to start.
+            await HighestAsync(nameof(JournalImport), cancellationToken).ConfigureAwait(false);
+            _queries = _catalog.OpenQueries();
+            return 0;
+        }
+        catch (Exception failure) when (!cancellationToken.IsCancellationRequested)
+        {
+            throw new RaftPersistenceException(
+                $"Failed to start the plugins of {Name}; check their settings and the log. {failure.Message}", cause: failure);
+        }
+    }
 
     public async Task<long> HighestAsync(string entity, CancellationToken cancellationToken) =>
         (await ReplayAsync(entity, 1, 0, cancellationToken).ConfigureAwait(false)).Highest;
@@ -57,17 +72,17 @@ internal sealed class SourceJournal : IEntitySource
     public async Task<StoredEvent[]> ReadAsync(string entity, long after, long to, CancellationToken cancellationToken)
     {
         var (events, _) = await ReplayAsync(entity, after + 1, to, cancellationToken).ConfigureAwait(false);
-        var envelopes = await ((ICurrentEventsByPersistenceIdQuery)_options.Queries)
+        var envelopes = await ((ICurrentEventsByPersistenceIdQuery)_queries!)
             .CurrentEventsByPersistenceId(entity, after + 1, events is [.., var last] ? last.SequenceNr : to)
             .Take(PageEvents + 1)
-            .RunWith(Sink.Seq<EventEnvelope>(), _materializer)
-            .WaitAsync(_options.Timeout, cancellationToken)
+            .RunWith(Sink.Seq<EventEnvelope>(), _system)
+            .WaitAsync(_timeout, cancellationToken)
             .ConfigureAwait(false);
         if (!events.Select(static item => item.SequenceNr).SequenceEqual(envelopes.Select(static item => item.SequenceNr)))
         {
             throw new InvalidDataException(
                 $"After sequence number {after}, a replay returned {events.Count} events but a query returned "
-                + $"{envelopes.Count}. Stop the source's writers, and set {_options.Journal}.replay-filter.mode = off.");
+                + $"{envelopes.Count}. Stop the source's writers, and set {Name}.replay-filter.mode = off.");
         }
 
         return [.. events.Zip(envelopes, (replayed, envelope) => new StoredEvent(
@@ -88,7 +103,7 @@ internal sealed class SourceJournal : IEntitySource
         }
 
         var load = new LoadSnapshot(entity, new SnapshotSelectionCriteria(to), to);
-        var response = await _snapshotStore.Ask(load, _options.Timeout, cancellationToken).ConfigureAwait(false);
+        var response = await _snapshotStore.Ask(load, _timeout, cancellationToken).ConfigureAwait(false);
         if (response is LoadSnapshotFailed failed)
         {
             throw new IOException($"Its snapshot cannot be loaded: {failed.Cause.Message}", failed.Cause);
@@ -104,6 +119,23 @@ internal sealed class SourceJournal : IEntitySource
         return (new SnapshotHeader(metadata.SequenceNr, time.Ticks, serializer, manifest, 1), bytes);
     }
 
+    public IAsyncEnumerable<(string Entity, long Number)> EventsAfter(string? tag, Offset offset)
+    {
+        var events = _queries switch
+        {
+            ICurrentEventsByTagQuery byTag when tag is not null => byTag.CurrentEventsByTag(tag, offset),
+            ICurrentAllEventsQuery all when tag is null => all.CurrentAllEvents(offset),
+            _ => throw new NotSupportedException(
+                $"The read journal of {Name} has no {(tag is null ? "CurrentAllEvents" : "CurrentEventsByTag")} query."),
+        };
+        return events.Select(static item => (item.PersistenceId, item.SequenceNr)).RunAsAsyncEnumerable(_system.Materializer());
+    }
+
+    // The bytes are not compared, because serialization need not be repeatable: the order of a hash set, for example, differs
+    // between the process that copied a payload and the one that verifies it.
+    public bool IsValidCopy(int serializer, string manifest, ReadOnlyMemory<byte> original, ReadOnlyMemory<byte> copy) =>
+        _events.Read(serializer, manifest, copy.ToArray()) is not null;
+
     private async Task<Replay> ReplayAsync(string entity, long from, long to, CancellationToken cancellationToken)
     {
         var done = new TaskCompletionSource<Replay>(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -111,7 +143,7 @@ internal sealed class SourceJournal : IEntitySource
         try
         {
             _journal.Tell(new ReplayMessages(from, to, PageEvents, entity, collector), collector);
-            return await done.Task.WaitAsync(_options.Timeout, cancellationToken).ConfigureAwait(false);
+            return await done.Task.WaitAsync(_timeout, cancellationToken).ConfigureAwait(false);
         }
         finally
         {

@@ -106,8 +106,9 @@ internal sealed class PageReader(EntityClient client, ILoggingAdapter logger, bo
         {
             throw new RaftPersistenceException(
                 $"Offset {offset} does not belong to group {client.Name}, whose offsets have started at {first} since its "
-                + "import. It comes from the journal that was imported. Set it to the import's LastOffset, call "
-                + "JournalImport.CarryOverAsync if the projection stores it in the journal, or rebuild the projection.");
+                + "import. It comes from the journal that was imported. Set it to the import's LastOffset, repeat the "
+                + "import with ImportSource.WithProjection if the projection stores it in the journal, or rebuild the "
+                + "projection.");
         }
     }
 

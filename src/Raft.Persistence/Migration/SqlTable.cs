@@ -1,0 +1,116 @@
+using System.Linq.Expressions;
+using System.Reflection;
+using Akka.Actor;
+using Akka.Configuration;
+using Raft.Persistence.Client;
+
+namespace Raft.Persistence.Migration;
+
+/// <summary>
+/// A configured plugin of Akka.Persistence.Sql. Its public types are called by reflection, so that this package does not
+/// depend on it, and the plugin's own code still maps the table names and generates the database's SQL dialect.
+/// </summary>
+internal sealed class SqlPlugin
+{
+    public const string Library = "Akka.Persistence.Sql";
+
+    private readonly Assembly _assembly;
+    private readonly Lazy<object> _connections;
+
+    /// <param name="system">The application's actor system.</param>
+    /// <param name="id">The plugin ID.</param>
+    /// <param name="kind"><c>Journal</c> or <c>Snapshot</c>, as in the names of the library's types.</param>
+    public SqlPlugin(ActorSystem system, string id, string kind)
+    {
+        var section = system.Settings.Config.GetConfig(id) ?? Config.Empty;
+        var name = section.GetString("class", string.Empty);
+        if (Type.GetType(name) is not { } type || type.Namespace != $"{Library}.{kind}")
+        {
+            throw new ArgumentException(
+                $"{id}.class is '{name}', which is not a loadable type in {Library}.{kind}. Check the plugin ID, reference "
+                + $"{Library}, and add SqlPersistence.DefaultConfiguration. For other plugins, use "
+                + $"{nameof(ImportSource)}.{nameof(ImportSource.Journal)}.");
+        }
+
+        (Id, _assembly) = (id, type.Assembly);
+        var defaults = TypeOf("SqlPersistence").GetField($"Default{kind}Configuration")?.GetValue(null) as Config;
+        Config = section.WithFallback(defaults ?? throw Unsupported($"Default{kind}Configuration"));
+        if (string.IsNullOrEmpty(Config.GetString("connection-string")))
+        {
+            throw new ArgumentException(
+                $"{id}.connection-string is empty. Set it and provider-name for the import, which does not read DataOptions.");
+        }
+
+        _connections = new(() => Create("Db.AkkaPersistenceDataConnectionFactory", Create($"Config.{kind}Config", Config)));
+    }
+
+    public string Id { get; }
+
+    public Config Config { get; }
+
+    /// <summary>Runs a query on the persistence ID column of the table of a row type, on a connection of its own.</summary>
+    public string[] Query(string rowType, Func<IQueryable<string>, IQueryable<string>> query)
+    {
+        var row = Expression.Parameter(TypeOf(rowType));
+        using var connection = (IDisposable)Invoke(_connections.Value, "GetConnection");
+        var table = (IQueryable)Invoke(connection, "GetTable", row.Type);
+        var column = Expression.Quote(Expression.Lambda(Expression.Property(row, "PersistenceId"), row));
+        var select = Expression.Call(
+            typeof(Queryable), nameof(Queryable.Select), [row.Type, typeof(string)], table.Expression, column);
+        return [.. query(table.Provider.CreateQuery<string>(select))];
+    }
+
+    private Type TypeOf(string name) => _assembly.GetType($"{Library}.{name}") ?? throw Unsupported(name);
+
+    private object Create(string type, object argument) =>
+        (TypeOf(type).GetConstructor([argument.GetType()]) ?? throw Unsupported($"constructor of {type}"))
+        .Invoke(BindingFlags.DoNotWrapExceptions, null, [argument], null);
+
+    private object Invoke(object target, string name, params Type[] typeArguments)
+    {
+        var method = target.GetType().GetMethod(name, typeArguments.Length, []) ?? throw Unsupported(name);
+        return (typeArguments is [] ? method : method.MakeGenericMethod(typeArguments))
+            .Invoke(target, BindingFlags.DoNotWrapExceptions, null, null, null)!;
+    }
+
+    private NotSupportedException Unsupported(string member) => new(
+        $"{Library} {_assembly.GetName().Version} has no {member}. Use version 1.5.73 without trimming for the import, or "
+        + $"{nameof(ImportSource)}.{nameof(ImportSource.Journal)}.");
+}
+
+/// <summary>Reads the distinct persistence IDs in one table of a <see cref="SqlPlugin"/>.</summary>
+internal sealed class SqlTable(SqlPlugin plugin, string rowType)
+{
+    // Each ID of a page may become a parameter. SQL Server allows 2,100, and Oracle 1,000 in a list.
+    private const int PageSize = 500;
+
+    /// <summary>
+    /// Reads the IDs that follow the given one in the database's collation; empty at the end. Paging holds no lock or
+    /// transaction in the source while the entities are copied.
+    /// </summary>
+    public Task<string[]> ReadPageAsync(string? after, CancellationToken cancellationToken) => QueryAsync(
+        ids => (after is null ? ids : ids.Where(id => string.CompareOrdinal(id, after) > 0))
+            .Distinct().OrderBy(id => id).Take(PageSize),
+        cancellationToken);
+
+    /// <summary>Returns those of the given IDs that the table contains.</summary>
+    public Task<string[]> FindAsync(IEnumerable<string> candidates, CancellationToken cancellationToken) =>
+        QueryAsync(ids => ids.Where(id => candidates.Contains(id)).Distinct(), cancellationToken);
+
+    private async Task<string[]> QueryAsync(
+        Func<IQueryable<string>, IQueryable<string>> query, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await Task.Run(() => plugin.Query(rowType, query), cancellationToken).WaitAsync(cancellationToken)
+                .ConfigureAwait(false);
+        }
+        catch (Exception failure) when (!cancellationToken.IsCancellationRequested)
+        {
+            throw new RaftPersistenceException(
+                $"Failed to list the entities of {plugin.Id}; check its connection-string, provider-name and table-mapping. "
+                + failure.Message,
+                cause: failure);
+        }
+    }
+}
