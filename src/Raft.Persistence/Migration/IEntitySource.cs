@@ -12,6 +12,9 @@ internal interface IEntitySource
     /// <summary>The snapshot store's plugin ID; null if the source has no such plugin.</summary>
     string? SnapshotStore { get; }
 
+    /// <summary>Whether concurrent requests slow the source down.</summary>
+    bool IsSerial { get; }
+
     /// <summary>Lists each entity once. Unlike the methods below, it may be called before <see cref="StartAsync"/>.</summary>
     IAsyncEnumerable<string> Entities();
 

@@ -19,7 +19,7 @@ public sealed record ImportOptions
 
     /// <summary>
     /// The number of entities that are processed concurrently; at least 1, and 16 by default. Each holds up to 500 events, or
-    /// two copies of one snapshot, in memory.
+    /// two copies of one snapshot, in memory. A SQLite source is read one entity at a time, which is faster.
     /// </summary>
     public int Parallelism { get; init; } = 16;
 

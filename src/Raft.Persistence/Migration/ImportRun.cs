@@ -229,7 +229,7 @@ internal sealed class ImportRun
     {
         var parallel = new ParallelOptions
         {
-            MaxDegreeOfParallelism = _options.Parallelism,
+            MaxDegreeOfParallelism = source.Reader.IsSerial ? 1 : _options.Parallelism,
             CancellationToken = _cancellationToken,
         };
         return Parallel.ForEachAsync(source.Entities, parallel, async (entity, stop) =>

@@ -8,6 +8,9 @@ namespace Raft.Persistence.Migration;
 /// <summary>Supplies what the protocol of a journal plugin lacks: the list of its entities, and its read journal.</summary>
 internal interface IJournalCatalog
 {
+    /// <inheritdoc cref="IEntitySource.IsSerial"/>
+    bool IsSerial { get; }
+
     /// <summary>Lists each entity once.</summary>
     IAsyncEnumerable<string> Entities();
 
@@ -19,6 +22,8 @@ internal interface IJournalCatalog
 internal sealed class QueryCatalog(ActorSystem system, ICurrentPersistenceIdsQuery queries, IReadOnlySet<string> more)
     : IJournalCatalog
 {
+    public bool IsSerial => false;
+
     public IAsyncEnumerable<string> Entities() => queries.CurrentPersistenceIds()
         .Where(entity => !more.Contains(entity))
         .RunAsAsyncEnumerable(system.Materializer())

@@ -15,6 +15,8 @@ internal sealed class SourceGroups(EntityGroups groups) : IEntitySource
 
     public string? SnapshotStore => null;
 
+    public bool IsSerial => false;
+
     public IAsyncEnumerable<string> Entities() => groups.All.ToAsyncEnumerable()
         .SelectMany(static group => new PageReader(group, NoLogger.Instance, isLive: false).EntitiesAsync())
         .SelectMany(static page => page.AsEnumerable());

@@ -44,6 +44,8 @@ internal sealed class SourceJournal : IEntitySource
 
     public string? SnapshotStore { get; }
 
+    public bool IsSerial => _catalog.IsSerial;
+
     public IAsyncEnumerable<string> Entities() => _catalog.Entities();
 
     public async Task<long> StartAsync(CancellationToken cancellationToken)
