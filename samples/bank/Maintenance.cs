@@ -74,7 +74,8 @@ public sealed class Maintenance(Branch here, IReadOnlyList<Branch> all)
         var source = $$"""{ connection-string = "Data Source={{file.Replace('\\', '/')}}", provider-name = SQLite.MS }""";
         var options = new ImportOptions { Progress = new Progress<ImportProgress>(Console.WriteLine) };
         await here.Build(all, beforeAccounts: akka => akka
-            .AddHocon($"akka.persistence {{ journal.sql {source}, snapshot-store.sql {source} }}", HoconAddMode.Prepend)
+            .AddHocon($"akka.persistence.journal.sql {source}", HoconAddMode.Prepend)
+            .AddHocon($"akka.persistence.snapshot-store.sql {source}", HoconAddMode.Prepend)
             .AddHocon(SqlPersistence.DefaultConfiguration, HoconAddMode.Append)
             .WithActors(async (system, _, services) =>
             {

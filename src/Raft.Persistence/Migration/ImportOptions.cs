@@ -61,7 +61,7 @@ public enum ImportPhase
 /// <param name="Snapshots">The number of snapshots that this run has copied.</param>
 public sealed record ImportProgress(ImportPhase Phase, long Done, long Total, long Events, long Snapshots);
 
-/// <summary>The totals of one successful import run.</summary>
+/// <summary>The totals of one successful import run. Concurrent runs may each count the same data as copied.</summary>
 /// <param name="Copied">The number of entities of which this run copied anything.</param>
 /// <param name="Unchanged">The number of entities that the target already had completely.</param>
 /// <param name="WrittenOn">
