@@ -13,7 +13,7 @@ public sealed class Maintenance(Branch here, IReadOnlyList<Branch> all)
 {
     public const string Usage = """
         bank 1|2|3 backup FILE   writes a backup from this running branch.
-        bank 1|2|3 server        runs only this branch's server. Start all three so for the next command.
+        bank 1|2|3 server        runs only this branch's server. Run all three before the next command.
         bank 1|2|3 restore FILE  fills new servers from a backup.
         bank 1|2|3 import FILE   runs this branch, after moving in from a SQLite file of Akka.Persistence.Sql.
         """;
