@@ -5,8 +5,8 @@ namespace Raft.Actors.Log;
 /// other actors read a <see cref="LogView"/>.
 /// </summary>
 /// <remarks>
-/// Entries are stored in fixed-length segments. Appending writes only past the end of existing views, and truncating copies
-/// the affected segment, so a view never changes. Compaction releases whole segments.
+/// Entries are stored in fixed-length segments. Appending writes only past the end of existing views, and truncating and
+/// compacting copy the affected segment, so a view never changes.
 /// </remarks>
 internal sealed class RaftLog
 {
@@ -138,11 +138,19 @@ internal sealed class RaftLog
         BaseIndex = index;
         Skips.CompactTo(index);
         var dropped = (int)((FirstIndex - _origin) / LogView.SegmentLength);
-        if (dropped > 0)
+        var slot = (int)((FirstIndex - _origin) % LogView.SegmentLength);
+        if (dropped > 0 || slot > 0)
         {
             // Allocate a new array, because existing views still use the old one.
             var segments = new LogEntry[Math.Max(4, _segments.Length - dropped)][];
             Array.Copy(_segments, dropped, segments, 0, _segments.Length - dropped);
+            if (slot > 0)
+            {
+                // Release the compacted entries of the first segment too: with large commands, they can hold a gigabyte.
+                segments[0] = new LogEntry[LogView.SegmentLength];
+                Array.Copy(_segments[dropped], slot, segments[0], slot, LogView.SegmentLength - slot);
+            }
+
             _segments = segments;
             _origin += (long)dropped * LogView.SegmentLength;
         }

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using CsCheck;
 using Raft.Actors.Log;
 using Raft.Tests.Infrastructure;
@@ -18,6 +19,28 @@ public sealed class RaftLogTests
         Assert.Throws<ArgumentOutOfRangeException>(() => log[7]);
         log.Append(Entry(8, 3));
         Assert.Equal(8, log[8].Index);
+    }
+
+    [Fact]
+    public void Compaction_releases_entries_that_share_a_segment_with_retained_ones()
+    {
+        var log = new RaftLog();
+        var compacted = AppendTracked(log);
+        log.Append(Entry(2, 1));
+
+        log.CompactTo(1);
+        GC.Collect();
+
+        Assert.False(compacted.IsAlive);
+        Assert.Equal(2, log[2].Index);
+
+        [MethodImpl(MethodImplOptions.NoInlining)]
+        static WeakReference AppendTracked(RaftLog target)
+        {
+            var entry = Entry(1, 1);
+            target.Append(entry);
+            return new WeakReference(entry);
+        }
     }
 
     [Fact]
