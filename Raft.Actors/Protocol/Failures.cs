@@ -85,6 +85,24 @@ public sealed record TooLarge(long Size, long Limit) : RaftFailure(Outcome.NotDo
 }
 
 /// <summary>
+/// A write to a replicated dictionary or to the keys of Raft.Host would have increased the usage beyond the quota. Nothing was
+/// changed. The client produces this failure from the state machine's result.
+/// </summary>
+/// <param name="UsedBytes">The usage before the write, in bytes.</param>
+/// <param name="AddedBytes">The bytes by which the write would have increased the usage.</param>
+/// <param name="QuotaBytes">The quota, in bytes.</param>
+public sealed record QuotaExceeded(long UsedBytes, long AddedBytes, long QuotaBytes) : RaftFailure(Outcome.NotDone)
+{
+    /// <summary>Always true: the write fails until data is removed or the quota is raised.</summary>
+    public override bool IsPermanent => true;
+
+    /// <inheritdoc />
+    public override string Message =>
+        $"the write needs {AddedBytes} more bytes, but {UsedBytes} bytes of the quota of {QuotaBytes} are in use; remove keys, "
+        + "or raise the quota ('raftctl quota --set' or SetQuotaAsync) if every server has the memory";
+}
+
+/// <summary>
 /// The request is invalid, for example because its payload is null, malformed or of an unlisted type. It was not applied.
 /// </summary>
 /// <param name="Reason">A description of the problem.</param>

@@ -5,7 +5,9 @@ using System.Text.Json;
 
 namespace Raft.Host.CommandLine;
 
-/// <summary>The data commands: <c>get</c>, <c>put</c>, <c>delete</c>, <c>list</c>, <c>watch</c> and <c>locks</c>.</summary>
+/// <summary>
+/// The data commands: <c>get</c>, <c>put</c>, <c>delete</c>, <c>list</c>, <c>watch</c>, <c>quota</c> and <c>locks</c>.
+/// </summary>
 internal static class KeyCommands
 {
     private const string Event = "event: ";
@@ -57,6 +59,14 @@ internal static class KeyCommands
         var watch = new Command("watch", "Print changes as they happen, until Ctrl-C; --json: values in base64") { prefix };
         watch.SetAction((parsed, cancellationToken) => WatchAsync(options, parsed, parsed.Escaped(prefix), cancellationToken));
         yield return watch;
+
+        var size = CommandHelpers.NonEmpty<string?>("--set", "The new quota, such as 256MiB");
+        var dictionary = CommandHelpers.NonEmpty<string?>("--dictionary", "In an application: a dictionary that has this quota");
+        yield return options.WithRequest(new("quota", "Show the keys' usage and quota, or set it") { size, dictionary }, parsed =>
+            (parsed.GetValue(size) is null ? HttpMethod.Get : HttpMethod.Put, "quota?" + string.Join('&',
+                new[] { (Name: "size", Value: parsed.GetValue(size)), (Name: "dictionary", Value: parsed.GetValue(dictionary)) }
+                    .Where(static parameter => parameter.Value is not null)
+                    .Select(static parameter => $"{parameter.Name}={Uri.EscapeDataString(parameter.Value!)}"))));
 
         yield return options.WithRequest(new("locks", "Show a lock's holders and waiters") { key }, parsed =>
             (HttpMethod.Get, $"locks/{parsed.Escaped(key)}"));

@@ -8,6 +8,7 @@ using Akka.Remote;
 using Raft.Actors.Remoting;
 using Raft.Actors.Settings;
 using Raft.AspNetCore.Requests;
+using Raft.Collections.Hosting;
 
 namespace Raft.Host.Hosting;
 
@@ -115,6 +116,9 @@ internal sealed record NodeConfiguration(
         config = ConfigurationFactory.ParseString(
             $"akka.coordinated-shutdown.default-phase-timeout = {(long)host.ShutdownTimeout.TotalMilliseconds + 1000}ms")
             .WithFallback(config);
+
+        // The builder would take the library's defaults, which are added below, for the user's choice, and keep them.
+        config = config.WithFallback(GroupSections.WrapSection("raft", KeyValueLogLimits.Current.Root));
 
         // The library adds its default settings only when it starts, but Akka.Remote listens earlier. Without the library's
         // serializer, Akka.Remote would drop the first messages from peers and log a misleading warning.

@@ -134,6 +134,7 @@ internal static class HttpApi
         return
         [
             new KeyValueEndpoints(gateway, settings, quota).Map,
+            routes => QuotaEndpoints.Map(routes, _ => QuotaEndpoints.OfGroup(gateway, settings)),
             new SessionEndpoints(gateway, settings, quota).Map,
             new WatchEndpoint(feed, gateway, settings, log, stopping).Map,
         ];

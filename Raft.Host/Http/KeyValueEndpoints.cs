@@ -271,6 +271,9 @@ internal sealed class KeyValueEndpoints(RaftGateway gateway, HttpApiSettings set
                         JsonResponse.Text(Outcome.NotDone))
                     { Version = result.Version });
                 break;
+            case KeyValueResultKind.QuotaExceeded:
+                await FailureResponse.WriteAsync(context, result.Refusal!, settings);
+                break;
             case KeyValueResultKind.Malformed:
                 await JsonResponse.ErrorAsync(
                     context,

@@ -30,6 +30,22 @@ public sealed class HttpKeyValueTests
         Assert.True(get.Headers.CacheControl?.NoStore);
     }
 
+    [Theory]
+    [InlineData("")]
+    [InlineData("size=0")]
+    [InlineData("size=-1")]
+    [InlineData("size=5MB")]
+    [InlineData("size=GiB")]
+    [InlineData("size=9000000000GiB")]
+    public async Task Invalid_quota_is_rejected_with_400(string query)
+    {
+        await using var fixture = await HttpApiFixture.StartWithStateMachineAsync();
+
+        using var response = await fixture.Client.PutAsync($"/quota?{query}", null);
+
+        Assert.Equal(HttpStatusCode.BadRequest, response.StatusCode);
+    }
+
     [Fact]
     public async Task Put_reports_whether_it_replaced_a_value_and_HEAD_returns_the_length()
     {

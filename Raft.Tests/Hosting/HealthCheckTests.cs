@@ -41,7 +41,8 @@ public sealed class HealthCheckTests
         Assert.Equal(
             [
                 ("disk", HealthStatus.Degraded), ("integrity", HealthStatus.Healthy), ("live", HealthStatus.Healthy),
-                ("ready", HealthStatus.Unhealthy), ("replication", HealthStatus.Healthy), ("snapshots", HealthStatus.Healthy),
+                ("quota", HealthStatus.Healthy), ("ready", HealthStatus.Unhealthy), ("replication", HealthStatus.Healthy),
+                ("snapshots", HealthStatus.Healthy),
             ],
             withoutQuorum.Entries.Select(static entry => (entry.Key["raft-counter-".Length..], entry.Value.Status)).Order());
 

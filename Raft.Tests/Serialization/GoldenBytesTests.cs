@@ -13,7 +13,10 @@ public sealed class GoldenBytesTests
 
     // These types are never sent: they represent an unreadable message, or the client creates them locally.
     private static readonly Type[] NeverSent =
-        [typeof(UnknownVersionMessage), typeof(UnreadableRequest), typeof(WrongResultType), typeof(ClientStopped)];
+    [
+        typeof(UnknownVersionMessage), typeof(UnreadableRequest), typeof(WrongResultType), typeof(ClientStopped),
+        typeof(QuotaExceeded),
+    ];
 
     private static readonly Dictionary<string, (string Manifest, byte[] Bytes)> Golden = File.ReadLines(PathOf())
         .Where(static line => line.Length > 0 && line[0] != '#')

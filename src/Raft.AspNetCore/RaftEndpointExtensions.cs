@@ -1,8 +1,10 @@
+using Akka.Actor;
 using Microsoft.AspNetCore.Authorization;
 using Microsoft.AspNetCore.Http.Features;
 using Raft.AspNetCore.Dashboard;
 using Raft.AspNetCore.Endpoints;
 using Raft.AspNetCore.Requests;
+using Raft.Hosting;
 
 namespace Raft.AspNetCore;
 
@@ -17,8 +19,8 @@ public static class RaftEndpointExtensions
         new AuthorizationPolicyBuilder().RequireAssertion(static _ => true).Build();
 
     /// <summary>
-    /// Maps the dashboard and the status, health, membership, snapshot and lock endpoints of every group that has a server in
-    /// this host.
+    /// Maps the dashboard and the status, health, membership, snapshot, quota and lock endpoints of every group that has a
+    /// server in this host.
     /// </summary>
     /// <param name="routes">The application, or one of its route groups.</param>
     /// <param name="prefix">
@@ -61,6 +63,7 @@ public static class RaftEndpointExtensions
             GroupEndpoints.Map(groupRoutes, groups.EndpointsOf);
             LockEndpoints.Map(groupRoutes.WithRequiredRole(Role.Read, Role.Write), groups.LocksOf);
             PartitionEndpoints.Map(groupRoutes.WithRequiredRole(Role.Read, Role.Operate), groups.PartitionsOf);
+            QuotaEndpoints.Map(groupRoutes, context => QuotaEndpoints.OfDictionary(context, RuntimeOf(routes.ServiceProvider)));
             SettingsEndpoint.Map(groupRoutes, groups.SystemOf, "raft", "akka.remote");
         }
 
@@ -82,6 +85,9 @@ public static class RaftEndpointExtensions
         });
         return all;
     }
+
+    private static RaftRuntime? RuntimeOf(IServiceProvider services) => services.GetService<RaftRuntime>()
+        ?? (services.GetService<ActorSystem>() is { } application ? RaftRuntime.Locate(application)?.Invoke() : null);
 
     /// <summary>
     /// Parses the request target, keeping only the part of the path that identifies a lock or counter. It uses the raw path,

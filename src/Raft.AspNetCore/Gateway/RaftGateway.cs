@@ -181,7 +181,8 @@ internal sealed class RaftGateway(ActorSystem system, string group, IActorRef ra
         };
     }
 
-    private static ReadOnlyMemory<byte> Bytes(object? result) => result switch
+    /// <summary>Returns a state machine's result as bytes; empty if it is not bytes.</summary>
+    public static ReadOnlyMemory<byte> Bytes(object? result) => result switch
     {
         byte[] bytes => bytes,
         ReadOnlyMemory<byte> bytes => bytes,

@@ -18,6 +18,8 @@ namespace Raft.Collections;
 /// <para>If the group does not respond within the client's timeout (10 seconds by default), a call throws a
 /// <see cref="RaftRequestException"/>, whose <see cref="RaftRequestException.Outcome"/> indicates whether the write may have
 /// been applied. A cancelled write may also have been applied.</para>
+/// <para>A write or transaction that would increase the usage beyond the quota (see <see cref="SetQuotaAsync"/>) changes
+/// nothing, and throws a <see cref="RaftRequestException"/> with the failure <see cref="QuotaExceeded"/>.</para>
 /// </remarks>
 /// <example>
 /// <code>
@@ -140,7 +142,37 @@ public interface IReplicatedDictionary<TKey, TValue>
     /// the client has stopped.
     /// </exception>
     IAsyncEnumerable<DictionaryChange<TKey, TValue>> WatchAfterAsync(long version, CancellationToken cancellationToken = default);
+
+    /// <summary>
+    /// Reads the usage and the quota that this dictionary shares with the others in its group or, if the group is partitioned,
+    /// in its hash slot. The read is linearizable.
+    /// </summary>
+    /// <param name="cancellationToken">Cancels the read.</param>
+    /// <returns>The totals of all dictionaries that share the quota.</returns>
+    Task<QuotaUsage> GetUsageAsync(CancellationToken cancellationToken = default);
+
+    /// <summary>
+    /// Sets the quota that this dictionary shares with the others in its group or, if the group is partitioned, in its hash
+    /// slot. The quota is replicated and survives restarts. It is 64 MiB until it is set.
+    /// </summary>
+    /// <param name="quotaBytes">
+    /// The quota, in bytes; see docs/guide/collections.md for the memory that each server then needs. A quota below the usage
+    /// removes nothing, but refuses all growth.
+    /// </param>
+    /// <param name="cancellationToken">Stops waiting; the quota may still be set.</param>
+    /// <returns>A task that completes when the quota is in effect.</returns>
+    /// <exception cref="ArgumentOutOfRangeException">The quota is not positive.</exception>
+    /// <exception cref="RaftRequestException">
+    /// The group did not respond in time, or one of its members still runs release 0.1.0, which has no quota.
+    /// </exception>
+    Task SetQuotaAsync(long quotaBytes, CancellationToken cancellationToken = default);
 }
+
+/// <summary>The usage of a quota, summed over all dictionaries that share it.</summary>
+/// <param name="Keys">The number of keys.</param>
+/// <param name="UsedBytes">The size of all stored keys and values, plus 160 bytes for each key.</param>
+/// <param name="QuotaBytes">The limit for <paramref name="UsedBytes"/>, beyond which growth is refused.</param>
+public sealed record QuotaUsage(long Keys, long UsedBytes, long QuotaBytes);
 
 /// <summary>A value together with its version, which is a position in the group's log.</summary>
 /// <typeparam name="TValue">The type of the value.</typeparam>

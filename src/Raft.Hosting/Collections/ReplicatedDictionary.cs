@@ -109,6 +109,21 @@ public sealed class ReplicatedDictionary<TKey, TValue> : IReplicatedDictionary<T
         return DecodeChangesAsync(_store.WatchAsync(_format.Prefix, version, CancellationToken.None), cancellationToken);
     }
 
+    /// <inheritdoc />
+    public async Task<QuotaUsage> GetUsageAsync(CancellationToken cancellationToken = default)
+    {
+        var read = new Read(KeyValueQuery.Usage().Encode());
+        var (usage, _) = await _store.ReadAsync<KeyValueQueryResult.Usage>(read, cancellationToken).ConfigureAwait(false);
+        return new(usage.KeyCount, usage.UsedBytes, usage.QuotaBytes);
+    }
+
+    /// <inheritdoc />
+    public Task SetQuotaAsync(long quotaBytes, CancellationToken cancellationToken = default)
+    {
+        ArgumentOutOfRangeException.ThrowIfNegativeOrZero(quotaBytes);
+        return _store.ApplyAsync(KeyValueQuota.CreateRequest(quotaBytes), cancellationToken);
+    }
+
     private async IAsyncEnumerable<DictionaryChange<TKey, TValue>> DecodeChangesAsync(
         IAsyncEnumerable<ImmutableArray<KeyChange>> batches, [EnumeratorCancellation] CancellationToken cancellationToken)
     {

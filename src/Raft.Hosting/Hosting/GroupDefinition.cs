@@ -4,6 +4,7 @@ using Raft.Actors;
 using Raft.Actors.Settings;
 using Raft.Actors.StateMachine;
 using Raft.Actors.Watching;
+using Raft.Collections.Hosting;
 using Raft.Partitions.Hosting;
 
 namespace Raft.Hosting;
@@ -29,6 +30,9 @@ internal sealed record GroupDefinition(string Name, string AddedBy, Func<Config,
 
     /// <summary>Whether the state machine is the application's own.</summary>
     public bool IsCustom => AddedBy is nameof(RaftBuilder.AddGroup) or nameof(RaftBuilder.AddPartitionedGroup);
+
+    /// <summary>Whether the state machine is the key-value store, which has a quota.</summary>
+    public bool IsKeyValueStore { get; private init; }
 
     /// <summary>The group's own defaults for settings under <c>raft</c>, which override those of reference.conf.</summary>
     public Config Defaults { get; init; } = Config.Empty;
@@ -70,6 +74,8 @@ internal sealed record GroupDefinition(string Name, string AddedBy, Func<Config,
             : Partitioned(name, partitions, stateMachine, isWatched);
         return group with { AddedBy = addedBy };
     }
+
+    public GroupDefinition AsKeyValueStore() => this with { IsKeyValueStore = true, Defaults = KeyValueLogLimits.Current };
 
     public GroupDefinition KeyedBy<TKey>() =>
         this with { Registration = (typeof(TKey), static (registry, actor) => registry.TryRegister<TKey>(actor)) };

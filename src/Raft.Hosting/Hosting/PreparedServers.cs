@@ -2,8 +2,10 @@ using Akka.Actor.Setup;
 using Akka.Configuration;
 using Akka.Hosting;
 using Akka.Remote;
+using Raft.Actors.Health;
 using Raft.Actors.Settings;
 using Raft.Actors.Storage;
+using Raft.Collections.Hosting;
 
 namespace Raft.Hosting;
 
@@ -90,6 +92,7 @@ internal sealed class PreparedServers : IDisposable
         foreach (var (group, start) in _servers)
         {
             start(system, _settings.ContactsOf(group, system));
+            AddQuotaCheck(system, _settings.Builder.FindGroup(group)!);
         }
 
         if (_settings.Local is { TemporaryDirectory: null })
@@ -119,6 +122,21 @@ internal sealed class PreparedServers : IDisposable
         {
             yield return failure;
         }
+    }
+
+    /// <summary>Registers the quota health check if the group is a key-value store.</summary>
+    private void AddQuotaCheck(ActorSystem system, GroupDefinition group)
+    {
+        if (!group.IsKeyValueStore)
+        {
+            return;
+        }
+
+        string[] dictionaries = [.. _settings.Builder.DictionariesOf(group.Name)];
+        var (health, server) = (new QuotaHealth(system, group.Name), RaftSettings.Create(_settings.Config, group.Name).ServerId);
+        AdditionalHealthChecks.Of(system).All[(group.Name, HealthCheckKind.Quota)] = group.IsPartitioned
+            ? (timeout, cancellationToken) => health.FindSlotProblemsAsync(server, dictionaries, timeout, cancellationToken)
+            : health.FindProblemAsync;
     }
 
     private ActorSystem CreateSystem(Setup? logging)

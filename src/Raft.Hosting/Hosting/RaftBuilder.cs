@@ -100,7 +100,8 @@ public sealed class RaftBuilder
         where TStateMachine : class, IStateMachine
     {
         ArgumentNullException.ThrowIfNull(stateMachine);
-        return Add(GroupDefinition.Single(name, feed => stateMachine(feed!), isWatched: true).KeyedBy<TStateMachine>(), types);
+        var group = GroupDefinition.Single(name, feed => stateMachine(feed!), isWatched: true).KeyedBy<TStateMachine>();
+        return Add(typeof(TStateMachine) == typeof(KeyValueStateMachine) ? group.AsKeyValueStore() : group, types);
     }
 
     /// <summary>
@@ -320,8 +321,9 @@ public sealed class RaftBuilder
             throw new ArgumentException($"Group '{other}' already has a dictionary '{name}'; rename one of them.", nameof(name));
         }
 
-        var wanted = GroupDefinition.BuiltIn(
-            nameof(AddDictionary), group, partitions, static feed => new KeyValueStateMachine(feed!), isWatched: true);
+        var wanted = GroupDefinition
+            .BuiltIn(nameof(AddDictionary), group, partitions, static feed => new KeyValueStateMachine(feed!), isWatched: true)
+            .AsKeyValueStore();
         if (!_groups.TryGetValue(group, out var existing) || existing.AddedBy != wanted.AddedBy || existing.Name != group)
         {
             Add(wanted, []);
@@ -341,6 +343,9 @@ public sealed class RaftBuilder
     }
 
     internal string? GroupOfDictionary(string name) => _dictionaryGroups.GetValueOrDefault(name);
+
+    internal IEnumerable<string> DictionariesOf(string group) =>
+        _dictionaryGroups.Where(pair => pair.Value == group).Select(static pair => pair.Key);
 
     internal GroupDefinition? FindGroup(string name) => _groups.TryGetValue(name, out var group) && group.Name == name
         ? group

@@ -113,6 +113,7 @@ internal sealed class BenchmarkNode
         ["probed"] => await _probe.FirstAsync(),
         ["run-snapshot", var clients, var bytes] => await LoadDuringAsync(SnapshotAsync(), Parse(clients), Parse(bytes)),
         ["run-check", var clients, var bytes] => await LoadDuringAsync(CheckAsync(), Parse(clients), Parse(bytes)),
+        ["lift-quota"] => $"{(await Client.RequestAsync<Applied>(KeyValueQuota.CreateRequest(long.MaxValue), AskTimeout)).Index}",
         ["fill", var keys, var bytes] => await FillAsync(Parse(keys), Parse(bytes)),
         ["snapshot"] => await SnapshotAsync(),
         ["flood", var commands, var bytes] => (await FloodLoad.RunAsync(_system, _raft, Parse(commands), Parse(bytes))).Encode(),

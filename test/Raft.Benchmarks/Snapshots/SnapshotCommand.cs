@@ -49,6 +49,8 @@ internal static class SnapshotCommand
             await Task.Delay(20);
         }
 
+        // The state exceeds the default quota. Lift it while all members are up, which the first change of a quota requires.
+        await leader.AskAsync("lift-quota");
         await group.StopAsync(absent);
         var clock = Stopwatch.StartNew();
         Write($"filled: {await leader.AskAsync($"fill {keys} {value}")} keys of {value} B in {clock.Elapsed.TotalSeconds:0} s");

@@ -17,14 +17,18 @@ internal sealed class KeyValueClient(RaftClient client)
     private static readonly TimeSpan CatchUpTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(200);
 
-    public async Task<KeyValueResult> ApplyAsync(byte[] command, CancellationToken cancellationToken)
+    public Task<KeyValueResult> ApplyAsync(byte[] command, CancellationToken cancellationToken) =>
+        ApplyAsync(new Apply(command), cancellationToken);
+
+    public async Task<KeyValueResult> ApplyAsync(Apply request, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
-        var applied = await client.ApplyAsync(command, null, cancellationToken).ConfigureAwait(false);
+        var applied = await client.RequestAsync<Applied>(request, null, cancellationToken).ConfigureAwait(false);
         return KeyValueResult.Decode(BytesOf(applied.Result)) switch
         {
             null => throw UnexpectedResult(applied.Result, Outcome.Unknown),
             { Kind: KeyValueResultKind.Malformed } refusal => throw new RaftRequestException(new InvalidRequest(refusal.Reason)),
+            { Refusal: { } exceeded } => throw new RaftRequestException(exceeded),
             var result => result,
         };
     }

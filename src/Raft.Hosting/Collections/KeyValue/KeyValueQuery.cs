@@ -14,6 +14,9 @@ internal enum KeyValueQueryKind : byte
 
     /// <summary>Lists the keys with a prefix, including their values.</summary>
     Page = 4,
+
+    /// <summary>Reads the usage and the quota.</summary>
+    Usage = 5,
 }
 
 /// <summary>A query of the key-value state machine.</summary>
@@ -32,6 +35,8 @@ internal readonly record struct KeyValueQuery(
     public static KeyValueQuery Get(ReadOnlyMemory<byte> key) => new(KeyValueQueryKind.Get, key);
 
     public static KeyValueQuery Count() => new(KeyValueQueryKind.Count, default);
+
+    public static KeyValueQuery Usage() => new(KeyValueQueryKind.Usage, default);
 
     public static KeyValueQuery List(ReadOnlyMemory<byte> prefix, ReadOnlyMemory<byte> after, int limit) =>
         new(KeyValueQueryKind.List, prefix, after, limit);
@@ -60,7 +65,7 @@ internal readonly record struct KeyValueQuery(
         var reader = new ByteReader(bytes);
         return reader.TryReadByte(out var format) && format == FormatVersion
             && reader.TryReadByte(out var kind)
-            && kind is >= (byte)KeyValueQueryKind.Get and <= (byte)KeyValueQueryKind.Page
+            && kind is >= (byte)KeyValueQueryKind.Get and <= (byte)KeyValueQueryKind.Usage
             && reader.TryReadBytes(0, KeyValueLimits.MaxKeyBytes, out var key)
             && reader.TryReadBytes(0, KeyValueLimits.MaxKeyBytes, out var after)
             && reader.TryReadInt32(out var limit) && limit >= 0

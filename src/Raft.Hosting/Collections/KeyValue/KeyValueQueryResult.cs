@@ -8,6 +8,7 @@ internal abstract record KeyValueQueryResult
     private const byte CountKind = 2;
     private const byte KeysKind = 3;
     private const byte PageKind = 4;
+    private const byte UsageKind = 5;
 
     private KeyValueQueryResult()
     {
@@ -25,6 +26,12 @@ internal abstract record KeyValueQueryResult
     /// <param name="KeyCount">The number of keys.</param>
     /// <param name="Bytes">The total size of all keys and values.</param>
     public sealed record Count(long KeyCount, long Bytes) : KeyValueQueryResult;
+
+    /// <summary>The result of a usage query.</summary>
+    /// <param name="KeyCount">The number of keys.</param>
+    /// <param name="UsedBytes">The bytes that count toward the quota: keys, values and the overhead of each entry.</param>
+    /// <param name="QuotaBytes">The quota.</param>
+    public sealed record Usage(long KeyCount, long UsedBytes, long QuotaBytes) : KeyValueQueryResult;
 
     /// <summary>The result of a list query.</summary>
     /// <param name="Entries">The keys and their versions, ordered by key bytes.</param>
@@ -46,6 +53,7 @@ internal abstract record KeyValueQueryResult
         {
             Value value => sizeof(long) + ByteWriter.SizeOf(value.Bytes.Span),
             Count => sizeof(long) + sizeof(long),
+            Usage => 3 * sizeof(long),
             KeyList keys => 1 + sizeof(int) + keys.Entries.Sum(static entry => sizeof(long) + ByteWriter.SizeOf(entry.Key.Span)),
             Page page => 1 + sizeof(long) + page.Entries.Sum(static entry =>
                 sizeof(long) + ByteWriter.SizeOf(entry.Key.Span) + ByteWriter.SizeOf(entry.Value.Span)),
@@ -65,6 +73,12 @@ internal abstract record KeyValueQueryResult
                 writer.WriteByte(CountKind);
                 writer.WriteInt64(count.KeyCount);
                 writer.WriteInt64(count.Bytes);
+                break;
+            case Usage usage:
+                writer.WriteByte(UsageKind);
+                writer.WriteInt64(usage.KeyCount);
+                writer.WriteInt64(usage.UsedBytes);
+                writer.WriteInt64(usage.QuotaBytes);
                 break;
             case KeyList keys:
                 writer.WriteByte(KeysKind);
@@ -112,6 +126,10 @@ internal abstract record KeyValueQueryResult
                 break;
             case CountKind when reader.TryReadInt64(out var count) && reader.TryReadInt64(out var total):
                 result = new Count(count, total);
+                break;
+            case UsageKind when reader.TryReadInt64(out var count) && reader.TryReadInt64(out var used)
+                && reader.TryReadInt64(out var quota):
+                result = new Usage(count, used, quota);
                 break;
             case KeysKind when reader.TryReadByte(out var truncated) && truncated <= 1
                 && reader.TryReadInt32(out var length) && length is >= 0 and <= KeyValueLimits.MaxListedKeys:

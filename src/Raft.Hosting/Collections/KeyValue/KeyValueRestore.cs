@@ -6,12 +6,16 @@ namespace Raft.Collections.KeyValue;
 /// <summary>
 /// Rebuilds and validates the key-value store's entries from the blocks of a <see cref="KeyValueSnapshot"/>.
 /// </summary>
-/// <param name="complete">Installs the entries as the new state, given the total size of their keys and values.</param>
-internal sealed class KeyValueRestore(Action<ImmutableSortedSet<KeyValueEntry>.Builder, long> complete) : IStateMachineRestore
+/// <param name="complete">
+/// Installs the new state: the entries, the total size of their keys and values, and the quota if the snapshot has one.
+/// </param>
+internal sealed class KeyValueRestore(Action<ImmutableSortedSet<KeyValueEntry>.Builder, long, long?> complete)
+    : IStateMachineRestore
 {
     private readonly ImmutableSortedSet<KeyValueEntry>.Builder _entries = ImmutableSortedSet.CreateBuilder(KeyOrder.Instance);
     private long _bytes;
     private long? _expected;
+    private long? _quota;
     private KeyValueEntry? _last;
 
     /// <inheritdoc />
@@ -19,7 +23,7 @@ internal sealed class KeyValueRestore(Action<ImmutableSortedSet<KeyValueEntry>.B
     {
         if (_expected is null)
         {
-            _expected = ReadHeader(block.Span);
+            (_expected, _quota) = ReadHeader(block.Span);
             return;
         }
 
@@ -47,7 +51,7 @@ internal sealed class KeyValueRestore(Action<ImmutableSortedSet<KeyValueEntry>.B
 
         // Freeze the tree now, which visits every new node. Otherwise the next TakeSnapshot would do so while commands wait.
         _ = _entries.ToImmutable();
-        complete(_entries, _bytes);
+        complete(_entries, _bytes, _quota);
     }
 
     /// <inheritdoc />
@@ -56,18 +60,23 @@ internal sealed class KeyValueRestore(Action<ImmutableSortedSet<KeyValueEntry>.B
         // There is nothing to release: the entries are garbage-collected.
     }
 
-    private static long ReadHeader(ReadOnlySpan<byte> block)
+    private static (long Count, long? Quota) ReadHeader(ReadOnlySpan<byte> block)
     {
-        if (block.Length != KeyValueSnapshot.HeaderBytes
+        var hasQuota = block is [_, _, _, KeyValueSnapshot.FormatVersionWithQuota, ..];
+        if (block.Length != KeyValueSnapshot.HeaderBytes + (hasQuota ? sizeof(long) : 0)
             || !block[..3].SequenceEqual(KeyValueSnapshot.Magic)
-            || block[3] != KeyValueSnapshot.FormatVersion)
+            || (!hasQuota && block[3] != KeyValueSnapshot.FormatVersion))
         {
             throw new InvalidDataException(
                 $"these bytes begin with {Convert.ToHexString(block[..Math.Min(4, block.Length)])} "
-                + $"and are not a snapshot of the key-value store in format {KeyValueSnapshot.FormatVersion}");
+                + $"and are not a snapshot of the key-value store in format {KeyValueSnapshot.FormatVersion} or "
+                + $"{KeyValueSnapshot.FormatVersionWithQuota}");
         }
 
-        return BinaryPrimitives.ReadInt64LittleEndian(block[4..]);
+        long? quota = hasQuota ? BinaryPrimitives.ReadInt64LittleEndian(block[KeyValueSnapshot.HeaderBytes..]) : null;
+        return quota <= 0
+            ? throw new InvalidDataException($"the key-value store's snapshot has the invalid quota {quota}")
+            : (BinaryPrimitives.ReadInt64LittleEndian(block[4..]), quota);
     }
 
     /// <summary>Reads the entry at the start of a block, and returns its encoded length.</summary>

@@ -5,12 +5,18 @@ using Raft.Actors.StateMachine;
 namespace Raft.Collections.KeyValue;
 
 /// <summary>
-/// A point-in-time snapshot of the key-value store. The first block holds "RKV", the format version and the number of
-/// entries. The other blocks hold whole entries (version, key and value) in key order.
+/// A point-in-time snapshot of the key-value store. The first block holds "RKV", the format version, the number of
+/// entries and, in format 2, the quota. The other blocks hold whole entries (version, key and value) in key order.
 /// </summary>
-internal sealed class KeyValueSnapshot(ImmutableSortedSet<KeyValueEntry> entries) : ICanonicalSnapshot
+/// <param name="entries">The entries.</param>
+/// <param name="quota">
+/// The quota, or null if it was never set. Only a quota that was set needs format 2, and it can be set only once every member
+/// reads that format.
+/// </param>
+internal sealed class KeyValueSnapshot(ImmutableSortedSet<KeyValueEntry> entries, long? quota) : ICanonicalSnapshot
 {
     public const byte FormatVersion = 1;
+    public const byte FormatVersionWithQuota = 2;
     public const int HeaderBytes = 4 + sizeof(long);
     public const int EntryHeaderBytes = sizeof(long) + sizeof(int) + sizeof(int);
 
@@ -19,6 +25,10 @@ internal sealed class KeyValueSnapshot(ImmutableSortedSet<KeyValueEntry> entries
     public static ReadOnlySpan<byte> Magic => "RKV"u8;
 
     /// <inheritdoc />
+    /// <remarks>
+    /// The name is the same with a quota, because each state still has one encoding in all releases. With another name, a
+    /// replica that lacks the quota would not be compared with the others.
+    /// </remarks>
     public string Format => $"key-value/{FormatVersion}";
 
     /// <inheritdoc />
@@ -65,8 +75,13 @@ internal sealed class KeyValueSnapshot(ImmutableSortedSet<KeyValueEntry> entries
     {
         block.Write(Magic);
         var header = block.GetSpan(1 + sizeof(long));
-        header[0] = FormatVersion;
+        header[0] = quota is null ? FormatVersion : FormatVersionWithQuota;
         BinaryPrimitives.WriteInt64LittleEndian(header[1..], entries.Count);
         block.Advance(1 + sizeof(long));
+        if (quota is { } bytes)
+        {
+            BinaryPrimitives.WriteInt64LittleEndian(block.GetSpan(sizeof(long)), bytes);
+            block.Advance(sizeof(long));
+        }
     }
 }

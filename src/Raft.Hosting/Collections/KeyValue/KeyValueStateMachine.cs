@@ -10,13 +10,19 @@ namespace Raft.Collections.KeyValue;
 /// <remarks>
 /// The entries form an immutable sorted set, so a change takes O(log n) time and all replicas iterate in the same order. A
 /// snapshot shares the current set; later changes copy the affected nodes instead of modifying them.
+/// <para>Once every member of the group supports version 1, a write that would increase the usage beyond the quota is refused
+/// (docs/guide/collections.md, Quota). A state machine that delegates to this one must pass a
+/// <see cref="Command.Version"/> of 0 for entries that were first applied without a quota.</para>
 /// <para>Instances are not thread-safe. The server never calls a state machine concurrently.</para>
 /// </remarks>
-public sealed class KeyValueStateMachine : IStateMachine, IRestoreObserver
+public sealed class KeyValueStateMachine : IStateMachine, IVersionedStateMachine, IRestoreObserver
 {
     private readonly ChangeFeed? _feed;
     private ImmutableSortedSet<KeyValueEntry>.Builder _entries = ImmutableSortedSet.CreateBuilder(KeyOrder.Instance);
     private long _bytes;
+
+    // Null until a command or a snapshot sets it.
+    private long? _quota;
 
     /// <summary>Initializes an empty store.</summary>
     /// <param name="feed">The feed to which every change is published. Start the server with the same feed.</param>
@@ -30,6 +36,13 @@ public sealed class KeyValueStateMachine : IStateMachine, IRestoreObserver
     }
 
     /// <inheritdoc />
+    public int SupportedVersion => KeyValueQuota.Version;
+
+    private long UsedBytes => _bytes + ((long)_entries.Count * KeyValueQuota.EntryOverhead);
+
+    private long QuotaBytes => _quota ?? KeyValueQuota.DefaultBytes;
+
+    /// <inheritdoc />
     public object? Apply(in Command command)
     {
         if (command.Value is not null)
@@ -38,16 +51,24 @@ public sealed class KeyValueStateMachine : IStateMachine, IRestoreObserver
             return Malformed("a command of the key-value store is bytes, not an object").Encode();
         }
 
+        // At version 0, do exactly what release 0.1.0 does: it has no quota, and its codec rejects the command that sets one.
+        var hasQuota = command.Version >= KeyValueQuota.Version;
+        if (hasQuota && KeyValueQuota.IsCommand(command.Bytes.Span))
+        {
+            _feed?.Applied(command.Index, null);
+            return SetQuota(command.Bytes, command.Index).Encode();
+        }
+
         if (KeyValueTransaction.IsTransaction(command.Bytes.Span))
         {
             var changes = new List<KeyChange>();
-            var outcome = Commit(command.Bytes, command.Index, changes);
+            var outcome = Commit(command.Bytes, command.Index, hasQuota, changes);
             _feed?.AppliedTogether(command.Index, [.. changes]);
             return outcome.Encode();
         }
 
         var result = KeyValueCommandCodec.TryDecode(command.Bytes, out var change, out var error)
-            ? Apply(in change, command.Index)
+            ? Apply(in change, command.Index, hasQuota)
             : Malformed(error);
         _feed?.Applied(command.Index, ChangeOf(result, in change, command.Index));
         return result.Encode();
@@ -68,6 +89,7 @@ public sealed class KeyValueStateMachine : IStateMachine, IRestoreObserver
                 ? new KeyValueQueryResult.Value(found.Version, found.Value)
                 : new KeyValueQueryResult.Value(0, default),
             KeyValueQueryKind.Count => new KeyValueQueryResult.Count(_entries.Count, _bytes),
+            KeyValueQueryKind.Usage => new KeyValueQueryResult.Usage(_entries.Count, UsedBytes, QuotaBytes),
             KeyValueQueryKind.Page => KeyValueList.Page(_entries.ToImmutable(), decoded, _feed?.Last ?? 0),
             _ => KeyValueList.Keys(_entries.ToImmutable(), decoded),
         };
@@ -78,10 +100,11 @@ public sealed class KeyValueStateMachine : IStateMachine, IRestoreObserver
     public void OnRestored(long index) => _feed?.Restored(index);
 
     /// <inheritdoc />
-    public IStateMachineSnapshot TakeSnapshot() => new KeyValueSnapshot(_entries.ToImmutable());
+    public IStateMachineSnapshot TakeSnapshot() => new KeyValueSnapshot(_entries.ToImmutable(), _quota);
 
     /// <inheritdoc />
-    public IStateMachineRestore BeginRestore() => new KeyValueRestore((entries, bytes) => (_entries, _bytes) = (entries, bytes));
+    public IStateMachineRestore BeginRestore() =>
+        new KeyValueRestore((entries, bytes, quota) => (_entries, _bytes, _quota) = (entries, bytes, quota));
 
     private static KeyValueResult Malformed(string reason) =>
         new(KeyValueResultKind.Malformed, Existed: false, Version: 0, reason);
@@ -99,7 +122,38 @@ public sealed class KeyValueStateMachine : IStateMachine, IRestoreObserver
 
     private static long Size(KeyValueEntry entry) => entry.Key.Length + (long)entry.Value.Length;
 
-    private KeyValueResult Commit(ReadOnlyMemory<byte> transaction, long index, List<KeyChange> changes)
+    /// <summary>Returns the bytes by which a command changes the usage, given its key's current entry.</summary>
+    private static long GrowthOf(in KeyValueCommand command, KeyValueEntry? current)
+    {
+        var before = current is null ? 0 : Size(current) + KeyValueQuota.EntryOverhead;
+        return command.Kind switch
+        {
+            KeyValueCommandKind.Put => command.Key.Length + command.Value.Length + KeyValueQuota.EntryOverhead - before,
+            KeyValueCommandKind.Delete => -before,
+            _ => 0,
+        };
+    }
+
+    /// <summary>
+    /// Returns the refusal of a change that grows the usage beyond the quota, or null. A store that is already above its quota
+    /// accepts every change that does not grow it.
+    /// </summary>
+    private KeyValueResult? RefusalOf(long growth) => growth > 0 && UsedBytes + growth > QuotaBytes
+        ? KeyValueResult.Refused(new QuotaExceeded(UsedBytes, growth, QuotaBytes))
+        : null;
+
+    private KeyValueResult SetQuota(ReadOnlyMemory<byte> command, long index)
+    {
+        if (!KeyValueQuota.TryDecode(command, out var quota))
+        {
+            return Malformed("the quota is not a positive 64-bit number");
+        }
+
+        _quota = quota;
+        return new KeyValueResult(KeyValueResultKind.Committed, Existed: false, index);
+    }
+
+    private KeyValueResult Commit(ReadOnlyMemory<byte> transaction, long index, bool hasQuota, List<KeyChange> changes)
     {
         if (!KeyValueTransaction.TryDecode(transaction, out var commands, out var error))
         {
@@ -111,9 +165,15 @@ public sealed class KeyValueStateMachine : IStateMachine, IRestoreObserver
             return new KeyValueResult(KeyValueResultKind.ConditionFailed, Existed: false, Version: 0);
         }
 
+        // Only the net growth counts, so a transaction may remove one key to make room for another.
+        if (hasQuota && RefusalOf(commands.Sum(command => GrowthOf(in command, Find(command.Key)))) is { } refusal)
+        {
+            return refusal;
+        }
+
         foreach (var command in commands)
         {
-            if (ChangeOf(Apply(in command, index), in command, index) is { } change)
+            if (ChangeOf(Apply(in command, index, checksQuota: false), in command, index) is { } change)
             {
                 changes.Add(change);
             }
@@ -122,7 +182,7 @@ public sealed class KeyValueStateMachine : IStateMachine, IRestoreObserver
         return new KeyValueResult(KeyValueResultKind.Committed, Existed: false, index);
     }
 
-    private KeyValueResult Apply(in KeyValueCommand command, long index)
+    private KeyValueResult Apply(in KeyValueCommand command, long index, bool checksQuota)
     {
         var current = Find(command.Key);
         var existed = current is not null;
@@ -134,6 +194,11 @@ public sealed class KeyValueStateMachine : IStateMachine, IRestoreObserver
         if (command.Kind == KeyValueCommandKind.Check)
         {
             return new KeyValueResult(KeyValueResultKind.Committed, existed, current?.Version ?? 0);
+        }
+
+        if (checksQuota && RefusalOf(GrowthOf(in command, current)) is { } refusal)
+        {
+            return refusal;
         }
 
         if (current is not null)

@@ -1,0 +1,85 @@
+using System.Net;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Hosting;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Raft.Actors.Client;
+using Raft.AspNetCore;
+using Raft.Collections;
+using Raft.Collections.Hosting;
+using Raft.Hosting;
+using Raft.Tests.Infrastructure;
+
+namespace Raft.Tests.Collections;
+
+/// <summary>Tests the quota of an application's dictionaries on a real server, with its health check and raftctl.</summary>
+public sealed class DictionaryQuotaTests
+{
+    [Theory]
+    [InlineData(384, 24, 8, 64)]
+    [InlineData(6144, 64, 64, 1024)]
+    [InlineData(65536, 64, 64, 1024)]
+    public void Log_limits_are_lowered_only_for_a_small_heap(long heapMiB, long threshold, long trailing, long max)
+    {
+        var limits = KeyValueLogLimits.For(heapMiB << 20).GetConfig("snapshots");
+
+        Assert.Equal(
+            (threshold << 20, trailing << 20, max << 20),
+            (limits.GetLong("threshold-bytes"), limits.GetLong("trailing-bytes"), limits.GetLong("max-log-bytes")));
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(2)]
+    public async Task Dictionary_warns_before_its_quota_refuses_beyond_it_and_resumes_after_a_removal_or_a_raise(int partitions)
+    {
+        var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
+        builder.WebHost.UseKestrelCore().ConfigureKestrel(static kestrel => kestrel.Listen(IPAddress.Loopback, 0));
+        builder.Services.AddRouting().AddRaft(raft => raft
+            .UseTemporaryServer()
+            .ConfigureClients(static client => client with { Timeout = CollectionsGroup.Timeout })
+            .ConfigureHealthChecks(new RaftHealthOptions { Timeout = CollectionsGroup.Timeout })
+            .AddDictionary<string, byte[]>("d", partitions: partitions)
+            .AddDictionary<string, string>("other"));
+        builder.Services.AddAuthorizationBuilder().AddPolicy("all", static policy => policy.RequireAssertion(static _ => true));
+        await using var application = builder.Build();
+        application.MapRaft(operate: "all");
+        await application.StartAsync();
+        var files = application.Services.GetRequiredService<IReplicatedDictionary<string, byte[]>>();
+        var other = application.Services.GetRequiredService<IReplicatedDictionary<string, string>>();
+        var value = new byte[1000 - 160 - "d/a".Length];
+
+        await files.SetQuotaAsync(2500);
+        await files.SetAsync("a", value);
+        Assert.Equal(HealthStatus.Healthy, (await HealthAsync()).Status);
+        await files.SetAsync("b", value);
+        var warning = await HealthAsync();
+        var refused = await Assert.ThrowsAsync<RaftRequestException>(() => files.TryAddAsync("c", value));
+
+        Assert.Equal(HealthStatus.Degraded, warning.Status);
+        Assert.Contains("2000 bytes of the quota of 2500 are in use (80%)", warning.Description, StringComparison.Ordinal);
+        Assert.Equal(new QuotaExceeded(2000, 1000, 2500), refused.Failure);
+        Assert.Equal((true, Outcome.NotDone), (refused.IsPermanent, refused.Outcome));
+        await Assert.ThrowsAsync<RaftRequestException>(() => files.TryCommitAsync(change => change.Set("c", value)));
+        Assert.Equal(new QuotaUsage(2, 2000, 2500), await files.GetUsageAsync());
+        Assert.Equal(partitions == 0 ? new(2, 2000, 2500) : new QuotaUsage(0, 0, 64 << 20), await other.GetUsageAsync());
+
+        Assert.True(await files.RemoveAsync("a"));
+        Assert.True(await files.TryAddAsync("c", value));
+        Assert.Equal(0, (await QuotaAsync("--dictionary", "d", "--set", "1MiB")).Code);
+        Assert.True(await files.TryAddAsync("a", value));
+
+        Assert.Equal(HealthStatus.Healthy, (await HealthAsync()).Status);
+        Assert.Contains("\"quotaBytes\": 1048576", (await QuotaAsync("--dictionary", "d")).Output, StringComparison.Ordinal);
+        Assert.Contains("--dictionary NAME", (await QuotaAsync()).Error, StringComparison.Ordinal);
+        Assert.Contains("no dictionary 'e'", (await QuotaAsync("--dictionary", "e")).Error, StringComparison.Ordinal);
+        await application.StopAsync();
+
+        Task<(int Code, string Output, string Error)> QuotaAsync(params string[] arguments) =>
+            HostCommands.RunAsync(["quota", .. arguments, "--url", $"{application.Urls.Single()}/raft"]);
+
+        async Task<HealthReportEntry> HealthAsync() => Assert.Single(
+            (await application.Services.GetRequiredService<HealthCheckService>()
+                .CheckHealthAsync(static check => check.Tags.Contains("quota"))).Entries).Value;
+    }
+}
