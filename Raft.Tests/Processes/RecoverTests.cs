@@ -58,7 +58,9 @@ public sealed class RecoverTests(ITestOutputHelper output)
         Assert.All(written.Keys, key => Assert.Equal(key.Value, state.Keys[key.Key]));
         await survivor.TerminateAsync();
         var after = JsonDocument.Parse(Run(group, survivor, 0, "inspect", "--json")).RootElement;
-        Assert.Equal(6, after.GetProperty("configurations").GetArrayLength());
+
+        // One of them raised the state machine version.
+        Assert.Equal(7, after.GetProperty("configurations").GetArrayLength());
     }
 
     private static string Server(HostGroup group, HostProcess host)
