@@ -1,4 +1,4 @@
-namespace Raft.Persistence.Migration;
+namespace Raft.Persistence.Messages;
 
 /// <summary>Splits items into batches that each fit in one command.</summary>
 internal static class Batches
