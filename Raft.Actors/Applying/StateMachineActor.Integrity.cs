@@ -312,6 +312,7 @@ internal sealed partial class StateMachineActor
     private void StopReaders()
     {
         StopHashing();
+        Exporters.ToList().ForEach(Context.Stop);
         if (_scrubber is { } scrubber)
         {
             Context.Stop(scrubber);

@@ -101,6 +101,9 @@ internal sealed partial class StateMachineActor(
             case TakeView take:
                 OnTakeView(take);
                 break;
+            case ExportRequested export:
+                OnExportRequest(export);
+                break;
             case RestoreState restore:
                 OnRestore(restore);
                 break;

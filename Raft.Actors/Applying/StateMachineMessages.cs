@@ -40,6 +40,9 @@ internal sealed record RunQueries(ImmutableArray<ClientQuery> Queries)
         new([new ClientQuery(query, client, staleness)]);
 }
 
+/// <summary>From the node: a client's <see cref="OpenExport"/> or <see cref="ReadExport"/>.</summary>
+internal sealed record ExportRequested(IRaftRequest Request, IActorRef Client);
+
 /// <summary>A query and the client that is waiting for its result.</summary>
 /// <param name="Query">The query.</param>
 /// <param name="Client">The actor that receives the result.</param>

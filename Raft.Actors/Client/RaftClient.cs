@@ -174,7 +174,7 @@ public sealed partial class RaftClient
         Stream content, long bytes, uint checksum, TimeSpan? timeout = null, CancellationToken cancellationToken = default)
     {
         return (SnapshotRestored)await SnapshotUpload
-            .SendAsync(content, bytes, checksum, SendAsync, static reply => reply, cancellationToken)
+            .SendAsync(content.ReadExactlyAsync, bytes, checksum, SendAsync, static reply => reply, cancellationToken)
             .ConfigureAwait(false);
 
         async Task<IRaftReply> SendAsync(RestoreRequest step) => step switch

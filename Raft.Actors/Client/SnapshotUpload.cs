@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace Raft.Actors.Client;
 
 /// <summary>
@@ -9,9 +11,11 @@ internal static class SnapshotUpload
     /// <summary>The maximum size of a chunk, in bytes.</summary>
     public const int ChunkBytes = 64 * 1024;
 
+    private const int ChunksInFlight = 16;
+
     /// <summary>Sends the steps of a restore, and stops at the first unexpected response.</summary>
-    /// <param name="content">
-    /// The snapshot's content. Bytes that an earlier attempt has already uploaded are read and skipped.
+    /// <param name="readExactly">
+    /// Fills a buffer with the next bytes of the content. Bytes that an earlier attempt has uploaded are read and skipped.
     /// </param>
     /// <param name="bytes">The length of the content, in bytes.</param>
     /// <param name="checksum">The CRC-32C of the content.</param>
@@ -26,7 +30,7 @@ internal static class SnapshotUpload
     /// The group stored fewer bytes than were sent. The state is unchanged.
     /// </exception>
     public static async Task<TResponse> SendAsync<TResponse>(
-        Stream content,
+        Func<Memory<byte>, CancellationToken, ValueTask> readExactly,
         long bytes,
         uint checksum,
         Func<RestoreRequest, Task<TResponse>> send,
@@ -39,31 +43,36 @@ internal static class SnapshotUpload
             return response;
         }
 
-        for (var offset = 0L; offset < bytes;)
+        var (window, isAccepted) = (new UploadWindow(ChunksInFlight), true);
+        StrongBox<TResponse>? failure = null;
+        for (var offset = 0L; offset < bytes && isAccepted;)
         {
             // Allocate a new array for each chunk, because the group's log keeps a reference to it.
             var chunk = new byte[Math.Min(ChunkBytes, (offset < begun.Offset ? begun.Offset : bytes) - offset)];
-            await content.ReadExactlyAsync(chunk, cancellationToken).ConfigureAwait(false);
-            var end = offset + chunk.Length;
-            if (offset >= begun.Offset)
-            {
-                response = await send(new RestoreBlock(begun.RestoreId, offset, chunk)).ConfigureAwait(false);
-                if (getReply(response) is not RestoreBlockAccepted accepted)
-                {
-                    return response;
-                }
-
-                // The accepted offset may be beyond this chunk if another client is uploading the same snapshot.
-                if (accepted.Offset < end)
-                {
-                    throw new RaftRequestException(new RestoreRefused(
-                        $"the group has the snapshot only up to byte {accepted.Offset}, not up to {end}", Outcome.NotDone));
-                }
-            }
-
-            offset = end;
+            await readExactly(chunk, cancellationToken).ConfigureAwait(false);
+            var block = new RestoreBlock(begun.RestoreId, offset, chunk);
+            isAccepted = offset < begun.Offset || await window.SendAsync(() => SendBlockAsync(block)).ConfigureAwait(false);
+            offset += chunk.Length;
         }
 
-        return await send(new CompleteRestore(begun.RestoreId)).ConfigureAwait(false);
+        return isAccepted && await window.DrainAsync().ConfigureAwait(false)
+            ? await send(new CompleteRestore(begun.RestoreId)).ConfigureAwait(false)
+            : failure is not null
+                ? failure.Value!
+                : throw new RaftRequestException(
+                    new RestoreRefused("the group did not store a chunk of the snapshot", Outcome.NotDone));
+
+        async Task<bool> SendBlockAsync(RestoreBlock block)
+        {
+            var blockResponse = await send(block).ConfigureAwait(false);
+            if (getReply(blockResponse) is RestoreBlockAccepted accepted)
+            {
+                // The accepted offset may be beyond this chunk if another client is uploading the same snapshot.
+                return accepted.Offset >= block.Offset + block.Bytes.Length;
+            }
+
+            failure = new(blockResponse);
+            return false;
+        }
     }
 }

@@ -25,6 +25,9 @@ internal enum HealthCheckKind
 
     /// <summary>The group's keys are well below their quota. A group without a quota always passes.</summary>
     Quota,
+
+    /// <summary>Scheduled backups succeed. Only the server that writes them can fail it.</summary>
+    Backup,
 }
 
 /// <summary>The thresholds at which health checks fail.</summary>

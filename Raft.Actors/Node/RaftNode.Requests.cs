@@ -31,6 +31,12 @@ internal sealed partial class RaftNode
             case ReadSnapshot read:
                 _exports.Read(read);
                 break;
+            case OpenExport open when open.Group != _state.Identity.Group:
+                _outbox.Reply(new Unavailable($"it belongs to group {_state.Identity.Group}, not to {open.Group}"));
+                break;
+            case OpenExport or ReadExport:
+                _machine.Tell(new ExportRequested(request, Sender));
+                break;
             case GetLeader:
                 _outbox.Reply(new LeaderInfo(_state.Term, _state.Leader.Id, _state.LeaderAddress));
                 break;

@@ -25,3 +25,27 @@ public sealed record SnapshotNotFound(string Reason) : RaftFailure(Outcome.NotDo
     /// <inheritdoc />
     public override string Message => Reason;
 }
+
+/// <summary>
+/// Opens a point-in-time view of one server's state for a backup, without writing a snapshot. The response is an empty first
+/// <see cref="ExportChunk"/>, or a <see cref="RaftFailure"/>.
+/// </summary>
+/// <param name="Export">A random ID that the client chooses.</param>
+/// <param name="Group">The identity of the group whose state is wanted.</param>
+/// <param name="Verified">The leader's commit index and term. The state must include that entry.</param>
+/// <param name="Selection">
+/// The argument of <see cref="StateMachine.IBackupSource.TakeBackup"/>; empty for the state machine's ordinary snapshot.
+/// </param>
+internal sealed record OpenExport(long Export, GroupIdentity Group, LeaderVerified Verified, ReadOnlyMemory<byte> Selection)
+    : IRaftRequest;
+
+/// <summary>Reads the next chunk of an open export. Chunks can be read only once, and in order.</summary>
+internal sealed record ReadExport(long Export, long Offset) : IRaftRequest;
+
+/// <summary>One chunk of an export, whose content is framed like a snapshot's.</summary>
+/// <param name="Index">The index of the last entry that the state includes.</param>
+/// <param name="Version">The state machine version at that entry.</param>
+/// <param name="Bytes">The chunk.</param>
+/// <param name="Checksum">The CRC-32C of the content up to the end of this chunk.</param>
+/// <param name="IsLast">Whether the content ends with this chunk.</param>
+internal sealed record ExportChunk(long Index, int Version, ReadOnlyMemory<byte> Bytes, uint Checksum, bool IsLast) : IRaftReply;

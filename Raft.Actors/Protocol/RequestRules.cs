@@ -44,6 +44,9 @@ internal readonly record struct RequestRules(
         GetLeader or GetStatus or ReadChanges => new(ServedBy.AnyServer, RequestEffect.None),
         GetConfiguration => new(ServedBy.AddressedServer, RequestEffect.None),
 
+        OpenExport open => new(ServedBy.AddressedServer, RequestEffect.None, Bytes: open.Selection.Length),
+        ReadExport => new(ServedBy.AddressedServer, RequestEffect.None),
+
         // These requests act on the server that receives them. A retry may reach a different server, so they count as
         // non-idempotent.
         TakeSnapshot or ReadSnapshot or ReloadSettings or Shutdown or Bootstrap or DiscoveryVoteRequest or DescribeServer

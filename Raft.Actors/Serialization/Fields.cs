@@ -80,6 +80,11 @@ internal ref struct Fields
 
     public ServerId Server(ServerId? value) => Field(value.GetValueOrDefault(), (ref w, v) => w.Server(v), (ref r) => r.Server());
 
+    public GroupIdentity Group(GroupIdentity? value) =>
+        Field(value.GetValueOrDefault(), (ref w, v) => w.Group(v), (ref r) => r.Group());
+
+    public uint Checksum(uint? value) => Field(value ?? 0, (ref w, v) => w.Index(v), SnapshotFormat.ReadChecksum);
+
     public Outcome Outcome(Outcome? value) => (Outcome)Field(
         (byte)value.GetValueOrDefault(), (ref w, v) => w.Byte(v), (ref r) => r.Choice((byte)Protocol.Outcome.Unknown, "outcome"));
 

@@ -99,6 +99,10 @@ internal static class MessageTable
         Request<RestoreBlock>("q.rp", RestoreFormat.Write, RestoreFormat.ReadBlock),
         Request<CompleteRestore>("q.rc", RestoreFormat.Write, RestoreFormat.ReadComplete),
         Request<ReadSnapshot>("q.rd", (ref f, m) => new(f.Index(m?.Number), f.Index(m?.Offset))),
+        Request<OpenExport>("q.eo", (ref f, m) => new(
+            f.Index(m?.Export), f.Group(m?.Group), new(f.Index(m?.Verified.Term), f.Index(m?.Verified.CommitIndex)),
+            f.Bytes(m?.Selection))),
+        Request<ReadExport>("q.er", (ref f, m) => new(f.Index(m?.Export), f.Index(m?.Offset))),
         Request<ReadChanges>("q.w", (ref f, m) => new(f.Index(m?.From), f.Bytes(m?.Prefix)) { Wait = f.Time(m?.Wait) }),
         Request<SkipEntry>("q.se", (ref f, m) => new(f.Index(m?.Index), f.Index(m?.Term))),
         Request<VerifyReplicas>("q.vr", (ref f, m) => new() { Source = f.Server(m?.Source) }),
@@ -124,6 +128,8 @@ internal static class MessageTable
         Reply<SnapshotRestored>("r.rc", RestoreFormat.Write, RestoreFormat.ReadRestored),
         Reply<SnapshotChunkRead>("r.rd", (ref f, m) =>
             new(f.Index(m?.Number), f.Snapshot(m?.Content), f.Index(m?.Offset), f.Bytes(m?.Bytes))),
+        Reply<ExportChunk>("r.e", (ref f, m) =>
+            new(f.Index(m?.Index), f.Int(m?.Version), f.Bytes(m?.Bytes), f.Checksum(m?.Checksum), f.Bool(m?.IsLast))),
         Reply<ChangesRead>("r.w", WatchFormat.Write, WatchFormat.ReadChangesRead),
         Reply<EntrySkipped>("r.se", (ref f, m) => new(f.Index(m?.Index), f.Index(m?.Term), f.Index(m?.At))),
 

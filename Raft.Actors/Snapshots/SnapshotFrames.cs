@@ -68,7 +68,8 @@ internal static class SnapshotFrames
         }
     }
 
-    private static byte[] WritePrefix(byte[] prefix, SnapshotSection section, int length)
+    /// <summary>Fills a buffer of <see cref="PrefixBytes"/> with the prefix of a block, and returns it.</summary>
+    public static byte[] WritePrefix(byte[] prefix, SnapshotSection section, int length)
     {
         if (length > IStateMachineSnapshot.MaxBlockBytes)
         {

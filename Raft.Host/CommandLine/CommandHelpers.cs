@@ -52,6 +52,30 @@ internal static class CommandHelpers
         return command;
     }
 
+    /// <summary>Adds a file argument to a command, and prefixes its I/O errors with the file name.</summary>
+    public static Command WithFile(this Command command, Func<ParseResult, string, Task<int>> run)
+    {
+        var file = new Argument<string>("file")
+        {
+            Arity = command.Subcommands.Count > 0 ? ArgumentArity.ZeroOrOne : ArgumentArity.ExactlyOne,
+        };
+        command.Add(file);
+        return command.WithAction(async parsed =>
+        {
+            var name = parsed.GetValue(file) is { Length: > 0 } fileName
+                ? fileName
+                : throw new UsageException("a file name is required");
+            try
+            {
+                return await run(parsed, name);
+            }
+            catch (Exception failure) when (failure is IOException or InvalidDataException or UnauthorizedAccessException)
+            {
+                throw new IOException($"{name}: {failure.Message}", failure);
+            }
+        });
+    }
+
     public static TextWriter Output(this ParseResult parsed) => parsed.InvocationConfiguration.Output;
 
     public static TextWriter Error(this ParseResult parsed) => parsed.InvocationConfiguration.Error;

@@ -32,6 +32,7 @@ internal sealed class CommandSet
             StatusCommand.Create(_options),
             .. MemberCommands.Create(_options),
             PartitionCommands.Create(_options),
+            .. BackupCommands.Create(_options),
             SnapshotCommands.Create(_options),
             VerifyCommand.Create(_options),
             .. KeyCommands.Create(_options),
@@ -80,7 +81,7 @@ internal sealed class CommandSet
         }
         catch (Exception failure) when (failure is RaftConfigurationException or HostStartException or JournalInUseException
             or RecoveryRefusedException or HttpRequestException or IOException or UnauthorizedAccessException
-            or OperationCanceledException)
+            or OperationCanceledException or Backups.BackupException)
         {
             await error.WriteLineAsync(OneLine.Of(failure.Message));
             return ExitCode.Failure;

@@ -94,6 +94,6 @@ internal sealed class FailoverHttpClient(ImmutableArray<Uri> urls, TimeSpan? tim
     /// stays under the prefix at which the Raft endpoints are mapped, because the same path at the root may belong to the
     /// hosting application.
     /// </summary>
-    private static Uri Resolve(Uri url, string path) =>
+    public static Uri Resolve(Uri url, string path) =>
         new(url, !path.StartsWith('/') ? path : (url.Segments is [.., "groups/", _] ? "../.." : ".") + path);
 }

@@ -5,8 +5,8 @@ namespace Raft.Host.CommandLine;
 /// </summary>
 /// <param name="inner">The stream to wrap.</param>
 /// <param name="totalBytes">The total number of bytes, or null if unknown.</param>
-/// <param name="progress">An optional callback that receives the bytes transferred so far and the total.</param>
-internal sealed class ProgressStream(Stream inner, long? totalBytes, Action<long, long?>? progress) : Stream
+/// <param name="report">Receives the share that has been transferred.</param>
+internal sealed class ProgressStream(Stream inner, long? totalBytes, Action<ProgressReport> report) : Stream
 {
     private long _transferred;
 
@@ -23,6 +23,10 @@ internal sealed class ProgressStream(Stream inner, long? totalBytes, Action<long
         get => inner.Position;
         set => throw new NotSupportedException();
     }
+
+    /// <summary>Wraps a stream that is read to its end.</summary>
+    public static ProgressStream Of(Stream inner, Action<ProgressReport> report) =>
+        new(inner, inner is { CanSeek: true, Length: > 0 and var length } ? length : null, report);
 
     public override void Flush() => inner.Flush();
 
@@ -51,7 +55,8 @@ internal sealed class ProgressStream(Stream inner, long? totalBytes, Action<long
 
     private int Count(int bytes)
     {
-        progress?.Invoke(_transferred += bytes, totalBytes);
+        _transferred += bytes;
+        report(new((double)_transferred / totalBytes));
         return bytes;
     }
 }

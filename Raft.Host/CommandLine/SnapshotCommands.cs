@@ -4,7 +4,6 @@ using System.Text;
 using Raft.Actors.Snapshots;
 using Raft.Actors.Storage.Files;
 using Raft.AspNetCore.Endpoints;
-using Spectre.Console;
 
 namespace Raft.Host.CommandLine;
 
@@ -32,35 +31,14 @@ internal static class SnapshotCommands
                 new("take", "Take a snapshot on the server"),
                 static _ => (HttpMethod.Post, "snapshots"),
                 SnapshotEndpoints.SnapshotTimeout),
-            WithFile(new("export", "Export the group's state to a file") { stale }, (parsed, name) =>
+            new Command("export", "Export the group's state to a file") { stale }.WithFile((parsed, name) =>
                 CopyAsync(options, parsed, (client, progress) =>
                     ExportAsync(client, name, parsed.GetValue(stale), parsed, progress))),
-            WithFile(new("import", "Replace the group's state with the contents of a file") { from, yes }, (parsed, name) =>
-                CopyAsync(options, parsed, (client, progress) =>
+            new Command("import", "Replace the group's state with the contents of a file") { from, yes }.WithFile(
+                (parsed, name) => CopyAsync(options, parsed, (client, progress) =>
                     ImportAsync(client, name, parsed.GetValue(from), parsed.GetValue(yes), parsed, progress))),
-            WithFile(new("verify", "Verify a file's checksums without contacting a server"), VerifyAsync),
+            new Command("verify", "Verify a file's checksums without contacting a server").WithFile(VerifyAsync),
         };
-    }
-
-    /// <summary>Adds a file argument to a command, and prefixes its I/O errors with the file name.</summary>
-    private static Command WithFile(Command command, Func<ParseResult, string, Task<int>> run)
-    {
-        var file = new Argument<string>("file");
-        command.Add(file);
-        return command.WithAction(async parsed =>
-        {
-            var name = parsed.GetValue(file) is { Length: > 0 } fileName
-                ? fileName
-                : throw new UsageException("a file name is required");
-            try
-            {
-                return await run(parsed, name);
-            }
-            catch (Exception failure) when (failure is IOException or InvalidDataException or UnauthorizedAccessException)
-            {
-                throw new IOException($"{name}: {failure.Message}", failure);
-            }
-        });
     }
 
     private static async Task<int> VerifyAsync(ParseResult parsed, string file)
@@ -93,7 +71,7 @@ internal static class SnapshotCommands
             ? head
             : throw new InvalidDataException(
                 $"the file holds only the partition map of '{head.Group}', without the data, and cannot be imported; "
-                + "export a partitioned state's data by queries (docs/guide/partitions.md, Limits)");
+                + "back up a partitioned group with 'raftctl backup' (docs/operations/backup.md)");
     }
 
     /// <summary>
@@ -101,34 +79,26 @@ internal static class SnapshotCommands
     /// terminal.
     /// </summary>
     private static async Task<int> CopyAsync(
-        ServerOptions options, ParseResult parsed, Func<HttpClient, Action<long, long?>?, Task<int>> copy)
+        ServerOptions options, ParseResult parsed, Func<HttpClient, Action<ProgressReport>, Task<int>> copy)
     {
         using var servers = options.ServersOf(parsed);
         using var client = ServerClient.Create(Timeout.InfiniteTimeSpan);
         client.BaseAddress = await servers.FindReachableAsync();
         try
         {
-            return parsed.Output() != Console.Out || Console.IsOutputRedirected
-                ? await copy(client, null)
-                : await AnsiConsole.Progress()
-                    .AutoClear(true)
-                    .Columns(new SpinnerColumn(), new ProgressBarColumn(), new PercentageColumn(), new RemainingTimeColumn())
-                    .StartAsync(progress => copy(client, ReportTo(progress.AddTask("copying"))));
+            return await ProgressBar.RunAsync(parsed, "copying", report => copy(client, report));
         }
         catch (HttpRequestException failure)
         {
             throw new HttpRequestException($"{client.BaseAddress}: {failure.GetBaseException().Message}", failure);
         }
-
-        static Action<long, long?> ReportTo(ProgressTask bar) =>
-            (done, all) => (bar.IsIndeterminate, bar.MaxValue, bar.Value) = (all is null, all ?? done + 1, done);
     }
 
     /// <summary>
     /// Takes a snapshot, downloads it to a temporary file, verifies it, and only then renames it to the target name.
     /// </summary>
     private static async Task<int> ExportAsync(
-        HttpClient client, string file, bool allowsStale, ParseResult parsed, Action<long, long?>? progress)
+        HttpClient client, string file, bool allowsStale, ParseResult parsed, Action<ProgressReport> progress)
     {
         if (File.Exists(file))
         {
@@ -214,7 +184,7 @@ internal static class SnapshotCommands
     }
 
     private static async Task<int> ImportAsync(
-        HttpClient client, string name, string? from, bool isConfirmed, ParseResult parsed, Action<long, long?>? progress)
+        HttpClient client, string name, string? from, bool isConfirmed, ParseResult parsed, Action<ProgressReport> progress)
     {
         await using var file = new FileStream(name, FileMode.Open, FileAccess.Read);
         var head = await VerifyBackupAsync(file);

@@ -9,6 +9,8 @@ using Raft.Actors.Remoting;
 using Raft.Actors.Settings;
 using Raft.AspNetCore.Requests;
 using Raft.Collections.Hosting;
+using Raft.Backups;
+using Raft.Hosting;
 
 namespace Raft.Host.Hosting;
 
@@ -152,7 +154,9 @@ internal sealed record NodeConfiguration(
     private static void RequireKnownKeys(Config config)
     {
         var reference = Resource("Raft.Host.defaults.conf").WithFallback(Development());
-        var unknown = ConfigurationKeys.FindUnknown(config)
+        var backup = GroupSections.WrapSection(
+            "raft", GroupSections.WrapSection("backup", RuntimeSettings.Reference.GetValue(BackupSettings.Path)).Root);
+        var unknown = ConfigurationKeys.FindUnknown(config, backup)
             .AddRange(
                 ConfigurationKeys.FindUnknownInSection(config, reference, "host", ["host.http-addresses", "host.http.users"]));
         if (!unknown.IsEmpty)

@@ -7,6 +7,7 @@ using Raft.Actors.Protocol;
 using Raft.Actors.Settings;
 using Raft.Actors.Storage;
 using Raft.AspNetCore.Dashboard;
+using Raft.AspNetCore.Endpoints;
 using Raft.Collections.KeyValue;
 using Raft.Coordination;
 using Raft.Host.Hosting;
@@ -58,7 +59,9 @@ internal sealed class RunningNode
         try
         {
             ImmutableArray<ServedGroup> groups = [.. runtime.Servers.Select(Serve)];
-            var httpApi = HttpApi.Build(system, HttpApiSettings.Create(configuration), groups);
+            var settings = HttpApiSettings.Create(configuration);
+            var httpApi = HttpApi.Build(system, settings, groups);
+            BackupEndpoints.Map(httpApi, _ => new BackupEndpoints(runtime.Backups, settings));
             telemetry.Value.Map(httpApi);
             try
             {

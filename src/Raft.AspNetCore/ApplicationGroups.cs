@@ -7,6 +7,7 @@ using Raft.AspNetCore.Dashboard;
 using Raft.AspNetCore.Endpoints;
 using Raft.AspNetCore.Gateway;
 using Raft.AspNetCore.Requests;
+using Raft.Backups;
 using Raft.Coordination;
 using Raft.Hosting;
 using Raft.Partitions;
@@ -25,6 +26,7 @@ internal sealed class ApplicationGroups
     private static readonly EndpointSettings Settings = new();
 
     private readonly Lazy<ImmutableArray<Group>> _groups;
+    private readonly Lazy<BackupEndpoints> _backups;
     private readonly CancellationToken _started;
     private readonly Lock _replicasLock = new();
 
@@ -36,8 +38,7 @@ internal sealed class ApplicationGroups
         _groups = new(() =>
         {
             var application = services.GetService<ActorSystem>();
-            var runtime = services.GetService<RaftRuntime>()
-                ?? (application is null ? null : RaftRuntime.Locate(application)?.Invoke());
+            var runtime = RuntimeOf(services);
 
             // The application's own actor system may also contain servers started with RaftExtension.Start.
             var servers = new[] { runtime?.ActorSystem, application }.OfType<ActorSystem>().Distinct()
@@ -55,12 +56,19 @@ internal sealed class ApplicationGroups
             return [.. servers.Select(server => CreateGroup(server, process, runtime))];
         });
 
+        _backups = new(() => new BackupEndpoints(CreateBackupClient(RuntimeOf(services)), Settings));
+
         // Initialize at startup, so that the dashboard's history includes events from before the first request.
         _started = services.GetRequiredService<IHostApplicationLifetime>().ApplicationStarted;
         _started.Register(() => _ = _groups.Value);
     }
 
     private ImmutableArray<Group> All => _started.IsCancellationRequested ? _groups.Value : throw Starting();
+
+    public BackupEndpoints Backups => _started.IsCancellationRequested ? _backups.Value : throw Starting();
+
+    public static RaftRuntime? RuntimeOf(IServiceProvider services) => services.GetService<RaftRuntime>()
+        ?? (services.GetService<ActorSystem>() is { } application ? RaftRuntime.Locate(application)?.Invoke() : null);
 
     public GroupEndpoints EndpointsOf(HttpContext context) => GroupOf(context).Endpoints;
 
@@ -121,6 +129,15 @@ internal sealed class ApplicationGroups
         new(StatusCodes.Status503ServiceUnavailable, "the application is starting; try again");
 
     private static RequestRefusedException NotFound(string reason) => new(StatusCodes.Status404NotFound, reason);
+
+    /// <summary>Creates a client for the builder's groups, and for those that were started without the builder.</summary>
+    private BackupClient CreateBackupClient(RaftRuntime? runtime)
+    {
+        var others = All.Select(static group => group.Server)
+            .Where(server => runtime?.Builder.FindGroup(server.Settings.Group) is null)
+            .Select(UnpartitionedBackup.Of);
+        return new BackupClient([.. runtime?.Backups.Groups ?? [], .. others]);
+    }
 
     private Group GroupOf(HttpContext context) => context.Request.RouteValues[Parameter] is string name
         ? All.FirstOrDefault(group => group.Server.Settings.Group == name)

@@ -19,8 +19,8 @@ public static class RaftEndpointExtensions
         new AuthorizationPolicyBuilder().RequireAssertion(static _ => true).Build();
 
     /// <summary>
-    /// Maps the dashboard and the status, health, membership, snapshot, quota and lock endpoints of every group that has a
-    /// server in this host.
+    /// Maps the dashboard and the status, health, membership, backup, snapshot, quota and lock endpoints of every group that
+    /// has a server in this host.
     /// </summary>
     /// <param name="routes">The application, or one of its route groups.</param>
     /// <param name="prefix">
@@ -63,10 +63,12 @@ public static class RaftEndpointExtensions
             GroupEndpoints.Map(groupRoutes, groups.EndpointsOf);
             LockEndpoints.Map(groupRoutes.WithRequiredRole(Role.Read, Role.Write), groups.LocksOf);
             PartitionEndpoints.Map(groupRoutes.WithRequiredRole(Role.Read, Role.Operate), groups.PartitionsOf);
-            QuotaEndpoints.Map(groupRoutes, context => QuotaEndpoints.OfDictionary(context, RuntimeOf(routes.ServiceProvider)));
+            QuotaEndpoints.Map(
+                groupRoutes, context => QuotaEndpoints.OfDictionary(context, ApplicationGroups.RuntimeOf(routes.ServiceProvider)));
             SettingsEndpoint.Map(groupRoutes, groups.SystemOf, "raft", "akka.remote");
         }
 
+        BackupEndpoints.Map(all, _ => groups.Backups);
         DashboardPage.Map(all.WithRequiredRole(Role.None, Role.Operate), access.TryChallengeAsync);
         all.AddEndpointFilter(async (invocation, next) =>
         {
@@ -85,9 +87,6 @@ public static class RaftEndpointExtensions
         });
         return all;
     }
-
-    private static RaftRuntime? RuntimeOf(IServiceProvider services) => services.GetService<RaftRuntime>()
-        ?? (services.GetService<ActorSystem>() is { } application ? RaftRuntime.Locate(application)?.Invoke() : null);
 
     /// <summary>
     /// Parses the request target, keeping only the part of the path that identifies a lock or counter. It uses the raw path,

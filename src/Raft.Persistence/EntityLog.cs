@@ -2,6 +2,7 @@ using Raft.Actors.Model;
 using Raft.Actors.Serialization;
 using Raft.Actors.StateMachine;
 using Raft.Actors.Watching;
+using Raft.Persistence.Backups;
 using Raft.Persistence.Messages;
 using Raft.Persistence.Rules;
 using Raft.Persistence.Store;
@@ -14,7 +15,7 @@ namespace Raft.Persistence;
 /// The state machine of a group that stores the events and snapshots of persistent actors. Each server stores them as opaque
 /// bytes in a SQLite file, so it needs none of the application's types (docs/guide/entities.md).
 /// </summary>
-public sealed class EntityLog : IDurableStateMachine, IRestoreObserver
+public sealed class EntityLog : IDurableStateMachine, IRestoreObserver, IBackupSource
 {
     private readonly IEventStore _store;
     private readonly ChangeFeed? _changes;
@@ -94,6 +95,9 @@ public sealed class EntityLog : IDurableStateMachine, IRestoreObserver
         var from = StateMark.Read(mark.Span);
         return new OutgoingState(_store.TakeView(), StateMark.Of(_store.Totals).IsAtLeast(from) ? from : default);
     }
+
+    IStateMachineSnapshot IBackupSource.TakeBackup(ReadOnlyMemory<byte> selection, long index) =>
+        new BackupItems(_store.TakeView());
 
     /// <inheritdoc />
     public IStateMachineRestore BeginRestore() => new IncomingState(_store);

@@ -9,6 +9,7 @@ using Raft.Actors.Storage;
 using Raft.Hosting;
 using Raft.Partitions.Hosting;
 using Raft.Partitions.Model;
+using Raft.Persistence.Backups;
 using Raft.Persistence.Client;
 
 namespace Raft.Persistence;
@@ -29,6 +30,8 @@ internal sealed class PersistenceFeature(
     {
         Partitions = partitions > 0 ? partitions : null,
         Defaults = EntitySettings.Reference.GetConfig("raft-persistence.group-defaults"),
+        Backup = static runtime =>
+            new EntityGroupBackup(runtime.ActorSystem, RaftPersistence.Get(runtime).Client, RaftPersistence.Get(runtime).Groups),
     };
 
     public override Config Defaults { get; } = EntitySettings.Reference.GetConfig("raft-persistence.system-defaults")

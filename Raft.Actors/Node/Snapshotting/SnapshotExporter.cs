@@ -25,8 +25,7 @@ internal sealed class SnapshotExporter(NodeState state, Outbox outbox, RetainedS
         {
             outbox.Reply(new SnapshotNotFound(
                 $"'{state.Settings.Group}' is a partitioned state, and its snapshot contains only the partition map, not the "
-                + "data. Backup across partitions is not supported yet; export the data with queries "
-                + "(docs/guide/partitions.md, Limits)"));
+                + "data. Use 'raftctl backup' (docs/operations/backup.md)"));
             return;
         }
 
@@ -52,8 +51,8 @@ internal sealed class SnapshotExporter(NodeState state, Outbox outbox, RetainedS
             if (Checkpoint.Is(snapshot.Content))
             {
                 outbox.Reply(new SnapshotNotFound(
-                    "the state machine keeps its state on disk, so snapshots do not contain it; use the state machine's own "
-                        + "backup mechanism"));
+                    "the state machine keeps its state on disk, so snapshots do not contain it; use 'raftctl backup' for "
+                    + "entities, or else the state machine's own backup mechanism"));
                 return;
             }
 

@@ -280,7 +280,7 @@ internal sealed partial class SnapshotEndpoints(RaftGateway gateway, EndpointSet
         try
         {
             return await SnapshotUpload.SendAsync(
-                body,
+                body.ReadExactlyAsync,
                 content.Bytes,
                 content.Checksum,
                 SendAsync,

@@ -3,13 +3,13 @@ using Raft.Actors.Health;
 namespace Raft.Hosting;
 
 /// <summary>
-/// The thresholds of a server's health checks. Each group adds seven checks, named <c>raft-{group}-{tag}</c>. Select them by
+/// The thresholds of a server's health checks. Each group adds eight checks, named <c>raft-{group}-{tag}</c>. Select them by
 /// tag:
 /// <list type="bullet">
 /// <item><c>live</c> is unhealthy if only a restart of the process can help. It does not depend on a quorum.</item>
 /// <item><c>ready</c> is unhealthy while the server cannot serve requests or has no known leader.</item>
-/// <item><c>disk</c>, <c>replication</c>, <c>snapshots</c>, <c>integrity</c> and <c>quota</c> are degraded when a problem
-/// needs an operator's attention.</item>
+/// <item><c>disk</c>, <c>replication</c>, <c>snapshots</c>, <c>integrity</c>, <c>quota</c> and <c>backup</c> are degraded
+/// when a problem needs an operator's attention.</item>
 /// </list>
 /// </summary>
 public sealed record RaftHealthOptions

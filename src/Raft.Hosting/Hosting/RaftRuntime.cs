@@ -6,6 +6,7 @@ using Microsoft.Extensions.Logging;
 using Raft.Actors;
 using Raft.Actors.Client;
 using Raft.Actors.Settings;
+using Raft.Backups;
 using Raft.Collections;
 using Raft.Coordination.Client;
 using Raft.Partitions;
@@ -48,6 +49,11 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
         }
 
         Builder.Features.ForEach(feature => _services.Add(feature.Start(this)));
+        Backups = new BackupClient(Builder.Groups.Select(BackupOf));
+        if (!IsClientOnly && settings.Backup is { Directory.Length: > 0 } schedule)
+        {
+            new BackupSchedule(system, GetServer(Builder.Groups[0].Name), Backups, schedule).Start();
+        }
     }
 
     /// <summary>The actor system of the servers and clients.</summary>
@@ -62,6 +68,9 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
     /// </summary>
     /// <exception cref="InvalidOperationException"><c>AddLocks</c> was not called on the builder.</exception>
     public CoordinationClient Locks => _locks.Value;
+
+    /// <summary>Backs up and restores all groups of the builder.</summary>
+    public BackupClient Backups { get; }
 
     internal RuntimeSettings Settings { get; }
 
@@ -206,6 +215,10 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
     private GroupDefinition Require(string group) => Builder.FindGroup(group) ?? throw new InvalidOperationException(
         $"The Raft builder has no group '{group}', "
         + $"only {string.Join(", ", Builder.Groups.Select(static definition => definition.Name))}.");
+
+    private GroupBackup BackupOf(GroupDefinition group) => group.Backup?.Invoke(this) ?? (group.IsPartitioned
+        ? new PartitionedBackup(ActorSystem, group.Name, () => GetPartitionClient(group.Name))
+        : new UnpartitionedBackup(ActorSystem, group.Name, () => GetClient(group.Name)));
 
     private object ClientOf(GroupDefinition group) => _clients.GetOrAdd(group.Name, name => new Lazy<object>(() =>
         group.IsPartitioned

@@ -31,6 +31,7 @@ internal static class RaftServices
         services.AddSingleton(static provider => provider.GetRequiredService<HostedRuntime>().Runtime);
         services.TryAddSingleton(static provider => DefaultClient(provider.GetRequiredService<RaftRuntime>()));
         services.TryAddSingleton(static provider => DefaultPartitionClient(provider.GetRequiredService<RaftRuntime>()));
+        services.TryAddSingleton(static provider => provider.GetRequiredService<RaftRuntime>().Backups);
         services.TryAddSingleton(typeof(IRaftGroup<,>), typeof(RaftGroup<,>));
 
         // Register Raft as the first hosted service, so that it is created and started first, and stopped last.

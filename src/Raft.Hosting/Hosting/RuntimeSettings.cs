@@ -77,6 +77,9 @@ internal sealed class RuntimeSettings
 
     public bool IsClientOnly { get; private set; }
 
+    /// <summary>The settings of scheduled backups; null for a temporary server, which must not touch real directories.</summary>
+    public Backups.BackupSettings? Backup { get; private set; }
+
     /// <summary>The single server that replaces the configured ones; null in a real deployment.</summary>
     public LocalServer? Local { get; private set; }
 
@@ -188,6 +191,8 @@ internal sealed class RuntimeSettings
             ReadAddresses(group.Name);
         }
 
+        var backup = Backups.BackupSettings.Read(Config, [.. Builder.Groups.Select(static group => group.Name)]);
+        Backup = Builder.UsesTemporaryServer ? null : backup;
         _ = PayloadCodec.Of(Config);
         Config = Config.WithFallback(ListenSettings()).WithFallback(RaftRemoting.Defaults);
         RaftSettings.Check(

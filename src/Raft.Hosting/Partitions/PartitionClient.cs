@@ -21,7 +21,7 @@ public sealed class PartitionClient
     private readonly ActorSystem _system;
     private readonly RaftClient[] _slots;
     private readonly GroupAccess _groups;
-    private long _verifications;
+    private long _connections;
 
     private PartitionClient(ActorSystem system, RaftClient router, GroupAccess groups)
     {
@@ -90,21 +90,8 @@ public sealed class PartitionClient
         int partition, ServerId source = default, CancellationToken cancellationToken = default)
     {
         var map = await GetMapAsync(cancellationToken).ConfigureAwait(false);
-        var replicas = map.Find(partition)?.Replicas
-            ?? throw new RaftRequestException(new InvalidRequest($"there is no partition {partition}; see raftctl partitions"));
-        var group = Partition.GroupOf(_groups.Client.Group, partition);
-        var client = RaftClient.Start(
-            _system,
-            _groups.Client with { Group = group, Contacts = [.. map.AddressesOf(replicas)] },
-            $"verify-{group}-{Interlocked.Increment(ref _verifications)}");
-        try
-        {
-            return await client.VerifyReplicasAsync(source, cancellationToken: cancellationToken).ConfigureAwait(false);
-        }
-        finally
-        {
-            _system.Stop(client.Actor);
-        }
+        using var group = Connect(map, partition);
+        return await group.Client.VerifyReplicasAsync(source, cancellationToken: cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>
@@ -192,6 +179,19 @@ public sealed class PartitionClient
         new WrappingRef(
             MapGroup.Actor, $"slot-{slot}-replica-{position}", request => new ReplicaRequest(slot, position, request));
 
+    /// <summary>Starts a client of one partition's own group, for requests that are not about a slot.</summary>
+    /// <exception cref="RaftRequestException">The map has no such partition, or has not placed it yet.</exception>
+    internal Connection Connect(PartitionMap map, int partition)
+    {
+        var replicas = map.Find(partition) is { Replicas.IsEmpty: false } found
+            ? found.Replicas
+            : throw new RaftRequestException(new InvalidRequest($"there is no partition {partition}; see raftctl partitions"));
+        var group = Partition.GroupOf(_groups.Client.Group, partition);
+        var settings = _groups.Client with { Group = group, Contacts = [.. map.AddressesOf(replicas)] };
+        var name = $"{MapGroup.Actor.Path.Name}-p{partition}-{Interlocked.Increment(ref _connections)}";
+        return new(_system, RaftClient.Start(_system, settings, name));
+    }
+
     private static PartitionMap MapOf(object? result) => PartitionJson.Read<MapResult>(result) switch
     {
         { Refusal: { } reason } => throw new RaftRequestException(new ConfigurationRefused(reason)),
@@ -205,4 +205,10 @@ public sealed class PartitionClient
         MapOf(
             (await MapGroup.ApplyAsync(PartitionJson.Write(command), cancellationToken: cancellationToken).ConfigureAwait(false))
                 .Result);
+
+    /// <summary>A temporary client, which stops when it is disposed.</summary>
+    internal sealed record Connection(ActorSystem System, RaftClient Client) : IDisposable
+    {
+        public void Dispose() => System.Stop(Client.Actor);
+    }
 }

@@ -3,6 +3,7 @@ using Raft.Actors.StateMachine;
 using Raft.Actors.Storage.Files;
 using Raft.Partitions.Model;
 using Raft.Partitions.State;
+using Raft.Persistence.Backups;
 using Raft.Persistence.Messages;
 using Raft.Persistence.Store;
 using Raft.Persistence.Store.Sqlite;
@@ -94,50 +95,8 @@ internal sealed class BackupFile : IDisposable
         return StateRow.Read(copy).Totals;
     }
 
-    /// <summary>
-    /// Returns the commands that restore the backup, skipping the items that are already restored. The items and their order
-    /// depend only on the file.
-    /// </summary>
-    public IEnumerable<RestoreItems> Commands(long restoredCount, int maxBytes)
-    {
-        var none = new RestoreItems(Id, 0, [], [], [], -1);
-        var visited = 0L;
-        var events = _rows.Events(null, 0).Select(static found => found.Row).OfType<EventRow>().Where(IsNotYetRestored)
-            .Select(row => new StoredEvent(row.Position, _rows.NameOf(row.Entity), row.Writer, row.Data));
-
-        // Restoring an entity's events also restores its highest sequence number, unless an import left that number above the
-        // last event's. Such entities need an extra item.
-        var raised = _rows.Heads(0).Where(head => head.Highest > head.DeletedTo && !_rows.HasEventAtHighest(head));
-        var commands = Entities(_rows.Heads(0), static head => head.DeletedTo)
-            .Concat(events.InBatches(maxBytes, static stored => stored.Size).Select(batch => none with { Events = batch }))
-            .Concat(Entities(raised, static head => head.Highest))
-            .Concat(Parts().Where(IsNotYetRestored).InBatches(maxBytes, SizeOf).Select(batch => none with { Parts = batch }))
-            .Append(none with { EndPosition = Totals.LastPosition });
-        var after = restoredCount;
-        foreach (var command in commands)
-        {
-            yield return command with { After = after };
-            after += command.Count;
-        }
-
-        bool IsNotYetRestored(object item) => ++visited > restoredCount;
-
-        IEnumerable<RestoreItems> Entities(IEnumerable<EntityHead> heads, Func<EntityHead, long> highest) => heads
-            .Where<EntityHead>(IsNotYetRestored)
-            .Select(head => new RestoredEntity(head.Name, head.DeletedTo, highest(head)))
-            .InBatches(maxBytes, static entity => 128 + EntityLimits.SizeOf(entity.Entity))
-            .Select(batch => none with { Entities = batch });
-    }
+    /// <summary>Returns the commands that restore the backup.</summary>
+    public IEnumerable<RestoreItems> Commands() => BackupItems.CommandsOf(_rows);
 
     public void Dispose() => _rows.Dispose();
-
-    private static int SizeOf(SaveSnapshotPart part) =>
-        128 + EntityLimits.SizeOf(part.Entity) + EntityLimits.SizeOf(part.Header.Manifest) + part.Bytes.Length;
-
-    private IEnumerable<SaveSnapshotPart> Parts() =>
-        from head in _rows.Heads(0)
-        where head.Revision > 0
-        from snapshot in _rows.Snapshots(head.Id, 0, long.MaxValue)
-        from part in Enumerable.Range(0, snapshot.Header.Parts)
-        select new SaveSnapshotPart(head.Name, Guid.Empty, 0, snapshot.Header, part, _rows.Part(snapshot.Stamp, part));
 }

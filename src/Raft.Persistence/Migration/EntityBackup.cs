@@ -2,6 +2,7 @@ using Raft.Actors.Integrity;
 using Raft.Actors.StateMachine;
 using Raft.Partitions.Model;
 using Raft.Partitions.State;
+using Raft.Persistence.Backups;
 using Raft.Persistence.Client;
 using Raft.Persistence.Messages;
 using Raft.Persistence.Store;
@@ -134,16 +135,17 @@ public static class EntityBackup
                     $"None of the files is a backup of group {missing.Name}. Pass one backup of each partition.");
             }
 
-            // Dry run: a restore command with a wrong item count changes nothing, but a partition that already has data
-            // rejects it. The restore thus fails before any other partition is locked for it.
-            await SendToAllAsync(after: int.MaxValue).ConfigureAwait(false);
+            var restores = groups.All.Select(client => new EntityRestore(client, backups[client].Id, cancellationToken)).ToList();
+
+            // Fail before any partition is locked for the restore, if another already has data.
+            await Task.WhenAll(restores.Select(static restore => restore.CheckAsync())).ConfigureAwait(false);
 
             // Start the restore on all partitions first, so that no entity can recover from, or write to, a still empty
             // partition while another is being restored.
-            var begun = await SendToAllAsync(after: 0).ConfigureAwait(false);
-            foreach (var (client, progress) in groups.All.Zip(begun))
+            await Task.WhenAll(restores.Select(static restore => restore.BeginAsync())).ConfigureAwait(false);
+            foreach (var (client, restore) in groups.All.Zip(restores))
             {
-                await RestoreGroupAsync(client, backups[client], progress, cancellationToken).ConfigureAwait(false);
+                await restore.RunAsync(backups[client].Commands().ToAsyncEnumerable()).ConfigureAwait(false);
             }
 
             return [.. groups.All.Select(client => ReportOf(groups, client, backups[client].Totals))];
@@ -152,10 +154,6 @@ public static class EntityBackup
         {
             backups.Values.ToList().ForEach(static backup => backup.Dispose());
         }
-
-        Task<RestoreProgress[]> SendToAllAsync(long after) =>
-            Task.WhenAll(groups.All.Select(client => client.ApplyAsync<RestoreProgress>(
-                new RestoreItems(backups[client].Id, after, [], [], [], -1), null, cancellationToken)));
     }
 
     /// <summary>
@@ -220,24 +218,6 @@ public static class EntityBackup
         {
             backup.Dispose();
             throw;
-        }
-    }
-
-    private static async Task RestoreGroupAsync(
-        EntityClient group, BackupFile backup, RestoreProgress progress, CancellationToken cancellationToken)
-    {
-        while (!progress.IsComplete)
-        {
-            foreach (var command in backup.Commands(progress.Items, group.Settings.PageBytes))
-            {
-                progress = await group.ApplyAsync<RestoreProgress>(command, null, cancellationToken).ConfigureAwait(false);
-                if (progress.Items != command.After + command.Count)
-                {
-                    // A command from another run of the restore was applied in between, so resume from the item count that
-                    // the group reported.
-                    break;
-                }
-            }
         }
     }
 

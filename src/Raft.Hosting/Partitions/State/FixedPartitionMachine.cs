@@ -12,7 +12,7 @@ namespace Raft.Partitions.State;
 /// as a header to each snapshot, and to the bookmark (the record of the last applied entry that each commit stores).
 /// </summary>
 internal sealed class FixedPartitionMachine(IDurableStateMachine state, PayloadCodec codec)
-    : IDurableStateMachine, IConfigurationObserver, IVersionedStateMachine, IRestoreObserver, IStateMachineWrapper
+    : IDurableStateMachine, IConfigurationObserver, IVersionedStateMachine, IRestoreObserver, IStateMachineWrapper, IBackupSource
 {
     // The header's first byte. It cannot be confused with a bookmark without a header, which starts with a small format
     // number.
@@ -105,6 +105,9 @@ internal sealed class FixedPartitionMachine(IDurableStateMachine state, PayloadC
 
     public IStateMachineSnapshot TakeChanges(ReadOnlyMemory<byte> mark) =>
         new BlockSnapshot([PartitionJson.Write(_header)], state.TakeChanges(mark));
+
+    public IStateMachineSnapshot TakeBackup(ReadOnlyMemory<byte> selection, long index) =>
+        ((IBackupSource)state).TakeBackup(selection, index);
 
     public IStateMachineRestore BeginRestore() => new Restore(this, state.BeginRestore());
 

@@ -33,17 +33,6 @@ internal sealed partial class PartitionMachine
             : snapshot;
     }
 
-    public IStateMachineRestore BeginRestore() => new Restore(this);
-
-    public void OnRestored(long index)
-    {
-        Feeds?.Signals.Restored(index);
-        foreach (var slot in _slots)
-        {
-            slot?.OnRestored(index);
-        }
-    }
-
     private sealed record Header(bool IsOpen, Members Members, long Concluded, Frozen? Frozen, SlotCopyId? Incoming, int Taken);
 
     private sealed class Restore(PartitionMachine machine) : IStateMachineRestore

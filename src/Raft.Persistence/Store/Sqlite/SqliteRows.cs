@@ -81,9 +81,6 @@ internal sealed class SqliteRows(Database database) : IEventRows, IDisposable
         }
     }
 
-    public bool HasEventAtHighest(EntityHead head) =>
-        database["SELECT number FROM event WHERE position = ?"].With(head.Last).Scalar() == head.Highest;
-
     /// <summary>
     /// Returns the position of an entity's first event in the sparse index (the <c>milestone</c> table) after a sequence
     /// number, or of its newest event if there is none.

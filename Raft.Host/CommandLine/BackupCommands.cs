@@ -1,0 +1,198 @@
+using System.CommandLine;
+using System.Text;
+using System.Text.Json;
+using Raft.Backups;
+
+namespace Raft.Host.CommandLine;
+
+/// <summary>The commands <c>backup</c>, <c>backup verify</c> and <c>restore</c>, for all groups of a cluster together.</summary>
+internal static class BackupCommands
+{
+    private const int MaxBackupAttempts = 3;
+
+    // A server sends a record at least every minute, even while it waits for a group.
+    private static readonly TimeSpan IdleTimeout = TimeSpan.FromMinutes(2);
+
+    // A server stops reading while a group loads its state, which it allows ten minutes.
+    private static readonly TimeSpan RestoreIdleTimeout = TimeSpan.FromMinutes(15);
+
+    public static IEnumerable<Command> Create(ServerOptions options)
+    {
+        var groups = CommandHelpers.NonEmpty<string[]>("--group", "Include only this group; may be repeated");
+        var partition = CommandHelpers.Number("--partition", "Restore only this partition of the --group", 1, int.MaxValue);
+        var yes = CommandHelpers.Yes();
+        yield return new Command("backup", "Write everything that the cluster holds to one archive")
+        {
+            groups,
+            new Command("verify", "Verify an archive and list its contents, without contacting a server").WithFile(
+                async (parsed, file) => await PrintAsync(await VerifyAsync(file, parsed), $"{file}: valid", parsed)),
+        }.WithFile(async (parsed, file) =>
+            await PrintAsync(await BackUpAsync(options, parsed, file, Query(parsed)), $"{file}: written and verified", parsed));
+        yield return new Command("restore", "Replace the cluster's state with the contents of an archive") { groups, partition, yes }
+            .WithFile(RestoreAsync);
+
+        string Query(ParseResult parsed, params string[] more) => "?" + string.Join('&', more.Concat(
+            parsed.All(groups) is [_, ..] names ? [$"groups={string.Join(',', names.Select(Uri.EscapeDataString))}"] : []));
+
+        async Task<int> RestoreAsync(ParseResult parsed, string file)
+        {
+            string[] only = parsed.GetValue(partition) is { } id ? [$"partition={id}"] : [];
+            var manifest = await VerifyAsync(file, parsed);
+            using var servers = options.ServersOf(parsed);
+            var url = FailoverHttpClient.Resolve(await servers.FindReachableAsync(), "/restore");
+            var plan = await SendAsync(new Uri(url, Query(parsed, [.. only, "dry-run=true"])), manifest, Stream.Null, null);
+            if (!parsed.GetValue(yes))
+            {
+                await PrintAsync(plan, $"{file} would replace these groups, and their current state would be lost", parsed);
+                await parsed.Error().WriteLineAsync("nothing was changed; add --yes to proceed");
+                return ExitCode.Failure;
+            }
+
+            await using var archive = File.OpenRead(file);
+            var restored = await ProgressBar.RunAsync(
+                parsed, "restoring", report => SendAsync(new Uri(url, Query(parsed, only)), manifest, archive, report));
+            return await PrintAsync(restored, $"{file}: restored", parsed);
+        }
+
+        async Task<int> PrintAsync(BackupManifest manifest, string heading, ParseResult parsed)
+        {
+            await parsed.Output().WriteLineAsync(
+                parsed.GetValue(options.AsJson) ? Encoding.UTF8.GetString(ArchiveFormat.Write(manifest)) : Describe(manifest, heading));
+            return ExitCode.Success;
+        }
+    }
+
+    private static string Describe(BackupManifest manifest, string heading) => string.Join(Environment.NewLine, [
+        heading,
+        $"backup {manifest.Id}, with every write acknowledged before {manifest.StartedAt:u}",
+        .. manifest.Groups.Select(static group => $"  {group.Name}: {group.Bytes} bytes, " + group.Kind switch
+        {
+            BackupGroupKind.Unpartitioned => $"at entry {group.Parts[0].Index}",
+            BackupGroupKind.Partitioned => $"{group.Parts.Length} slots",
+            _ => $"{group.Parts.Sum(static part => part.Events)} events of entities, last offset "
+                + string.Join(", ", group.Parts.Select(static part => part.LastOffset)),
+        }),
+    ]);
+
+    private static Task<BackupManifest> VerifyAsync(string file, ParseResult parsed) =>
+        ProgressBar.RunAsync(parsed, "verifying", async report =>
+        {
+            await using var archive = File.OpenRead(file);
+            return await BackupClient.VerifyAsync(ProgressStream.Of(archive, report));
+        });
+
+    /// <summary>Downloads a backup, and starts again if the connection breaks, as it does when that server fails.</summary>
+    private static async Task<BackupManifest> BackUpAsync(ServerOptions options, ParseResult parsed, string file, string query)
+    {
+        var urls = options.UrlsOf(parsed);
+        for (var attempt = 1; ; attempt++, urls = [.. urls.Skip(1), urls[0]])
+        {
+            using var servers = new FailoverHttpClient(urls, IdleTimeout);
+            try
+            {
+                return await ProgressBar.RunAsync(parsed, "connecting", report =>
+                    ArchiveWriter.WriteFileAsync(file, archive => DownloadAsync(servers, query, archive, report)));
+            }
+            catch (BrokenDownloadException broken) when (attempt < MaxBackupAttempts)
+            {
+                await parsed.Error().WriteLineAsync($"{broken.Message}; starting again");
+            }
+        }
+    }
+
+    private static async Task<BackupManifest> DownloadAsync(
+        FailoverHttpClient servers, string query, ArchiveWriter archive, Action<ProgressReport> report)
+    {
+        using var response = await servers.SendAsync(HttpMethod.Post, $"/backup{query}");
+        await RequireSuccessAsync(response, CancellationToken.None);
+        using var idle = new CancellationTokenSource(IdleTimeout);
+        var isWriting = false;
+        try
+        {
+            return await new ArchiveReader(await response.Content.ReadAsStreamAsync()) { OnRecord = CopyAsync }
+                .VerifyAsync(idle.Token);
+        }
+        catch (Exception failure) when (!isWriting && failure is (IOException or InvalidDataException or OperationCanceledException))
+        {
+            var reason = failure is OperationCanceledException ? $"no data for {IdleTimeout.TotalSeconds} s" : failure.Message;
+            throw new BrokenDownloadException($"the download from {response.RequestMessage!.RequestUri} failed: {reason}", failure);
+        }
+
+        async ValueTask CopyAsync(ArchiveReader reader)
+        {
+            if (reader.Kind == RecordKind.Progress)
+            {
+                var progress = ArchiveFormat.Read<BackupProgress>(reader.Payload);
+                report(new(progress.Fraction, $"{reader.Bytes >> 20} MiB, {progress.Activity}"));
+            }
+
+            isWriting = true;
+            await archive.WriteAsync(reader.Kind, reader.Payload, CancellationToken.None);
+            isWriting = false;
+            idle.CancelAfter(IdleTimeout);
+        }
+    }
+
+    /// <summary>Sends the manifest and then the archive, and returns what the server restored.</summary>
+    private static async Task<BackupManifest> SendAsync(Uri url, BackupManifest manifest, Stream archive, Action<ProgressReport>? report)
+    {
+        using var client = ServerClient.Create(Timeout.InfiniteTimeSpan);
+        using var idle = new CancellationTokenSource(RestoreIdleTimeout);
+        using var content = new RestoreContent(manifest, ProgressStream.Of(archive, progress =>
+        {
+            idle.CancelAfter(RestoreIdleTimeout);
+            report?.Invoke(progress);
+        }));
+        HttpResponseMessage response;
+        try
+        {
+            response = await client.PostAsync(url, content, idle.Token);
+        }
+        catch (Exception failure) when (report is not null && failure is (HttpRequestException or OperationCanceledException))
+        {
+            throw new HttpRequestException(
+                $"{url}: {failure.GetBaseException().Message} The restore may be incomplete: keep clients away, and run it again",
+                failure);
+        }
+
+        using (response)
+        {
+            await RequireSuccessAsync(response, idle.Token);
+            return ArchiveFormat.Read<BackupManifest>(await response.Content.ReadAsByteArrayAsync(idle.Token));
+        }
+    }
+
+    private static async Task RequireSuccessAsync(HttpResponseMessage response, CancellationToken cancellationToken)
+    {
+        if (!response.IsSuccessStatusCode)
+        {
+            var body = await response.Content.ReadAsStringAsync(cancellationToken);
+            using var json = response.Content.Headers.ContentType?.MediaType == "application/json" ? JsonDocument.Parse(body) : null;
+            var reason = json?.RootElement is { ValueKind: JsonValueKind.Object } root && root.TryGetProperty("error", out var error)
+                ? error.ToString()
+                : body;
+            throw new HttpRequestException($"{response.RequestMessage!.RequestUri} returned {(int)response.StatusCode}: {reason}");
+        }
+    }
+
+    private sealed class BrokenDownloadException(string message, Exception cause) : HttpRequestException(message, cause);
+
+    private sealed class RestoreContent(BackupManifest manifest, Stream archive) : HttpContent
+    {
+        protected override async Task SerializeToStreamAsync(
+            Stream stream, System.Net.TransportContext? context, CancellationToken cancellationToken)
+        {
+            await new ArchiveWriter(stream).WriteAsync(RecordKind.Manifest, ArchiveFormat.Write(manifest), cancellationToken);
+            await archive.CopyToAsync(stream, cancellationToken);
+        }
+
+        protected override Task SerializeToStreamAsync(Stream stream, System.Net.TransportContext? context) =>
+            SerializeToStreamAsync(stream, context, CancellationToken.None);
+
+        protected override bool TryComputeLength(out long length)
+        {
+            length = 0;
+            return false;
+        }
+    }
+}

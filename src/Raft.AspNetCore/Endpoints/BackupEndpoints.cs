@@ -1,0 +1,98 @@
+using System.Globalization;
+using Microsoft.AspNetCore.Http.Features;
+using Raft.Actors.Protocol;
+using Raft.AspNetCore.Requests;
+using Raft.Backups;
+
+namespace Raft.AspNetCore.Endpoints;
+
+/// <summary>
+/// The endpoints of all groups together: <c>POST /backup</c> downloads an archive, and <c>POST /restore</c> restores one. Each
+/// is a single request that any server can serve, so both work through a load balancer.
+/// </summary>
+internal sealed class BackupEndpoints(BackupClient client, EndpointSettings settings)
+{
+    public static void Map(IEndpointRouteBuilder routes, Func<HttpContext, BackupEndpoints> resolve)
+    {
+        var operated = routes.WithRequiredRole(Role.Operate, Role.Operate);
+        operated.MapPost("/backup", context => resolve(context).WriteAsync(context));
+        operated.MapPost("/restore", context => resolve(context).RestoreAsync(context));
+    }
+
+    private static RequestTarget Allow(HttpContext context, params ReadOnlySpan<string> parameters)
+    {
+        var target = context.Features.GetRequired<RequestTargetFeature>().Target;
+        target.AllowOnly(parameters);
+        return target;
+    }
+
+    private static RequestRefusedException Refused(string reason) => new(StatusCodes.Status400BadRequest, reason);
+
+    private static RestoreOptions RestoreOptionsOf(RequestTarget target) => new()
+    {
+        Groups = target.Parameter("groups")?.Split(',') ?? [],
+        Partition = target.Parameter("partition") is not { } text ? null
+            : int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var id) ? id
+            : throw Refused("the parameter 'partition' must name a partition, such as 7"),
+        IsDryRun = target.Parameter("dry-run") is not null,
+    };
+
+    private async Task WriteAsync(HttpContext context)
+    {
+        var options = new BackupOptions { Groups = Allow(context, "groups").Parameter("groups")?.Split(',') ?? [] };
+        context.Response.ContentType = "application/octet-stream";
+        context.Response.Headers.CacheControl = "no-store";
+        context.Features.Get<IHttpResponseBodyFeature>()?.DisableBuffering();
+
+        // A later failure is the archive's last record. It also propagates, so that the web server logs it and cuts the
+        // response short; otherwise a client such as curl would report success.
+        try
+        {
+            await client.WriteAsync(context.Response.Body, options, context.RequestAborted);
+        }
+        catch (BackupException failure) when (!context.Response.HasStarted)
+        {
+            throw Refused(failure.Message);
+        }
+    }
+
+    /// <summary>
+    /// Restores the archive in the body. It is preceded by an archive that has only its manifest, which the client can know only
+    /// by having verified the whole file.
+    /// </summary>
+    private async Task RestoreAsync(HttpContext context)
+    {
+        var options = RestoreOptionsOf(Allow(context, "groups", "partition", "dry-run"));
+        context.Features.Get<RequestMemory>()?.Reserve(settings.ReadAheadBytes);
+        if (context.Features.Get<IHttpMaxRequestBodySizeFeature>() is { IsReadOnly: false } limit)
+        {
+            limit.MaxRequestBodySize = null;
+        }
+
+        var (body, aborted) = (context.Request.Body, context.RequestAborted);
+        (int Status, object Body) response;
+        try
+        {
+            var head = new ArchiveReader(body);
+            var manifest = await head.ReadAsync(aborted) == RecordKind.Manifest
+                ? ArchiveFormat.Read<BackupManifest>(head.Payload)
+                : throw new InvalidDataException("the archive must be preceded by its manifest; use 'raftctl restore'");
+            response = (StatusCodes.Status200OK, await client.RestoreAsync(manifest, body, options, aborted));
+        }
+        catch (InvalidDataException invalid)
+        {
+            response = (StatusCodes.Status400BadRequest, new ErrorBody(invalid.Message, JsonResponse.Text(Outcome.NotDone)));
+        }
+        catch (BackupException failure)
+        {
+            var status = failure.Outcome == Outcome.NotDone
+                ? StatusCodes.Status409Conflict
+                : StatusCodes.Status500InternalServerError;
+            response = (status, new ErrorBody(failure.Message, JsonResponse.Text(failure.Outcome)));
+        }
+
+        // HttpClient reads no response before it has sent the whole request, so it would see only a closed connection.
+        await body.CopyToAsync(Stream.Null, aborted);
+        await JsonResponse.WriteAsync(context, response.Status, response.Body);
+    }
+}

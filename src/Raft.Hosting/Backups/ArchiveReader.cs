@@ -1,0 +1,129 @@
+using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
+using Raft.Actors.Serialization;
+
+namespace Raft.Backups;
+
+/// <summary>
+/// Reads the records of an archive in order, and verifies each before returning it. Methods throw
+/// <see cref="InvalidDataException"/> if the archive is truncated or damaged. See <see cref="ArchiveFormat"/>.
+/// </summary>
+internal sealed class ArchiveReader(Stream input)
+{
+    private byte[] _buffer = new byte[64 * 1024];
+    private uint _checksum;
+    private int _part;
+
+    /// <summary>The number of bytes read so far.</summary>
+    public long Bytes { get; private set; }
+
+    public RecordKind Kind { get; private set; }
+
+    /// <summary>The current record's payload, which is valid until the next record is read.</summary>
+    public ReadOnlyMemory<byte> Payload { get; private set; }
+
+    /// <summary>Called after each record has been read.</summary>
+    public Func<ArchiveReader, ValueTask>? OnRecord { get; init; }
+
+    /// <summary>Reads the whole archive, and returns its manifest.</summary>
+    /// <exception cref="BackupException">The archive ends with the reason why its backup failed.</exception>
+    public async Task<BackupManifest> VerifyAsync(CancellationToken cancellationToken)
+    {
+        while (Kind != RecordKind.Manifest)
+        {
+            await ReadAsync(cancellationToken).ConfigureAwait(false);
+        }
+
+        return await input.ReadAsync(new byte[1], cancellationToken).ConfigureAwait(false) == 0
+            ? ArchiveFormat.Read<BackupManifest>(Payload)
+            : throw new InvalidDataException($"the archive ends at byte {Bytes}, but is followed by other data");
+    }
+
+    /// <summary>Skips to a later part, and enumerates its blocks. Each is valid until the next one is requested.</summary>
+    public async IAsyncEnumerable<ReadOnlyMemory<byte>> BlocksOfAsync(
+        BackupPart part, [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        while (_part < part.Number && Kind != RecordKind.Manifest)
+        {
+            await ReadAsync(cancellationToken).ConfigureAwait(false);
+        }
+
+        if (_part != part.Number || Kind != RecordKind.Part)
+        {
+            throw new InvalidDataException($"the archive does not have part {part.Number} where its manifest lists it");
+        }
+
+        while (await ReadAsync(cancellationToken).ConfigureAwait(false) is not (RecordKind.Part or RecordKind.Manifest))
+        {
+            if (Kind == RecordKind.Block)
+            {
+                yield return Payload;
+            }
+        }
+    }
+
+    /// <summary>Reads the next record, and returns its kind.</summary>
+    public async ValueTask<RecordKind> ReadAsync(CancellationToken cancellationToken)
+    {
+        if (Bytes == 0)
+        {
+            CheckMagic((await FillAsync(ArchiveFormat.Magic.Length, cancellationToken).ConfigureAwait(false)).Span);
+        }
+
+        var start = Bytes;
+        var prefix = await FillAsync(ArchiveFormat.PrefixBytes, cancellationToken).ConfigureAwait(false);
+        var (kind, length) = ((RecordKind)prefix.Span[0], BinaryPrimitives.ReadInt32LittleEndian(prefix.Span[1..]));
+        if (length is < 0 or > ArchiveFormat.MaxPayloadBytes)
+        {
+            throw Damaged(start);
+        }
+
+        _checksum = Crc32C.Continue(_checksum, prefix.Span);
+        var rest = await FillAsync(length + sizeof(uint), cancellationToken).ConfigureAwait(false);
+        _checksum = Crc32C.Continue(_checksum, rest.Span[..length]);
+        if (_checksum != BinaryPrimitives.ReadUInt32LittleEndian(rest.Span[length..]) || !Enum.IsDefined(kind))
+        {
+            throw Damaged(start);
+        }
+
+        (Kind, Payload) = (kind, rest[..length]);
+        _part += kind == RecordKind.Part ? 1 : 0;
+        if (kind == RecordKind.Failure)
+        {
+            throw new BackupException(ArchiveFormat.Read<string>(Payload));
+        }
+
+        await (OnRecord?.Invoke(this) ?? ValueTask.CompletedTask).ConfigureAwait(false);
+        return kind;
+    }
+
+    private static InvalidDataException Damaged(long offset) =>
+        new($"the archive is damaged in the record at byte {offset}; use another copy or another backup");
+
+    private static void CheckMagic(ReadOnlySpan<byte> start)
+    {
+        if (!start.SequenceEqual(ArchiveFormat.Magic))
+        {
+            throw new InvalidDataException(
+                start[..^1].SequenceEqual(ArchiveFormat.Magic[..^1])
+                    ? $"the archive has format version {start[^1]}; this version of RaftAkka reads {ArchiveFormat.Magic[^1]}"
+                : start.StartsWith("RAFTSNAP"u8) ? "this is an exported snapshot, not a backup archive; use 'raftctl snapshot'"
+                : $"this is not a backup archive: it starts with {Convert.ToHexString(start)}");
+        }
+    }
+
+    private async ValueTask<ReadOnlyMemory<byte>> FillAsync(int count, CancellationToken cancellationToken)
+    {
+        if (_buffer.Length < count)
+        {
+            _buffer = new byte[Math.Max(count, 2 * _buffer.Length)];
+        }
+
+        var bytes = _buffer.AsMemory(0, count);
+        var read = await input.ReadAtLeastAsync(bytes, count, throwOnEndOfStream: false, cancellationToken).ConfigureAwait(false);
+        Bytes += read;
+        return read == count
+            ? bytes
+            : throw new InvalidDataException($"the archive is truncated: it ends at byte {Bytes}, before its manifest");
+    }
+}

@@ -1,0 +1,208 @@
+using Raft.Actors.Client;
+
+namespace Raft.Backups;
+
+/// <summary>
+/// Backs up and restores everything that a cluster holds, while it runs: groups, dictionaries, locks, entities and partitioned
+/// state (docs/operations/backup.md). Inject it, or use <c>RaftRuntime.Backups</c>, in a server or a client. Thread-safe.
+/// </summary>
+/// <example><code>await backups.WriteAsync("/backups/monday.raftbackup");</code></example>
+public sealed class BackupClient
+{
+    private readonly ImmutableArray<GroupBackup> _groups;
+
+    // Entities come last. A restore locks them first, so the application finds them unavailable until everything is restored.
+    internal BackupClient(IEnumerable<GroupBackup> groups) =>
+        _groups = [.. groups.OrderBy(static group => group.Kind == BackupGroupKind.Entities)];
+
+    internal ImmutableArray<GroupBackup> Groups => _groups;
+
+    /// <summary>Reads a whole archive and verifies its checksums. It needs no cluster.</summary>
+    /// <param name="archive">The stream, positioned at the start of the archive.</param>
+    /// <param name="cancellationToken">Cancels the read.</param>
+    /// <returns>The archive's contents.</returns>
+    /// <exception cref="InvalidDataException">The archive is truncated or damaged, or has an unknown format.</exception>
+    public static async Task<BackupManifest> VerifyAsync(Stream archive, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(archive);
+        try
+        {
+            return await new ArchiveReader(archive).VerifyAsync(cancellationToken).ConfigureAwait(false);
+        }
+        catch (BackupException failed)
+        {
+            throw new InvalidDataException($"the archive is incomplete, because its backup failed: {failed.Message}", failed);
+        }
+    }
+
+    /// <summary>Writes a backup to a new file, which gets its name only when it is complete and durable.</summary>
+    /// <param name="path">The file's path. Its directory must exist, and the file must not.</param>
+    /// <param name="options">The options; null for the defaults.</param>
+    /// <param name="cancellationToken">Cancels the backup, leaving no file behind.</param>
+    /// <returns>The archive's contents.</returns>
+    /// <exception cref="BackupException">A group is unknown, stays unavailable, or keeps its own state on disk.</exception>
+    /// <exception cref="IOException">The file exists, or cannot be written.</exception>
+    public Task<BackupManifest> WriteAsync(
+        string path, BackupOptions? options = null, CancellationToken cancellationToken = default)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(path);
+        return ArchiveWriter.WriteFileAsync(path, archive => WriteAsync(archive, options ?? new(), cancellationToken));
+    }
+
+    /// <summary>
+    /// Writes a backup to a stream, such as an object store's. It contains every write that was acknowledged before the call.
+    /// Each group, hash slot and partition of entities is copied as of its own point in time during the call.
+    /// </summary>
+    /// <param name="archive">The stream, which need not be seekable. It must accept data at least once a minute.</param>
+    /// <param name="options">The options; null for the defaults.</param>
+    /// <param name="cancellationToken">Cancels the backup.</param>
+    /// <returns>The archive's contents. The stream has been flushed, and stays open.</returns>
+    /// <exception cref="BackupException">
+    /// A group is unknown, stays unavailable, or keeps its own state on disk. Discard what was written; it cannot be restored.
+    /// </exception>
+    public Task<BackupManifest> WriteAsync(
+        Stream archive, BackupOptions? options = null, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(archive);
+        return WriteAsync(new ArchiveWriter(archive), options ?? new(), cancellationToken);
+    }
+
+    /// <summary>
+    /// Verifies an archive, then replaces the state of the groups of the same names with it. <b>Their current state is lost.</b>
+    /// Entities must be empty. Keep clients away until the call returns, and repeat it after an interruption.
+    /// </summary>
+    /// <param name="archive">A seekable stream, positioned at the start of the archive. It is read twice.</param>
+    /// <param name="options">The options; null for the defaults.</param>
+    /// <param name="cancellationToken">Interrupts the restore.</param>
+    /// <returns>The groups and parts that were restored, or that a dry run would restore.</returns>
+    /// <exception cref="ArgumentException">The stream is not seekable.</exception>
+    /// <exception cref="InvalidDataException">The archive is truncated or damaged. Nothing has changed.</exception>
+    /// <exception cref="BackupException">
+    /// The cluster does not fit the archive, or failed. <see cref="BackupException.Outcome"/> tells whether anything has changed.
+    /// </exception>
+    public async Task<BackupManifest> RestoreAsync(
+        Stream archive, RestoreOptions? options = null, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(archive);
+        var start = archive.CanSeek
+            ? archive.Position
+            : throw new ArgumentException("The archive is verified first, so it must be seekable; copy it to a file.", nameof(archive));
+        var manifest = await VerifyAsync(archive, cancellationToken).ConfigureAwait(false);
+        archive.Position = start;
+        return await RestoreAsync(manifest, archive, options ?? new(), cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>Restores an archive that the caller has verified, in one pass. A dry run does not read it.</summary>
+    internal async Task<BackupManifest> RestoreAsync(
+        BackupManifest manifest, Stream archive, RestoreOptions options, CancellationToken cancellationToken)
+    {
+        var run = new RestoreRun(manifest.Id, options, cancellationToken);
+        var plans = await PlanAsync(manifest, run).ConfigureAwait(false);
+        if (!options.IsDryRun)
+        {
+            var (current, total) = (string.Empty, (double)manifest.Groups.Sum(static group => group.Bytes));
+            var reader = new ArchiveReader(archive) { OnRecord = ReportAsync };
+            if (await reader.ReadAsync(cancellationToken).ConfigureAwait(false) != RecordKind.Header
+                || ArchiveFormat.Read<Guid>(reader.Payload) != manifest.Id)
+            {
+                throw new InvalidDataException($"the archive is not that of backup {manifest.Id}");
+            }
+
+            foreach (var (group, plan) in plans)
+            {
+                await RunStepAsync(group, Outcome.Unknown, plan.BeginAsync).ConfigureAwait(false);
+            }
+
+            foreach (var (group, plan) in plans)
+            {
+                current = group.Name;
+                await RunStepAsync(group, Outcome.Unknown, () => plan.RunAsync(reader)).ConfigureAwait(false);
+            }
+
+            ValueTask ReportAsync(ArchiveReader read)
+            {
+                options.Progress?.Report(new BackupProgress(current, read.Bytes, Math.Min(1, read.Bytes / total)));
+                return ValueTask.CompletedTask;
+            }
+        }
+
+        return manifest with { Groups = [.. plans.Select(static one => one.Group with { Parts = one.Plan.Parts })] };
+    }
+
+    /// <summary>Returns the groups that a backup with these options includes.</summary>
+    /// <exception cref="BackupException">The options name an unknown group.</exception>
+    internal ImmutableArray<GroupBackup> Select(BackupOptions options) =>
+        Select(_groups, static group => group.Name, options, "cluster");
+
+    internal async Task<BackupManifest> WriteAsync(
+        ArchiveWriter archive, BackupOptions options, CancellationToken cancellationToken)
+    {
+        var groups = Select(options);
+        var manifest = new BackupManifest(Guid.NewGuid(), DateTimeOffset.UtcNow, default, []);
+        var run = new BackupRun(archive, options, groups.Length, cancellationToken);
+        await archive.WriteAsync(RecordKind.Header, ArchiveFormat.Write(manifest.Id), cancellationToken).ConfigureAwait(false);
+        try
+        {
+            foreach (var group in groups)
+            {
+                manifest = manifest with { Groups = manifest.Groups.Add(await run.WriteAsync(group).ConfigureAwait(false)) };
+            }
+        }
+        catch (BackupException failure)
+        {
+            await archive.WriteAsync(RecordKind.Failure, ArchiveFormat.Write(failure.Message), cancellationToken)
+                .ConfigureAwait(false);
+            throw;
+        }
+
+        manifest = manifest with { CompletedAt = DateTimeOffset.UtcNow };
+        await archive.WriteAsync(RecordKind.Manifest, ArchiveFormat.Write(manifest), cancellationToken).ConfigureAwait(false);
+        return manifest;
+    }
+
+    private static ImmutableArray<T> Select<T>(ImmutableArray<T> all, Func<T, string> nameOf, BackupOptions options, string owner) =>
+        options.Groups.Except(all.Select(nameOf)).FirstOrDefault() is { } unknown
+            ? throw new BackupException($"the {owner} has no group '{unknown}', only {string.Join(", ", all.Select(nameOf))}")
+            : all.IsEmpty ? throw new BackupException($"the {owner} has no groups")
+            : all.RemoveAll(group => options.Groups.Count > 0 && !options.Groups.Contains(nameOf(group)));
+
+    private static async Task RunStepAsync(BackupGroup group, Outcome outcome, Func<Task> step)
+    {
+        try
+        {
+            await step().ConfigureAwait(false);
+        }
+        catch (Exception failure) when (failure is BackupException or RaftRequestException or InvalidDataException)
+        {
+            var consequence = outcome == Outcome.NotDone
+                ? "Nothing was changed"
+                : "The restore is incomplete: keep clients away, and run it again";
+            throw new BackupException(
+                $"failed to restore group '{group.Name}': {failure.Message.TrimEnd('.')}. {consequence}", outcome, failure);
+        }
+    }
+
+    private async Task<List<(BackupGroup Group, RestorePlan Plan)>> PlanAsync(BackupManifest manifest, RestoreRun run)
+    {
+        if (run.Options is { Partition: { } partition, Groups.Count: not 1 })
+        {
+            throw new BackupException($"to restore only partition {partition}, name its group and no other");
+        }
+
+        var plans = new List<(BackupGroup, RestorePlan)>();
+        foreach (var group in Select(manifest.Groups, static group => group.Name, run.Options, "backup"))
+        {
+            await RunStepAsync(group, Outcome.NotDone, async () =>
+            {
+                var target = _groups.FirstOrDefault(candidate => candidate.Name == group.Name) ?? throw new BackupException(
+                    $"the cluster has only the groups {string.Join(", ", _groups.Select(static one => one.Name))}. Add it, or "
+                    + "name the groups to restore");
+                plans.Add((group, target.Kind == group.Kind && !group.Parts.IsEmpty
+                    ? await target.PlanRestoreAsync(group.Parts, run).ConfigureAwait(false)
+                    : throw new BackupException($"its kind is {group.Kind} in the backup, but {target.Kind} in the cluster")));
+            }).ConfigureAwait(false);
+        }
+
+        return plans;
+    }
+}

@@ -1,0 +1,57 @@
+using System.Text.Json.Serialization;
+
+namespace Raft.Backups;
+
+/// <summary>The contents of a backup archive (docs/operations/backup.md).</summary>
+/// <param name="Id">The backup's unique ID.</param>
+/// <param name="StartedAt">When the backup began. It contains every write that was acknowledged before.</param>
+/// <param name="CompletedAt">When the backup ended. It contains no write that began later.</param>
+/// <param name="Groups">The groups, in the order of the archive.</param>
+public sealed record BackupManifest(
+    Guid Id, DateTimeOffset StartedAt, DateTimeOffset CompletedAt, ImmutableArray<BackupGroup> Groups);
+
+/// <summary>One group in a backup.</summary>
+/// <param name="Name">The group's name.</param>
+/// <param name="Kind">How the group stores its state.</param>
+/// <param name="Parts">The group's state, in the order of the archive.</param>
+public sealed record BackupGroup(string Name, BackupGroupKind Kind, ImmutableArray<BackupPart> Parts)
+{
+    /// <summary>The size of the group's state in the archive, in bytes.</summary>
+    [JsonIgnore]
+    public long Bytes => Parts.Sum(static part => part.Bytes);
+}
+
+/// <summary>How a group in a backup stores its state. It can be restored only into a group of the same kind.</summary>
+[JsonConverter(typeof(JsonStringEnumConverter<BackupGroupKind>))]
+public enum BackupGroupKind
+{
+    /// <summary>One state machine in memory, such as your own, dictionaries or locks. It has one part.</summary>
+    Unpartitioned,
+
+    /// <summary>One state machine in memory per hash slot. It has one part per slot.</summary>
+    Partitioned,
+
+    /// <summary>The events and snapshots of persistent actors. It has one part, or one per partition.</summary>
+    Entities,
+}
+
+/// <summary>A point-in-time copy of a group, of a hash slot, or of a partition of entities.</summary>
+/// <param name="Number">The part's number in the archive.</param>
+/// <param name="Index">The index of the last log entry that the copy includes.</param>
+/// <param name="Version">The state machine version that a group needs to restore the part.</param>
+/// <param name="Bytes">The part's size, in bytes.</param>
+/// <param name="Checksum">The CRC-32C of the part.</param>
+public sealed record BackupPart(int Number, long Index, int Version, long Bytes, uint Checksum)
+{
+    /// <summary>The hash slot, or the first slot of a partition of entities; null in an unpartitioned group.</summary>
+    public int? Slot { get; init; }
+
+    /// <summary>The number of events; null unless the part holds entities.</summary>
+    public long? Events { get; init; }
+
+    /// <summary>
+    /// The last offset that had been assigned to an event; null unless the part holds entities. A projection that is beyond it
+    /// must be rebuilt after a restore.
+    /// </summary>
+    public long? LastOffset { get; init; }
+}

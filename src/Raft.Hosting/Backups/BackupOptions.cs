@@ -1,0 +1,49 @@
+namespace Raft.Backups;
+
+/// <summary>The options of a backup or a restore.</summary>
+public record BackupOptions
+{
+    /// <summary>The names of the groups to include. The default, empty, includes all.</summary>
+    public IReadOnlyList<string> Groups { get; init; } = [];
+
+    /// <summary>How long to retry while a group has no leader or a slot is moving; 2 minutes by default.</summary>
+    public TimeSpan RetryTimeout { get; init; } = TimeSpan.FromMinutes(2);
+
+    /// <summary>Receives progress reports; null by default.</summary>
+    public IProgress<BackupProgress>? Progress { get; init; }
+}
+
+/// <summary>The options of a restore.</summary>
+public sealed record RestoreOptions : BackupOptions
+{
+    /// <summary>
+    /// The ID of the only partition to restore, in the current map of the only group in <see cref="BackupOptions.Groups"/>. The
+    /// default, null, restores all.
+    /// </summary>
+    public int? Partition { get; init; }
+
+    /// <summary>Whether to only check that the restore can begin, and change nothing; false by default.</summary>
+    public bool IsDryRun { get; init; }
+}
+
+/// <summary>The progress of a backup or a restore.</summary>
+/// <param name="Activity">The current group, and what it is waiting for, if anything.</param>
+/// <param name="Bytes">The number of bytes of the archive that have been written or read.</param>
+/// <param name="Fraction">
+/// The completed share, from 0 to 1. A backup does not know its size in advance, and counts groups and partitions.
+/// </param>
+public sealed record BackupProgress(string Activity, long Bytes, double Fraction);
+
+/// <summary>The exception that is thrown when a backup or a restore fails because of the cluster, not the archive.</summary>
+/// <param name="message">The cause and the remedy.</param>
+/// <param name="outcome">Whether the cluster's state has changed.</param>
+/// <param name="cause">The underlying exception, if any.</param>
+public sealed class BackupException(string message, Outcome outcome = Outcome.NotDone, Exception? cause = null)
+    : Exception(message, cause)
+{
+    /// <summary>
+    /// <see cref="Outcome.NotDone"/> if nothing has changed; <see cref="Outcome.Unknown"/> if a restore is incomplete and must
+    /// be repeated.
+    /// </summary>
+    public Outcome Outcome => outcome;
+}

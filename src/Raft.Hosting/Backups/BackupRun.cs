@@ -1,0 +1,101 @@
+using System.Diagnostics;
+using Raft.Actors.Client;
+using Raft.Actors.Serialization;
+using Raft.Actors.Snapshots;
+
+namespace Raft.Backups;
+
+/// <summary>One backup in progress: writes its parts, reports its progress, and retries failed exports.</summary>
+internal sealed class BackupRun(ArchiveWriter archive, BackupOptions options, int groups, CancellationToken cancellationToken)
+{
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan ReportInterval = TimeSpan.FromMilliseconds(250);
+
+    private readonly byte[] _prefix = new byte[SnapshotFrames.PrefixBytes];
+    private readonly List<BackupPart> _parts = [];
+    private (int Position, string Name) _group = (-1, string.Empty);
+    private int _lastNumber;
+    private long _reportedAt;
+
+    public CancellationToken CancellationToken => cancellationToken;
+
+    /// <summary>The part that is being written, with the size and checksum of its blocks so far.</summary>
+    public BackupPart Current { get; private set; } = new(0, 0, 0, 0, 0);
+
+    /// <summary>The share of the current group that has been written, from 0 to 1.</summary>
+    public double Fraction { get; set; }
+
+    /// <summary>Writes one group.</summary>
+    public async Task<BackupGroup> WriteAsync(GroupBackup group)
+    {
+        (_group, Fraction) = ((_group.Position + 1, group.Name), 0);
+        _parts.Clear();
+        await ReportAsync(group.Name).ConfigureAwait(false);
+        await group.WriteAsync(this).ConfigureAwait(false);
+        return new BackupGroup(group.Name, group.Kind, [.. _parts]);
+    }
+
+    /// <summary>Begins a part, and abandons the previous one unless it was completed.</summary>
+    public ValueTask BeginPartAsync(StateExport export, int? slot)
+    {
+        Current = new BackupPart(++_lastNumber, export.Index, export.Version, 0, 0) { Slot = slot };
+        return archive.WriteAsync(RecordKind.Part, default, cancellationToken);
+    }
+
+    public async ValueTask WriteBlockAsync(ReadOnlyMemory<byte> block)
+    {
+        // A part's size and checksum are those of its blocks as a restore uploads them, which must be declared in advance.
+        SnapshotFrames.WritePrefix(_prefix, SnapshotSection.StateMachine, block.Length);
+        Current = Current with
+        {
+            Bytes = Current.Bytes + _prefix.Length + block.Length,
+            Checksum = Crc32C.Continue(Crc32C.Continue(Current.Checksum, _prefix), block.Span),
+        };
+        await archive.WriteAsync(RecordKind.Block, block, cancellationToken).ConfigureAwait(false);
+        if (Stopwatch.GetElapsedTime(_reportedAt) >= ReportInterval)
+        {
+            await ReportAsync(_group.Name).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Adds a part to the manifest.</summary>
+    public void Complete(BackupPart part) => _parts.Add(part);
+
+    /// <summary>Repeats an attempt until it succeeds, or has failed for the retry timeout without completing a part.</summary>
+    /// <param name="attempt">Receives the number of earlier attempts, and throws <see cref="RaftRequestException"/>.</param>
+    /// <exception cref="BackupException">The attempts have failed.</exception>
+    public async Task RetryAsync(Func<int, Task> attempt)
+    {
+        var (failingSince, parts) = (0L, -1);
+        for (var attempts = 0; ; attempts++)
+        {
+            try
+            {
+                await attempt(attempts).ConfigureAwait(false);
+                return;
+            }
+            catch (RaftRequestException failure)
+            {
+                (failingSince, parts) = (parts == _parts.Count ? failingSince : Stopwatch.GetTimestamp(), _parts.Count);
+                if (failure.IsPermanent || Stopwatch.GetElapsedTime(failingSince) >= options.RetryTimeout)
+                {
+                    throw new BackupException(
+                        $"failed to back up group '{_group.Name}': {failure.Message}. To leave a group out, name the others "
+                        + "(docs/operations/backup.md)",
+                        cause: failure);
+                }
+
+                await ReportAsync($"{_group.Name}: {failure.Message}").ConfigureAwait(false);
+                await Task.Delay(RetryDelay, cancellationToken).ConfigureAwait(false);
+            }
+        }
+    }
+
+    private ValueTask ReportAsync(string activity)
+    {
+        _reportedAt = Stopwatch.GetTimestamp();
+        var progress = new BackupProgress(activity, archive.Bytes, (_group.Position + Fraction) / groups);
+        options.Progress?.Report(progress);
+        return archive.WriteAsync(RecordKind.Progress, ArchiveFormat.Write(progress), cancellationToken);
+    }
+}

@@ -1,0 +1,124 @@
+using Raft.Actors.Client;
+using Raft.Partitions;
+using Raft.Partitions.Messages;
+using Raft.Partitions.Model;
+using Raft.Partitions.State;
+
+namespace Raft.Backups;
+
+/// <summary>
+/// Backs up and restores a partitioned group with in-memory state, as one part per hash slot. The map is not backed up, so a
+/// restore may go to any servers and any number of partitions.
+/// </summary>
+/// <remarks>
+/// A slot is taken only from a partition that serves it in an up-to-date view. Such a view has all of the slot's acknowledged
+/// writes, so splits and merges need not pause: a slot that was moving is read later, from its owner then.
+/// </remarks>
+internal sealed class PartitionedBackup(ActorSystem system, string name, Func<PartitionClient> client)
+    : GroupBackup(name, BackupGroupKind.Partitioned)
+{
+    // Replicas hold an upload in memory until it completes, so large partitions are restored in several.
+    private const long MaxUploadBytes = 16 * 1024 * 1024;
+
+    public override Task WriteAsync(BackupRun run)
+    {
+        var missing = new SortedSet<int>(Enumerable.Range(0, Slots.Count));
+        return run.RetryAsync(async attempt =>
+        {
+            var map = await client().GetMapAsync(run.CancellationToken).ConfigureAwait(false);
+            foreach (var slots in missing.Where(slot => slot < map.Owners.Length).GroupBy(slot => map.Owners[slot]).ToList())
+            {
+                if (map.Find(slots.Key) is { IsBootstrapped: true })
+                {
+                    using var partition = client().Connect(map, slots.Key);
+                    var export = await StateExport
+                        .OpenAsync(system, partition.Client, SlotImage.Select(slots), attempt, run.CancellationToken)
+                        .ConfigureAwait(false);
+                    await WriteSlotsAsync(export, run, missing).ConfigureAwait(false);
+                }
+            }
+
+            if (missing.Count > 0)
+            {
+                throw new RaftRequestException(new SnapshotNotFound(
+                    $"{missing.Count} slots, such as {missing.Min}, are moving or not yet served; see 'raftctl partitions'"));
+            }
+        });
+    }
+
+    public override async Task<RestorePlan> PlanRestoreAsync(ImmutableArray<BackupPart> parts, RestoreRun run)
+    {
+        (var map, parts) = await run.SelectAsync(client(), parts).ConfigureAwait(false);
+        if (IsMoving(map))
+        {
+            throw new BackupException("a split or merge is under way. Wait for its end, or run 'raftctl partitions cancel'");
+        }
+
+        // A server of version 0.1.0 cannot restore slots, and holds the map's version down.
+        await PartUpload.RequireVersionAsync(client().MapGroup, MapRules.CancellationVersion, run).ConfigureAwait(false);
+        foreach (var owned in parts.GroupBy(part => OwnerOf(part, map)))
+        {
+            using var partition = client().Connect(map, owned.Key);
+            await PartUpload.RequireVersionAsync(partition.Client, owned.Max(static part => part.Version), run)
+                .ConfigureAwait(false);
+        }
+
+        return new(parts, archive => RestoreAsync(map, parts, archive, run));
+    }
+
+    private static int OwnerOf(BackupPart part, PartitionMap map) => map.Owners[part.Slot!.Value];
+
+    private static bool IsMoving(PartitionMap map) => map.Reshaping is not null || map.Move is not null
+        || map.Partitions.Any(partition => partition.UnfinishedMove is not null && map.Owners.Contains(partition.Id));
+
+    private static async Task WriteSlotsAsync(StateExport export, BackupRun run, SortedSet<int> missing)
+    {
+        var (hasSlot, followsMarker) = (false, false);
+        await foreach (var block in export.BlocksAsync(run.CancellationToken).ConfigureAwait(false))
+        {
+            var head = followsMarker ? default((int Slot, long? Index)?) : SlotImage.Read(block.Span);
+            followsMarker = head is { Index: null };
+            if (head is { Index: not null, Slot: var slot })
+            {
+                CompleteSlot();
+                await run.BeginPartAsync(export, slot).ConfigureAwait(false);
+                hasSlot = true;
+            }
+
+            await run.WriteBlockAsync(block).ConfigureAwait(false);
+        }
+
+        CompleteSlot();
+
+        void CompleteSlot()
+        {
+            if (hasSlot && missing.Remove(run.Current.Slot!.Value))
+            {
+                run.Complete(run.Current);
+                run.Fraction = 1 - ((double)missing.Count / Slots.Count);
+            }
+        }
+    }
+
+    private async Task RestoreAsync(PartitionMap map, ImmutableArray<BackupPart> parts, ArchiveReader archive, RestoreRun run)
+    {
+        for (var next = 0; next < parts.Length;)
+        {
+            var (first, owner, bytes) = (next, OwnerOf(parts[next], map), parts[next].Bytes);
+            while (++next < parts.Length && OwnerOf(parts[next], map) == owner && bytes + parts[next].Bytes <= MaxUploadBytes)
+            {
+                bytes += parts[next].Bytes;
+            }
+
+            using var partition = client().Connect(map, owner);
+            await PartUpload.SendAsync(partition.Client, parts[first..next], archive, run).ConfigureAwait(false);
+        }
+
+        // A partition ignores slots that it no longer holds. No slot can move away and back without a new partition ID.
+        var after = await client().GetMapAsync(run.CancellationToken).ConfigureAwait(false);
+        if (IsMoving(after) || after.LastId != map.LastId || !after.Owners.SequenceEqual(map.Owners))
+        {
+            throw new BackupException("slots moved during the restore, and may have kept their earlier state");
+        }
+    }
+}

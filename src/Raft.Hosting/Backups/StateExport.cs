@@ -1,0 +1,125 @@
+using System.Runtime.CompilerServices;
+using System.Security.Cryptography;
+using Raft.Actors;
+using Raft.Actors.Client;
+using Raft.Actors.Node;
+using Raft.Actors.Serialization;
+using Raft.Actors.Snapshots;
+
+namespace Raft.Backups;
+
+/// <summary>
+/// The client's side of an export: reads one replica's view of a Raft group's state, which includes every write that was
+/// acknowledged before it was opened. Failures are thrown as <see cref="RaftRequestException"/>.
+/// </summary>
+internal sealed class StateExport(IActorRef server, long id, ExportChunk first)
+{
+    private const int LocalAttempts = 10;
+    private static readonly TimeSpan LocalRetryDelay = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan OpenTimeout = TimeSpan.FromSeconds(5);
+
+    // A state machine may serialize its whole state for the first block.
+    private static readonly TimeSpan ChunkTimeout = TimeSpan.FromSeconds(30);
+
+    /// <inheritdoc cref="ExportChunk.Index" />
+    public long Index => first.Index;
+
+    /// <inheritdoc cref="ExportChunk.Version" />
+    public int Version => first.Version;
+
+    /// <summary>Opens an export on the first replica that can serve it: this process's own, the leader, then the others.</summary>
+    /// <param name="system">The client's actor system.</param>
+    /// <param name="client">The Raft group's client.</param>
+    /// <param name="selection">See <see cref="OpenExport.Selection"/>.</param>
+    /// <param name="attempt">The number of earlier attempts. Each begins with another replica.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
+    public static async Task<StateExport> OpenAsync(
+        ActorSystem system, RaftClient client, ReadOnlyMemory<byte> selection, int attempt, CancellationToken cancellationToken)
+    {
+        var verified = await client.RequestAsync<LeaderVerified>(new VerifyLeader(), null, cancellationToken)
+            .ConfigureAwait(false);
+        var leader = await client.RequestAsync<LeaderInfo>(new GetLeader(), null, cancellationToken).ConfigureAwait(false);
+        var members = await client.RequestAsync<ConfigurationInfo>(new GetConfiguration(), null, cancellationToken)
+            .ConfigureAwait(false);
+        var (group, extension) = (client.Settings.Group, RaftExtension.Get(system));
+        var local = extension.Servers.Find(started => started.Settings.Group == group)
+            ?? extension.DynamicServers.GetValueOrDefault(group);
+        var replicas = members.Configuration.Servers
+            .OrderBy(replica => (replica.Id != local?.Settings.ServerId, replica.Id != leader.LeaderId))
+            .ToList();
+        var failures = new List<(ServerId Server, RaftFailure Failure)>();
+        foreach (var replica in replicas.Select((_, position) => replicas[(attempt + position) % replicas.Count]))
+        {
+            var isLocal = replica.Id == local?.Settings.ServerId;
+            var actor = isLocal
+                ? local!.Actor
+                : ((ExtendedActorSystem)system).Provider.ResolveActorRef($"{replica.Address}/user/{RaftSupervisor.NameOf(group)}");
+            var open = new OpenExport(NewId(), members.Configuration.Identity, verified, selection);
+            var response = await AskAsync(actor, open, OpenTimeout, cancellationToken).ConfigureAwait(false);
+
+            // A follower learns the commit index a moment after the leader, and reading locally spares the network.
+            for (var i = 1; i < LocalAttempts && isLocal && response is Unavailable; i++)
+            {
+                await Task.Delay(LocalRetryDelay, cancellationToken).ConfigureAwait(false);
+                response = await AskAsync(actor, open, OpenTimeout, cancellationToken).ConfigureAwait(false);
+            }
+
+            if (response is ExportChunk opened)
+            {
+                return new StateExport(actor, open.Export, opened);
+            }
+
+            failures.Add((replica.Id, (RaftFailure)response));
+        }
+
+        var reasons = string.Join("; ", failures.GroupBy(static failed => failed.Failure.Message).Select(
+            static same => $"{string.Join(", ", same.Select(static failed => failed.Server))}: {same.Key}"));
+        throw new RaftRequestException(failures is [_, ..] && failures.TrueForAll(static failed => failed.Failure.IsPermanent)
+            ? new InvalidRequest(reasons)
+            : new SnapshotNotFound($"no replica of '{group}' can serve a backup ({reasons})"));
+    }
+
+    /// <summary>Enumerates the state machine's blocks. Each is valid until the next one is requested.</summary>
+    public async IAsyncEnumerable<ReadOnlyMemory<byte>> BlocksAsync([EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        var (frames, offset, checksum) = (new FrameReader(), 0L, 0u);
+        for (var next = ReadAsync(offset, cancellationToken); next is not null;)
+        {
+            var response = await next.ConfigureAwait(false);
+            var chunk = response as ExportChunk ?? throw new RaftRequestException((RaftFailure)response);
+            var bytes = chunk.Bytes;
+            (offset, checksum) = (offset + bytes.Length, Crc32C.Continue(checksum, bytes.Span));
+            if (checksum != chunk.Checksum)
+            {
+                throw new RaftRequestException(new SnapshotNotFound($"the chunk before byte {offset} was damaged in transit"));
+            }
+
+            next = chunk.IsLast ? null : ReadAsync(offset, cancellationToken);
+            while (frames.TryRead(ref bytes, out var block))
+            {
+                yield return block;
+            }
+        }
+    }
+
+    private static long NewId() => BitConverter.ToInt64(RandomNumberGenerator.GetBytes(sizeof(long))) & long.MaxValue;
+
+    private static async Task<IRaftReply> AskAsync(
+        IActorRef actor, IRaftRequest request, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        try
+        {
+            var response = await actor.Ask<object>(request, timeout, cancellationToken).ConfigureAwait(false);
+            return response is ExportChunk or RaftFailure
+                ? (IRaftReply)response
+                : new SnapshotNotFound($"the server sent the unexpected response {response}");
+        }
+        catch (AskTimeoutException)
+        {
+            return new SnapshotNotFound($"the server did not respond within {timeout.TotalSeconds:0} s");
+        }
+    }
+
+    private Task<IRaftReply> ReadAsync(long offset, CancellationToken cancellationToken) =>
+        AskAsync(server, new ReadExport(id, offset), ChunkTimeout, cancellationToken);
+}

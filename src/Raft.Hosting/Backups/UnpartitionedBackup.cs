@@ -1,0 +1,41 @@
+using Raft.Actors;
+using Raft.Actors.Client;
+
+namespace Raft.Backups;
+
+/// <summary>Backs up and restores an unpartitioned group with in-memory state, as one part: its snapshot.</summary>
+internal sealed class UnpartitionedBackup(ActorSystem system, string name, Func<RaftClient> client)
+    : GroupBackup(name, BackupGroupKind.Unpartitioned)
+{
+    /// <summary>Creates the backup of a group that has a server in this process, but no client.</summary>
+    public static UnpartitionedBackup Of(StartedServer server)
+    {
+        var (system, group) = (server.System, server.Settings.Group);
+        var settings = new RaftClientSettings
+        {
+            Group = group,
+            Contacts = [((ExtendedActorSystem)system).Provider.DefaultAddress.ToString()],
+        };
+        var client = new Lazy<RaftClient>(() => RaftClient.Start(system, settings, $"backup-client-{Guid.NewGuid():N}"));
+        return new(system, group, () => client.Value);
+    }
+
+    public override Task WriteAsync(BackupRun run) => run.RetryAsync(async attempt =>
+    {
+        var export = await StateExport.OpenAsync(system, client(), default, attempt, run.CancellationToken).ConfigureAwait(false);
+        await run.BeginPartAsync(export, slot: null).ConfigureAwait(false);
+        await foreach (var block in export.BlocksAsync(run.CancellationToken).ConfigureAwait(false))
+        {
+            await run.WriteBlockAsync(block).ConfigureAwait(false);
+        }
+
+        run.Complete(run.Current);
+    });
+
+    public override async Task<RestorePlan> PlanRestoreAsync(ImmutableArray<BackupPart> parts, RestoreRun run)
+    {
+        RequireNoPartition(run);
+        await PartUpload.RequireVersionAsync(client(), parts.Max(static part => part.Version), run).ConfigureAwait(false);
+        return new(parts, archive => PartUpload.SendAsync(client(), parts, archive, run));
+    }
+}

@@ -1,0 +1,146 @@
+using Raft.Actors.StateMachine;
+using Raft.Partitions.Messages;
+
+namespace Raft.Partitions.State;
+
+/// <summary>Backs up and restores single slots, in the format of <see cref="SlotImage"/>.</summary>
+internal sealed partial class PartitionMachine : IBackupSource
+{
+    // The slots that the current log entry has restored from a backup, with their indexes there. Null between entries.
+    private List<(int Number, long Index)>? _imported;
+
+    // A frozen slot is omitted, because the target of its move may already have acknowledged newer writes. A slot without state
+    // is included, because restoring it must erase later writes, and raise its fencing tokens.
+    public IStateMachineSnapshot TakeBackup(ReadOnlyMemory<byte> selection, long index)
+    {
+        var backup = new Backup();
+        try
+        {
+            foreach (var number in SlotImage.Selected(selection).Where(Serves))
+            {
+                var slot = _slots[number]!;
+                backup.Views.Add((number, index + slot.IndexOffset, (slot.Machine ?? _blank).TakeSnapshot()));
+            }
+
+            return backup;
+        }
+        catch
+        {
+            backup.Dispose();
+            throw;
+        }
+    }
+
+    public IStateMachineRestore BeginRestore() => new RestoreOrImport(this);
+
+    public void OnImported(long timestamp) =>
+        _imported?.ForEach(slot => (_slots[slot.Number]!.Machine as IRestoreObserver)?.OnImported(timestamp));
+
+    public void OnRestored(long index)
+    {
+        Feeds?.Signals.Restored(index);
+        foreach (var (number, backupIndex) in _imported ?? [])
+        {
+            // The slot's index continues above the backup's, so that versions in the restored state are never issued again.
+            var offset = Math.Max(_slots[number]!.IndexOffset, backupIndex - index);
+            _slots[number] = _slots[number]! with { IndexOffset = offset, LastIndex = index + offset };
+        }
+
+        foreach (var slot in _imported?.Select(one => _slots[one.Number]) ?? _slots)
+        {
+            slot?.OnRestored(index);
+        }
+
+        _imported = null;
+    }
+
+    private sealed class Backup : IStateMachineSnapshot
+    {
+        public List<(int Number, long Index, IStateMachineSnapshot View)> Views { get; } = [];
+
+        public IEnumerable<ReadOnlyMemory<byte>> Blocks()
+        {
+            foreach (var (number, index, view) in Views)
+            {
+                yield return SlotImage.Head(number, index);
+                foreach (var block in view.Blocks())
+                {
+                    yield return SlotImage.Marker(number);
+                    yield return block;
+                }
+            }
+        }
+
+        public void Dispose() => Views.ForEach(static slot => slot.View.Dispose());
+    }
+
+    /// <summary>Distinguishes the partition's own snapshot, which begins with JSON, from slots of a backup.</summary>
+    private sealed class RestoreOrImport(PartitionMachine machine) : IStateMachineRestore
+    {
+        private IStateMachineRestore? _restore;
+
+        private IStateMachineRestore Begun => _restore ?? throw new InvalidDataException("the snapshot is empty");
+
+        public void Add(ReadOnlyMemory<byte> block) =>
+            (_restore ??= SlotEnvelope.SlotOf(block.Span) is null ? new Restore(machine) : new Import(machine)).Add(block);
+
+        public void Check() => Begun.Check();
+
+        public void Complete() => Begun.Complete();
+
+        public void Dispose() => _restore?.Dispose();
+    }
+
+    /// <summary>
+    /// Replaces the state of the slots in a backup, and keeps all others. A slot keeps its state machine instance, which may
+    /// preserve something across the import, as locks do their holders. Slots that have moved away meanwhile are ignored; the
+    /// client detects the move in the map.
+    /// </summary>
+    private sealed class Import(PartitionMachine machine) : IStateMachineRestore
+    {
+        private readonly List<(int Number, long Index, IStateMachine Machine, IStateMachineRestore Restore)> _images = [];
+        private bool _followsMarker;
+
+        public void Add(ReadOnlyMemory<byte> block)
+        {
+            if (_followsMarker)
+            {
+                _followsMarker = false;
+                _images[^1].Restore.Add(block);
+                return;
+            }
+
+            var (number, index) = SlotImage.Read(block.Span);
+            var previous = _images.Count == 0 ? -1 : _images[^1].Number;
+            if (index is null ? number != previous : _images.Exists(image => image.Number == number))
+            {
+                throw new InvalidDataException($"the backup has an unexpected block of slot {number}");
+            }
+
+            _followsMarker = index is null;
+            if (index is not null)
+            {
+                var target = machine._slots[number]?.Machine ?? machine._factory();
+                _images.Add((number, index.Value, target, target.BeginRestore()));
+            }
+        }
+
+        public void Check() => _images.ForEach(static image => image.Restore.Check());
+
+        public void Complete()
+        {
+            machine._imported = [];
+            foreach (var (number, index, target, restore) in _images)
+            {
+                if (machine._slots[number] is { } held)
+                {
+                    restore.Complete();
+                    machine._slots[number] = held with { Machine = target };
+                    machine._imported.Add((number, index));
+                }
+            }
+        }
+
+        public void Dispose() => _images.ForEach(static image => image.Restore.Dispose());
+    }
+}

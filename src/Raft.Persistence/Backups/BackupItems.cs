@@ -1,0 +1,87 @@
+using Raft.Actors.StateMachine;
+using Raft.Persistence.Messages;
+using Raft.Persistence.Store;
+
+namespace Raft.Persistence.Backups;
+
+/// <summary>
+/// A backup of the entities: the encoded commands that restore them. A command continues in the next block if its block has the
+/// maximum size.
+/// </summary>
+internal sealed class BackupItems(EventView view) : IStateMachineSnapshot
+{
+    public const int CommandBytes = 256 * 1024;
+
+    /// <summary>Returns the commands that restore the rows, without a backup ID. They depend only on the rows.</summary>
+    public static IEnumerable<RestoreItems> CommandsOf(IEventRows rows)
+    {
+        var none = new RestoreItems(Guid.Empty, 0, [], [], [], -1);
+        var events = rows.Events(null, 0).Select(static found => found.Row).OfType<EventRow>()
+            .Select(row => new StoredEvent(row.Position, rows.NameOf(row.Entity), row.Writer, row.Data));
+
+        // Restoring an entity's events also restores its highest sequence number, unless an import left that number above the
+        // last event's. Such entities need an extra item.
+        var raised = rows.Heads(0).Where(head => head.Highest > head.DeletedTo && rows.Stretch(head, head.Highest - 1) is []);
+        var parts = from head in rows.Heads(0)
+                    where head.Revision > 0
+                    from snapshot in rows.Snapshots(head.Id, 0, long.MaxValue)
+                    from part in Enumerable.Range(0, snapshot.Header.Parts)
+                    select new SaveSnapshotPart(head.Name, Guid.Empty, 0, snapshot.Header, part, rows.Part(snapshot.Stamp, part));
+        var commands = Entities(rows.Heads(0), static head => head.DeletedTo)
+            .Concat(events.InBatches(CommandBytes, static stored => stored.Size).Select(batch => none with { Events = batch }))
+            .Concat(Entities(raised, static head => head.Highest))
+            .Concat(parts.InBatches(CommandBytes, SizeOf).Select(batch => none with { Parts = batch }))
+            .Append(none with { EndPosition = rows.Totals.LastPosition });
+        var after = 0L;
+        foreach (var command in commands)
+        {
+            yield return command with { After = after };
+            after += command.Count;
+        }
+
+        IEnumerable<RestoreItems> Entities(IEnumerable<EntityHead> heads, Func<EntityHead, long> highest) => heads
+            .Select(head => new RestoredEntity(head.Name, head.DeletedTo, highest(head)))
+            .InBatches(CommandBytes, static entity => 128 + EntityLimits.SizeOf(entity.Entity))
+            .Select(batch => none with { Entities = batch });
+    }
+
+    /// <summary>Decodes the commands in a backup's blocks. Each is independent of the blocks' buffers.</summary>
+    public static async IAsyncEnumerable<RestoreItems> ReadAsync(IAsyncEnumerable<ReadOnlyMemory<byte>> blocks)
+    {
+        byte[] command = [];
+        await foreach (var block in blocks.ConfigureAwait(false))
+        {
+            command = [.. command, .. block.Span];
+            if (block.Length < IStateMachineSnapshot.MaxBlockBytes)
+            {
+                yield return (RestoreItems)EntityCodec.DecodeCommand(command);
+                command = [];
+            }
+        }
+    }
+
+    public IEnumerable<ReadOnlyMemory<byte>> Blocks()
+    {
+        const int MaxBytes = IStateMachineSnapshot.MaxBlockBytes;
+        if (view.Rows.Totals.IsRestoring)
+        {
+            throw new InvalidOperationException("a restore of the entities is unfinished; run it again");
+        }
+
+        foreach (var command in CommandsOf(view.Rows))
+        {
+            ReadOnlyMemory<byte> bytes = EntityCodec.Encode(command);
+            for (; bytes.Length >= MaxBytes; bytes = bytes[MaxBytes..])
+            {
+                yield return bytes[..MaxBytes];
+            }
+
+            yield return bytes;
+        }
+    }
+
+    public void Dispose() => view.Dispose();
+
+    private static int SizeOf(SaveSnapshotPart part) =>
+        128 + EntityLimits.SizeOf(part.Entity) + EntityLimits.SizeOf(part.Header.Manifest) + part.Bytes.Length;
+}

@@ -1,0 +1,124 @@
+using Akka.Actor;
+using Raft.Actors.Client;
+using Raft.Actors.Protocol;
+using Raft.Backups;
+using Raft.Persistence.Client;
+
+namespace Raft.Persistence.Backups;
+
+/// <summary>Backs up and restores the entities, as one part per group or partition.</summary>
+/// <param name="system">The actor system of the clients.</param>
+/// <param name="client">The client of an unpartitioned group.</param>
+/// <param name="groups">The entities' groups.</param>
+internal sealed class EntityGroupBackup(ActorSystem system, RaftClient client, EntityGroups groups)
+    : GroupBackup(groups.Settings.Group, BackupGroupKind.Entities)
+{
+    // Entities have only one kind of backup, but an empty selection would ask for an ordinary snapshot.
+    private static readonly byte[] Everything = [1];
+
+    public override async Task WriteAsync(BackupRun run)
+    {
+        foreach (var group in groups.All)
+        {
+            run.Fraction = (double)groups.All.IndexOf(group) / groups.All.Length;
+            await run.RetryAsync(attempt => WritePartAsync(group.Slots?.First, attempt, run)).ConfigureAwait(false);
+        }
+    }
+
+    public override async Task<RestorePlan> PlanRestoreAsync(ImmutableArray<BackupPart> parts, RestoreRun run)
+    {
+        if (!parts.Select(static part => part.Slot).SequenceEqual(groups.All.Select(static group => group.Slots?.First)))
+        {
+            throw new BackupException($"the backup has {parts.Length} parts, which do not match the group's partitions");
+        }
+
+        if (groups.Partitions is { } partitions)
+        {
+            (_, parts) = await run.SelectAsync(partitions, parts).ConfigureAwait(false);
+        }
+        else
+        {
+            RequireNoPartition(run);
+        }
+
+        var restores = parts
+            .Select(part => groups.All.First(group => group.Slots?.First == part.Slot))
+            .Select(group => new EntityRestore(group, run.Backup, run.CancellationToken) { Timeout = run.Options.RetryTimeout })
+            .ToList();
+        await TranslateAsync(CheckAsync()).ConfigureAwait(false);
+        return new RestorePlan(parts, archive => TranslateAsync(RestoreAsync(archive)))
+        {
+            BeginAsync = () => TranslateAsync(Task.WhenAll(restores.Select(static restore => restore.BeginAsync()))),
+        };
+
+        async Task CheckAsync()
+        {
+            // Entities are restored last, so the application may be running again. Rolling the other groups back once more would
+            // lose its writes.
+            if ((await Task.WhenAll(restores.Select(static restore => restore.CheckAsync())).ConfigureAwait(false))
+                .All(static progress => progress.IsComplete))
+            {
+                throw new BackupException(
+                    "it has already been restored completely from this backup. To restore other groups again, name them");
+            }
+        }
+
+        async Task RestoreAsync(ArchiveReader archive)
+        {
+            foreach (var (part, restore) in parts.Zip(restores))
+            {
+                await restore.RunAsync(BackupItems.ReadAsync(archive.BlocksOfAsync(part, run.CancellationToken)))
+                    .ConfigureAwait(false);
+            }
+        }
+    }
+
+    private static async Task TranslateAsync(Task step)
+    {
+        try
+        {
+            await step.ConfigureAwait(false);
+        }
+        catch (RaftPersistenceException failure)
+        {
+            throw new BackupException(failure.Message, cause: failure);
+        }
+    }
+
+    private async Task WritePartAsync(int? slot, int attempt, BackupRun run)
+    {
+        using var partition = await ConnectAsync(slot, run.CancellationToken).ConfigureAwait(false);
+        var export = await StateExport.OpenAsync(system, partition?.Client ?? client, Everything, attempt, run.CancellationToken)
+            .ConfigureAwait(false);
+        await run.BeginPartAsync(export, slot).ConfigureAwait(false);
+        var (events, lastOffset) = (0L, 0L);
+        await foreach (var items in BackupItems.ReadAsync(WriteBlocksAsync()).ConfigureAwait(false))
+        {
+            (events, lastOffset) = (events + items.Events.Length, items.EndPosition);
+        }
+
+        run.Complete(run.Current with { Events = events, LastOffset = lastOffset });
+
+        async IAsyncEnumerable<ReadOnlyMemory<byte>> WriteBlocksAsync()
+        {
+            await foreach (var block in export.BlocksAsync(run.CancellationToken).ConfigureAwait(false))
+            {
+                await run.WriteBlockAsync(block).ConfigureAwait(false);
+                yield return block;
+            }
+        }
+    }
+
+    private async Task<Partitions.PartitionClient.Connection?> ConnectAsync(int? slot, CancellationToken cancellationToken)
+    {
+        if (slot is null)
+        {
+            return null;
+        }
+
+        var map = await groups.Partitions!.GetMapAsync(cancellationToken).ConfigureAwait(false);
+        return !map.Owners.IsEmpty && map.Find(map.Owners[slot.Value]) is { IsBootstrapped: true } owner
+            ? groups.Partitions.Connect(map, owner.Id)
+            : throw new RaftRequestException(new SnapshotNotFound($"the partition of slot {slot} has not been bootstrapped"));
+    }
+}
