@@ -61,7 +61,7 @@ internal sealed partial class StateMachineActor
         {
             view = open.Selection.IsEmpty
                 ? _stateMachine.TakeSnapshot()
-                : ((IBackupSource)_stateMachine).TakeBackup(open.Selection, _lastApplied);
+                : ((IBackupSource)_stateMachine).TakeBackup(open.Selection, _lastApplied, _sessions.Time);
         }
         catch (Exception exception)
         {

@@ -93,6 +93,7 @@ internal sealed partial class StateMachineActor
             if (response is SnapshotRestored restored && restored.Index == entry.Index
                 && _stateMachine is IRestoreObserver observer)
             {
+                (_stateMachine as IBackupSource)?.OnImportedAt(_sessions.Time);
                 observer.OnImported(entry.Timestamp);
                 observer.OnRestored(entry.Index);
             }

@@ -45,6 +45,7 @@ internal static class SnapshotUpload
 
         var (window, isAccepted) = (new UploadWindow(ChunksInFlight), true);
         StrongBox<TResponse>? failure = null;
+        var shortfall = string.Empty;
         for (var offset = 0L; offset < bytes && isAccepted;)
         {
             // Allocate a new array for each chunk, because the group's log keeps a reference to it.
@@ -59,16 +60,26 @@ internal static class SnapshotUpload
             ? await send(new CompleteRestore(begun.RestoreId)).ConfigureAwait(false)
             : failure is not null
                 ? failure.Value!
-                : throw new RaftRequestException(
-                    new RestoreRefused("the group did not store a chunk of the snapshot", Outcome.NotDone));
+                : throw new RaftRequestException(new RestoreRefused(shortfall, Outcome.NotDone));
 
         async Task<bool> SendBlockAsync(RestoreBlock block)
         {
+            if (failure is not null)
+            {
+                return false;
+            }
+
             var blockResponse = await send(block).ConfigureAwait(false);
             if (getReply(blockResponse) is RestoreBlockAccepted accepted)
             {
                 // The accepted offset may be beyond this chunk if another client is uploading the same snapshot.
-                return accepted.Offset >= block.Offset + block.Bytes.Length;
+                var end = block.Offset + block.Bytes.Length;
+                if (accepted.Offset < end)
+                {
+                    shortfall = $"the group has the snapshot only up to byte {accepted.Offset}, not up to {end}";
+                }
+
+                return accepted.Offset >= end;
             }
 
             failure = new(blockResponse);

@@ -31,6 +31,9 @@ internal sealed partial class RaftNode
             case ReadSnapshot read:
                 _exports.Read(read);
                 break;
+            case OpenExport when _state.Settings.Kind != Settings.GroupKind.Ordinary:
+                _outbox.Reply(new InvalidRequest("the group is partitioned; declare it with its partitions in every process"));
+                break;
             case OpenExport open when open.Group != _state.Identity.Group:
                 _outbox.Reply(new Unavailable($"it belongs to group {_state.Identity.Group}, not to {open.Group}"));
                 break;

@@ -14,6 +14,9 @@ internal sealed class StateExporter(IStateMachineSnapshot view, ExportChunk firs
 {
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromMinutes(1);
 
+    // A state machine may scan much data and yield little. Send a partial chunk after this time, or the client would time out.
+    private static readonly TimeSpan MaxFillTime = TimeSpan.FromSeconds(1);
+
     private IEnumerator<ReadOnlyMemory<byte>>? _frames;
     private ReadOnlyMemory<byte> _remainder;
     private IRaftReply _next = first;
@@ -74,7 +77,9 @@ internal sealed class StateExporter(IStateMachineSnapshot view, ExportChunk firs
     {
         _frames ??= SnapshotFrames.Write([], [], view.Blocks()).GetEnumerator();
         var (bytes, length, isLast) = (GC.AllocateUninitializedArray<byte>(chunkBytes), 0, false);
-        while (length < bytes.Length && !isLast)
+        var clock = Context.System.Scheduler;
+        var dueAt = clock.HighResMonotonicClock + MaxFillTime;
+        while (length < bytes.Length && !isLast && (length == 0 || clock.HighResMonotonicClock < dueAt))
         {
             if (_remainder.IsEmpty)
             {

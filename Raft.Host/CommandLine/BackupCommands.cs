@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Net;
 using System.Text;
 using System.Text.Json;
 using Raft.Backups;
@@ -8,7 +9,10 @@ namespace Raft.Host.CommandLine;
 /// <summary>The commands <c>backup</c>, <c>backup verify</c> and <c>restore</c>, for all groups of a cluster together.</summary>
 internal static class BackupCommands
 {
-    private const int MaxBackupAttempts = 3;
+    private const int MaxBackupAttempts = 4;
+
+    // A load balancer needs some seconds to notice that a server has failed.
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(2);
 
     // A server sends a record at least every minute, even while it waits for a group.
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromMinutes(2);
@@ -93,12 +97,17 @@ internal static class BackupCommands
                 return await ProgressBar.RunAsync(parsed, "connecting", report =>
                     ArchiveWriter.WriteFileAsync(file, archive => DownloadAsync(servers, query, archive, report)));
             }
-            catch (BrokenDownloadException broken) when (attempt < MaxBackupAttempts)
+            catch (HttpRequestException failure) when (attempt < MaxBackupAttempts && IsServerFailure(failure))
             {
-                await parsed.Error().WriteLineAsync($"{broken.Message}; starting again");
+                await parsed.Error().WriteLineAsync($"{OneLine.Of(failure.Message)}; starting again");
+                await Task.Delay(attempt * RetryDelay);
             }
         }
     }
+
+    private static bool IsServerFailure(HttpRequestException failure) => failure is BrokenDownloadException
+        or { InnerException: IOException }
+        or { StatusCode: HttpStatusCode.BadGateway or HttpStatusCode.ServiceUnavailable or HttpStatusCode.GatewayTimeout };
 
     private static async Task<BackupManifest> DownloadAsync(
         FailoverHttpClient servers, string query, ArchiveWriter archive, Action<ProgressReport> report)
@@ -171,7 +180,8 @@ internal static class BackupCommands
             var reason = json?.RootElement is { ValueKind: JsonValueKind.Object } root && root.TryGetProperty("error", out var error)
                 ? error.ToString()
                 : body;
-            throw new HttpRequestException($"{response.RequestMessage!.RequestUri} returned {(int)response.StatusCode}: {reason}");
+            throw new HttpRequestException(
+                $"{response.RequestMessage!.RequestUri} returned {(int)response.StatusCode}: {reason}", null, response.StatusCode);
         }
     }
 
@@ -180,13 +190,13 @@ internal static class BackupCommands
     private sealed class RestoreContent(BackupManifest manifest, Stream archive) : HttpContent
     {
         protected override async Task SerializeToStreamAsync(
-            Stream stream, System.Net.TransportContext? context, CancellationToken cancellationToken)
+            Stream stream, TransportContext? context, CancellationToken cancellationToken)
         {
             await new ArchiveWriter(stream).WriteAsync(RecordKind.Manifest, ArchiveFormat.Write(manifest), cancellationToken);
             await archive.CopyToAsync(stream, cancellationToken);
         }
 
-        protected override Task SerializeToStreamAsync(Stream stream, System.Net.TransportContext? context) =>
+        protected override Task SerializeToStreamAsync(Stream stream, TransportContext? context) =>
             SerializeToStreamAsync(stream, context, CancellationToken.None);
 
         protected override bool TryComputeLength(out long length)

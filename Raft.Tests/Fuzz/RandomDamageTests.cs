@@ -135,7 +135,7 @@ public sealed class RandomDamageTests(ITestOutputHelper output)
         subjects.Add(await ExactAsync("entities' backup", backups.Path, static directory =>
         {
             using var backup = new BackupFile(Path.Combine(directory, "backup.db"));
-            return Task.FromResult(Digest(backup.Commands(0, 50_000).Select(static command => EntityCodec.Encode(command))));
+            return Task.FromResult(Digest(backup.Commands(50_000).Select(static command => EntityCodec.Encode(command))));
         }));
         return subjects;
 

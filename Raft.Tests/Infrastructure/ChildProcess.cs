@@ -55,6 +55,11 @@ public sealed class ChildProcess : IDisposable
             return 0;
         }
 
+        if (arguments is [Backups.DisasterDrillTests.Command, ..])
+        {
+            return Backups.DisasterDrillTests.RunServer();
+        }
+
         if (arguments is ["notes", ..])
         {
             return Partitions.PartitionKillTests.RunServer();

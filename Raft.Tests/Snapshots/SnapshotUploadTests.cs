@@ -66,7 +66,7 @@ public sealed class SnapshotUploadTests
 
         Assert.Equal(Outcome.NotDone, error.Outcome);
         Assert.Contains($"only up to byte {ChunkSize - 1}, not up to {ChunkSize}", error.Message, StringComparison.Ordinal);
-        Assert.Equal(2, _steps.Count);
+        Assert.DoesNotContain(_steps, static step => step is CompleteRestore);
     }
 
     [Fact]
@@ -82,7 +82,7 @@ public sealed class SnapshotUploadTests
     {
         using var content = new MemoryStream(_content);
         return await SnapshotUpload.SendAsync(
-            content,
+            content.ReadExactlyAsync,
             bytes ?? _content.Length,
             77,
             step =>

@@ -96,7 +96,7 @@ public sealed class EntityLog : IDurableStateMachine, IRestoreObserver, IBackupS
         return new OutgoingState(_store.TakeView(), StateMark.Of(_store.Totals).IsAtLeast(from) ? from : default);
     }
 
-    IStateMachineSnapshot IBackupSource.TakeBackup(ReadOnlyMemory<byte> selection, long index) =>
+    IStateMachineSnapshot IBackupSource.TakeBackup(ReadOnlyMemory<byte> selection, long index, long logTime) =>
         new BackupItems(_store.TakeView());
 
     /// <inheritdoc />

@@ -35,6 +35,7 @@ try
         ["longrun", .. var options] => await LongRunCommand.RunAsync(options),
         ["snapshot", .. var options] => await SnapshotCommand.RunAsync(options),
         ["entities", .. var options] => await EntitiesCommand.RunAsync(options),
+        ["backup", .. var options] => await BackupCommand.RunAsync(options),
         ["millions", .. var options] => await MillionsCommand.RunAsync(options),
         ["partitions", .. var options] => await PartitionsCommand.RunAsync(options),
         ["partition-node", .. var settings] => await PartitionNode.RunAsync(settings),
@@ -85,6 +86,8 @@ static int Usage()
           entities  persistent actors on three RaftAkka servers versus Akka.Persistence.Sql with PostgreSQL: writes by 1, 64
                     and N entities, and their recovery [--entities N] [--events EACH] [--seconds S] [--warm-up S] [--rounds N]
                     [--beside leader|follower] [--hocon TEXT]
+          backup    a backup and a restore of entities versus copying the bytes, with memory and the writers' latency; needs 20 GB
+                    of disk [--size 2GiB] [--event 4KiB]
           millions  ten million events of a million entities: disk, memory, restart after a kill, catch-up of an empty server;
                     needs 14 GB of disk [--entities N] [--events EACH] [--hocon TEXT]
           partitions  versus Kommander, versus one group on a fast and a slow disk (needs cc), and failover after a kill

@@ -146,7 +146,7 @@ public sealed class EntityHashTests
             Apply(old, log, log.Count);
             old.Commit();
             using var backup = new BackupFile(old.File);
-            log = [.. backup.Commands(0, 50_000)];
+            log = [.. backup.Commands(50_000)];
         }
 
         Generate(250);

@@ -57,10 +57,9 @@ public sealed class EntityModelTests
         entities.CatchUp(old);
         old.Commit();
         using var backup = new BackupFile(old.File);
-        for (var progress = new RestoreProgress(0, false); !progress.IsComplete;)
+        foreach (var command in backup.Commands(random.Pick(300, 70_000)))
         {
-            var command = backup.Commands(progress.Items, random.Pick(300, 70_000)).First();
-            progress = (RestoreProgress)fresh.Apply(command);
+            var progress = (RestoreProgress)fresh.Apply(command);
             Assert.Equal(progress, fresh.Apply(command));
             Assert.IsType<NotAccepted>(fresh.Apply(command with { Backup = new Guid(1, 0, 0, new byte[8]) }));
             Assert.Equal(progress.IsComplete, fresh.Ask<EntityResult>(new ReadEntity("a")) is not NotAccepted);

@@ -131,7 +131,7 @@ public sealed class FormatUpgradeTests : IDisposable
 
         using (var backup = new BackupFile(_old["backup.db"]))
         {
-            Assert.Equal(5, backup.Commands(0, 1000).Sum(static command => command.Events.Length));
+            Assert.Equal(5, backup.Commands(1000).Sum(static command => command.Events.Length));
         }
 
         StateFiles.Flip(_old["backup.db"], "CREATE TABLE state"u8);

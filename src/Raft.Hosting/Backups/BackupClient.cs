@@ -176,6 +176,8 @@ public sealed class BackupClient
         {
             var consequence = outcome == Outcome.NotDone
                 ? "Nothing was changed"
+                : failure is RaftRequestException { IsPermanent: true } or RaftRequestException { Failure: RestoreRefused }
+                ? "The restore is incomplete: keep clients away, remove that cause, and run it again"
                 : "The restore is incomplete: keep clients away, and run it again";
             throw new BackupException(
                 $"failed to restore group '{group.Name}': {failure.Message.TrimEnd('.')}. {consequence}", outcome, failure);

@@ -1,5 +1,8 @@
+using System.Diagnostics;
 using System.Diagnostics.Metrics;
 using System.Globalization;
+using System.Security.Cryptography;
+using System.Text;
 using Akka.Event;
 using Raft.Actors.Health;
 using Raft.Actors.Telemetry;
@@ -11,10 +14,11 @@ namespace Raft.Backups;
 /// are the only record of earlier backups, so the schedule survives restarts and, with a shared directory, changes of leader.
 /// </summary>
 /// <param name="system">The servers' actor system.</param>
-/// <param name="server">This process's server of the first group.</param>
+/// <param name="servers">This process's servers of the groups that are backed up.</param>
 /// <param name="client">Writes the backups.</param>
 /// <param name="settings">The settings.</param>
-internal sealed class BackupSchedule(ActorSystem system, IActorRef server, BackupClient client, BackupSettings settings)
+internal sealed class BackupSchedule(
+    ActorSystem system, IReadOnlyList<IActorRef> servers, BackupClient client, BackupSettings settings)
 {
     private const string TimeFormat = "yyyyMMdd'T'HHmmss'Z'";
     private static readonly TimeSpan MaxPollInterval = TimeSpan.FromSeconds(2);
@@ -23,6 +27,8 @@ internal sealed class BackupSchedule(ActorSystem system, IActorRef server, Backu
 
     private readonly string _directory = Path.GetFullPath(settings.Directory);
     private readonly ILoggingAdapter _log = Logging.GetLogger(system, typeof(BackupSchedule));
+    private readonly List<GroupIdentity> _identities = [];
+    private readonly long _startedAt = Stopwatch.GetTimestamp();
     private volatile Observation _observed = new(IsLeader: false, Newest: null, Failure: null);
 
     private TimeSpan PollInterval => settings.Interval / 4 < MaxPollInterval ? settings.Interval / 4 : MaxPollInterval;
@@ -53,7 +59,7 @@ internal sealed class BackupSchedule(ActorSystem system, IActorRef server, Backu
     {
         { IsLeader: false } => null,
         { Failure: { } failure } => $"the last backup to {_directory} failed: {failure}",
-        { Newest: null } => $"{_directory} has no backup of this cluster yet",
+        { Newest: null } => $"{_directory} has no backup of this cluster yet; if it has others, the first waits an interval",
         { Newest: { } newest } when Age > 2 * settings.Interval => $"the newest backup in {_directory} is from {newest:u}",
         _ => null,
     };
@@ -92,19 +98,22 @@ internal sealed class BackupSchedule(ActorSystem system, IActorRef server, Backu
 
     private async Task PollAsync(DateTimeOffset failedAt, CancellationToken stopping)
     {
-        if (await GetStatusAsync(stopping).ConfigureAwait(false) is not { Identity.IsNone: false } status)
+        var status = await GetStatusAsync(servers[0], stopping).ConfigureAwait(false);
+        _observed = _observed with { IsLeader = status is null ? _observed.IsLeader : status.Role == RaftRole.Leader };
+        if (status is null || await GetSuffixAsync(stopping).ConfigureAwait(false) is not { } suffix)
         {
             return;
         }
 
-        // The name includes the group's identity, so an empty cluster that replaces a lost one never deletes its backups.
-        var suffix = $"-{status.Identity}{ArchiveFormat.Extension}";
-        _observed = _observed with { IsLeader = status.Role == RaftRole.Leader };
         Directory.CreateDirectory(_directory);
         var now = DateTimeOffset.UtcNow;
         var files = List(suffix, now + MaxClockSkew).ToList();
         _observed = _observed with { Newest = files.Max(static file => (DateTimeOffset?)file.Time) };
-        if (!_observed.IsLeader)
+
+        // A cluster that replaces a lost one is empty at first. Its backup must not become the newest before the restore.
+        var mayAwaitRestore = files.Count == 0 && Stopwatch.GetElapsedTime(_startedAt) < settings.Interval
+            && Directory.EnumerateFiles(_directory, $"*{ArchiveFormat.Extension}").Any();
+        if (!_observed.IsLeader || mayAwaitRestore)
         {
             return;
         }
@@ -120,6 +129,26 @@ internal sealed class BackupSchedule(ActorSystem system, IActorRef server, Backu
         }
     }
 
+    /// <summary>
+    /// Returns the end of this cluster's file names, or null while a group has not been bootstrapped. It depends on every group's
+    /// identity, so the backups of a group that was lost are never deleted in favour of its empty successor's.
+    /// </summary>
+    private async Task<string?> GetSuffixAsync(CancellationToken stopping)
+    {
+        while (_identities.Count < servers.Count)
+        {
+            if (await GetStatusAsync(servers[_identities.Count], stopping).ConfigureAwait(false) is not { Identity.IsNone: false } status)
+            {
+                return null;
+            }
+
+            _identities.Add(status.Identity);
+        }
+
+        var hash = SHA256.HashData(Encoding.ASCII.GetBytes(string.Concat(_identities.OrderBy(static identity => identity.Value))));
+        return $"-{Convert.ToHexStringLower(hash, 0, 8)}{ArchiveFormat.Extension}";
+    }
+
     private async Task WriteAsync(DateTimeOffset now, string suffix, CancellationToken stopping)
     {
         // Any partial file was left by a crash, or belongs to a former leader that is giving up.
@@ -129,7 +158,7 @@ internal sealed class BackupSchedule(ActorSystem system, IActorRef server, Backu
         var writing = client.WriteAsync(path, new BackupOptions { Groups = settings.Groups }, leading.Token);
         while (await Task.WhenAny(writing, Task.Delay(PollInterval, CancellationToken.None)).ConfigureAwait(false) != writing)
         {
-            if (await GetStatusAsync(CancellationToken.None).ConfigureAwait(false) is { Role: not RaftRole.Leader })
+            if (await GetStatusAsync(servers[0], CancellationToken.None).ConfigureAwait(false) is { Role: not RaftRole.Leader })
             {
                 _log.Info("Cancelled the scheduled backup {Path}, because this server no longer leads", path);
                 await leading.CancelAsync().ConfigureAwait(false);
@@ -167,7 +196,7 @@ internal sealed class BackupSchedule(ActorSystem system, IActorRef server, Backu
         }
     }
 
-    private async Task<RaftStatus?> GetStatusAsync(CancellationToken cancellationToken)
+    private static async Task<RaftStatus?> GetStatusAsync(IActorRef server, CancellationToken cancellationToken)
     {
         try
         {

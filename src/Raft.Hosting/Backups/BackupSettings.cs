@@ -10,8 +10,9 @@ internal sealed record BackupSettings(string Directory, TimeSpan Interval, int K
 
     /// <param name="config">The configuration, with this package's reference.conf as a fallback.</param>
     /// <param name="groups">The names of the process's groups.</param>
+    /// <returns>The settings; null if no directory is set.</returns>
     /// <exception cref="RaftConfigurationException">A setting is invalid.</exception>
-    public static BackupSettings Read(Config config, IReadOnlyList<string> groups)
+    public static BackupSettings? Read(Config config, IReadOnlyList<string> groups)
     {
         var raft = config.GetConfig("raft");
         var excluded = RaftSettingsReader.ReadString(raft, "backup.except-groups")
@@ -26,6 +27,6 @@ internal sealed record BackupSettings(string Directory, TimeSpan Interval, int K
         RaftSettings.Check(
             excluded.All(groups.Contains) && !settings.Groups.IsEmpty, $"{Path}.except-groups", string.Join(", ", excluded),
             $"name some, but not all, of the groups {string.Join(", ", groups)}");
-        return settings;
+        return settings.Directory.Length == 0 ? null : settings;
     }
 }

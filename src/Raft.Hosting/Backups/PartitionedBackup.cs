@@ -76,9 +76,9 @@ internal sealed class PartitionedBackup(ActorSystem system, string name, Func<Pa
         var (hasSlot, followsMarker) = (false, false);
         await foreach (var block in export.BlocksAsync(run.CancellationToken).ConfigureAwait(false))
         {
-            var head = followsMarker ? default((int Slot, long? Index)?) : SlotImage.Read(block.Span);
-            followsMarker = head is { Index: null };
-            if (head is { Index: not null, Slot: var slot })
+            var head = followsMarker ? default((int Slot, SlotClock? Clock)?) : SlotImage.Read(block.Span);
+            followsMarker = head is { Clock: null };
+            if (head is { Clock: not null, Slot: var slot })
             {
                 CompleteSlot();
                 await run.BeginPartAsync(export, slot).ConfigureAwait(false);

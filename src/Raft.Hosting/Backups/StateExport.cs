@@ -16,10 +16,12 @@ internal sealed class StateExport(IActorRef server, long id, ExportChunk first)
 {
     private const int LocalAttempts = 10;
     private static readonly TimeSpan LocalRetryDelay = TimeSpan.FromMilliseconds(20);
-    private static readonly TimeSpan OpenTimeout = TimeSpan.FromSeconds(5);
 
-    // A state machine may serialize its whole state for the first block.
-    private static readonly TimeSpan ChunkTimeout = TimeSpan.FromSeconds(30);
+    // A state machine may serialize its whole state when the view is taken, or for the first block.
+    private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(45);
+
+    // Another process is probed first, so that a dead one does not cost the whole response timeout.
+    private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(3);
 
     /// <inheritdoc cref="ExportChunk.Index" />
     public long Index => first.Index;
@@ -54,14 +56,22 @@ internal sealed class StateExport(IActorRef server, long id, ExportChunk first)
             var actor = isLocal
                 ? local!.Actor
                 : ((ExtendedActorSystem)system).Provider.ResolveActorRef($"{replica.Address}/user/{RaftSupervisor.NameOf(group)}");
+            var isRunning = isLocal
+                || await AskAsync(actor, new GetLeader(), ProbeTimeout, cancellationToken).ConfigureAwait(false) is LeaderInfo;
+            if (!isRunning)
+            {
+                failures.Add((replica.Id, new SnapshotNotFound("it is not running, or cannot be reached")));
+                continue;
+            }
+
             var open = new OpenExport(NewId(), members.Configuration.Identity, verified, selection);
-            var response = await AskAsync(actor, open, OpenTimeout, cancellationToken).ConfigureAwait(false);
+            var response = await AskAsync(actor, open, ResponseTimeout, cancellationToken).ConfigureAwait(false);
 
             // A follower learns the commit index a moment after the leader, and reading locally spares the network.
             for (var i = 1; i < LocalAttempts && isLocal && response is Unavailable; i++)
             {
                 await Task.Delay(LocalRetryDelay, cancellationToken).ConfigureAwait(false);
-                response = await AskAsync(actor, open, OpenTimeout, cancellationToken).ConfigureAwait(false);
+                response = await AskAsync(actor, open, ResponseTimeout, cancellationToken).ConfigureAwait(false);
             }
 
             if (response is ExportChunk opened)
@@ -110,7 +120,7 @@ internal sealed class StateExport(IActorRef server, long id, ExportChunk first)
         try
         {
             var response = await actor.Ask<object>(request, timeout, cancellationToken).ConfigureAwait(false);
-            return response is ExportChunk or RaftFailure
+            return response is ExportChunk or LeaderInfo or RaftFailure
                 ? (IRaftReply)response
                 : new SnapshotNotFound($"the server sent the unexpected response {response}");
         }
@@ -121,5 +131,5 @@ internal sealed class StateExport(IActorRef server, long id, ExportChunk first)
     }
 
     private Task<IRaftReply> ReadAsync(long offset, CancellationToken cancellationToken) =>
-        AskAsync(server, new ReadExport(id, offset), ChunkTimeout, cancellationToken);
+        AskAsync(server, new ReadExport(id, offset), ResponseTimeout, cancellationToken);
 }

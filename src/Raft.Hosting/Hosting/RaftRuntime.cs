@@ -50,9 +50,9 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
 
         Builder.Features.ForEach(feature => _services.Add(feature.Start(this)));
         Backups = new BackupClient(Builder.Groups.Select(BackupOf));
-        if (!IsClientOnly && settings.Backup is { Directory.Length: > 0 } schedule)
+        if (settings.Backup is { } schedule)
         {
-            new BackupSchedule(system, GetServer(Builder.Groups[0].Name), Backups, schedule).Start();
+            new BackupSchedule(system, [.. schedule.Groups.Select(GetServer)], Backups, schedule).Start();
         }
     }
 

@@ -77,7 +77,7 @@ internal sealed class RuntimeSettings
 
     public bool IsClientOnly { get; private set; }
 
-    /// <summary>The settings of scheduled backups; null for a temporary server, which must not touch real directories.</summary>
+    /// <summary>The settings of scheduled backups; null if this process writes none.</summary>
     public Backups.BackupSettings? Backup { get; private set; }
 
     /// <summary>The single server that replaces the configured ones; null in a real deployment.</summary>
@@ -191,8 +191,9 @@ internal sealed class RuntimeSettings
             ReadAddresses(group.Name);
         }
 
-        var backup = Backups.BackupSettings.Read(Config, [.. Builder.Groups.Select(static group => group.Name)]);
-        Backup = Builder.UsesTemporaryServer ? null : backup;
+        Backup = IsClientOnly || Builder.UsesTemporaryServer
+            ? null
+            : Backups.BackupSettings.Read(Config, [.. Builder.Groups.Select(static group => group.Name)]);
         _ = PayloadCodec.Of(Config);
         Config = Config.WithFallback(ListenSettings()).WithFallback(RaftRemoting.Defaults);
         RaftSettings.Check(

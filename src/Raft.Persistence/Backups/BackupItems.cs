@@ -12,25 +12,29 @@ internal sealed class BackupItems(EventView view) : IStateMachineSnapshot
 {
     public const int CommandBytes = 256 * 1024;
 
+    private const int HeadsPerSearch = 4096;
+
     /// <summary>Returns the commands that restore the rows, without a backup ID. They depend only on the rows.</summary>
-    public static IEnumerable<RestoreItems> CommandsOf(IEventRows rows)
+    public static IEnumerable<RestoreItems> CommandsOf(IEventRows rows, int maxBytes)
     {
         var none = new RestoreItems(Guid.Empty, 0, [], [], [], -1);
         var events = rows.Events(null, 0).Select(static found => found.Row).OfType<EventRow>()
             .Select(row => new StoredEvent(row.Position, rows.NameOf(row.Entity), row.Writer, row.Data));
 
         // Restoring an entity's events also restores its highest sequence number, unless an import left that number above the
-        // last event's. Such entities need an extra item.
-        var raised = rows.Heads(0).Where(head => head.Highest > head.DeletedTo && rows.Stretch(head, head.Highest - 1) is []);
+        // last event's. Such entities need an extra item. Empty commands show the reader that a long search is progressing.
+        var raised = rows.Heads(0).Chunk(HeadsPerSearch).SelectMany(heads => Entities(
+            heads.Where(head => head.Highest > head.DeletedTo && rows.Stretch(head, head.Highest - 1) is []),
+            static head => head.Highest).DefaultIfEmpty(none));
         var parts = from head in rows.Heads(0)
                     where head.Revision > 0
                     from snapshot in rows.Snapshots(head.Id, 0, long.MaxValue)
                     from part in Enumerable.Range(0, snapshot.Header.Parts)
                     select new SaveSnapshotPart(head.Name, Guid.Empty, 0, snapshot.Header, part, rows.Part(snapshot.Stamp, part));
         var commands = Entities(rows.Heads(0), static head => head.DeletedTo)
-            .Concat(events.InBatches(CommandBytes, static stored => stored.Size).Select(batch => none with { Events = batch }))
-            .Concat(Entities(raised, static head => head.Highest))
-            .Concat(parts.InBatches(CommandBytes, SizeOf).Select(batch => none with { Parts = batch }))
+            .Concat(events.InBatches(maxBytes, static stored => stored.Size).Select(batch => none with { Events = batch }))
+            .Concat(raised)
+            .Concat(parts.InBatches(maxBytes, SizeOf).Select(batch => none with { Parts = batch }))
             .Append(none with { EndPosition = rows.Totals.LastPosition });
         var after = 0L;
         foreach (var command in commands)
@@ -41,7 +45,7 @@ internal sealed class BackupItems(EventView view) : IStateMachineSnapshot
 
         IEnumerable<RestoreItems> Entities(IEnumerable<EntityHead> heads, Func<EntityHead, long> highest) => heads
             .Select(head => new RestoredEntity(head.Name, head.DeletedTo, highest(head)))
-            .InBatches(CommandBytes, static entity => 128 + EntityLimits.SizeOf(entity.Entity))
+            .InBatches(maxBytes, static entity => 128 + EntityLimits.SizeOf(entity.Entity))
             .Select(batch => none with { Entities = batch });
     }
 
@@ -68,7 +72,7 @@ internal sealed class BackupItems(EventView view) : IStateMachineSnapshot
             throw new InvalidOperationException("a restore of the entities is unfinished; run it again");
         }
 
-        foreach (var command in CommandsOf(view.Rows))
+        foreach (var command in CommandsOf(view.Rows, CommandBytes))
         {
             ReadOnlyMemory<byte> bytes = EntityCodec.Encode(command);
             for (; bytes.Length >= MaxBytes; bytes = bytes[MaxBytes..])

@@ -96,7 +96,8 @@ internal sealed class BackupFile : IDisposable
     }
 
     /// <summary>Returns the commands that restore the backup.</summary>
-    public IEnumerable<RestoreItems> Commands() => BackupItems.CommandsOf(_rows);
+    public IEnumerable<RestoreItems> Commands(int maxBytes = BackupItems.CommandBytes) =>
+        BackupItems.CommandsOf(_rows, maxBytes).Select(command => command with { Backup = Id });
 
     public void Dispose() => _rows.Dispose();
 }

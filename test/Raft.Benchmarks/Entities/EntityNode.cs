@@ -58,11 +58,31 @@ internal sealed class EntityNode(ActorSystem system)
         ["write", var events, var seconds] => (await WriteAsync(Parse(events), Parse(seconds))).Encode(),
         ["stop"] => $"{(await Task.WhenAll(_entities.Select(static entity => entity.GracefulStop(AskTimeout)))).Length}",
         ["append", var entities, var number] => (await AppendAsync(Parse(entities), Parse(number))).Encode(),
+        ["fill", var events, var bytes] => await FillAsync(Parse(events), Parse(bytes)),
+        ["backup", .. var path] => $"{(await RaftRuntime.Of(system).Backups.WriteAsync(string.Join(' ', path))).Id}",
+        ["restore", .. var path] => await RestoreAsync(string.Join(' ', path)),
         ["position"] => $"{await OwnPositionAsync()}",
         ["memory"] => $"{Environment.WorkingSet >> 20} MiB (peak {Process.GetCurrentProcess().PeakWorkingSet64 >> 20} MiB, "
             + $"live objects {GC.GetTotalMemory(forceFullCollection: true) >> 20} MiB)",
         _ => throw new UsageException($"entity-node: unknown command '{words[0]}'"),
     };
+
+    private async Task<string> FillAsync(int events, int bytes)
+    {
+        var (group, writer) = (RaftPersistence.Get(system).Groups.All[0], Guid.NewGuid().ToString());
+        var (payload, perEntity) = (System.Security.Cryptography.RandomNumberGenerator.GetBytes(bytes), 1 + (200_000 / bytes));
+        ImmutableArray<EventData> history =
+            [.. Enumerable.Range(1, perEntity).Select(number => new EventData(number, 0, 4, "", "", payload, []))];
+        await Parallel.ForAsync(0, events / perEntity, new ParallelOptions { MaxDegreeOfParallelism = 4 }, async (entity, stop) =>
+            await group.ApplyAsync<EventsAppended>(new AppendEvents([new($"filled-{entity}", writer, 0, history)]), null, stop));
+        return "filled";
+    }
+
+    private async Task<string> RestoreAsync(string path)
+    {
+        await using var archive = File.OpenRead(path);
+        return $"{(await RaftRuntime.Of(system).Backups.RestoreAsync(archive)).Id}";
+    }
 
     private async Task<string> RoleAsync() =>
         await Server.Ask(new GetStatus(), AskTimeout) is RaftStatus status ? status.Role.ToString() : "Starting";

@@ -4,6 +4,9 @@ using Raft.Partitions.Model;
 
 namespace Raft.Partitions.Messages;
 
+/// <summary>A slot's own index and log time when its image was taken.</summary>
+internal sealed record SlotClock(long Index, long LogTime);
+
 /// <summary>
 /// The blocks in which a partition backs up and restores slots. Each slot begins with a head, and each block of its state
 /// machine follows a marker of its own, because that block may already have the maximum size. The images of any slots can be
@@ -11,24 +14,26 @@ namespace Raft.Partitions.Messages;
 /// </summary>
 internal static class SlotImage
 {
-    /// <summary>Creates the first block of a slot, with the slot-local index at which the image was taken.</summary>
-    public static byte[] Head(int slot, long index)
+    /// <summary>Creates the first block of a slot.</summary>
+    public static byte[] Head(int slot, SlotClock clock)
     {
-        Span<byte> bytes = stackalloc byte[sizeof(long)];
-        BinaryPrimitives.WriteInt64LittleEndian(bytes, index);
+        Span<byte> bytes = stackalloc byte[2 * sizeof(long)];
+        BinaryPrimitives.WriteInt64LittleEndian(bytes, clock.Index);
+        BinaryPrimitives.WriteInt64LittleEndian(bytes[sizeof(long)..], clock.LogTime);
         return SlotEnvelope.Wrap(slot, bytes);
     }
 
     public static byte[] Marker(int slot) => SlotEnvelope.Wrap(slot, []);
 
-    /// <summary>Reads a head or a marker. The index is null for a marker.</summary>
+    /// <summary>Reads a head or a marker. The clock is null for a marker.</summary>
     /// <exception cref="InvalidDataException">The block is neither.</exception>
-    public static (int Slot, long? Index) Read(ReadOnlySpan<byte> block) =>
+    public static (int Slot, SlotClock? Clock) Read(ReadOnlySpan<byte> block) =>
         (SlotEnvelope.SlotOf(block), block.Length - SlotEnvelope.Length) switch
         {
             (int slot and < Slots.Count, 0) => (slot, null),
-            (int slot and < Slots.Count, sizeof(long)) =>
-                (slot, BinaryPrimitives.ReadInt64LittleEndian(block[SlotEnvelope.Length..])),
+            (int slot and < Slots.Count, 2 * sizeof(long)) => (slot, new SlotClock(
+                BinaryPrimitives.ReadInt64LittleEndian(block[SlotEnvelope.Length..]),
+                BinaryPrimitives.ReadInt64LittleEndian(block[^sizeof(long)..]))),
             _ => throw new InvalidDataException("a block of the backup has no slot number"),
         };
 

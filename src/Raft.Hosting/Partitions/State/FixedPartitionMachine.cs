@@ -106,8 +106,8 @@ internal sealed class FixedPartitionMachine(IDurableStateMachine state, PayloadC
     public IStateMachineSnapshot TakeChanges(ReadOnlyMemory<byte> mark) =>
         new BlockSnapshot([PartitionJson.Write(_header)], state.TakeChanges(mark));
 
-    public IStateMachineSnapshot TakeBackup(ReadOnlyMemory<byte> selection, long index) =>
-        ((IBackupSource)state).TakeBackup(selection, index);
+    public IStateMachineSnapshot TakeBackup(ReadOnlyMemory<byte> selection, long index, long logTime) =>
+        ((IBackupSource)state).TakeBackup(selection, index, logTime);
 
     public IStateMachineRestore BeginRestore() => new Restore(this, state.BeginRestore());
 

@@ -6,12 +6,12 @@ namespace Raft.Partitions.State;
 /// <summary>Backs up and restores single slots, in the format of <see cref="SlotImage"/>.</summary>
 internal sealed partial class PartitionMachine : IBackupSource
 {
-    // The slots that the current log entry has restored from a backup, with their indexes there. Null between entries.
-    private List<(int Number, long Index)>? _imported;
+    // The slots that the current log entry has restored from a backup, with their clocks there. Null between entries.
+    private List<(int Number, SlotClock Clock, bool HadState)>? _imported;
 
     // A frozen slot is omitted, because the target of its move may already have acknowledged newer writes. A slot without state
     // is included, because restoring it must erase later writes, and raise its fencing tokens.
-    public IStateMachineSnapshot TakeBackup(ReadOnlyMemory<byte> selection, long index)
+    public IStateMachineSnapshot TakeBackup(ReadOnlyMemory<byte> selection, long index, long logTime)
     {
         var backup = new Backup();
         try
@@ -19,7 +19,8 @@ internal sealed partial class PartitionMachine : IBackupSource
             foreach (var number in SlotImage.Selected(selection).Where(Serves))
             {
                 var slot = _slots[number]!;
-                backup.Views.Add((number, index + slot.IndexOffset, (slot.Machine ?? _blank).TakeSnapshot()));
+                var clock = new SlotClock(index + slot.IndexOffset, logTime + slot.TimeOffset);
+                backup.Views.Add((number, clock, (slot.Machine ?? _blank).TakeSnapshot()));
             }
 
             return backup;
@@ -33,16 +34,26 @@ internal sealed partial class PartitionMachine : IBackupSource
 
     public IStateMachineRestore BeginRestore() => new RestoreOrImport(this);
 
+    // A new slot's log time continues from the backup's, or its deadlines would be late by the age of the lost group. A slot with
+    // state keeps its own, because a jump would expire locks that are still held.
+    public void OnImportedAt(long logTime)
+    {
+        foreach (var (number, clock, _) in _imported?.FindAll(static slot => !slot.HadState) ?? [])
+        {
+            _slots[number] = _slots[number]! with { TimeOffset = clock.LogTime - logTime };
+        }
+    }
+
     public void OnImported(long timestamp) =>
         _imported?.ForEach(slot => (_slots[slot.Number]!.Machine as IRestoreObserver)?.OnImported(timestamp));
 
     public void OnRestored(long index)
     {
         Feeds?.Signals.Restored(index);
-        foreach (var (number, backupIndex) in _imported ?? [])
+        foreach (var (number, clock, _) in _imported ?? [])
         {
             // The slot's index continues above the backup's, so that versions in the restored state are never issued again.
-            var offset = Math.Max(_slots[number]!.IndexOffset, backupIndex - index);
+            var offset = Math.Max(_slots[number]!.IndexOffset, clock.Index - index);
             _slots[number] = _slots[number]! with { IndexOffset = offset, LastIndex = index + offset };
         }
 
@@ -56,13 +67,13 @@ internal sealed partial class PartitionMachine : IBackupSource
 
     private sealed class Backup : IStateMachineSnapshot
     {
-        public List<(int Number, long Index, IStateMachineSnapshot View)> Views { get; } = [];
+        public List<(int Number, SlotClock Clock, IStateMachineSnapshot View)> Views { get; } = [];
 
         public IEnumerable<ReadOnlyMemory<byte>> Blocks()
         {
-            foreach (var (number, index, view) in Views)
+            foreach (var (number, clock, view) in Views)
             {
-                yield return SlotImage.Head(number, index);
+                yield return SlotImage.Head(number, clock);
                 foreach (var block in view.Blocks())
                 {
                     yield return SlotImage.Marker(number);
@@ -98,7 +109,7 @@ internal sealed partial class PartitionMachine : IBackupSource
     /// </summary>
     private sealed class Import(PartitionMachine machine) : IStateMachineRestore
     {
-        private readonly List<(int Number, long Index, IStateMachine Machine, IStateMachineRestore Restore)> _images = [];
+        private readonly List<(int Number, SlotClock Clock, IStateMachine Machine, IStateMachineRestore Restore)> _images = [];
         private bool _followsMarker;
 
         public void Add(ReadOnlyMemory<byte> block)
@@ -110,18 +121,18 @@ internal sealed partial class PartitionMachine : IBackupSource
                 return;
             }
 
-            var (number, index) = SlotImage.Read(block.Span);
+            var (number, clock) = SlotImage.Read(block.Span);
             var previous = _images.Count == 0 ? -1 : _images[^1].Number;
-            if (index is null ? number != previous : _images.Exists(image => image.Number == number))
+            if (clock is null ? number != previous : _images.Exists(image => image.Number == number))
             {
                 throw new InvalidDataException($"the backup has an unexpected block of slot {number}");
             }
 
-            _followsMarker = index is null;
-            if (index is not null)
+            _followsMarker = clock is null;
+            if (clock is not null)
             {
                 var target = machine._slots[number]?.Machine ?? machine._factory();
-                _images.Add((number, index.Value, target, target.BeginRestore()));
+                _images.Add((number, clock, target, target.BeginRestore()));
             }
         }
 
@@ -130,13 +141,13 @@ internal sealed partial class PartitionMachine : IBackupSource
         public void Complete()
         {
             machine._imported = [];
-            foreach (var (number, index, target, restore) in _images)
+            foreach (var (number, clock, target, restore) in _images)
             {
                 if (machine._slots[number] is { } held)
                 {
                     restore.Complete();
                     machine._slots[number] = held with { Machine = target };
-                    machine._imported.Add((number, index));
+                    machine._imported.Add((number, clock, held.Machine is not null));
                 }
             }
         }
