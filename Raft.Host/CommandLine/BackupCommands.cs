@@ -32,7 +32,7 @@ internal static class BackupCommands
                 async (parsed, file) => await PrintAsync(await VerifyAsync(file, parsed), $"{file}: valid", parsed)),
         }.WithFile(async (parsed, file) =>
             await PrintAsync(await BackUpAsync(options, parsed, file, Query(parsed)), $"{file}: written and verified", parsed));
-        yield return new Command("restore", "Replace the cluster's state with the contents of an archive") { groups, partition, yes }
+        yield return new Command("restore", "Replace the cluster's state with an archive's") { groups, partition, yes }
             .WithFile(RestoreAsync);
 
         string Query(ParseResult parsed, params string[] more) => "?" + string.Join('&', more.Concat(
@@ -60,8 +60,9 @@ internal static class BackupCommands
 
         async Task<int> PrintAsync(BackupManifest manifest, string heading, ParseResult parsed)
         {
-            await parsed.Output().WriteLineAsync(
-                parsed.GetValue(options.AsJson) ? Encoding.UTF8.GetString(ArchiveFormat.Write(manifest)) : Describe(manifest, heading));
+            await parsed.Output().WriteLineAsync(parsed.GetValue(options.AsJson)
+                ? Encoding.UTF8.GetString(ArchiveFormat.Write(manifest))
+                : Describe(manifest, heading));
             return ExitCode.Success;
         }
     }
@@ -121,10 +122,12 @@ internal static class BackupCommands
             return await new ArchiveReader(await response.Content.ReadAsStreamAsync()) { OnRecord = CopyAsync }
                 .VerifyAsync(idle.Token);
         }
-        catch (Exception failure) when (!isWriting && failure is (IOException or InvalidDataException or OperationCanceledException))
+        catch (Exception failure)
+            when (!isWriting && failure is (IOException or InvalidDataException or OperationCanceledException))
         {
             var reason = failure is OperationCanceledException ? $"no data for {IdleTimeout.TotalSeconds} s" : failure.Message;
-            throw new BrokenDownloadException($"the download from {response.RequestMessage!.RequestUri} failed: {reason}", failure);
+            throw new BrokenDownloadException(
+                $"the download from {response.RequestMessage!.RequestUri} failed: {reason}", failure);
         }
 
         async ValueTask CopyAsync(ArchiveReader reader)
@@ -143,7 +146,8 @@ internal static class BackupCommands
     }
 
     /// <summary>Sends the manifest and then the archive, and returns what the server restored.</summary>
-    private static async Task<BackupManifest> SendAsync(Uri url, BackupManifest manifest, Stream archive, Action<ProgressReport>? report)
+    private static async Task<BackupManifest> SendAsync(
+        Uri url, BackupManifest manifest, Stream archive, Action<ProgressReport>? report)
     {
         using var client = ServerClient.Create(Timeout.InfiniteTimeSpan);
         using var idle = new CancellationTokenSource(RestoreIdleTimeout);
@@ -176,12 +180,15 @@ internal static class BackupCommands
         if (!response.IsSuccessStatusCode)
         {
             var body = await response.Content.ReadAsStringAsync(cancellationToken);
-            using var json = response.Content.Headers.ContentType?.MediaType == "application/json" ? JsonDocument.Parse(body) : null;
-            var reason = json?.RootElement is { ValueKind: JsonValueKind.Object } root && root.TryGetProperty("error", out var error)
+            using var json =
+                response.Content.Headers.ContentType?.MediaType == "application/json" ? JsonDocument.Parse(body) : null;
+            var reason = json?.RootElement is { ValueKind: JsonValueKind.Object } root
+                && root.TryGetProperty("error", out var error)
                 ? error.ToString()
                 : body;
             throw new HttpRequestException(
-                $"{response.RequestMessage!.RequestUri} returned {(int)response.StatusCode}: {reason}", null, response.StatusCode);
+                $"{response.RequestMessage!.RequestUri} returned {(int)response.StatusCode}: {reason}",
+                    null, response.StatusCode);
         }
     }
 

@@ -24,7 +24,8 @@ public sealed class BackupFormatTests
         for (var position = 0; position < archive.Length; position++)
         {
             await AssertInvalidAsync(archive[..position]);
-            await AssertInvalidAsync([.. archive[..position], (byte)(archive[position] ^ (1 << (position % 8))), .. archive[(position + 1)..]]);
+            await AssertInvalidAsync(
+                [.. archive[..position], (byte)(archive[position] ^ (1 << (position % 8))), .. archive[(position + 1)..]]);
         }
 
         static Task AssertInvalidAsync(byte[] bytes) =>
@@ -46,7 +47,8 @@ public sealed class BackupFormatTests
         var bytes = new byte[first + second];
         new Random(1).NextBytes(bytes);
 
-        Assert.Equal(Crc32C.Of(bytes), Crc32C.Concatenate(Crc32C.Of(bytes.AsSpan(..first)), Crc32C.Of(bytes.AsSpan(first..)), second));
+        Assert.Equal(
+            Crc32C.Of(bytes), Crc32C.Concatenate(Crc32C.Of(bytes.AsSpan(..first)), Crc32C.Of(bytes.AsSpan(first..)), second));
     }
 
     [Fact]

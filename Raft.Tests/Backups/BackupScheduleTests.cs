@@ -19,7 +19,8 @@ public sealed class BackupScheduleTests : IDisposable
     [Fact]
     public async Task Retention_keeps_the_newest_backups_and_all_files_of_other_clusters()
     {
-        var foreign = Path.Combine(Directory.CreateDirectory(Backups).FullName, $"20200101T000000Z-{new string('1', 16)}.raftbackup");
+        var foreign =
+            Path.Combine(Directory.CreateDirectory(Backups).FullName, $"20200101T000000Z-{new string('1', 16)}.raftbackup");
         await File.WriteAllTextAsync(foreign, "of the lost cluster");
         var seen = new SortedSet<string>(StringComparer.Ordinal);
         await using (Start(HostGroup.FreePorts(1), 0, "interval = 1s, keep = 2"))

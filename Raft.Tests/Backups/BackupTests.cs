@@ -68,7 +68,8 @@ public sealed class BackupTests : IAsyncLifetime
     [Fact]
     public async Task Interrupted_restore_keeps_entities_unavailable_and_resumes_with_smaller_commands()
     {
-        const string SmallCommands = "raft.groups.entities.admission.max-command-bytes = 64KiB, raft.persistence.page-bytes = 8KiB";
+        const string SmallCommands =
+            "raft.groups.entities.admission.max-command-bytes = 64KiB, raft.persistence.page-bytes = 8KiB";
         var (old, fresh) = (Start(1), Start(1, hocon: SmallCommands));
         for (var batch = 0; batch < 20; batch++)
         {
@@ -77,10 +78,12 @@ public sealed class BackupTests : IAsyncLifetime
 
         var archive = await FillAndBackUpAsync(old);
         using var interruption = new CancellationTokenSource();
-        var options = new RestoreOptions { Progress = new Callback(progress => (progress.Fraction > 0.6 ? interruption : null)?.Cancel()) };
+        var options =
+            new RestoreOptions { Progress = new Callback(progress => (progress.Fraction > 0.6 ? interruption : null)?.Cancel()) };
         await Assert.ThrowsAnyAsync<OperationCanceledException>(
             () => fresh.Runtime.Backups.RestoreAsync(archive, options, interruption.Token));
-        await Assert.ThrowsAsync<RaftPersistenceException>(() => EntitiesOf(fresh).ReadAsync<EntityState>(new ReadEntity("large")));
+        await Assert.ThrowsAsync<RaftPersistenceException>(
+            () => EntitiesOf(fresh).ReadAsync<EntityState>(new ReadEntity("large")));
 
         archive.Position = 0;
         await fresh.Runtime.Backups.RestoreAsync(archive);
@@ -100,7 +103,8 @@ public sealed class BackupTests : IAsyncLifetime
 
         var state = await store.ReadAsync();
         Assert.Equal([.. Keys, .. later], state[0]);
-        Assert.Equal([.. Keys, .. later.Where(key => map.Owners[Raft.Partitions.Model.Slots.Of(key)] != map.Owners[0])], state[1]);
+        Assert.Equal(
+            [.. Keys, .. later.Where(key => map.Owners[Raft.Partitions.Model.Slots.Of(key)] != map.Owners[0])], state[1]);
     }
 
     [Fact]
@@ -161,7 +165,8 @@ public sealed class BackupTests : IAsyncLifetime
         Assert.Contains("the block is unreadable", failure.Message);
         Assert.Empty(Directory.GetFiles(directory.Path));
         stream.Position = 0;
-        Assert.Contains(failure.Message, (await Assert.ThrowsAsync<InvalidDataException>(() => BackupClient.VerifyAsync(stream))).Message);
+        Assert.Contains(failure.Message, (await Assert.ThrowsAsync<InvalidDataException>(
+            () => BackupClient.VerifyAsync(stream))).Message);
     }
 
     [Fact]
@@ -229,7 +234,8 @@ public sealed class BackupTests : IAsyncLifetime
         {
             for (var block = 0; block < Count; block++)
             {
-                yield return block == Count / 2 && Failures-- > 0 ? throw new IOException("the block is unreadable") : new byte[9000];
+                yield return block == Count / 2 && Failures-- > 0
+                    ? throw new IOException("the block is unreadable") : new byte[9000];
             }
         }
 

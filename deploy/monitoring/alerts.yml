@@ -112,3 +112,13 @@ groups:
         annotations:
           summary: The certificate of {{ $labels.instance }} expires in less than 14 days, after which peers will reject it.
           description: Renew it and replace the certificate file (docs/operations/security.md, Certificates).
+
+      - alert: RaftBackupOverdue
+        expr: >-
+          max by (job) (raft_backup_interval_seconds)
+          unless min by (job) (raft_backup_age_seconds) < 2 * max by (job) (raft_backup_interval_seconds)
+        for: 30m
+        labels: { severity: critical }
+        annotations:
+          summary: No server of {{ $labels.job }} has a backup that is newer than two backup intervals.
+          description: See the backup health check and the log of the first group's leader (docs/operations/backup.md).

@@ -64,7 +64,8 @@ public static class RaftEndpointExtensions
             LockEndpoints.Map(groupRoutes.WithRequiredRole(Role.Read, Role.Write), groups.LocksOf);
             PartitionEndpoints.Map(groupRoutes.WithRequiredRole(Role.Read, Role.Operate), groups.PartitionsOf);
             QuotaEndpoints.Map(
-                groupRoutes, context => QuotaEndpoints.OfDictionary(context, ApplicationGroups.RuntimeOf(routes.ServiceProvider)));
+                groupRoutes,
+                context => QuotaEndpoints.OfDictionary(context, ApplicationGroups.RuntimeOf(routes.ServiceProvider)));
             SettingsEndpoint.Map(groupRoutes, groups.SystemOf, "raft", "akka.remote");
         }
 

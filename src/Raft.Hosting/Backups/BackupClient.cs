@@ -86,7 +86,8 @@ public sealed class BackupClient
         ArgumentNullException.ThrowIfNull(archive);
         var start = archive.CanSeek
             ? archive.Position
-            : throw new ArgumentException("The archive is verified first, so it must be seekable; copy it to a file.", nameof(archive));
+            : throw new ArgumentException(
+                "The archive is verified first, so it must be seekable; copy it to a file.", nameof(archive));
         var manifest = await VerifyAsync(archive, cancellationToken).ConfigureAwait(false);
         archive.Position = start;
         return await RestoreAsync(manifest, archive, options ?? new(), cancellationToken).ConfigureAwait(false);
@@ -160,7 +161,8 @@ public sealed class BackupClient
         return manifest;
     }
 
-    private static ImmutableArray<T> Select<T>(ImmutableArray<T> all, Func<T, string> nameOf, BackupOptions options, string owner) =>
+    private static ImmutableArray<T> Select<T>(
+        ImmutableArray<T> all, Func<T, string> nameOf, BackupOptions options, string owner) =>
         options.Groups.Except(all.Select(nameOf)).FirstOrDefault() is { } unknown
             ? throw new BackupException($"the {owner} has no group '{unknown}', only {string.Join(", ", all.Select(nameOf))}")
             : all.IsEmpty ? throw new BackupException($"the {owner} has no groups")

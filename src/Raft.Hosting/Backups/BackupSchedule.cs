@@ -137,7 +137,8 @@ internal sealed class BackupSchedule(
     {
         while (_identities.Count < servers.Count)
         {
-            if (await GetStatusAsync(servers[_identities.Count], stopping).ConfigureAwait(false) is not { Identity.IsNone: false } status)
+            if (await GetStatusAsync(servers[_identities.Count], stopping).ConfigureAwait(false)
+                is not { Identity.IsNone: false } status)
             {
                 return null;
             }
@@ -145,7 +146,8 @@ internal sealed class BackupSchedule(
             _identities.Add(status.Identity);
         }
 
-        var hash = SHA256.HashData(Encoding.ASCII.GetBytes(string.Concat(_identities.OrderBy(static identity => identity.Value))));
+        var hash = SHA256.HashData(
+            Encoding.ASCII.GetBytes(string.Concat(_identities.OrderBy(static identity => identity.Value))));
         return $"-{Convert.ToHexStringLower(hash, 0, 8)}{ArchiveFormat.Extension}";
     }
 
@@ -181,7 +183,9 @@ internal sealed class BackupSchedule(
         }
     }
 
-    /// <summary>Lists this cluster's backups up to a time. Later ones come from a clock that was wrong, and must not count.</summary>
+    /// <summary>
+    /// Lists this cluster's backups up to a time. Later ones come from a clock that was wrong, and must not count.
+    /// </summary>
     private IEnumerable<(string Path, DateTimeOffset Time)> List(string suffix, DateTimeOffset until)
     {
         foreach (var path in Directory.GetFiles(_directory, $"*{suffix}"))
@@ -200,7 +204,8 @@ internal sealed class BackupSchedule(
     {
         try
         {
-            return await server.Ask<object>(new GetStatus(), MaxPollInterval, cancellationToken).ConfigureAwait(false) as RaftStatus;
+            return await server.Ask<object>(new GetStatus(), MaxPollInterval, cancellationToken)
+                .ConfigureAwait(false) as RaftStatus;
         }
         catch (AskTimeoutException)
         {

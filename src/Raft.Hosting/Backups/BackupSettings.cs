@@ -22,7 +22,8 @@ internal sealed record BackupSettings(string Directory, TimeSpan Interval, int K
             RaftSettingsReader.ReadDuration(raft, "backup.interval"),
             RaftSettingsReader.ReadInt(raft, "backup.keep"),
             [.. groups.Except(excluded)]);
-        RaftSettings.Check(settings.Interval >= TimeSpan.FromSeconds(1), $"{Path}.interval", settings.Interval, "use at least 1s");
+        RaftSettings.Check(
+            settings.Interval >= TimeSpan.FromSeconds(1), $"{Path}.interval", settings.Interval, "use at least 1s");
         RaftSettings.CheckPositive(settings.Keep, $"{Path}.keep");
         RaftSettings.Check(
             excluded.All(groups.Contains) && !settings.Groups.IsEmpty, $"{Path}.except-groups", string.Join(", ", excluded),

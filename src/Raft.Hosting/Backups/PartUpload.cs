@@ -32,11 +32,13 @@ internal static class PartUpload
     {
         byte[] header = [.. SnapshotFrames.Write([], [], []).SelectMany(static frame => frame.ToArray())];
         var bytes = header.Length + parts.Sum(static part => part.Bytes);
-        var checksum = parts.Aggregate(Crc32C.Of(header), static (all, part) => Crc32C.Concatenate(all, part.Checksum, part.Bytes));
+        var checksum = parts.Aggregate(
+            Crc32C.Of(header), static (all, part) => Crc32C.Concatenate(all, part.Checksum, part.Bytes));
         var frames = FramesAsync().GetAsyncEnumerator(run.CancellationToken);
         await using var disposal = frames.ConfigureAwait(false);
         ReadOnlyMemory<byte> remainder = header;
-        await SnapshotUpload.SendAsync(ReadExactlyAsync, bytes, checksum, SendStepAsync, static reply => reply, run.CancellationToken)
+        await SnapshotUpload.SendAsync(
+            ReadExactlyAsync, bytes, checksum, SendStepAsync, static reply => reply, run.CancellationToken)
             .ConfigureAwait(false);
 
         async IAsyncEnumerable<ReadOnlyMemory<byte>> FramesAsync()

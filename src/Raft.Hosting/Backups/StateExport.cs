@@ -29,7 +29,9 @@ internal sealed class StateExport(IActorRef server, long id, ExportChunk first)
     /// <inheritdoc cref="ExportChunk.Version" />
     public int Version => first.Version;
 
-    /// <summary>Opens an export on the first replica that can serve it: this process's own, the leader, then the others.</summary>
+    /// <summary>
+    /// Opens an export on the first replica that can serve it: this process's own, the leader, then the others.
+    /// </summary>
     /// <param name="system">The client's actor system.</param>
     /// <param name="client">The Raft group's client.</param>
     /// <param name="selection">See <see cref="OpenExport.Selection"/>.</param>
@@ -55,7 +57,8 @@ internal sealed class StateExport(IActorRef server, long id, ExportChunk first)
             var isLocal = replica.Id == local?.Settings.ServerId;
             var actor = isLocal
                 ? local!.Actor
-                : ((ExtendedActorSystem)system).Provider.ResolveActorRef($"{replica.Address}/user/{RaftSupervisor.NameOf(group)}");
+                : ((ExtendedActorSystem)system).Provider.ResolveActorRef(
+                    $"{replica.Address}/user/{RaftSupervisor.NameOf(group)}");
             var isRunning = isLocal
                 || await AskAsync(actor, new GetLeader(), ProbeTimeout, cancellationToken).ConfigureAwait(false) is LeaderInfo;
             if (!isRunning)

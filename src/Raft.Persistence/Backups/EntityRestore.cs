@@ -12,7 +12,9 @@ internal sealed class EntityRestore(EntityClient group, Guid backup, Cancellatio
     /// <summary>The time limit for each command; null for <c>write-timeout</c>.</summary>
     public TimeSpan? Timeout { get; init; }
 
-    /// <summary>Throws unless the group is empty or holds this backup. A command with a wrong item count changes nothing.</summary>
+    /// <summary>
+    /// Throws unless the group is empty or holds this backup. A command with a wrong item count changes nothing.
+    /// </summary>
     public Task<RestoreProgress> CheckAsync() => SendAsync(new RestoreItems(backup, int.MaxValue, [], [], [], -1));
 
     /// <summary>Begins the restore, or returns its progress. From then on, the group serves no entity until it ends.</summary>
