@@ -31,7 +31,7 @@ internal sealed partial class RaftNode
             case ReadSnapshot read:
                 _exports.Read(read);
                 break;
-            case OpenExport when _state.Settings.Kind != Settings.GroupKind.Ordinary:
+            case OpenExport when _state.Settings.Kind != GroupKind.Ordinary:
                 _outbox.Reply(new InvalidRequest("the group is partitioned; declare it with its partitions in every process"));
                 break;
             case OpenExport open when open.Group != _state.Identity.Group:
