@@ -95,7 +95,9 @@ public sealed class EntityChecksumTests
         var intact = File.ReadAllBytes(replica.File);
 
         Assert.InRange(steps.Max(), 1, 64 * Schema.PageBytes);
-        Assert.All(Enumerable.Range(0, (int)pages), page =>
+
+        // The second page is auto_vacuum's pointer map, which no query reads.
+        Assert.All(Enumerable.Range(0, (int)pages).Except([1]), page =>
         {
             var bytes = intact.ToArray();
             bytes[(page * Schema.PageBytes) + 4000] ^= 1;

@@ -12,6 +12,9 @@ internal sealed class Cleaner(SqliteRows rows)
     private readonly Database _database = rows.Database;
     private long _entity;
 
+    /// <summary>Whether any obsolete rows remain.</summary>
+    public bool HasWork => GarbageAfter(0) is not null || _database["SELECT count(*) FROM retired"].Scalar() > 0;
+
     /// <summary>Schedules an entity's newly deleted events for removal.</summary>
     public void Schedule(EntityHead before, EntityHead head)
     {

@@ -80,6 +80,20 @@ internal sealed class Database : IDisposable
     /// <summary>Returns whether a statement failed because of a duplicate key.</summary>
     public static bool IsDuplicate(Exception error) => error is IOException { HResult: raw.SQLITE_CONSTRAINT };
 
+    /// <summary>Begins a write transaction.</summary>
+    public void BeginWrite()
+    {
+        this["BEGIN IMMEDIATE"].Run();
+        ChecksumVfs.SetFirstNewPage(_handle, this["PRAGMA page_count"].Scalar()!.Value + 1);
+    }
+
+    /// <summary>Commits the transaction of <see cref="BeginWrite"/>.</summary>
+    public void CommitWrite()
+    {
+        this["COMMIT"].Run();
+        ChecksumVfs.SetFirstNewPage(_handle, 0);
+    }
+
     public void SetBusyTimeout(TimeSpan timeout) => Check(raw.sqlite3_busy_timeout(_handle, (int)timeout.TotalMilliseconds));
 
     /// <summary>Interrupts long-running statements when the token is cancelled.</summary>

@@ -63,6 +63,7 @@ internal static class Schema
             // WAL mode is enabled afterwards, so that the database file's own header records the format from the start.
             database.Execute($"""
                 PRAGMA page_size = {PageBytes};
+                PRAGMA auto_vacuum = INCREMENTAL;
                 BEGIN;
                 PRAGMA application_id = {ChecksumVfs.ApplicationId};
                 PRAGMA user_version = {Format};

@@ -2,7 +2,8 @@ namespace Raft.Persistence.Store.Sqlite;
 
 /// <summary>
 /// Reads every table and index in key ranges, so that the VFS verifies their pages. Reading the file itself would race with
-/// checkpoints, and would miss the pages whose current version is in the WAL.
+/// checkpoints, and would miss the pages whose current version is in the WAL. The pointer maps of auto_vacuum hold no
+/// data, and are verified only when a write uses them.
 /// </summary>
 internal static class Scrubber
 {

@@ -87,6 +87,21 @@ internal sealed class WriteAheadLog : IDisposable
         }
     }
 
+    /// <summary>
+    /// Copies the whole WAL into the database and empties it. Call it between transactions.
+    /// </summary>
+    /// <returns>False if a reader or the background checkpoint prevented it.</returns>
+    public bool TryTruncate()
+    {
+        if (_checkpointTask is { IsCompleted: true })
+        {
+            CheckpointIfNeeded();
+        }
+
+        return _checkpointTask is null
+            && (RandomAccess.GetLength(_file) == 0 || _database["PRAGMA wal_checkpoint(TRUNCATE)"].Scalar() == 0);
+    }
+
     public void Dispose()
     {
         // A failed checkpoint can be ignored: the WAL is kept, and the next checkpoint reports the same error.

@@ -67,6 +67,9 @@ internal static unsafe class ChecksumVfs
 
     public static bool HasChecksums(sqlite3 connection) => ShimOf(FileOf(connection))->HasChecksums;
 
+    /// <summary>Sets the number of the first page that the connection's open transaction may add; 0 when it has ended.</summary>
+    public static void SetFirstNewPage(sqlite3 connection, long page) => ShimOf(FileOf(connection))->FirstNewPage = page;
+
     /// <summary>
     /// Checks a recovered WAL against the progress recorded in the <see cref="CheckpointMark"/> file. The connection must
     /// already have performed a read in WAL mode.
@@ -132,6 +135,9 @@ internal static unsafe class ChecksumVfs
             }
 
             shim->HasChecksums = code == ShortRead || DeclaresChecksums(new ReadOnlySpan<byte>(header, HeaderBytes));
+
+            // Until its first write, all pages of a file that is being created, such as a backup, are new.
+            shim->FirstNewPage = code == ShortRead && header[0] == 0 && (flags & raw.SQLITE_OPEN_CREATE) != 0 ? 1 : 0;
         }
 
         if (shim->HasChecksums)
@@ -176,6 +182,13 @@ internal static unsafe class ChecksumVfs
         if (count != PageBytes)
         {
             return Fail(DataError, $"its header declares a page size of {count} instead of {PageBytes}");
+        }
+
+        // With auto_vacuum, creating or dropping a table moves a page and then reads its old position, only to overwrite it. If
+        // that page is new in this transaction, the file does not reach it yet.
+        if (code == ShortRead && shim->FirstNewPage > 0 && (offset / PageBytes) + 1 >= shim->FirstNewPage)
+        {
+            return code;
         }
 
         var number = code == ShortRead ? 0 : VerifyAndClear(new Span<byte>(buffer, PageBytes));
@@ -227,6 +240,7 @@ internal static unsafe class ChecksumVfs
             return Fail(WriteError, $"its pages must have {PageBytes} bytes, of which {Bytes} are reserved for a checksum");
         }
 
+        ShimOf(file)->FirstNewPage = 0;
         PageTrailer.Write(page, (uint)(offset / PageBytes) + 1);
         return ShimOf(file)->Checkpoint == CheckpointPhase.Starting ? WriteMark(file, isComplete: false) : raw.SQLITE_OK;
     }
@@ -305,5 +319,6 @@ internal static unsafe class ChecksumVfs
         public CheckpointPhase Checkpoint;
         public long NextPageOffset;
         public uint NextPage;
+        public long FirstNewPage;
     }
 }
