@@ -13,6 +13,8 @@ using Raft.Actors.Serialization;
 using Raft.Actors.Settings;
 using Raft.Actors.StateMachine;
 using Raft.Actors.Storage;
+using Raft.Actors.Storage.Files;
+using Raft.Actors.Telemetry;
 using Raft.Actors.Watching;
 
 namespace Raft.Actors;
@@ -115,6 +117,7 @@ public sealed class RaftExtension : IExtension
         RaftStorage.RequireKind(_system.Settings.Config, settings);
         var resolver = new DiscoveredPeerResolver(CreatePeerResolver(settings.Group));
         Type? stateMachineType = null;
+        var directory = RaftStorage.DirectoryOf(_system.Settings.Config, settings.Group);
         var environment = new RaftEnvironment(settings, resolver, CreateStateMachine, _codec, NewSeed())
         {
             Changes = changes,
@@ -124,8 +127,8 @@ public sealed class RaftExtension : IExtension
             ArePeersAuthenticated = ArePeersAuthenticated(),
             HasGauges = true,
             AnnouncesBuild = true,
-            Files = new ReplicaFiles(
-                Path.Combine(RaftStorage.DirectoryOf(_system.Settings.Config, settings.Group), settings.ServerId.Value)),
+            MeasureDisk = () => Disks.Measure(directory),
+            Files = new ReplicaFiles(Path.Combine(directory, settings.ServerId.Value)),
         };
         var cluster = settings.Discovery.Enabled ? ICluster.Require(_system, "raft.discovery.enabled", "on") : null;
         ValidateFrameSize(settings);
@@ -143,6 +146,7 @@ public sealed class RaftExtension : IExtension
         var started = new StartedServer(_system, settings, supervisor, () => Volatile.Read(ref stateMachineType))
         {
             Changes = changes,
+            Metrics = environment.Metrics,
         };
         ImmutableInterlocked.Update(ref _servers, servers => servers.Add(started));
         return supervisor;
@@ -154,6 +158,16 @@ public sealed class RaftExtension : IExtension
             return machine;
         }
     }
+
+    /// <summary>
+    /// Returns the metrics of this actor system's server of a group, and of its replicas of that group's partitions.
+    /// </summary>
+    internal IEnumerable<ServerMetrics> MetricsOf(string group) => Servers
+        .Where(server => server.Settings.Group == group)
+        .Concat(DynamicServers.Values.Where(
+            server => server.Settings.Group.AsSpan().TrimEnd("0123456789").SequenceEqual($"{group}.p")))
+        .Select(static server => server.Metrics)
+        .OfType<ServerMetrics>();
 
     internal IPeerResolver CreatePeerResolver(string group) =>
         new FastPathResolver(new RemotePeerResolver(_system, group), FastPathConnections.Of(_system, group), _codec);

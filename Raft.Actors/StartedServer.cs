@@ -1,4 +1,5 @@
 using Raft.Actors.Settings;
+using Raft.Actors.Telemetry;
 using Raft.Actors.Watching;
 
 namespace Raft.Actors;
@@ -12,4 +13,7 @@ internal sealed record StartedServer(ActorSystem System, RaftSettings Settings, 
 {
     /// <summary>The state machine's change feed; null if watches are not supported.</summary>
     public ChangeFeed? Changes { get; init; }
+
+    /// <summary>The values that the server publishes for gauges and health checks; null if they are not available.</summary>
+    public ServerMetrics? Metrics { get; init; }
 }

@@ -19,6 +19,7 @@ internal sealed partial class StateMachineActor
     private GroupIdentity _group;
     private long _lastSkip;
     private bool _isCommitDue;
+    private bool _isReleasingSpace;
 
     // The reason why the on-disk state conflicts with the log; null if no conflict is known. It is not persisted, because the
     // conflict is detected again after a restart.
@@ -40,6 +41,11 @@ internal sealed partial class StateMachineActor
                 break;
             case Tick.Commit:
                 Commit();
+                break;
+            case ReleaseSpace when _isReleasingSpace:
+                break;
+            case ReleaseSpace or Tick.ReleaseSpace:
+                ReleaseSomeSpace();
                 break;
             case SyncCheckpoint syncRequest:
                 Sync(syncRequest.Checkpoint);
@@ -216,6 +222,23 @@ internal sealed partial class StateMachineActor
         {
             _isCommitDue = false;
             _disk!.Commit(Bookmark.Write(_sessions));
+        }
+    }
+
+    /// <summary>Releases disk space one step at a time, so that commands and queries run between the steps.</summary>
+    private void ReleaseSomeSpace()
+    {
+        _isReleasingSpace = false;
+        if (IsStateUnavailable || _fault is not null || _isolation is not null)
+        {
+            return;
+        }
+
+        Commit();
+        if (_disk!.ReleaseSpace())
+        {
+            _isReleasingSpace = true;
+            Self.Tell(Tick.ReleaseSpace);
         }
     }
 

@@ -193,6 +193,7 @@ internal sealed partial class StateMachineActor
         _isWaitingForState = false;
         SaveMarks(_marks with { Outvoted = null, IsQuarantined = false });
         _reported = snapshot.Index > _reported.Index ? (snapshot.Index, snapshot.Content.Term) : _reported;
+        PublishQuota();
         Context.Parent.Tell(new StateRestored(snapshot));
         ScheduleTimedCommand();
         ApplyDeferred();
@@ -282,6 +283,7 @@ internal sealed partial class StateMachineActor
     {
         Load,
         CommandDue,
+        ReleaseSpace,
         Commit,
         FetchTimeout,
         Scrub,

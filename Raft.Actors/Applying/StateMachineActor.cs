@@ -57,6 +57,7 @@ internal sealed partial class StateMachineActor(
         // Read the integrity flags first. The node takes no part in elections until it receives StateMachineCreated, so by
         // then it has received the flags too.
         ReadMarks();
+        OnStateMachineCreated();
         if (reportsBuild)
         {
             Context.Parent.Tell(new StateMachineCreated(ServerBuilds.Describe(_stateMachine, settings.StateMachineName)));
@@ -81,6 +82,17 @@ internal sealed partial class StateMachineActor(
             IsolateDamaged(damage.Message);
         }
     }
+
+    private void OnStateMachineCreated()
+    {
+        metrics.Quota = (_stateMachine as IQuotaReporter)?.Quota is null ? null : QuotaLevel.Unknown;
+        if (_stateMachine is IDiskReserveRule rule)
+        {
+            Context.Parent.Tell(new DiskReserveRuleFound(rule));
+        }
+    }
+
+    private void PublishQuota() => metrics.Quota = (_stateMachine as IQuotaReporter)?.Quota;
 
     private void Handle(object message)
     {
@@ -167,6 +179,8 @@ internal sealed partial class StateMachineActor(
                 throw new InvalidOperationException($"entry {lastIndex + 1} is waiting for a result that will never be produced");
             }
 
+            // Before the responses, so that a health check that follows a write sees that write.
+            PublishQuota();
             var nextResult = 0;
             for (var index = _lastApplied + 1; index <= lastIndex; index++)
             {

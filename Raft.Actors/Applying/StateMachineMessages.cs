@@ -63,6 +63,15 @@ internal sealed record AppliedUpTo(long Index, RestoreStatus? Restore)
 /// </summary>
 internal sealed record VersionSupported(int Version);
 
+/// <summary>To the node: the state machine's rule for the disk reserve. Sent at startup if it has one.</summary>
+internal sealed record DiskReserveRuleFound(StateMachine.IDiskReserveRule Rule);
+
+/// <summary>To the state machine: return the space of deleted data in the on-disk state to the file system.</summary>
+internal sealed record ReleaseSpace
+{
+    public static ReleaseSpace Instance { get; } = new();
+}
+
 /// <summary>From the node: report the version that the state machine supports.</summary>
 internal sealed record GetSupportedVersion
 {

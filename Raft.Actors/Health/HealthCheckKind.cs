@@ -23,7 +23,7 @@ internal enum HealthCheckKind
     /// <summary>The server's data is undamaged, and the replicas agreed in the last consistency check.</summary>
     Integrity,
 
-    /// <summary>The group's keys are well below their quota. A group without a quota always passes.</summary>
+    /// <summary>The group's keys or locks are well below their quota. A group without a quota always passes.</summary>
     Quota,
 }
 

@@ -28,6 +28,12 @@ internal sealed class ServerHealth(ActorSystem system, string group, HealthLimit
             return FindDiskProblem();
         }
 
+        if (kind == HealthCheckKind.Quota)
+        {
+            // The replicas publish their usage, so a node that is too busy to respond cannot hide it.
+            return await FindAdditionalProblemAsync(kind, timeout, cancellationToken);
+        }
+
         try
         {
             var server = (await system.ActorSelection($"/user/{RaftSupervisor.NameOf(group)}")
@@ -100,7 +106,15 @@ internal sealed class ServerHealth(ActorSystem system, string group, HealthLimit
     private string? FindMissedRemoval(RaftStatus status) =>
         status.LeaderId.IsNone ? Extension?.MissedRemovals.GetValueOrDefault(group) : null;
 
-    private string? FindDiskProblem() => GetDiskSpace() is { } disk && disk.Free < limits.FreeBytes
-        ? $"the disk of {Path.GetFullPath(_storage.Value.Directory)} has only {disk.Free >> 20} MiB left"
-        : null;
+    private string? FindDiskProblem()
+    {
+        // Twice the reserve, so that a large reserve or snapshot cannot cause refusals without a warning.
+        var reserve = Extension?.MetricsOf(group).Max(static server => server.Disk?.ReserveBytes) ?? 0;
+        return GetDiskSpace() is { } disk && disk.Free < Math.Max(limits.FreeBytes, 2 * reserve)
+            ? $"the disk of {Path.GetFullPath(_storage.Value.Directory)} has only {disk.Free >> 20} MiB left"
+                + (reserve == 0 ? null
+                    : disk.Free < reserve ? $", less than its reserve of {reserve >> 20} MiB; delete data or enlarge the disk"
+                    : $"; new writes are refused below {reserve >> 20} MiB")
+            : null;
+    }
 }

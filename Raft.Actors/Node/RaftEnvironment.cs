@@ -40,6 +40,11 @@ internal sealed record RaftEnvironment(
     public Func<string> StateDirectory { get; init; } =
         static () => throw new InvalidOperationException("this server has no directory for an on-disk state");
 
+    /// <summary>
+    /// Returns the free and total bytes of the server's disk, or null if they are unknown. Without it, there is no reserve.
+    /// </summary>
+    public Func<(long Free, long Total)?>? MeasureDisk { get; init; }
+
     /// <summary>Stores the replica's persistent integrity flags, and preserves a state that a repair replaces.</summary>
     public IReplicaFiles Files { get; init; } =
         new TransientReplicaFiles(static () => throw new InvalidOperationException("this server has no on-disk state"));

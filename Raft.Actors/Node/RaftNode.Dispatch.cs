@@ -132,6 +132,9 @@ internal sealed partial class RaftNode
             case StateMachineFault fault:
                 OnFault(fault);
                 return true;
+            case DiskReserveRuleFound found:
+                _machine.DiskReserveRule = found.Rule;
+                return true;
             case VersionSupported supported:
                 _machine.OnVersionReported(supported.Version);
                 return true;

@@ -58,6 +58,7 @@ internal sealed partial class RaftNode
         {
             // 3. Snapshots. These come before admission, because log compaction makes room for new entries.
             var followers = _leader?.Followers.Members ?? [];
+            _disk.MeasureIfDue();
             _snapshotInstaller.AbandonIfStale();
             _leader?.SnapshotTransfers.RestartIfOutdated();
             RepairStorageIfDue();

@@ -45,6 +45,7 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
     private readonly SnapshotExporter _exports;
     private readonly SnapshotCleaner _snapshotCleaner;
     private readonly StorageRepair _storageRepair;
+    private readonly DiskMonitor _disk;
     private readonly LeadershipTransferTracker _leadershipTransfer;
     private readonly RestoreRequests _restores;
     private readonly FollowerReadHandler _followerReads;
@@ -69,7 +70,8 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
         _logger = Context.GetLogger();
         var clock = Context.System.Scheduler;
         var state = _state = new NodeState(
-            environment.Settings, environment.Metrics, () => clock.HighResMonotonicClock, new Random(environment.Seed));
+            environment.Settings, environment.Metrics, () => clock.HighResMonotonicClock, new Random(environment.Seed),
+            environment.MeasureDisk);
         var outbox = _outbox = new ActorOutbox(this, Context);
         _termination = new NodeTermination(outbox);
         _proposals = new ProposalQueue(state.Settings.Admission, state.Metrics);
@@ -91,6 +93,7 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
         _exports = new SnapshotExporter(state, outbox, _retainedSnapshots, _machine);
         _snapshotCleaner = new SnapshotCleaner(state, outbox, _retainedSnapshots, _snapshots, _exports);
         _storageRepair = new StorageRepair(state, outbox, _machine, _retainedSnapshots, _snapshots, _compaction);
+        _disk = new DiskMonitor(state, outbox, _machine, _snapshots);
         _bootstrapper = new GroupBootstrapper(state, outbox);
         _forwarder = new RequestForwarder(state, outbox);
         var serving = new ServingStatus(state, _bootstrapper, _machine);

@@ -103,6 +103,26 @@ public sealed record QuotaExceeded(long UsedBytes, long AddedBytes, long QuotaBy
 }
 
 /// <summary>
+/// The leader refused a command, because fewer than a majority of the voters respond and have disk space beyond their reserve.
+/// The command was not applied. Reads, and commands that remove data, still work.
+/// </summary>
+/// <param name="Server">One of the servers whose disk is down to its reserve.</param>
+/// <param name="FreeBytes">That server's free disk space, in bytes.</param>
+/// <param name="ReserveBytes">
+/// The space that it keeps free, in bytes: <c>raft.admission.disk-reserve</c> plus the room for its next snapshot.
+/// </param>
+public sealed record DiskFull(ServerId Server, long FreeBytes, long ReserveBytes) : RaftFailure(Outcome.NotDone)
+{
+    /// <summary>Always true: the command fails until data is deleted or the disks are enlarged.</summary>
+    public override bool IsPermanent => true;
+
+    /// <inheritdoc />
+    public override string Message =>
+        $"the disk of server {Server} is nearly full: {FreeBytes} bytes are free, and {ReserveBytes} are reserved for deletions "
+        + "and snapshots (raft.admission.disk-reserve); delete data or enlarge the disk, and writing resumes by itself";
+}
+
+/// <summary>
 /// The request is invalid, for example because its payload is null, malformed or of an unlisted type. It was not applied.
 /// </summary>
 /// <param name="Reason">A description of the problem.</param>

@@ -239,6 +239,9 @@ internal sealed record HeartbeatResponse(PeerHeader Header, long Sequence) : IPe
     /// <summary>The integrity report, if the leader does not have this revision yet; otherwise null.</summary>
     public ReplicaReport? Report { get; init; }
 
+    /// <summary>The follower's disk space if it is down to its reserve; otherwise null. Sent only with a state.</summary>
+    public DiskSpace? LowDisk { get; init; }
+
     /// <inheritdoc />
     public IPeerMessage With(PeerHeader header) => this with { Header = header };
 }

@@ -54,6 +54,9 @@ internal sealed class FollowerActors(Server server, IActorRef replicator, IActor
     /// <summary>The follower's integrity report, as of <see cref="State"/>; null if it has sent none.</summary>
     public ReplicaReport? Report { get; private set; }
 
+    /// <summary>The follower's disk space if it last reported that it is down to its reserve; otherwise null.</summary>
+    public DiskSpace? LowDisk { get; private set; }
+
     /// <summary>
     /// The arrival time of the last heartbeat response, regardless of journal identity; null before the first.
     /// </summary>
@@ -84,7 +87,7 @@ internal sealed class FollowerActors(Server server, IActorRef replicator, IActor
     {
         (Journal, LastResponseAt, AcknowledgedSentAt) = (acknowledged.Header.Journal, now, acknowledged.SentAt);
         (Capabilities, NotServing, State) = (acknowledged.Capabilities, acknowledged.NotServing, acknowledged.State);
-        (CanQuiesce, Report) = (acknowledged.CanQuiesce, acknowledged.Report);
+        (CanQuiesce, Report, LowDisk) = (acknowledged.CanQuiesce, acknowledged.Report, acknowledged.LowDisk);
     }
 
     /// <summary>For a removed server, the index of the configuration that removed it.</summary>

@@ -22,6 +22,7 @@ internal sealed class HeartbeatActor(
     private string? _notServing;
     private StateReport? _state;
     private ReplicaReport? _report;
+    private DiskSpace? _lowDisk;
     private TimeSpan _lastResponseAt;
 
     public ITimerScheduler Timers { get; set; } = null!;
@@ -114,6 +115,7 @@ internal sealed class HeartbeatActor(
             {
                 CanQuiesce = response.CanQuiesce,
                 Report = _report,
+                LowDisk = _lowDisk,
             });
     }
 
@@ -131,6 +133,7 @@ internal sealed class HeartbeatActor(
         _statusSequence = response.Sequence;
         _notServing = response.NotServing;
         _state = response.State;
+        _lowDisk = response.LowDisk;
         _report = response.Report ?? (response.ReportRevision == _report?.Revision ? _report : null);
         if (response.Capabilities is { } announced)
         {

@@ -67,6 +67,9 @@ internal sealed record HeartbeatAcknowledged(
 
     /// <summary>The follower's integrity report; null if it has sent none.</summary>
     public ReplicaReport? Report { get; init; }
+
+    /// <summary>The follower's disk space if it is down to its reserve; otherwise null.</summary>
+    public DiskSpace? LowDisk { get; init; }
 }
 
 /// <summary>

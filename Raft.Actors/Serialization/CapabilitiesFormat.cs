@@ -54,12 +54,15 @@ internal static class CapabilitiesFormat
         {
             writer.Index(state.LastApplied);
             writer.Index(state.StoppedAt);
-            if (message.CanQuiesce || message.ReportRevision is not null)
+
+            // The fields are positional, so the disk space needs a revision before it. Revision 0 matches no report.
+            var reportRevision = message.ReportRevision ?? (message.LowDisk is null ? null : 0);
+            if (message.CanQuiesce || reportRevision is not null)
             {
                 writer.Bool(message.CanQuiesce);
             }
 
-            if (message.ReportRevision is { } revision)
+            if (reportRevision is { } revision)
             {
                 writer.Hash(revision);
                 writer.Bool(message.Report is not null);
@@ -67,6 +70,12 @@ internal static class CapabilitiesFormat
                 {
                     IntegrityFormat.Write(ref writer, report);
                 }
+            }
+
+            if (message.LowDisk is { } disk)
+            {
+                writer.Index(disk.FreeBytes);
+                writer.Index(disk.ReserveBytes);
             }
         }
     }
@@ -92,6 +101,7 @@ internal static class CapabilitiesFormat
         {
             ReportRevision = reader.Hash(),
             Report = reader.Bool() ? IntegrityFormat.ReadReport(ref reader) : null,
+            LowDisk = reader.Remaining > 0 ? new DiskSpace(reader.Index(), reader.Index()) : null,
         };
     }
 

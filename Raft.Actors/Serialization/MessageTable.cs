@@ -154,6 +154,7 @@ internal static class MessageTable
         Reply<ChangesCompacted>("f.cf", (ref f, m) => new(f.Index(m?.CompactedIndex))),
         Reply<SkipRefused>("f.sr", (ref f, m) => new(f.Text(m?.Reason))),
         Reply<CommandSkipped>("f.cs", (ref f, m) => new(f.Index(m?.Index))),
+        Reply<DiskFull>("f.df", (ref f, m) => new(f.Server(m?.Server), f.Index(m?.FreeBytes), f.Index(m?.ReserveBytes))),
 
         JournalEvent<HardStateChanged>(
             "j.h", JournalFormat.Write, JournalFormat.ReadHardStateChanged, static _ => 0),

@@ -54,6 +54,13 @@ public sealed record AdmissionSettings
     /// </summary>
     public int MaxReadsWaiting { get; init; } = 65536;
 
+    /// <summary>
+    /// The disk space, in bytes, that a server keeps for deletions and compaction (<c>disk-reserve</c>); at most half of its disk
+    /// is used. Must not be negative; zero disables the reserve. The default is 256 MiB.
+    /// </summary>
+    /// <remarks>When too few voters have more free space, commands are rejected with <see cref="Protocol.DiskFull"/>.</remarks>
+    public long DiskReserve { get; init; } = 256L * 1024 * 1024;
+
     internal void Validate()
     {
         RaftSettings.CheckPositive(MaxCommandsInFlight, "raft.admission.max-commands-in-flight");
@@ -69,5 +76,6 @@ public sealed record AdmissionSettings
         RaftSettings.Check(
             EnqueueTimeout >= TimeSpan.Zero, "raft.admission.enqueue-timeout", EnqueueTimeout, "must not be negative");
         RaftSettings.CheckPositive(MaxReadsWaiting, "raft.admission.max-reads-waiting");
+        RaftSettings.Check(DiskReserve >= 0, "raft.admission.disk-reserve", DiskReserve, "must not be negative");
     }
 }

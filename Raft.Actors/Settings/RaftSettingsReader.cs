@@ -84,6 +84,7 @@ internal static class RaftSettingsReader
                 EnqueueTimeout = ReadDuration(raft, "admission.enqueue-timeout"),
                 MaxCommandBytes = (int)ReadByteSize(raft, "admission.max-command-bytes", int.MaxValue),
                 MaxReadsWaiting = ReadInt(raft, "admission.max-reads-waiting"),
+                DiskReserve = ReadByteSize(raft, "admission.disk-reserve", long.MaxValue),
             },
             Journal = new JournalSettings
             {

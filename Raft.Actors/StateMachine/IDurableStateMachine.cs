@@ -90,4 +90,14 @@ public interface IDurableStateMachine : IStateMachine, IDisposable
     /// not hold a transaction or lock between steps.
     /// </remarks>
     IEnumerable<long> Scrub() => [];
+
+    /// <summary>
+    /// Returns some of the space of deleted data to the file system, without changing the state or its bookmark.
+    /// </summary>
+    /// <returns>True if another call can release more. The default implementation releases nothing.</returns>
+    /// <remarks>
+    /// Called after a <see cref="Commit"/>, about once a second while the disk is down to its reserve
+    /// (<c>raft.admission.disk-reserve</c>), and again as long as it returns true. Commands wait for each call, so keep it short.
+    /// </remarks>
+    bool ReleaseSpace() => false;
 }

@@ -143,6 +143,21 @@ internal static class Instruments
         "The time since the newest snapshot was completed, or since the node recovered it from its journal.",
         static server => server.AgeOf(server.Snapshot?.At));
 
+    public static ObservableGauge<long> DiskFree { get; } = Gauge<long>(
+        "raft.disk.free", "By", "The free space on the server's disk.", static server => server.Disk?.FreeBytes);
+
+    public static ObservableGauge<long> DiskReserve { get; } = Gauge<long>(
+        "raft.disk.reserve", "By", "The free space that the server keeps for deletions and for its next snapshot.",
+        static server => server.Disk?.ReserveBytes);
+
+    public static ObservableGauge<long> QuotaUsed { get; } = Gauge<long>(
+        "raft.quota.used", "By", "The size of the server's keys or locks, as their quota counts it.",
+        static server => server.Quota is { IsKnown: true } level ? level.TotalBytes : null);
+
+    public static ObservableGauge<double> QuotaUtilization { get; } = Gauge<double>(
+        "raft.quota.utilization", null, "The used fraction of the quota; in a partition, that of its fullest hash slot.",
+        static server => server.Quota is { IsKnown: true } level ? level.Utilization : null);
+
     public static ObservableGauge<long> FollowerLag { get; } = Meter.CreateObservableGauge(
         "raft.follower.lag",
         static () => MeasuredServers.All.SelectMany(static server => server.Followers.Select(

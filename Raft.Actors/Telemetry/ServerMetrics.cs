@@ -18,7 +18,7 @@ internal sealed class ServerMetrics(string group, ServerId server)
     private const string ElectionLost = "lost";
 
     // The values of the `reason` tag for refused proposals.
-    private static readonly string[] Reasons = ["overloaded", "timeout", "leader_changes", "invalid", "unavailable"];
+    private static readonly string[] Reasons = ["overloaded", "timeout", "leader_changes", "invalid", "disk_full", "unavailable"];
 
     private readonly KeyValuePair<string, object?>[] _tags = [new("group", group), new("server", server.Value)];
     private ITimeProvider? _clock;
@@ -53,6 +53,12 @@ internal sealed class ServerMetrics(string group, ServerId server)
 
     /// <summary>The size and time of the newest snapshot, or null if there is none.</summary>
     public SnapshotSample? Snapshot { get; private set; }
+
+    /// <summary>The last measurement of the server's disk, or null if its space is unknown.</summary>
+    public DiskSpace? Disk { get; set; }
+
+    /// <summary>How much of its quota the state uses, or null if it has no quota.</summary>
+    public QuotaLevel? Quota { get; set; }
 
     /// <summary>The result of the last replica consistency check, and any unrepaired damage or divergence.</summary>
     public IntegrityStatus Integrity { get; private set; } = new();
@@ -269,6 +275,7 @@ internal sealed class ServerMetrics(string group, ServerId server)
         EnqueueTimedOut => "timeout",
         NotLeader or LeadershipTransferInProgress => "leader_changes",
         TooLarge or InvalidRequest => "invalid",
+        DiskFull => "disk_full",
         _ => "unavailable",
     };
 

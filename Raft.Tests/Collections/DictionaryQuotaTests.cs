@@ -7,7 +7,10 @@ using Raft.Actors.Client;
 using Raft.AspNetCore;
 using Raft.Collections;
 using Raft.Collections.Hosting;
+using Raft.Collections.KeyValue;
 using Raft.Hosting;
+using Raft.Partitions.Messages;
+using Raft.Partitions.State;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Collections;
@@ -26,6 +29,35 @@ public sealed class DictionaryQuotaTests
         Assert.Equal(
             (threshold << 20, trailing << 20, max << 20),
             (limits.GetLong("threshold-bytes"), limits.GetLong("trailing-bytes"), limits.GetLong("max-log-bytes")));
+    }
+
+    [Fact]
+    public void Partition_admits_only_removals_and_quota_changes_into_the_disk_reserve()
+    {
+        var partition = new PartitionMachine(static () => new KeyValueStateMachine(), null!);
+        var (put, delete) = (KeyValueCommand.Put("a"u8.ToArray(), default), KeyValueCommand.Delete("b"u8.ToArray()));
+        ReadOnlyMemory<byte>[] commands =
+        [
+            KeyValueCommandCodec.Encode(delete), KeyValueTransaction.Encode([delete]),
+            (byte[])KeyValueQuota.CreateRequest(1).Command,
+            KeyValueCommandCodec.Encode(put), KeyValueTransaction.Encode([delete, put]),
+        ];
+
+        Assert.Equal(
+            [true, true, true, false, false],
+            commands.Select(command => partition.MayUseDiskReserve(command, SlotEnvelope.Wrap(7, []))));
+    }
+
+    [Fact]
+    public void Quota_check_reports_an_unknown_usage_an_undeclared_slot_and_the_sum_of_slots()
+    {
+        var health = new QuotaHealth(dictionaries: [], heapBytes: 600);
+        var half = new QuotaLevel(10, 100) { Slot = 7, TotalBytes = 50 };
+
+        Assert.Null(health.FindProblem([("g", null), ("g.p1", half), ("g.p2", half)]));
+        Assert.Contains("usage of 'g' is unknown", health.FindProblem([("g", QuotaLevel.Unknown)]));
+        Assert.StartsWith("hash slot 7: 80 bytes", health.FindProblem([("g.p1", half with { UsedBytes = 80 })]));
+        Assert.Contains("use 150 bytes together", health.FindProblem([("g.p1", half), ("g.p2", half), ("g.p3", half)]));
     }
 
     [Theory]
@@ -51,7 +83,14 @@ public sealed class DictionaryQuotaTests
 
         await files.SetQuotaAsync(2500);
         await files.SetAsync("a", value);
-        Assert.Equal(HealthStatus.Healthy, (await HealthAsync()).Status);
+
+        // The check is degraded until every partition's replica has loaded its state.
+        using var deadline = new CancellationTokenSource(CollectionsGroup.Timeout);
+        while ((await HealthAsync()).Status != HealthStatus.Healthy)
+        {
+            await Task.Delay(20, deadline.Token);
+        }
+
         await files.SetAsync("b", value);
         var warning = await HealthAsync();
         var refused = await Assert.ThrowsAsync<RaftRequestException>(() => files.TryAddAsync("c", value));
@@ -59,6 +98,7 @@ public sealed class DictionaryQuotaTests
         Assert.Equal(HealthStatus.Degraded, warning.Status);
         Assert.Contains("2000 bytes of the quota of 2500 are in use (80%)", warning.Description, StringComparison.Ordinal);
         Assert.Equal(new QuotaExceeded(2000, 1000, 2500), refused.Failure);
+        Assert.Equal(partitions > 0, warning.Description!.Contains("dictionary 'd'", StringComparison.Ordinal));
         Assert.Equal((true, Outcome.NotDone), (refused.IsPermanent, refused.Outcome));
         await Assert.ThrowsAsync<RaftRequestException>(() => files.TryCommitAsync(change => change.Set("c", value)));
         Assert.Equal(new QuotaUsage(2, 2000, 2500), await files.GetUsageAsync());

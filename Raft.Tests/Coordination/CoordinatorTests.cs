@@ -16,6 +16,7 @@ public sealed class CoordinatorTests
     private long _index;
     private long _now = 1_000_000;
     private long _ticket;
+    private int _version;
 
     [Fact]
     public void Lock_is_granted_to_one_owner_and_then_to_the_first_waiter()
@@ -424,6 +425,52 @@ public sealed class CoordinatorTests
 
     private static string[] Names => ["door", "window", "seats"];
 
+    [Theory]
+    [InlineData(0, false)]
+    [InlineData(1, true)]
+    public void Growth_beyond_the_byte_limit_is_refused_from_version_1_until_something_is_released(int version, bool isRefused)
+    {
+        // The resource takes 208 bytes, and its holder 202.
+        (_coordinator, _version) = (new Coordinator(new CoordinationLimits { Bytes = 410 }), version);
+        EnterAll("a", "b");
+        var token = Token(new Acquire("door", "a", 1));
+        CoordinationCommand[] growing =
+        [
+            new Acquire("gate", "b", 1), new Acquire("door", "b", 2, IsWaiting: true), new Proclaim("door", token, "x"),
+            new Add("count", 1),
+        ];
+
+        Assert.All(growing, command => Assert.Equal(isRefused, Send(command) is Refused));
+        Assert.IsType<KeptAlive>(Send(new KeepAlive("a")));
+        Assert.Equal(token, Token(new Acquire("door", "a", 1)));
+        Send(new Release("door", "a", 1));
+        Token(new Acquire("hall", "b", 3));
+    }
+
+    [Fact]
+    public void Usage_after_random_commands_equals_that_of_a_restored_snapshot()
+    {
+        (_coordinator, _version) = (new Coordinator(new CoordinationLimits { Bytes = 1500 }), 1);
+        var (random, restored) = (new Random(1), new Coordinator());
+        for (var step = 0; step < 2000; step++)
+        {
+            _now += random.Next(100);
+            _coordinator.Apply(CommandOf((byte[])AnyCommand(random)));
+            using var snapshot = _coordinator.TakeSnapshot();
+            using var restore = restored.BeginRestore();
+            foreach (var block in snapshot.Blocks())
+            {
+                restore.Add(block);
+            }
+
+            restore.Complete();
+            Assert.Equal(UsageOf(restored), UsageOf(_coordinator));
+            Assert.InRange(UsageOf(_coordinator), 0, 1500);
+        }
+
+        static long UsageOf(IQuotaReporter coordinator) => coordinator.Quota!.UsedBytes;
+    }
+
     private object AnyCommand(Random random)
     {
         var owner = $"o{random.Next(5)}";
@@ -478,7 +525,7 @@ public sealed class CoordinatorTests
     private CoordinationResult Send(CoordinationCommand command) =>
         Read(_coordinator.Apply(CommandOf(CoordinationJson.Write(command))));
 
-    private Command CommandOf(byte[] bytes) => new(++_index, 1, bytes, null, default, 0) { LogTime = _now };
+    private Command CommandOf(byte[] bytes) => new(++_index, 1, bytes, null, default, 0) { LogTime = _now, Version = _version };
 
     private ResourceInfo Inspect(string name) =>
         JsonSerializer.Deserialize((byte[])_coordinator.Query(AsQuery(name))!, CoordinationJson.Default.ResourceInfo)!;

@@ -88,6 +88,7 @@ public sealed class HostileBytesTests
             // A message may validly end before its optional trailing fields.
             var validTruncations = message switch
             {
+                HeartbeatResponse { LowDisk: not null } => 7,
                 HeartbeatResponse { ReportRevision: not null } => 6,
                 Heartbeat { KnownReport: not null } or RaftStatus { Build: not null } => 3,
                 HeartbeatResponse { CanQuiesce: true } => 5,

@@ -306,6 +306,7 @@ internal static class Samples
         ("EntrySkipped", new EntrySkipped(128, 5, 131)),
         ("SkipRefused", new SkipRefused("server n2 has applied entry 128")),
         ("CommandSkipped", new CommandSkipped(128)),
+        ("DiskFull", new DiskFull(new ServerId("n2"), 300, 1 << 28)),
         ("EntriesAppended/skip",
             new EntriesAppended([new LogEntry(131, 300, EntryKind.SkipEntry, SkippedEntry.Encode(128, 5), default, 1)])),
         ("RaftStatus/software", new RaftStatus(
@@ -341,6 +342,14 @@ internal static class Samples
                 CapabilitiesDigest = 7,
                 State = new StateReport(131, 0),
                 CanQuiesce = true,
+            }),
+        ("HeartbeatResponse/low-disk",
+            new HeartbeatResponse(Identified, 300)
+            {
+                CapabilitiesDigest = 7,
+                State = new StateReport(131, 0),
+                ReportRevision = 0,
+                LowDisk = new DiskSpace(300, 1 << 28),
             }),
         ("RaftStatus/resting", new RaftStatus(
             "bank", new ServerId("n2"), RaftRole.Follower, 300, default, new ServerId("n1"), null,

@@ -92,6 +92,8 @@ public sealed class MetricNamesTests
         }
 
         server.RecordSnapshot(9);
+        server.Disk = new DiskSpace(9, 5);
+        server.Quota = new QuotaLevel(5, 9);
         server.SetFollowers(term: 1, [new FollowerSample(N2, 3, TimeSpan.Zero)]);
         server.RecordRoundTrip(N2, TimeSpan.Zero);
         server.RecordCommitted(1, TimeSpan.Zero);

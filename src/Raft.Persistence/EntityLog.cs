@@ -14,7 +14,7 @@ namespace Raft.Persistence;
 /// The state machine of a group that stores the events and snapshots of persistent actors. Each server stores them as opaque
 /// bytes in a SQLite file, so it needs none of the application's types (docs/guide/entities.md).
 /// </summary>
-public sealed class EntityLog : IDurableStateMachine, IRestoreObserver
+public sealed class EntityLog : IDurableStateMachine, IRestoreObserver, IDiskReserveRule
 {
     private readonly IEventStore _store;
     private readonly ChangeFeed? _changes;
@@ -81,6 +81,14 @@ public sealed class EntityLog : IDurableStateMachine, IRestoreObserver
 
     /// <inheritdoc />
     public IEnumerable<long> Scrub() => _store.Scrub();
+
+    /// <inheritdoc />
+    public bool ReleaseSpace() => _store.ReleaseSpace();
+
+    /// <summary>Admits the deletion of events and of snapshots.</summary>
+    /// <inheritdoc />
+    public bool MayUseDiskReserve(object command, ReadOnlyMemory<byte> extensions) =>
+        EntityCodec.IsDeletion(BytesOf(command).Span);
 
     /// <inheritdoc />
     public ReadOnlyMemory<byte> Mark() => StateMark.Of(_store.Totals).ToBytes();

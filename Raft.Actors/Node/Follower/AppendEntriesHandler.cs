@@ -216,6 +216,7 @@ internal sealed class AppendEntriesHandler(
                 CanQuiesce = quiescence.CanQuiesce,
                 ReportRevision = report?.Revision,
                 Report = report?.Revision == heartbeat.KnownReport ? null : report,
+                LowDisk = state.Disk.Shortage,
             });
     }
 }

@@ -17,10 +17,11 @@ internal sealed class FollowerQuiescence(NodeState state, Outbox outbox, Serving
 
     /// <summary>
     /// Whether this server can quiesce. It cannot while it needs something from the leader, such as a snapshot, because it
-    /// can request that only in a response.
+    /// can request that only in a response. Nor can it while its disk is low, because it must report when that ends.
     /// </summary>
     public bool CanQuiesce =>
-        outbox.HeartbeatCoalescer is not null && serving.NotServingReason is null && !snapshots.NeedsLeaderSnapshot;
+        outbox.HeartbeatCoalescer is not null && serving.NotServingReason is null && !snapshots.NeedsLeaderSnapshot
+        && state.Disk.Shortage is null;
 
     /// <summary>Enters quiescence at the request of the current leader.</summary>
     public void Quiesce(ulong token)

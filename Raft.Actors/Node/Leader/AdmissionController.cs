@@ -12,7 +12,7 @@ namespace Raft.Actors.Node.Leader;
 /// </summary>
 internal sealed class AdmissionController(
     NodeState state, Outbox outbox, StateMachineProxy machine, LeaderState leadership, ProposalQueue proposals,
-    CommandTypeValidator types, CommandVersionGate version)
+    CommandTypeValidator types, CommandVersionGate version, DiskReserveGate disks)
 {
     // Cap the timeout, so that a client-supplied value cannot overflow the clock.
     private static readonly TimeSpan MaxEnqueueTimeout = TimeSpan.FromDays(1);
@@ -21,7 +21,9 @@ internal sealed class AdmissionController(
     private bool _awaitsCapabilities;
 
     /// <summary>Validates, serializes and proposes a command.</summary>
-    public void Propose(Apply apply)
+    /// <param name="apply">The command.</param>
+    /// <param name="isTimed">Whether it is the state machine's own timed command.</param>
+    public void Propose(Apply apply, bool isTimed = false)
     {
         EncodedPayload data;
         try
@@ -52,6 +54,7 @@ internal sealed class AdmissionController(
             var proposal = new Proposal(EntryKind.Command, data, apply.Extensions, outbox.Sender)
             {
                 Session = apply.Session,
+                IsTimed = isTimed,
                 MinimumVersion = apply.MinimumVersion,
                 TraceParent = Traces.FilterTraceParent(apply.TraceParent),
             };
@@ -119,13 +122,19 @@ internal sealed class AdmissionController(
 
     /// <summary>
     /// Appends a proposal to the log regardless of the in-flight limits, unless the group does not support its version or
-    /// types.
+    /// types, or has no disk space for it.
     /// </summary>
     public void Accept(Proposal proposal)
     {
         if ((version.GetRejection(proposal.MinimumVersion) ?? types.GetRejection(proposal)) is { } reason)
         {
             Refuse(proposal.Client, new Unavailable(reason));
+            return;
+        }
+
+        if (disks.GetRejection(proposal) is { } full)
+        {
+            Refuse(proposal.Client, full);
             return;
         }
 

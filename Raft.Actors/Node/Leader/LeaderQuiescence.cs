@@ -42,7 +42,8 @@ internal sealed class LeaderQuiescence(
 
     private bool IsIdle =>
         Work == _work && machine.LastApplied == state.Log.LastIndex && machine.HasState && state.Journal.IsEmpty
-        && reads.Count == 0 && !leadershipTransfer.IsResultPending && machine.Integrity.IsTrusted && !checks.IsRunning;
+        && reads.Count == 0 && !leadershipTransfer.IsResultPending && machine.Integrity.IsTrusted && !checks.IsRunning
+        && state.Disk.Shortage is null;
 
     /// <summary>Quiesces if the group has been idle for long enough. Called on each leader tick.</summary>
     public void QuiesceIfIdle()

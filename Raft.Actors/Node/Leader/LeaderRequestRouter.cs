@@ -14,8 +14,10 @@ internal sealed class LeaderRequestRouter(
     SkipRequests skips, ConfigurationChanges changes, LeadershipTransferInitiator transferInitiator, ConsistencyChecks checks)
 {
     /// <summary>Handles a request.</summary>
+    /// <param name="request">The request.</param>
+    /// <param name="isTimed">Whether the state machine sent it, because its timed command is due.</param>
     /// <returns>False if the request is handled the same way in every role.</returns>
-    public bool Handle(IRaftRequest request)
+    public bool Handle(IRaftRequest request, bool isTimed = false)
     {
         var handledBy = RequestRules.Of(request).ServedBy;
         var (isEntry, isRead) = (handledBy == ServedBy.Log, request is Read { Consistency: not ReadConsistency.Stale });
@@ -34,18 +36,18 @@ internal sealed class LeaderRequestRouter(
         }
         else
         {
-            On(request);
+            On(request, isTimed);
         }
 
         return true;
     }
 
-    private void On(IRaftRequest request)
+    private void On(IRaftRequest request, bool isTimed)
     {
         switch (request)
         {
             case Apply apply:
-                admission.Propose(apply);
+                admission.Propose(apply, isTimed);
                 break;
             case ApplyBarrier barrier:
                 admission.Propose(barrier);

@@ -45,7 +45,8 @@ internal sealed class LeaderRole
         Reads = new LeaderReads(state, outbox, _leadership, Followers, leadershipTransfer, machine);
         _versionGate = new CommandVersionGate(state, outbox, machine, Followers);
         var types = new CommandTypeValidator(state, machine, Followers);
-        Admission = new AdmissionController(state, outbox, machine, _leadership, proposals, types, _versionGate);
+        var disks = new DiskReserveGate(state, machine, _leadership, Followers);
+        Admission = new AdmissionController(state, outbox, machine, _leadership, proposals, types, _versionGate, disks);
         Changes = new ConfigurationChanges(state, outbox, _leadership, Followers, leadershipTransfer, Admission, types, machine);
         _lostJournals = new LostJournalHandler(state, outbox, Followers, Changes);
         TransferInitiator = new LeadershipTransferInitiator(
@@ -132,7 +133,7 @@ internal sealed class LeaderRole
                 OnTick();
                 return true;
             case CommandDue due:
-                return Handle(due.Command);
+                return _requests.Handle(due.Command, isTimed: true);
             case NodeTick.Check:
                 Checks.OnDue();
                 return true;

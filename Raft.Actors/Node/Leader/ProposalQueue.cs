@@ -16,6 +16,9 @@ internal sealed record Proposal(EntryKind Kind, EncodedPayload Data, ReadOnlyMem
     /// <summary>The W3C trace parent of the request; null if it is not traced.</summary>
     public string? TraceParent { get; init; }
 
+    /// <summary>Whether it is the state machine's own timed command, which may always use the disk reserve.</summary>
+    public bool IsTimed { get; init; }
+
     public int Size => Data.Length + Extensions.Length + LogEntry.Overhead;
 }
 

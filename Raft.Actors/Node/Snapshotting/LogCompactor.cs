@@ -121,9 +121,16 @@ internal sealed class LogCompactor(NodeState state, Outbox outbox, RetainedSnaps
     private long TrailingBoundary(long snapshotIndex)
     {
         var lowest = Math.Max(state.Log.BaseIndex, snapshotIndex - state.Settings.Snapshots.TrailingEntries);
+        var limit = state.Settings.Snapshots.TrailingBytes;
+        if (state.Disk.Shortage is not null)
+        {
+            // Keep enough for the entries in flight. Otherwise healthy followers would need the snapshot.
+            limit = Math.Min(limit, state.Disk.BaseBytes / 16);
+        }
+
         var bytes = 0L;
         var index = snapshotIndex;
-        while (index > lowest && (bytes += state.Log[index].Size) <= state.Settings.Snapshots.TrailingBytes)
+        while (index > lowest && (bytes += state.Log[index].Size) <= limit)
         {
             index--;
         }

@@ -15,10 +15,16 @@ namespace Raft.Actors.Node.Snapshotting;
 internal sealed class SnapshotCoordinator(
     NodeState state, Outbox outbox, StateMachineProxy machine, RetainedSnapshots retained, ObservationPublisher observations)
 {
+    // While the disk is low, snapshots are at least this far apart, and take at most about a tenth of the time.
+    private const int EarlySnapshotPauseFactor = 10;
+    private static readonly TimeSpan MinEarlySnapshotPause = TimeSpan.FromSeconds(2);
+
     private readonly SnapshotPolicy _policy =
         new(state.Settings.Snapshots, state.Settings.RestartMinBackoff, state.Settings.RestartMaxBackoff);
 
     private readonly List<IActorRef> _waitingClients = [];
+    private TimeSpan _startedAt;
+    private TimeSpan _noEarlySnapshotBefore;
 
     /// <summary>The snapshot being taken or received; null if there is none.</summary>
     public PendingSnapshot? Pending { get; private set; }
@@ -28,6 +34,20 @@ internal sealed class SnapshotCoordinator(
 
     /// <summary>Whether only a snapshot from the leader can restore this server's state.</summary>
     public bool NeedsLeaderSnapshot => !machine.CanCatchUpFromLog && Pending is null && !machine.Integrity.DefersRepair;
+
+    /// <summary>
+    /// The estimated size of the next snapshot: the newest one, plus the commands since. A checkpoint takes no space.
+    /// </summary>
+    public long NextSnapshotBytes => machine.IsDurable || !state.Settings.Snapshots.IsEnabled
+        ? 0
+        : (retained.Newest?.Content.Bytes ?? 0) + _policy.BytesSinceSnapshot;
+
+    /// <summary>
+    /// Whether a snapshot should release the log and the deleted data on a low disk. One that may not fit is left to the usual
+    /// thresholds, because filling the disk would stop the journal.
+    /// </summary>
+    private bool IsEarlySnapshotDue =>
+        state.Disk.Shortage is { } disk && disk.FreeBytes > NextSnapshotBytes && state.Now >= _noEarlySnapshotBefore;
 
     /// <summary>Starts the snapshot policy and its timer after recovery.</summary>
     public void Start()
@@ -99,7 +119,7 @@ internal sealed class SnapshotCoordinator(
     public void TakeIfDue()
     {
         if (machine.StoppedAt is null && GetRejection() is null
-            && (_policy.IsDue(machine.LastApplied, state.Now) || (state.IsLogFull && !IsBackingOff)))
+            && (_policy.IsDue(machine.LastApplied, state.Now) || ((state.IsLogFull || IsEarlySnapshotDue) && !IsBackingOff)))
         {
             BeginTaking();
         }
@@ -139,6 +159,7 @@ internal sealed class SnapshotCoordinator(
     private void BeginTaking()
     {
         var number = Begin(first: null);
+        _startedAt = state.Now;
         state.Journal.WhenDurable(() =>
         {
             if (Pending?.Number == number)
@@ -198,9 +219,12 @@ internal sealed class SnapshotCoordinator(
     {
         Pending = Pending! with { IsStored = true };
 
-        // Once the log is discarded, the older snapshots are useless, because the entries that follow them are gone.
+        // Once the log is discarded, the older snapshots are useless, because the entries that follow them are gone. On a low
+        // disk they hold the deleted data, and the room that the next snapshot needs.
+        var needsRoom = state.Disk.Shortage is not null
+            || (state.Disk is { BaseBytes: > 0 } disk && disk.Space?.FreeBytes < disk.BaseBytes + snapshot.Content.Bytes);
         ImmutableArray<StoredSnapshot> snapshots =
-            [snapshot, .. discardsLog ? [] : retained.All.Take(state.Settings.Snapshots.Retain - 1)];
+            [snapshot, .. discardsLog || needsRoom ? [] : retained.All.Take(state.Settings.Snapshots.Retain - 1)];
         var completed = new SnapshotCompleted(snapshots, discardsLog, state.Term, state.VotedFor)
         {
             Journal = state.Identity.Journal,
@@ -221,6 +245,7 @@ internal sealed class SnapshotCoordinator(
     private void OnTaken(StoredSnapshot snapshot)
     {
         var (index, bytes) = (snapshot.Index, snapshot.Content.Bytes);
+        _noEarlySnapshotBefore = state.Now + MinEarlySnapshotPause + (EarlySnapshotPauseFactor * (state.Now - _startedAt));
         outbox.Logger.Info("{Server} took a snapshot at index {Index} ({Bytes} bytes)", state.Name, index, bytes);
         observations.PublishSnapshotProgress(SnapshotActivity.Taken, default, index, bytes, bytes);
         RespondToWaiting(new SnapshotTaken(index, snapshot.Content.Term, bytes));

@@ -16,12 +16,15 @@ internal sealed class NodeState
     private long _snapshotIndex;
 
     /// <summary>Creates the state of a server that has not recovered from its journal yet.</summary>
-    public NodeState(RaftSettings settings, ServerMetrics metrics, Func<TimeSpan> clock, Random random)
+    public NodeState(
+        RaftSettings settings, ServerMetrics metrics, Func<TimeSpan> clock, Random random,
+        Func<(long Free, long Total)?>? measureDisk = null)
     {
         (Settings, Metrics, _clock, Random) = (settings, metrics, clock, random);
         Journal = new JournalQueue(settings.Journal.MaxEntriesPerEvent, settings.Journal.MaxBytesPerEvent, metrics);
         Identity = new NodeIdentity(Journal, settings.Kind);
         Leader = new LeaderTracker(startedAt: Now);
+        Disk = new DiskReserve(settings.Admission.DiskReserve, measureDisk ?? (static () => null), metrics);
     }
 
     /// <summary>The current settings, which can be reloaded while the node runs.</summary>
@@ -70,6 +73,9 @@ internal sealed class NodeState
 
     /// <summary>The changes that are not durable yet, and the callbacks that wait for them.</summary>
     public JournalQueue Journal { get; }
+
+    /// <summary>The free space and the reserve of this server's disk.</summary>
+    public DiskReserve Disk { get; }
 
     /// <summary>The index of the last entry that is known to be committed.</summary>
     public long CommitIndex { get; private set; }

@@ -7,6 +7,7 @@ using Raft.Actors.Node.State;
 using Raft.Actors.Replication;
 using Raft.Actors.Serialization;
 using Raft.Actors.Snapshots;
+using Raft.Actors.StateMachine;
 
 namespace Raft.Actors.Node.StateMachine;
 
@@ -52,6 +53,9 @@ internal sealed class StateMachineProxy(
     /// be. The property is null if the state machine does not restrict removals.
     /// </summary>
     public Func<ServerId, string?>? RemovalCheck { get; private set; }
+
+    /// <summary>Selects the commands that may use the disk reserve; null if the state machine has no such rule.</summary>
+    public IDiskReserveRule? DiskReserveRule { get; set; }
 
     /// <summary>The index of the last entry sent to the state machine, which may not have applied it yet.</summary>
     public long LastDispatched { get; private set; }

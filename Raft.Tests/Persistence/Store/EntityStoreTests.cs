@@ -44,6 +44,76 @@ public sealed class EntityStoreTests
     }
 
     [Fact]
+    public void Releasing_space_shrinks_the_files_and_keeps_the_state_and_its_bookmark()
+    {
+        using var replica = new Replica();
+        replica.Apply(Append("deleted", 0, 2000, bytes: 5000));
+        replica.Apply(Append("a", 0, 100, bytes: 5000));
+        replica.Apply(new DeleteEvents("deleted", 2000));
+        var before = replica.Canonical();
+        Assert.InRange(BytesOnDisk(), 10_000_000, long.MaxValue);
+
+        // A reader, such as a backup, prevents the checkpoint, so each step would only add to the WAL.
+        using (replica.Store.TakeView())
+        {
+            Assert.False(replica.Log.ReleaseSpace());
+        }
+
+        for (var steps = 0; replica.Log.ReleaseSpace(); steps++)
+        {
+            Assert.InRange(steps, 0, 100);
+        }
+
+        Assert.InRange(BytesOnDisk(), 0, 1_500_000);
+        replica.Reopen();
+        Assert.Equal((3, before), (replica.Applied, replica.Canonical()));
+        Assert.Equal(100, replica.Ask<HistoryPage>(AllOfA).Events.Length);
+        Assert.InRange(replica.Log.Scrub().Sum(), 500_000, long.MaxValue);
+
+        long BytesOnDisk() => new DirectoryInfo(replica.Directory.Path).EnumerateFiles().Sum(static file => file.Length);
+    }
+
+    /// <summary>Each new table takes the place of a page, and with this many the schema itself has pages to move.</summary>
+    [Fact]
+    public void Store_with_many_retired_tables_can_be_copied_and_cleaned()
+    {
+        using Replica replica = new(new StoreLimits(Cleaning: 0, CleaningFactor: 0)), other = new();
+        other.Apply(Append("a", 0, 3, bytes: 5000));
+        for (var generation = 0; generation < 20; generation++)
+        {
+            replica.Restore(other.Blocks(), 1);
+        }
+
+        replica.Commit();
+        using (var source = new Database(replica.File, isReadOnly: true))
+        {
+            source["VACUUM INTO ?"].With(replica.Directory["copy.db"]).Run();
+        }
+
+        for (var steps = 0; replica.Log.ReleaseSpace(); steps++)
+        {
+            Assert.InRange(steps, 0, 100);
+        }
+
+        Assert.Equal((0, other.Canonical()), (replica.Count("retired"), replica.Canonical()));
+    }
+
+    [Fact]
+    public void Only_deletions_may_use_the_disk_reserve()
+    {
+        using var replica = new Replica();
+        EntityCommand[] commands =
+        [
+            new DeleteEvents("a", 1),
+            new DeleteSnapshotRange("a", Guid.Empty, 0, SnapshotRange.All),
+            Append("a", 0, 1),
+        ];
+
+        Assert.Equal(
+            [true, true, false], commands.Select(command => replica.Log.MayUseDiskReserve(EntityCodec.Encode(command), default)));
+    }
+
+    [Fact]
     public void Delayed_background_query_sees_intervening_deletions_and_restores()
     {
         using Replica replica = new(), other = new();

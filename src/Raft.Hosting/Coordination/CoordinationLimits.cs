@@ -6,6 +6,12 @@ namespace Raft.Coordination;
 /// </summary>
 public sealed record CoordinationLimits
 {
+    /// <summary>
+    /// The maximum total size of the held resources, their holders, waiters and values, and the counters, in bytes. Each counts
+    /// for 200 bytes plus two per character. It applies once every server runs release 0.2.0. The default is 64 MiB.
+    /// </summary>
+    public long Bytes { get; init; } = 64L * 1024 * 1024;
+
     /// <summary>The maximum number of live owners. The default is 10,000.</summary>
     public int Owners { get; init; } = 10_000;
 

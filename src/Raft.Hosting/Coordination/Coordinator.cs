@@ -12,7 +12,8 @@ namespace Raft.Coordination;
 /// in FIFO order.
 /// <para>Instances are not thread-safe. The server never calls a state machine concurrently.</para>
 /// </remarks>
-public sealed class Coordinator(CoordinationLimits? limits = null) : IStateMachine, ITimedStateMachine, IRestoreObserver
+public sealed class Coordinator(CoordinationLimits? limits = null)
+    : IStateMachine, ITimedStateMachine, IVersionedStateMachine, IRestoreObserver, IDiskReserveRule, IQuotaReporter
 {
     // After an import, fencing tokens continue from the current Unix time in microseconds, which advances faster than tokens
     // are issued.
@@ -28,6 +29,7 @@ public sealed class Coordinator(CoordinationLimits? limits = null) : IStateMachi
     private long _now;
     private long _logTime;
     private long _lastToken;
+    private long _usedBytes;
 
     // The state that the latest restore replaced. An import uses it to preserve the locks that are currently held.
     private CoordinationState _stateBeforeRestore = CoordinationState.Empty;
@@ -39,6 +41,11 @@ public sealed class Coordinator(CoordinationLimits? limits = null) : IStateMachi
     public TimedCommand? Next => _owners.NextExpiry is { } expiry
         ? new TimedCommand(_logTime + Math.Max(0, expiry - _now), ExpiryTick)
         : null;
+
+    /// <summary>Version 1 enforces <see cref="CoordinationLimits.Bytes"/>.</summary>
+    public int SupportedVersion => CoordinationQuota.Version;
+
+    QuotaLevel IQuotaReporter.Quota => new(_usedBytes, _limits.Bytes);
 
     /// <summary>Expires overdue owners, and then applies a serialized <see cref="CoordinationCommand"/>.</summary>
     /// <param name="command">The committed command.</param>
@@ -54,7 +61,8 @@ public sealed class Coordinator(CoordinationLimits? limits = null) : IStateMachi
             EndOwner(expired, command.Index);
         }
 
-        return CoordinationJson.Write(Execute(CoordinationJson.ReadCommand(command.Bytes.Span), command.Index));
+        var hasQuota = command.Version >= CoordinationQuota.Version;
+        return CoordinationJson.Write(Execute(CoordinationJson.ReadCommand(command.Bytes.Span), command.Index, hasQuota));
     }
 
     /// <summary>Runs a serialized <see cref="CoordinationQuery"/>.</summary>
@@ -68,6 +76,12 @@ public sealed class Coordinator(CoordinationLimits? limits = null) : IStateMachi
             ? new ResourceInfo(held.Holders, held.Waiters)
             : new ResourceInfo([], []));
     }
+
+    /// <summary>
+    /// Admits every command. They are small, and the application may need a lock or an Akka lease before it can delete anything.
+    /// </summary>
+    /// <inheritdoc />
+    public bool MayUseDiskReserve(object command, ReadOnlyMemory<byte> extensions) => true;
 
     /// <inheritdoc />
     public IStateMachineSnapshot TakeSnapshot() => new CoordinationSnapshot(State);
@@ -106,18 +120,19 @@ public sealed class Coordinator(CoordinationLimits? limits = null) : IStateMachi
             (_now, _logTime, _lastToken) = (value.Now, value.LogTime, value.LastToken);
             (_resources, _counters) = (value.Resources, value.Counters);
             _owners = new OwnerTable(value.Owners);
+            _usedBytes = CoordinationQuota.SizeOf(value);
         }
     }
 
-    private CoordinationResult Execute(CoordinationCommand? command, long index) => command switch
+    private CoordinationResult Execute(CoordinationCommand? command, long index, bool hasQuota) => command switch
     {
         Enter enter => Register(enter, index),
         KeepAlive keep => Renew(keep),
         Leave leave => Leave(leave, index),
-        Acquire acquire => TryAcquire(acquire, index),
+        Acquire acquire => TryAcquire(acquire, index, hasQuota),
         Release release => ReleaseClaim(release, index),
-        Proclaim proclaim => SetValue(proclaim),
-        Add add => AddToCounter(add),
+        Proclaim proclaim => SetValue(proclaim, hasQuota),
+        Add add => AddToCounter(add, hasQuota),
         _ => new Refused("these bytes are no command of this version: send what CoordinationClient sends"),
     };
 
@@ -183,7 +198,7 @@ public sealed class Coordinator(CoordinationLimits? limits = null) : IStateMachi
     private bool HoldsToken(string name, Owner owner, long token) => owner.Resources.Any(
         resource => _resources[resource].Holders.Any(holder => holder.Token == token && holder.Claim.Owner == name));
 
-    private CoordinationResult TryAcquire(Acquire acquire, long index)
+    private CoordinationResult TryAcquire(Acquire acquire, long index, bool hasQuota)
     {
         if (Find(acquire.Owner, acquire.Incarnation) is not { } owner)
         {
@@ -245,6 +260,12 @@ public sealed class Coordinator(CoordinationLimits? limits = null) : IStateMachi
         if (position < 0 && !isNew)
         {
             return new Outdated();
+        }
+
+        var growth = CoordinationQuota.SizeOf(claim) + (resource.IsFree ? CoordinationQuota.SizeOfEntry(acquire.Name) : 0);
+        if (hasQuota && position < 0 && (resource.HasFreePermit || acquire.IsWaiting) && RefusalOf(growth) is { } full)
+        {
+            return full;
         }
 
         if (position < 0 && acquire.Incarnation > 0 && FindPredecessorClaim(owner, resource) is { } predecessor)
@@ -324,7 +345,7 @@ public sealed class Coordinator(CoordinationLimits? limits = null) : IStateMachi
         }
     }
 
-    private CoordinationResult SetValue(Proclaim proclaim)
+    private CoordinationResult SetValue(Proclaim proclaim, bool hasQuota)
     {
         if (!_resources.TryGetValue(proclaim.Name, out var resource)
             || !resource.Holders.Any(holder => holder.Token == proclaim.Token))
@@ -337,11 +358,17 @@ public sealed class Coordinator(CoordinationLimits? limits = null) : IStateMachi
             return new Refused($"the value has {proclaim.Value.Length} characters: use at most {_limits.ValueLength}");
         }
 
-        Set(proclaim.Name, resource.Proclaim(proclaim.Token, proclaim.Value));
+        var changed = resource.Proclaim(proclaim.Token, proclaim.Value);
+        if (hasQuota && RefusalOf(GrowthOf(proclaim.Name, changed)) is { } full)
+        {
+            return full;
+        }
+
+        Set(proclaim.Name, changed);
         return new Done();
     }
 
-    private CoordinationResult AddToCounter(Add add)
+    private CoordinationResult AddToCounter(Add add, bool hasQuota)
     {
         if (ValidateName(add.Name) is { } problem)
         {
@@ -355,6 +382,13 @@ public sealed class Coordinator(CoordinationLimits? limits = null) : IStateMachi
         }
 
         var value = unchecked(current + add.Delta);
+        var growth = ((value == 0 ? 0 : 1) - (current == 0 ? 0 : 1)) * CoordinationQuota.SizeOfEntry(add.Name);
+        if (hasQuota && RefusalOf(growth) is { } full)
+        {
+            return full;
+        }
+
+        _usedBytes += growth;
         _counters = value == 0 ? _counters.Remove(add.Name) : _counters.SetItem(add.Name, value);
         return new Counted(value);
     }
@@ -381,8 +415,20 @@ public sealed class Coordinator(CoordinationLimits? limits = null) : IStateMachi
         }
     }
 
-    private void Set(string name, Resource resource) =>
+    private void Set(string name, Resource resource)
+    {
+        _usedBytes += GrowthOf(name, resource);
         _resources = resource.IsFree ? _resources.Remove(name) : _resources.SetItem(name, resource);
+    }
+
+    private long GrowthOf(string name, Resource changed) =>
+        CoordinationQuota.SizeOf(name, changed) - CoordinationQuota.SizeOf(name, _resources.GetValueOrDefault(name));
+
+    private Refused? RefusalOf(long growth) => growth > 0 && _usedBytes + growth > _limits.Bytes
+        ? new Refused(
+            $"the request needs {growth} more bytes, but locks and counters use {_usedBytes} of {_limits.Bytes} "
+            + "(CoordinationLimits.Bytes): release some, or set counters to 0")
+        : null;
 
     /// <summary>Issues the next fencing token: the entry's index, or the last token plus one if that is higher.</summary>
     private long NextToken(long index) => _lastToken = Math.Max(_lastToken + 1, index);

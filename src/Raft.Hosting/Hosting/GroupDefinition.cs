@@ -31,9 +31,6 @@ internal sealed record GroupDefinition(string Name, string AddedBy, Func<Config,
     /// <summary>Whether the state machine is the application's own.</summary>
     public bool IsCustom => AddedBy is nameof(RaftBuilder.AddGroup) or nameof(RaftBuilder.AddPartitionedGroup);
 
-    /// <summary>Whether the state machine is the key-value store, which has a quota.</summary>
-    public bool IsKeyValueStore { get; private init; }
-
     /// <summary>The group's own defaults for settings under <c>raft</c>, which override those of reference.conf.</summary>
     public Config Defaults { get; init; } = Config.Empty;
 
@@ -75,7 +72,7 @@ internal sealed record GroupDefinition(string Name, string AddedBy, Func<Config,
         return group with { AddedBy = addedBy };
     }
 
-    public GroupDefinition AsKeyValueStore() => this with { IsKeyValueStore = true, Defaults = KeyValueLogLimits.Current };
+    public GroupDefinition AsKeyValueStore() => this with { Defaults = KeyValueLogLimits.Current };
 
     public GroupDefinition KeyedBy<TKey>() =>
         this with { Registration = (typeof(TKey), static (registry, actor) => registry.TryRegister<TKey>(actor)) };

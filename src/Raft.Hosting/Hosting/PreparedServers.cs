@@ -92,7 +92,7 @@ internal sealed class PreparedServers : IDisposable
         foreach (var (group, start) in _servers)
         {
             start(system, _settings.ContactsOf(group, system));
-            AddQuotaCheck(system, _settings.Builder.FindGroup(group)!);
+            AddQuotaCheck(system, group);
         }
 
         if (_settings.Local is { TemporaryDirectory: null })
@@ -124,19 +124,12 @@ internal sealed class PreparedServers : IDisposable
         }
     }
 
-    /// <summary>Registers the quota health check if the group is a key-value store.</summary>
-    private void AddQuotaCheck(ActorSystem system, GroupDefinition group)
+    private void AddQuotaCheck(ActorSystem system, string group)
     {
-        if (!group.IsKeyValueStore)
-        {
-            return;
-        }
-
-        string[] dictionaries = [.. _settings.Builder.DictionariesOf(group.Name)];
-        var (health, server) = (new QuotaHealth(system, group.Name), RaftSettings.Create(_settings.Config, group.Name).ServerId);
-        AdditionalHealthChecks.Of(system).All[(group.Name, HealthCheckKind.Quota)] = group.IsPartitioned
-            ? (timeout, cancellationToken) => health.FindSlotProblemsAsync(server, dictionaries, timeout, cancellationToken)
-            : health.FindProblemAsync;
+        var health = new QuotaHealth(
+            [.. _settings.Builder.DictionariesOf(group)], GC.GetGCMemoryInfo().TotalAvailableMemoryBytes);
+        AdditionalHealthChecks.Of(system).All[(group, HealthCheckKind.Quota)] =
+            (_, _) => Task.FromResult(health.FindProblem(system, group));
     }
 
     private ActorSystem CreateSystem(Setup? logging)

@@ -18,6 +18,11 @@ internal static class EntityCodec
 
     public static EntityCommand DecodeCommand(ReadOnlyMemory<byte> bytes) => Decode(bytes, ReadCommand);
 
+    /// <summary>
+    /// Returns whether a command is <see cref="DeleteEvents"/> or <see cref="DeleteSnapshotRange"/>, without decoding it.
+    /// </summary>
+    public static bool IsDeletion(ReadOnlySpan<byte> command) => command is [Version, 2 or 4, ..];
+
     public static EntityQuery DecodeQuery(ReadOnlyMemory<byte> bytes) => Decode(bytes, ReadQuery);
 
     public static EntityResult DecodeResult(ReadOnlyMemory<byte> bytes) => Decode(bytes, ReadResultBody);

@@ -95,6 +95,9 @@ internal interface IEventStore : IDisposable
     /// <inheritdoc cref="Actors.StateMachine.IDurableStateMachine.Scrub" />
     IEnumerable<long> Scrub();
 
+    /// <inheritdoc cref="Actors.StateMachine.IDurableStateMachine.ReleaseSpace" />
+    bool ReleaseSpace();
+
     /// <summary>Removes all rows in constant time.</summary>
     void Clear();
 

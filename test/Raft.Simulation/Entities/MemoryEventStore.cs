@@ -91,6 +91,8 @@ internal sealed class MemoryEventStore : IEventStore
 
     public IEnumerable<long> Scrub() => [];
 
+    public bool ReleaseSpace() => false;
+
     public void Clear() => _rows = MemoryRows.Empty;
 
     public void Put(EntityHead? before, EntityHead head) => _rows = _rows with

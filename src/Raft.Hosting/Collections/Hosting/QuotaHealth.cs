@@ -1,78 +1,54 @@
-using Raft.Actors.Node;
-using Raft.Actors.Serialization;
-using Raft.Collections.KeyValue;
-using Raft.Partitions.Messages;
+using Raft.Actors;
 using Raft.Partitions.Model;
 
 namespace Raft.Collections.Hosting;
 
 /// <summary>
-/// Warns when this server's replica of a key-value store approaches its quota. It uses only local stale reads, which need no
-/// quorum and do not wake a quiescent group. A replica that does not respond is reported by the readiness check or, for a
-/// partition, by the replication check.
+/// Warns when this server's replicas of a group approach a quota. It reads the usage that they publish after each batch of
+/// commands, so it needs no quorum, cannot time out, and does not wake a quiescent group.
 /// </summary>
-/// <param name="system">The server's actor system.</param>
-/// <param name="group">The group's name.</param>
-internal sealed class QuotaHealth(ActorSystem system, string group)
+/// <param name="dictionaries">The group's registered dictionaries, to name those of a hash slot.</param>
+/// <param name="heapBytes">The limit of this process's heap.</param>
+internal sealed class QuotaHealth(IReadOnlyList<string> dictionaries, long heapBytes)
 {
     private const int WarningPercent = 75;
 
-    /// <summary>Checks an unpartitioned group. Returns a description of the problem, or null.</summary>
-    public async Task<string?> FindProblemAsync(TimeSpan timeout, CancellationToken cancellationToken) =>
-        Describe(await ReadAsync(group, KeyValueQuery.Usage().Encode(), timeout, cancellationToken).ConfigureAwait(false));
+    // The default quota is a sixth of the heap that it was measured with (docs/guide/collections.md, Quota).
+    private const int HeapShare = 6;
 
-    /// <summary>
-    /// Checks the hash slots of those dictionaries of a partitioned group that have a replica on this server. Returns a
-    /// description of each problem, or null.
-    /// </summary>
-    public async Task<string?> FindSlotProblemsAsync(
-        ServerId server, IEnumerable<string> dictionaries, TimeSpan timeout, CancellationToken cancellationToken)
+    /// <summary>Checks the replicas of a group and of its partitions. Returns a description of each problem, or null.</summary>
+    public string? FindProblem(ActorSystem system, string group) => FindProblem(
+    [
+        .. RaftExtension.Get(system).MetricsOf(group)
+            .Select(static server => (server.State.Group, server.Quota))
+            .OrderBy(static replica => replica.Group, StringComparer.Ordinal),
+    ]);
+
+    /// <summary>Checks the given replicas. Returns a description of each problem, or null.</summary>
+    public string? FindProblem(IReadOnlyList<(string Group, QuotaLevel? Quota)> replicas)
     {
-        var result = await ReadAsync(group, PartitionJson.Write(new ReadMap(Known: -1)), timeout / 2, cancellationToken)
-            .ConfigureAwait(false);
-        if (PartitionJson.TryRead<MapResult>(result)?.Map is not { Owners.IsEmpty: false } map)
-        {
-            return null;
-        }
-
-        var query = RaftSerialization.CodecOf(system).Encode(KeyValueQuery.Usage().Encode());
-        var problems = await Task.WhenAll(dictionaries.Select(CheckAsync)).ConfigureAwait(false);
+        var problems = replicas.Select(replica => Describe(replica.Group, replica.Quota)).Append(DescribeSum(replicas));
         return string.Join("; ", problems.OfType<string>()) is { Length: > 0 } all ? all : null;
-
-        async Task<string?> CheckAsync(string dictionary)
-        {
-            var slot = Slots.Of(dictionary);
-            if (map.Find(map.Owners[slot]) is not { } owner || !owner.Replicas.Contains(server.Value))
-            {
-                return null;
-            }
-
-            var usage = await ReadAsync(
-                Partition.GroupOf(group, owner.Id), SlotEnvelope.WrapQuery(slot, query), timeout / 2, cancellationToken)
-                .ConfigureAwait(false);
-            return Describe(SlotEnvelope.ResultOf(usage)) is { } problem ? $"dictionary '{dictionary}': {problem}" : null;
-        }
     }
 
-    private static string? Describe(object? result) =>
-        SlotEnvelope.BytesOf(result) is { } bytes && KeyValueQueryResult.Decode(bytes) is KeyValueQueryResult.Usage usage
-        && 100 * (Int128)usage.UsedBytes / usage.QuotaBytes is var percent && percent >= WarningPercent
-            ? $"{usage.UsedBytes} bytes of the quota of {usage.QuotaBytes} are in use ({percent}%); remove keys, or raise the "
-                + "quota ('raftctl quota --set' or SetQuotaAsync) if every server has the memory"
+    private string? Describe(string group, QuotaLevel? level) =>
+        level is null ? null
+        : !level.IsKnown ? $"the usage of '{group}' is unknown, because its replica has not loaded its state"
+        : 100 * (Int128)level.UsedBytes / level.QuotaBytes is var percent && percent >= WarningPercent
+            ? $"{NameOf(level.Slot)}{level.UsedBytes} bytes of the quota of {level.QuotaBytes} are in use ({percent}%); remove "
+                + "data, or raise the quota if every server has the memory (docs/guide/collections.md, Quota)"
             : null;
 
-    /// <summary>Returns the result of a query to a local replica, or null if the replica does not serve it in time.</summary>
-    private async Task<object?> ReadAsync(string replica, byte[] query, TimeSpan timeout, CancellationToken cancellationToken)
-    {
-        try
-        {
-            var response = await system.ActorSelection($"/user/{RaftSupervisor.NameOf(replica)}")
-                .Ask<object>(new Read(query, ReadConsistency.Stale), timeout, cancellationToken).ConfigureAwait(false);
-            return (response as ReadResult)?.Result;
-        }
-        catch (AskTimeoutException)
-        {
-            return null;
-        }
-    }
+    /// <summary>Each hash slot has its own quota, so nothing but this check limits their sum.</summary>
+    private string? DescribeSum(IReadOnlyList<(string Group, QuotaLevel? Quota)> replicas) =>
+        replicas.Sum(static replica => replica.Quota is { Slot: not null } level ? level.TotalBytes : 0) is var sum
+        && sum > heapBytes / HeapShare
+            ? $"the hash slots on this server use {sum} bytes together, more than a sixth of its heap of {heapBytes}; remove "
+                + "data, add servers or add memory"
+            : null;
+
+    private string? NameOf(int? slot) =>
+        slot is null ? null
+        : dictionaries.FirstOrDefault(name => Slots.Of(name) == slot) is { } dictionary ? $"dictionary '{dictionary}': "
+        : $"hash slot {slot}: ";
 }

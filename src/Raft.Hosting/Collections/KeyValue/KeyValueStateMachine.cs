@@ -15,7 +15,8 @@ namespace Raft.Collections.KeyValue;
 /// <see cref="Command.Version"/> of 0 for entries that were first applied without a quota.</para>
 /// <para>Instances are not thread-safe. The server never calls a state machine concurrently.</para>
 /// </remarks>
-public sealed class KeyValueStateMachine : IStateMachine, IVersionedStateMachine, IRestoreObserver
+public sealed class KeyValueStateMachine
+    : IStateMachine, IVersionedStateMachine, IRestoreObserver, IDiskReserveRule, IQuotaReporter
 {
     private readonly ChangeFeed? _feed;
     private ImmutableSortedSet<KeyValueEntry>.Builder _entries = ImmutableSortedSet.CreateBuilder(KeyOrder.Instance);
@@ -37,6 +38,8 @@ public sealed class KeyValueStateMachine : IStateMachine, IVersionedStateMachine
 
     /// <inheritdoc />
     public int SupportedVersion => KeyValueQuota.Version;
+
+    QuotaLevel IQuotaReporter.Quota => new(UsedBytes, QuotaBytes);
 
     private long UsedBytes => _bytes + ((long)_entries.Count * KeyValueQuota.EntryOverhead);
 
@@ -95,6 +98,16 @@ public sealed class KeyValueStateMachine : IStateMachine, IVersionedStateMachine
         };
         return result.Encode();
     }
+
+    /// <summary>Admits removals, transactions that set no value, and changes of the quota.</summary>
+    /// <inheritdoc />
+    public bool MayUseDiskReserve(object command, ReadOnlyMemory<byte> extensions) =>
+        command is ReadOnlyMemory<byte> bytes
+        && (KeyValueQuota.IsCommand(bytes.Span)
+            || (KeyValueTransaction.IsTransaction(bytes.Span)
+                ? KeyValueTransaction.TryDecode(bytes, out var changes, out _)
+                    && changes.All(static change => change.Kind != KeyValueCommandKind.Put)
+                : KeyValueCommandCodec.TryDecode(bytes, out var single, out _) && single.Kind != KeyValueCommandKind.Put));
 
     /// <inheritdoc />
     public void OnRestored(long index) => _feed?.Restored(index);

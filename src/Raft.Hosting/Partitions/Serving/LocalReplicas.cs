@@ -86,6 +86,7 @@ internal sealed class LocalReplicas : IReplicas
                 HasGauges = true,
                 AnnouncesBuild = true,
                 Files = _directories.FilesOf(partition),
+                MeasureDisk = _directories.MeasureDisk,
             };
             if (_supervisors.TryGetValue(partition, out var supervisor))
             {
@@ -98,7 +99,10 @@ internal sealed class LocalReplicas : IReplicas
             }
 
             RaftExtension.Get(_system).DynamicServers[storage.Group] = new StartedServer(
-                _system, environment.Settings, _supervisors[partition], () => Volatile.Read(ref stateMachineType));
+                _system, environment.Settings, _supervisors[partition], () => Volatile.Read(ref stateMachineType))
+            {
+                Metrics = environment.Metrics,
+            };
         }
     }
 

@@ -35,6 +35,8 @@ internal sealed class ReplicaDirectories(RaftSettings server, RaftStorageSetting
         WriteMarker(DirectoryOf(Partition.MapId), GroupKindMarker.NameOf(server.Kind));
     }
 
+    public (long Free, long Total)? MeasureDisk() => Disks.Measure(_root);
+
     public void VerifyOwnership(PartitionMap map)
     {
         var prefix = $"{server.Group}.p";

@@ -12,7 +12,8 @@ namespace Raft.Partitions.State;
 /// as a header to each snapshot, and to the bookmark (the record of the last applied entry that each commit stores).
 /// </summary>
 internal sealed class FixedPartitionMachine(IDurableStateMachine state, PayloadCodec codec)
-    : IDurableStateMachine, IConfigurationObserver, IVersionedStateMachine, IRestoreObserver, IStateMachineWrapper
+    : IDurableStateMachine, IConfigurationObserver, IVersionedStateMachine, IRestoreObserver, IStateMachineWrapper,
+        IDiskReserveRule
 {
     // The header's first byte. It cannot be confused with a bookmark without a header, which starts with a small format
     // number.
@@ -86,6 +87,13 @@ internal sealed class FixedPartitionMachine(IDurableStateMachine state, PayloadC
     public void Sync() => state.Sync();
 
     public IEnumerable<long> Scrub() => state.Scrub();
+
+    public bool ReleaseSpace() => state.ReleaseSpace();
+
+    public bool MayUseDiskReserve(object command, ReadOnlyMemory<byte> extensions) =>
+        SlotEnvelope.SlotOf(extensions.Span) is null
+            ? PartitionJson.TryRead<PartitionCommand>(command) is OpenPartition
+            : state is IDiskReserveRule rule && rule.MayUseDiskReserve(command, extensions[SlotEnvelope.Length..]);
 
     public ReadOnlyMemory<byte> Mark() => state.Mark();
 

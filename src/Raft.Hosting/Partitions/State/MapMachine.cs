@@ -6,7 +6,8 @@ using Raft.Partitions.Model;
 namespace Raft.Partitions.State;
 
 /// <summary>The state machine that replicates the <see cref="PartitionMap"/>.</summary>
-internal sealed class MapMachine : IStateMachine, IConfigurationObserver, IVersionedStateMachine, ICommandFilter, IRemovalGuard
+internal sealed class MapMachine
+    : IStateMachine, IConfigurationObserver, IVersionedStateMachine, ICommandFilter, IRemovalGuard, IDiskReserveRule
 {
     /// <summary>
     /// Version 1 keeps a release that runs an ordinary state machine under this group name from applying the map's entries.
@@ -14,6 +15,9 @@ internal sealed class MapMachine : IStateMachine, IConfigurationObserver, IVersi
     public int SupportedVersion => MapRules.CancellationVersion;
 
     public PartitionMap Map { get; private set; } = new();
+
+    /// <summary>Admits every command, because adding servers and moving replicas is a remedy for full disks.</summary>
+    public bool MayUseDiskReserve(object command, ReadOnlyMemory<byte> extensions) => true;
 
     public string? GetRejectionReason(EncodedPayload command) =>
         command.IsObject || PartitionJson.TryRead<MapCommand>(command.Bytes) is null ? MapRules.NotAMapCommand : null;

@@ -11,7 +11,8 @@ namespace Raft.Partitions.State;
 /// command is applied. The leader cannot check it on append, because an unapplied freeze may precede the command in the log.
 /// </summary>
 internal sealed partial class PartitionMachine
-    : IStateMachine, IConfigurationObserver, IVersionedStateMachine, ITimedStateMachine, IRestoreObserver, IStateMachineWrapper
+    : IStateMachine, IConfigurationObserver, IVersionedStateMachine, ITimedStateMachine, IRestoreObserver, IStateMachineWrapper,
+        IDiskReserveRule, IQuotaReporter
 {
     private readonly Func<IStateMachine> _factory;
     private readonly PayloadCodec _codec;
@@ -48,6 +49,29 @@ internal sealed partial class PartitionMachine
 
     public TimedCommand? Next => _blank is ITimedStateMachine ? FindNext() : null;
 
+    public QuotaLevel? Quota
+    {
+        get
+        {
+            if ((_blank as IQuotaReporter)?.Quota is not { } fullest)
+            {
+                return null;
+            }
+
+            var (total, fullestSlot) = (0L, default(int?));
+            for (var number = 0; number < _slots.Length; number++)
+            {
+                if (_slots[number]?.Machine is IQuotaReporter { Quota: { } level })
+                {
+                    total += level.UsedBytes;
+                    (fullest, fullestSlot) = level.Utilization > fullest.Utilization ? (level, number) : (fullest, fullestSlot);
+                }
+            }
+
+            return fullest with { TotalBytes = total, Slot = fullestSlot };
+        }
+    }
+
     public bool Serves(int slot) => Slots.Exists(slot) && _slots[slot] is not null && _frozen?.Slots.Contains(slot) != true;
 
     public object? Apply(in Command command) => SlotEnvelope.SlotOf(command.Extensions.Span) is { } slot
@@ -82,6 +106,12 @@ internal sealed partial class PartitionMachine
             _ => PartitionJson.Write(_members),
         };
     }
+
+    /// <summary>Admits the steps of a move, except for incoming data, so that slots can leave a full disk.</summary>
+    public bool MayUseDiskReserve(object command, ReadOnlyMemory<byte> extensions) =>
+        SlotEnvelope.SlotOf(extensions.Span) is null
+            ? PartitionJson.TryRead<PartitionCommand>(command) is not (null or InstallSlotChunk)
+            : _blank is IDiskReserveRule rule && rule.MayUseDiskReserve(command, extensions[SlotEnvelope.Length..]);
 
     public void OnConfiguration(long index, Configuration configuration) => _members = Members.Of(index, configuration);
 

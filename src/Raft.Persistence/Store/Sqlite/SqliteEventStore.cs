@@ -11,6 +11,9 @@ internal sealed class SqliteEventStore(StoreLimits limits) : IEventStore
     // gigabytes.
     private const long MaxCleaning = 32 << 20;
 
+    // The work of one step of ReleaseSpace. It bounds the WAL, which grows on a disk that is nearly full.
+    private const int ReleaseStepBytes = 2 << 20;
+
     private SqliteRows _rows = null!;
     private WriteAheadLog _wal = null!;
     private ReaderPool _readers = null!;
@@ -69,7 +72,7 @@ internal sealed class SqliteEventStore(StoreLimits limits) : IEventStore
 
         _rows.State = _rows.Recent.Bytes == 0 ? state with { HeadsTo = Totals.LastPosition, Backlog = 0 } : state;
         _rows.State.Write(database, bookmark.Span);
-        database["COMMIT"].Run();
+        database.CommitWrite();
         (_isWriting, _addedWeight) = (false, 0);
         _wal.CheckpointIfNeeded();
     }
@@ -90,6 +93,43 @@ internal sealed class SqliteEventStore(StoreLimits limits) : IEventStore
     public void Sync() => _wal.Sync();
 
     public IEnumerable<long> Scrub() => Scrubber.Scrub(_rows.Database.Path);
+
+    public bool ReleaseSpace()
+    {
+        if (_isWriting)
+        {
+            throw new InvalidOperationException("The entity store has uncommitted changes. Commit before releasing space.");
+        }
+
+        // The file shrinks only at a checkpoint. While a backup or a transfer blocks that, more steps would only grow the WAL.
+        if (!_wal.TryTruncate())
+        {
+            return false;
+        }
+
+        // A file that was created without auto_vacuum cannot shrink.
+        var hasFreePages = _rows.Database["PRAGMA freelist_count"].Scalar() > 0
+            && _rows.Database["PRAGMA auto_vacuum"].Scalar() > 0;
+        var hasGarbage = _cleaner.HasWork;
+        if (!hasGarbage && !hasFreePages)
+        {
+            return false;
+        }
+
+        var database = EnsureTransaction();
+        if (hasGarbage)
+        {
+            // Remove rows first, so that no page is moved only to be freed later.
+            _cleaner.Clean(ReleaseStepBytes);
+        }
+        else
+        {
+            database.Execute($"PRAGMA incremental_vacuum({ReleaseStepBytes / Schema.PageBytes})");
+        }
+
+        Commit(StateRow.ReadBookmark(database));
+        return true;
+    }
 
     public void Clear()
     {
@@ -225,7 +265,7 @@ internal sealed class SqliteEventStore(StoreLimits limits) : IEventStore
         _wal.ThrowIfDamaged();
         if (!_isWriting)
         {
-            _rows.Database["BEGIN IMMEDIATE"].Run();
+            _rows.Database.BeginWrite();
             _isWriting = true;
         }
         else if (!_rows.Database.IsInTransaction)

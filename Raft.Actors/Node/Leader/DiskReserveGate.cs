@@ -1,0 +1,64 @@
+using Raft.Actors.Node.State;
+using Raft.Actors.Node.StateMachine;
+using Raft.Actors.Replication;
+
+namespace Raft.Actors.Node.Leader;
+
+/// <summary>
+/// Refuses commands that would take the disk reserve from a voter that the majority needs, so that the group can always commit
+/// a deletion. A low disk on a minority refuses nothing, because one server's fault must not stop the group.
+/// </summary>
+internal sealed class DiskReserveGate(NodeState state, StateMachineProxy machine, LeaderState leadership, Followers followers)
+{
+    /// <summary>Returns the refusal of a client's command, or null if it may be appended.</summary>
+    public RaftFailure? GetRejection(Proposal proposal)
+    {
+        if (proposal.Kind != EntryKind.Command || proposal.IsTimed || FindShortage() is not { } full)
+        {
+            return null;
+        }
+
+        try
+        {
+            return machine.DiskReserveRule?.MayUseDiskReserve(machine.Codec.Decode(proposal.Data)!, proposal.Extensions) == true
+                ? null
+                : full;
+        }
+        catch (Exception exception)
+        {
+            return new InvalidRequest($"the state machine's MayUseDiskReserve failed ({exception.Message}), and {full.Message}");
+        }
+    }
+
+    private DiskFull? FindShortage()
+    {
+        // This runs for every command, and usually no disk is low.
+        if (state.Disk.Shortage is null && followers.Members.All(static follower => follower.LowDisk is null))
+        {
+            return null;
+        }
+
+        var voters = state.Configuration.Voters;
+        var (withRoom, full) = (0, default(DiskFull));
+        foreach (var voter in voters)
+        {
+            var follower = followers.Find(voter);
+            if ((follower is null ? state.Disk.Shortage : follower.LowDisk) is { } disk)
+            {
+                full ??= new DiskFull(voter, disk.FreeBytes, disk.ReserveBytes);
+            }
+            else if (follower is null || IsResponsive(follower))
+            {
+                withRoom++;
+            }
+        }
+
+        return Quorum.IsReached(withRoom, voters.Length) ? null : full;
+    }
+
+    /// <summary>Returns whether a follower responds, or has had no time to since the election or the last quiescence.</summary>
+    private bool IsResponsive(FollowerActors follower) =>
+        follower.QuiescenceToken is not null
+        || state.Now - follower.QuiescentUntil <= state.Settings.HeartbeatTimeout
+        || state.Now - (follower.LastResponseAt ?? leadership.StartedAt) <= state.Settings.HeartbeatTimeout;
+}

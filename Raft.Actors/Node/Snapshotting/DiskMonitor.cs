@@ -1,0 +1,48 @@
+using Akka.Event;
+using Raft.Actors.Applying;
+using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.State;
+using Raft.Actors.Node.StateMachine;
+
+namespace Raft.Actors.Node.Snapshotting;
+
+/// <summary>Measures the server's disk, and asks a state on disk to release space while it is down to its reserve.</summary>
+internal sealed class DiskMonitor(NodeState state, Outbox outbox, StateMachineProxy machine, SnapshotCoordinator snapshots)
+{
+    private static readonly TimeSpan ReleaseInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan WarningInterval = TimeSpan.FromMinutes(1);
+
+    private TimeSpan _releaseAt;
+    private TimeSpan _warnAt;
+
+    /// <summary>Measures the disk if the last measurement is outdated.</summary>
+    public void MeasureIfDue()
+    {
+        var now = state.Now;
+        if (!state.Disk.IsDue(now))
+        {
+            return;
+        }
+
+        state.Disk.Measure(now, snapshots.NextSnapshotBytes, isStoringSnapshot: snapshots.Pending is not null);
+        if (state.Disk.Shortage is not { } disk)
+        {
+            return;
+        }
+
+        if (now >= _warnAt)
+        {
+            _warnAt = now + WarningInterval;
+            outbox.Logger.Warning(
+                "{Server} reached its disk reserve: {FreeBytes} bytes are free, and {ReserveBytes} are reserved; delete data or "
+                + "enlarge the disk (docs/operations/troubleshooting.md, Disk full)",
+                state.Name, disk.FreeBytes, disk.ReserveBytes);
+        }
+
+        if (machine.IsDurable && now >= _releaseAt)
+        {
+            _releaseAt = now + ReleaseInterval;
+            machine.Tell(ReleaseSpace.Instance);
+        }
+    }
+}
