@@ -36,6 +36,13 @@ tests:
       - { series: 'raft_snapshot_failures_total{group="kv", server="n2"}', values: '0+1x60' }
       - { series: 'raft_integrity_problem{group="kv", server="n1"}', values: '0x60' }
       - { series: 'raft_integrity_problem{group="kv", server="n2"}', values: '1x60' }
+      - { series: 'raft_disk_free_bytes{group="kv", server="n1"}', values: '3000000000x60' }
+      - { series: 'raft_disk_reserve_bytes{group="kv", server="n1"}', values: '268435456x60' }
+      - { series: 'raft_disk_free_bytes{group="kv", server="n2"}', values: '3000000000x60' }
+      - { series: 'raft_disk_reserve_bytes{group="kv", server="n2"}', values: '2000000000x60' }
+      - { series: 'raft_proposals_refused_total{group="kv", server="n1", reason="disk_full"}', values: '0+1x60' }
+      - { series: 'raft_quota_utilization{group="kv", server="n1"}', values: '0.8x60' }
+      - { series: 'raft_quota_utilization{group="locks", server="n1"}', values: '0.7x60' }
       - { series: 'raft_integrity_repairs_total{group="kv", server="n2"}', values: '0 1x59' }
       - { series: 'remoting_certificate_remaining_days{instance="n1:8080"}', values: '13x60' }
       - { series: 'remoting_certificate_remaining_days{instance="n2:8080"}', values: '80x60' }
@@ -52,6 +59,9 @@ tests:
           - { labels: '{alertname="RaftFollowerBehind"}', value: 1 }
           - { labels: '{alertname="RaftNodeRestarts"}', value: 1 }
           - { labels: '{alertname="RaftSnapshotsFail"}', value: 1 }
+          - { labels: '{alertname="RaftDiskLow"}', value: 1 }
+          - { labels: '{alertname="RaftDiskFull"}', value: 1 }
+          - { labels: '{alertname="RaftQuotaNearlyUsed"}', value: 1 }
           - { labels: '{alertname="RaftIntegrityProblem"}', value: 1 }
           - { labels: '{alertname="RaftReplicaRepaired"}', value: 1 }
           - { labels: '{alertname="RaftCertificateEnds"}', value: 1 }

@@ -91,6 +91,29 @@ groups:
           summary: Server {{ $labels.server }} of group {{ $labels.group }} is failing to take, send or receive snapshots.
           description: The server logs the cause. Until it is fixed, the Raft log keeps growing on disk.
 
+      - alert: RaftDiskLow
+        expr: max by (server) (raft_disk_free_bytes < clamp_min(2 * raft_disk_reserve_bytes, 1024 * 1024 * 1024))
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: The disk of {{ $labels.server }} has less than 1 GiB, or less than twice its reserve, left.
+          description: Delete data or enlarge the disk (docs/operations/troubleshooting.md, Disk full).
+
+      - alert: RaftDiskFull
+        expr: sum by (group) (rate(raft_proposals_refused_total{reason="disk_full"}[5m])) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: Group {{ $labels.group }} is rejecting writes, because its disks are down to their reserve.
+          description: Delete data or enlarge the disks; writing resumes by itself.
+
+      - alert: RaftQuotaNearlyUsed
+        expr: max by (group) (raft_quota_utilization) >= 0.75
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: Group {{ $labels.group }} uses 75% or more of a quota, and will reject writes at 100%.
+          description: Remove data, or raise the quota (docs/guide/collections.md, Quota).
+
       - alert: RaftIntegrityProblem
         expr: raft_integrity_problem > 0
         for: 5m
