@@ -34,6 +34,11 @@ public sealed class ChildProcess : IDisposable
             return Processes.Applications.InvoiceApplication.RunAsync(configuration).GetAwaiter().GetResult();
         }
 
+        if (arguments is ["accounts", "--config", var accounts])
+        {
+            return Processes.Applications.AccountApplication.RunAsync(accounts).GetAwaiter().GetResult();
+        }
+
         if (arguments is ["cluster-member", "--config", var member])
         {
             return Processes.Applications.MemberApplication.RunAsync(member).GetAwaiter().GetResult();

@@ -10,7 +10,7 @@ public sealed class DiskTests(ITestOutputHelper output)
     [InlineData("segments")]
     public async Task Full_disk_stops_only_its_own_server_which_recovers_when_space_is_freed(string journal)
     {
-        using var group = new HostGroup(output, options => OnSmallDisk(HostGroup.WithJournal(options, journal)));
+        using var group = new HostGroup(output, options => OnSmallDisk(HostGroup.WithJournal(options, journal), mebibytes: 24));
         await group.StartAsync();
         var processes = group.Hosts.Select(static host => host.ProcessId).ToArray();
         await using var load = new WriteLoad(group.Hosts);
@@ -164,12 +164,13 @@ public sealed class DiskTests(ITestOutputHelper output)
     }
 
     // The disk is mounted in the host's own mount namespace, so it disappears when the host exits.
-    private static HostOptions OnSmallDisk(HostOptions options) => options with
+    internal static HostOptions OnSmallDisk(HostOptions options, int mebibytes) => options with
     {
         Wrapper =
         [
             "unshare", "--mount", "--propagation", "private",
-            "sh", "-c", "mkdir -p \"$0\" && mount -t tmpfs -o size=24m tmpfs \"$0\" && exec \"$@\"", options.DataDirectory,
+            "sh", "-c", $"mkdir -p \"$0\" && mount -t tmpfs -o size={mebibytes}m tmpfs \"$0\" && exec \"$@\"",
+            options.DataDirectory,
         ],
     };
 
