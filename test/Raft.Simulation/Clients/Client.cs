@@ -210,6 +210,10 @@ internal sealed class Client : ISimulatedClient
                 _history.Return(operation, DecodeValue(result.Result));
                 IsFinished |= _isFinishing && _waitingFor == operation.Id;
                 break;
+            case DiskFull:
+                _group.Rules.CheckDiskFull(operation);
+                _history.Fail(operation);
+                break;
             case RaftFailure { Outcome: Outcome.NotDone }:
                 _history.Fail(operation);
                 break;

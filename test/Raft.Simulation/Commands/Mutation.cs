@@ -404,6 +404,15 @@ internal sealed record Mutation(string Name, string File, string Original, strin
             "true, _stateMachine is IDurableStateMachine)", "true, false)"),
         ForIntegrity("integrity: state damage is blamed on the command", "Applying/StateMachineActor.cs",
             "fault.Cause is StateDamagedException damage", "_version < 0 && fault.Cause is StateDamagedException damage"),
+        new("writes admitted into the disk reserve", "Node/Leader/AdmissionController.cs",
+            "disks.GetRejection(proposal) is { } full", "disks.GetRejection(proposal) is InvalidRequest full"),
+        new("follower does not report its low disk", "Node/Follower/AppendEntriesHandler.cs",
+            "LowDisk = state.Disk.Shortage,", "LowDisk = null,"),
+        new("disk reserve refused to every command", "Node/RaftNode.Dispatch.cs",
+            "_machine.DiskReserveRule = found.Rule;", "_ = found.Rule;"),
+        ForKeys("transactions ignore the quota",
+            "if (hasQuota && RefusalOf(commands.Sum(", "if (!hasQuota && RefusalOf(commands.Sum("),
+        ForKeys("quota omitted from snapshots", "_entries.ToImmutable(), _quota);", "_entries.ToImmutable(), null);"),
     ];
 
     private static Mutation ForIntegrity(string name, string file, string original, string replacement) =>
@@ -424,6 +433,9 @@ internal sealed record Mutation(string Name, string File, string Original, strin
 
     private static Mutation ForEntities(string name, string file, string original, string replacement) =>
         ForDurableState(name, file, original, replacement) with { Project = "src/Raft.Persistence" };
+
+    private static Mutation ForKeys(string name, string original, string replacement) =>
+        new(name, "Collections/KeyValue/KeyValueStateMachine.cs", original, replacement) { Project = "src/Raft.Hosting" };
 
     private static Mutation ForLocks(string name, string file, string original, string replacement) =>
         new(name, $"Coordination/{file}", original, replacement) { Project = "src/Raft.Hosting" };

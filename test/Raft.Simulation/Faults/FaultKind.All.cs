@@ -65,6 +65,10 @@ internal sealed partial record FaultKind
                 static from => new SnapshotDamage(from.Servers.First(), from.Random.Fraction(), from.Random.Chance(0.5)))
                 .Draw(from, duration)
             : []),
+        Recurring("full disks", FullDisks.Draw),
+        // The key-value store is a state in memory.
+        new FaultKind("quota", static (from, duration) =>
+            from.Swarm.IsDurable ? [] : Recurring("quota", QuotaPressure.Draw).Draw(from, duration)),
         Sustained("network noise", DrawNetworkNoise),
         Sustained("disk noise", DrawDiskNoise),
         Sustained("state machine faults", static (from, length) =>

@@ -96,6 +96,7 @@ internal sealed class Nemesis
         _isStopped = true;
         Group.StateMachineFaultRate = 0;
         Group.LongestDowntime = TimeSpan.FromSeconds(1);
+        Group.LowDisksUntil.Clear();
         Group.Network.HealAll();
         Group.Network.Faults = new NetworkFaults();
         foreach (var server in Group.Servers)

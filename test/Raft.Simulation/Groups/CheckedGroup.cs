@@ -107,6 +107,9 @@ internal sealed class CheckedGroup
     /// <summary>The probability that a state machine throws when it applies a command.</summary>
     public double StateMachineFaultRate { get; set; }
 
+    /// <summary>The time until which each server's disk is down to its reserve.</summary>
+    public Dictionary<ServerId, long> LowDisksUntil { get; } = [];
+
     public static ServerId IdOf(int number) => new($"n{number}");
 
     public SimulatedServer Server(ServerId id) =>
@@ -155,6 +158,7 @@ internal sealed class CheckedGroup
                 : null,
             ArePeersAuthenticated = _arePeersAuthenticated,
             StateDirectory = static () => "simulated",
+            MeasureDisk = () => MeasureDisk(server.Id),
         });
     }
 
@@ -312,6 +316,13 @@ internal sealed class CheckedGroup
         });
     }
 
+    private (long Free, long Total) MeasureDisk(ServerId server)
+    {
+        var (isLow, reserve) = (LowDisksUntil.GetValueOrDefault(server) > _world.Now, _swarm.Settings.Admission.DiskReserve);
+        Rules.OnDiskMeasured(server, isLow);
+        return (isLow ? reserve / 2 : 10 * reserve, 20 * reserve);
+    }
+
     private IStateMachine WrapIfDurable(SimulatedServer server, RegisterMachine machine) => _swarm.IsDurable
         ? new DurableRegisters(
             machine, server.Disk.State, () => _random.Chance(10 * StateMachineFaultRate),
@@ -346,6 +357,7 @@ internal sealed class CheckedGroup
             AcceptsPoison = () => server.AppliesPoisonCommands,
             Locks = _swarm.Load.LockClients > 0 ? new LockTable(Rules.Locks.CheckApplied, Rules.Locks.OnImported) : null,
             Entities = _swarm.IsDurable ? new EntityTable(new MemoryEventStore(), Rules.Entities.CheckApplied) : null,
+            Keys = _swarm.IsDurable ? null : new KeyTable(Rules.Report),
         };
         server.StateMachine = machine;
         return machine;

@@ -14,7 +14,7 @@ namespace Raft.Simulation.Registers;
 /// <param name="fails">Returns whether the current disk operation fails.</param>
 /// <param name="report">A callback for contract violations.</param>
 internal sealed class DurableRegisters(RegisterMachine machine, SimulatedState disk, Func<bool> fails, Action<string> report)
-    : IDurableStateMachine, IVersionedStateMachine, IRestoreObserver
+    : IDurableStateMachine, IVersionedStateMachine, IRestoreObserver, IDiskReserveRule
 {
     private const int RegisterBytes = sizeof(int) + sizeof(long);
 
@@ -49,6 +49,20 @@ internal sealed class DurableRegisters(RegisterMachine machine, SimulatedState d
         var result = machine.Apply(in command);
         _isApplyIncomplete = false;
         return result;
+    }
+
+    public bool MayUseDiskReserve(object command, ReadOnlyMemory<byte> extensions) =>
+        machine.MayUseDiskReserve(command, extensions);
+
+    public bool ReleaseSpace()
+    {
+        RequireUsable("a release of space");
+        if (_isChanged)
+        {
+            report("space was released while changes were uncommitted");
+        }
+
+        return false;
     }
 
     public object? Query(object query)

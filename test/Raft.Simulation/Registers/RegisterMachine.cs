@@ -33,6 +33,9 @@ internal enum OperationKind : byte
 
     /// <summary>Carries a command for the entity log.</summary>
     Persist,
+
+    /// <summary>Carries a command for the key-value store.</summary>
+    Store,
 }
 
 /// <summary>A register command as it is stored in the log.</summary>
@@ -76,7 +79,7 @@ internal delegate void ReplacementObserver(long lastIndex, long restored, IReadO
 /// </summary>
 internal sealed class RegisterMachine(
     CommandObserver observe, StateObserver applied, StateObserver restored, ReplacementObserver replaced)
-    : IStateMachine, IVersionedStateMachine, IRestoreObserver
+    : IStateMachine, IVersionedStateMachine, IRestoreObserver, IDiskReserveRule
 {
     /// <summary>The supported state machine version. Commands behave the same in every version.</summary>
     public int SupportedVersion { get; init; }
@@ -90,6 +93,9 @@ internal sealed class RegisterMachine(
     // The key that prefixes the lock coordinator's blocks in a snapshot.
     private const int LocksKey = -1;
 
+    // The key that prefixes the key-value store's blocks in a snapshot.
+    private const int StoreKey = -2;
+
     private SortedDictionary<int, long> _registers = [];
     private long _lastIndex;
     private long _restored;
@@ -100,8 +106,8 @@ internal sealed class RegisterMachine(
     /// <param name="locks">An earlier snapshot of a server's locks.</param>
     public static byte[] ContentOf(
         long restored, IReadOnlyDictionary<int, long> registers, IReadOnlyList<ReadOnlyMemory<byte>> locks) =>
-        [.. SnapshotFrames.Write([], [], new Snapshot(ManualRestoreIndex, restored, [.. registers], locks).Blocks()).SelectMany(
-            static chunk => chunk.ToArray())];
+        [.. SnapshotFrames.Write([], [], new Snapshot(ManualRestoreIndex, restored, [.. registers], locks, []).Blocks())
+            .SelectMany(static chunk => chunk.ToArray())];
 
     public object? Apply(in Command command)
     {
@@ -118,9 +124,14 @@ internal sealed class RegisterMachine(
         }
 
         observe(in command);
-        if (registerCommand.Kind is OperationKind.Coordinate or OperationKind.Persist)
+        if (registerCommand.Kind is OperationKind.Coordinate or OperationKind.Persist or OperationKind.Store)
         {
-            var result = registerCommand.Kind == OperationKind.Persist ? Entities!.Apply(in command) : Locks!.Apply(in command);
+            var result = registerCommand.Kind switch
+            {
+                OperationKind.Persist => Entities!.Apply(in command),
+                OperationKind.Store => Keys!.Apply(in command),
+                _ => Locks!.Apply(in command),
+            };
             Applied(command.Index);
             return result;
         }
@@ -135,6 +146,21 @@ internal sealed class RegisterMachine(
         Applied(command.Index);
         return BitConverter.GetBytes(before);
     }
+
+    /// <summary>Returns whether a command must be refused when the disks are down to their reserve.</summary>
+    public static bool IsWrite(OperationKind kind) => kind is OperationKind.Write or OperationKind.CompareAndSet;
+
+    public bool MayUseDiskReserve(object command, ReadOnlyMemory<byte> extensions)
+    {
+        var bytes = (ReadOnlyMemory<byte>)command;
+        var kind = RegisterCommand.Parse(bytes.Span).Kind;
+        return kind == OperationKind.Persist
+            ? Entities!.Log.MayUseDiskReserve(bytes[RegisterCommand.Size..], extensions)
+            : !IsWrite(kind);
+    }
+
+    /// <summary>The key-value store, or null in a durable state machine.</summary>
+    public KeyTable? Keys { get; init; }
 
     /// <summary>The lock coordinator, or null if no client uses locks.</summary>
     public LockTable? Locks { get; init; }
@@ -164,7 +190,7 @@ internal sealed class RegisterMachine(
     public bool IsCanonical { get; init; }
 
     public IStateMachineSnapshot TakeSnapshot() =>
-        WithDigest(new Snapshot(_lastIndex, _restored, [.. _registers], Locks?.TakeSnapshot() ?? []));
+        WithDigest(new Snapshot(_lastIndex, _restored, [.. _registers], Locks?.TakeSnapshot() ?? [], Keys?.TakeSnapshot() ?? []));
 
     /// <summary>
     /// Wraps a snapshot of the current state to make it canonical. The digest excludes the poison register, in which replicas
@@ -175,8 +201,9 @@ internal sealed class RegisterMachine(
             snapshot, DigestOf(new(_registers.Where(static register => register.Key != PoisonKey).ToDictionary()), Locks))
         : snapshot;
 
-    public IStateMachineRestore BeginRestore() => new Restore(Locks?.BeginRestore(), (lastIndex, origin, registers) =>
+    public IStateMachineRestore BeginRestore() => new Restore(Locks?.BeginRestore(), (lastIndex, origin, registers, keys) =>
     {
+        Keys?.Restore(keys);
         _registers = registers;
         _restored = origin;
         if (lastIndex != ManualRestoreIndex)
@@ -214,18 +241,19 @@ internal sealed class RegisterMachine(
             digest = Digest.Mix(Digest.Mix(digest, (ulong)key), (ulong)value);
         }
 
-        return digest ^ (locks?.Digest ?? 0) ^ (Entities?.Digest ?? 0);
+        return digest ^ (locks?.Digest ?? 0) ^ (Entities?.Digest ?? 0) ^ (Keys?.Digest ?? 0);
     }
 
     /// <summary>
-    /// A snapshot with one header block for the last command and last restore, one block per register, and then the lock
-    /// coordinator's blocks.
+    /// A snapshot with one header block for the last command and last restore, one block per register, and then the blocks of
+    /// the lock coordinator and of the key-value store.
     /// </summary>
     private sealed class Snapshot(
         long lastIndex,
         long restored,
         IReadOnlyList<KeyValuePair<int, long>> registers,
-        IReadOnlyList<ReadOnlyMemory<byte>> locks) : IStateMachineSnapshot
+        IReadOnlyList<ReadOnlyMemory<byte>> locks,
+        IReadOnlyList<ReadOnlyMemory<byte>> keys) : IStateMachineSnapshot
     {
         public IEnumerable<ReadOnlyMemory<byte>> Blocks()
         {
@@ -245,6 +273,11 @@ internal sealed class RegisterMachine(
             {
                 yield return (byte[])[.. BitConverter.GetBytes(LocksKey), .. part.Span];
             }
+
+            foreach (var part in keys)
+            {
+                yield return (byte[])[.. BitConverter.GetBytes(StoreKey), .. part.Span];
+            }
         }
 
         public void Dispose()
@@ -262,9 +295,11 @@ internal sealed class RegisterMachine(
         public void Dispose() => snapshot.Dispose();
     }
 
-    private sealed class Restore(IStateMachineRestore? locks, Action<long, long, SortedDictionary<int, long>> complete)
+    private sealed class Restore(
+        IStateMachineRestore? locks, Action<long, long, SortedDictionary<int, long>, List<ReadOnlyMemory<byte>>> complete)
         : IStateMachineRestore
     {
+        private readonly List<ReadOnlyMemory<byte>> _keys = [];
         private readonly SortedDictionary<int, long> _registers = [];
         private long? _lastIndex;
         private long _origin;
@@ -285,6 +320,12 @@ internal sealed class RegisterMachine(
                 return;
             }
 
+            if (key == StoreKey)
+            {
+                _keys.Add(block[sizeof(int)..].ToArray());
+                return;
+            }
+
             _registers.Add(
                 key,
                 BinaryPrimitives.ReadInt64LittleEndian(block.Span[sizeof(int)..]));
@@ -293,7 +334,7 @@ internal sealed class RegisterMachine(
         public void Complete()
         {
             locks?.Complete();
-            complete(_lastIndex!.Value, _origin, _registers);
+            complete(_lastIndex!.Value, _origin, _registers, _keys);
         }
 
         public void Dispose() => locks?.Dispose();

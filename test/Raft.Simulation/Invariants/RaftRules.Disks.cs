@@ -1,0 +1,60 @@
+using Raft.Actors.Node;
+using Raft.Simulation.Registers;
+
+namespace Raft.Simulation.Invariants;
+
+/// <summary>The invariants for the disk reserve.</summary>
+internal sealed partial class RaftRules
+{
+    // For each server, the time since which all its measurements have found its disk low.
+    private readonly Dictionary<ServerId, long> _lowSince = [];
+
+    // For each term, when its leader was elected, and the timestamp of its first entry.
+    private readonly Dictionary<long, (long Time, long Timestamp)> _termStarts = [];
+
+    public void OnDiskMeasured(ServerId server, bool isLow)
+    {
+        if (isLow)
+        {
+            _lowSince.TryAdd(server, world.Now);
+        }
+        else
+        {
+            _lowSince.Remove(server);
+        }
+    }
+
+    /// <summary>Checks that only writes are refused for lack of space.</summary>
+    public void CheckDiskFull(Operation operation)
+    {
+        if (!RegisterMachine.IsWrite(operation.Kind))
+        {
+            Report($"disk reserve: {operation} was refused for lack of space, but it may use the reserve");
+        }
+    }
+
+    /// <summary>
+    /// Checks that a leader appends no write when it must know that every voter's disk is low: they have been since before its
+    /// election, and it has led for long enough, by its own clock, to have heard from each or to have given up on it.
+    /// </summary>
+    private void CheckDiskReserve(ServerId leader, in NodeObservation? before, in NodeObservation now)
+    {
+        if (before is not { Role: RaftRole.Leader } old || old.Term != now.Term)
+        {
+            _termStarts[now.Term] = (world.Now, now.Log[now.Log.LastIndex].Timestamp);
+            return;
+        }
+
+        var start = _termStarts[now.Term];
+        for (var index = Math.Max(old.Log.LastIndex, now.Log.BaseIndex) + 1; index <= now.Log.LastIndex; index++)
+        {
+            if (_lowSince.Count > 0 && now.Log[index] is { Kind: EntryKind.Command } entry
+                && entry.Timestamp - start.Timestamp > 2 * settings.HeartbeatTimeout.TotalMilliseconds
+                && now.Configuration.Voters.All(voter => _lowSince.TryGetValue(voter, out var since) && since < start.Time)
+                && RegisterMachine.IsWrite(RegisterCommand.Parse(entry.Data.Bytes.Span).Kind))
+            {
+                Report($"disk reserve: {leader} appended a write at entry {index}, but the disks of all voters are low");
+            }
+        }
+    }
+}
