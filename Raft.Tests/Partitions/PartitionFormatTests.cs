@@ -66,7 +66,8 @@ public sealed class PartitionFormatTests
         AssertRoundTrips<PartitionQuery>(
             """{"$type":"piece","Move":1,"Offset":2,"MaxBytes":3}""",
             """{"$type":"members"}""",
-            """{"$type":"changes","Slot":1,"From":2,"Prefix":"AQ=="}""");
+            """{"$type":"changes","Slot":1,"From":2,"Prefix":"AQ=="}""",
+            """{"$type":"check","Move":1}""");
         AssertRoundTrips<StepResult>("""{"IsDone":true,"Taken":1}""");
         AssertRoundTrips<ReadMap>("""{"Known":1}""");
         AssertRoundTrips<MapResult>("""{"Map":null,"Refusal":"no"}""");

@@ -12,7 +12,7 @@ namespace Raft.Tests.Partitions;
 /// <summary>Tests that a split or merge always ends, with the real actors in virtual time.</summary>
 public sealed class ReshapingTests
 {
-    private const string Huge = "huge";
+    private const string Large = "large";
     private const string Unreadable = "unreadable";
     private const int FirstSlotOfSplit = 171;
 
@@ -72,23 +72,33 @@ public sealed class ReshapingTests
     }
 
     [Fact]
-    public void Split_stops_at_a_slot_that_is_too_large_and_reports_it()
+    public void Large_slot_moves_alone_so_that_its_neighbours_are_not_frozen_meanwhile()
     {
         const int Slot = FirstSlotOfSplit + 5;
-        Write(Slot, Huge);
+        Write(Slot, Large);
 
         Change(new SplitPartition(1));
+        Await(() => Map.Move is { IsCommitted: true } move && move.Slots.Contains(Slot));
+
+        Assert.Equal([Slot], Map.Move!.Slots.ToArray());
         Await(() => _state.IsSettled);
+        Assert.Equal((null, 4), (Map.ReshapingError, Map.Owners[Slot]));
+        Assert.Equal(Large, Write(Slot, "small"));
+    }
 
-        Assert.EndsWith($"from partition 1 to 4: slot {Slot} exceeds the limit of 256 MiB for a move", Map.ReshapingError);
-        Assert.Equal(Enumerable.Range(FirstSlotOfSplit, 5), Map.SlotsOf(4));
-        Assert.Equal(Huge, Write(Slot, "small"));
+    [Theory]
+    [InlineData(1, true, false)]
+    [InlineData(2, false, false)]
+    [InlineData(2, true, true)]
+    public void Move_is_streamed_only_if_no_server_can_run_release_0_1(int version, bool isMember, bool isStreamed)
+    {
+        var map = Map with
+        {
+            Reshaping = new Reshaping(3, 1, [1023]),
+            Servers = Map.Servers.SetItem(0, Map.Servers[0] with { IsMember = isMember }),
+        };
 
-        Change(new SplitPartition(1));
-        Await(() => _state.IsSettled);
-
-        Assert.Null(Map.ReshapingError);
-        Assert.Equal(5, Map.Owners[Slot]);
+        Assert.Equal(isStreamed, MapRules.Apply(map, new BeginMove(1), version).Map!.Move!.IsStreamed);
     }
 
     [Fact]
@@ -101,6 +111,11 @@ public sealed class ReshapingTests
 
         Assert.Contains("this text cannot be restored", Map.ReshapingError);
         Assert.Equal(Unreadable, Write(FirstSlotOfSplit, "next"));
+
+        Change(new SplitPartition(1));
+        Await(() => _state.IsSettled);
+
+        Assert.Null(Map.ReshapingError);
     }
 
     [Fact]
@@ -151,6 +166,8 @@ public sealed class ReshapingTests
 
     private sealed class Text : IStateMachine
     {
+        private static readonly byte[] Whitespace = [.. Enumerable.Repeat((byte)' ', 1 << 20)];
+
         private string _text = string.Empty;
 
         public object? Apply(in Command command)
@@ -161,9 +178,8 @@ public sealed class ReshapingTests
 
         public object? Query(object query) => _text;
 
-        // The same block again and again, so that the test needs no 257 MiB.
-        public IStateMachineSnapshot TakeSnapshot() => _text == Huge
-            ? new BlockSnapshot([.. Enumerable.Repeat<ReadOnlyMemory<byte>>(new byte[1 << 20], 257)])
+        public IStateMachineSnapshot TakeSnapshot() => _text == Large
+            ? new BlockSnapshot([PartitionJson.Write(_text), .. Enumerable.Repeat<ReadOnlyMemory<byte>>(Whitespace, 17)])
             : JsonSnapshot.Of(_text);
 
         public IStateMachineRestore BeginRestore() => JsonSnapshot.Restore<string>(

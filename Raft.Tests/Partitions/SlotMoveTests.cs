@@ -109,7 +109,7 @@ public sealed class SlotMoveTests
 
     private bool Copy(long move)
     {
-        for (var offset = 0; ;)
+        for (var offset = 0L; ;)
         {
             var read = PartitionJson.Write<PartitionQuery>(new ReadSlotChunk(move, offset, 20));
             var install = new InstallSlotChunk(PartitionJson.Read<SlotChunk>(_source.Machine.Query(read)));

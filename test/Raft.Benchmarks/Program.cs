@@ -12,7 +12,8 @@ using Raft.Benchmarks.Processes;
 using Raft.Benchmarks.Snapshots;
 
 // Terminate the child server processes when this process exits, for whatever reason.
-using var end = args is ["node" or "dotnext-node" or "kommander-node" or "entity-node" or "partition-node" or "hog", ..]
+using var end = args
+    is ["node" or "dotnext-node" or "kommander-node" or "entity-node" or "partition-node" or "move-node" or "hog", ..]
     ? null
     : ProcessGroup.DisposeAllOnSignal();
 try
@@ -37,6 +38,8 @@ try
         ["entities", .. var options] => await EntitiesCommand.RunAsync(options),
         ["millions", .. var options] => await MillionsCommand.RunAsync(options),
         ["partitions", .. var options] => await PartitionsCommand.RunAsync(options),
+        ["move", .. var options] => await MoveCommand.RunAsync(options),
+        ["move-node", .. var settings] => await MoveNode.RunAsync(settings),
         ["partition-node", .. var settings] => await PartitionNode.RunAsync(settings),
         ["entity-node", var hocon] => await EntityNode.RunAsync(hocon),
         ["node", .. var options] => await BenchmarkNode.RunAsync(options),
@@ -90,6 +93,8 @@ static int Usage()
           partitions  versus Kommander, versus one group on a fast and a slow disk (needs cc), and failover after a kill
                     [--only kommander,fast-disk,slow-disk,kill] [--clients N] [--seconds S] [--warm-up S] [--rounds N]
                     [--hocon TEXT]
+          move      moves one large slot to another partition: extra memory, and the write latency of other slots
+                    [--size 1GiB] [--servers N] [--hocon TEXT]
         """);
     return 2;
 }

@@ -11,12 +11,14 @@ namespace Raft.Benchmarks.Partitioned;
 internal sealed class PartitionProcesses(string directory, int servers, int partitions, string hocon, SlowSync? disk = null)
     : ProcessGroup(directory, servers)
 {
+    public string NodeCommand { get; init; } = "partition-node";
+
     protected override string[] CommandOf(int index)
     {
         string[] command =
         [
             Environment.ProcessPath!,
-            "partition-node",
+            NodeCommand,
             $"Partitions={partitions}",
             $"Raft:ServerId=n{index + 1}",
             $"Raft:Servers={string.Join(',', Ports.Select(static (port, i) => $"n{i + 1}@127.0.0.1:{port}"))}",

@@ -105,9 +105,10 @@ internal abstract class MapActor(GroupAccess groups) : UntypedActor, IWithTimers
     protected void Command(int partition, PartitionCommand command, object step) =>
         SendIdempotent(partition, new Apply(PartitionJson.Write(command)), step, ResultKind.Step);
 
-    /// <summary>Reads a partition's <see cref="Members"/>, or a <see cref="SlotChunk"/> of its moving slots.</summary>
+    /// <summary>Runs a query on a partition. The result's type depends on the query.</summary>
     protected void Query(int partition, PartitionQuery query, object step) => SendIdempotent(
-        partition, new Read(PartitionJson.Write(query)), step, query is ReadSlotChunk ? ResultKind.Chunk : ResultKind.Members);
+        partition, new Read(PartitionJson.Write(query)), step,
+        query switch { ReadSlotChunk => ResultKind.Chunk, CheckSlotCopy => ResultKind.Step, _ => ResultKind.Members });
 
     /// <summary>
     /// Applies a command to the partition map. By the time <see cref="OnResult"/> is called, <see cref="Map"/> contains the

@@ -37,7 +37,7 @@ internal sealed class PartitionedServer
         Config config, string name, int partitions, Func<ChangeFeed, IStateMachine> stateMachine, bool isWatched)
         : this(
             config, name, partitions, GroupKind.Map,
-            (settings, codec) => CreateSlottedReplica(stateMachine, isWatched, settings, codec))
+            (settings, codec, directory) => CreateSlottedReplica(stateMachine, isWatched, settings, codec, directory))
     {
     }
 
@@ -52,13 +52,13 @@ internal sealed class PartitionedServer
         RaftSettings.Check(
             _settings.Admission.MaxCommandBytes >= 16 * 1024, "raft.admission.max-command-bytes",
             _settings.Admission.MaxCommandBytes, "partitions need at least 16KiB");
-        (newReplica(_settings, new PayloadCodec([])).StateMachine() as IDisposable)?.Dispose();
+        (newReplica(_settings, new PayloadCodec([]), directory: null).StateMachine() as IDisposable)?.Dispose();
         _directories = new ReplicaDirectories(_settings, GroupSections.Read(config, name, RaftStorageSettings.Read));
         _directories.ClaimMap();
     }
 
     private delegate (Func<IStateMachine> StateMachine, ChangeFeed? Changes) ReplicaFactory(
-        RaftSettings settings, PayloadCodec codec);
+        RaftSettings settings, PayloadCodec codec, string? directory);
 
     /// <summary>
     /// Creates a server with fixed partitions, which cannot be split or merged. Each partition has one durable state machine
@@ -69,7 +69,7 @@ internal sealed class PartitionedServer
     /// </exception>
     public static PartitionedServer Fixed(
         Config config, string name, int partitions, Func<ChangeFeed, IDurableStateMachine> stateMachine) =>
-        new(config, name, partitions, GroupKind.FixedMap, (settings, codec) =>
+        new(config, name, partitions, GroupKind.FixedMap, (settings, codec, _) =>
         {
             var changes = new ChangeFeed(settings.Watch.MaxBytes);
             return (() => new FixedPartitionMachine(stateMachine(changes), codec), changes);
@@ -91,7 +91,7 @@ internal sealed class PartitionedServer
             _partitions,
             _placement,
             PartitionClient.GroupsOf(system, client),
-            new LocalReplicas(system, _settings, _placement, _directories, () => _newReplica(_settings, codec)),
+            new LocalReplicas(system, _settings, _placement, _directories, directory => _newReplica(_settings, codec, directory)),
             Math.Min(MaxChunkBytes, _settings.Admission.MaxCommandBytes / 2))
         {
             IsFixed = _settings.Kind == GroupKind.FixedMap,
@@ -103,10 +103,13 @@ internal sealed class PartitionedServer
     }
 
     private static (Func<IStateMachine> StateMachine, ChangeFeed? Changes) CreateSlottedReplica(
-        Func<ChangeFeed, IStateMachine> stateMachine, bool isWatched, RaftSettings settings, PayloadCodec codec)
+        Func<ChangeFeed, IStateMachine> stateMachine, bool isWatched, RaftSettings settings, PayloadCodec codec,
+        string? directory)
     {
         var feeds = new SlotFeeds(stateMachine, settings.Watch.MaxBytes);
         var watched = isWatched ? feeds : null;
-        return (() => new PartitionMachine(feeds.CreateMachine, codec) { Feeds = watched }, watched?.Signals);
+        return (
+            () => new PartitionMachine(feeds.CreateMachine, codec) { Feeds = watched, SpoolDirectory = directory },
+            watched?.Signals);
     }
 }

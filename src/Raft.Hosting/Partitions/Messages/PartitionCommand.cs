@@ -31,7 +31,14 @@ internal sealed record FreezeSlots(long Move, ImmutableArray<int> Slots) : Parti
 /// Delivers one chunk of the moving slots' serialized state to the target partition. The result is
 /// <see cref="StepResult.IsDone"/> once the target has the complete copy.
 /// </summary>
-internal sealed record InstallSlotChunk([property: JsonPropertyName("Piece")] SlotChunk Chunk) : PartitionCommand;
+internal sealed record InstallSlotChunk([property: JsonPropertyName("Piece")] SlotChunk Chunk) : PartitionCommand
+{
+    /// <summary>
+    /// Lifts <see cref="SlotCopyId.MaxLength"/>. Release 0.1.0 ignores this property, and applies a smaller copy alike.
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsStreamed { get; init; }
+}
 
 /// <summary>
 /// Delivers the decision to commit or abort a slot move, as recorded in the partition map, to the source or the target
@@ -46,11 +53,12 @@ internal sealed record RunTimedCommand(int Slot, ReadOnlyMemory<byte> Bytes) : P
 /// <param name="Taken">
 /// For <see cref="InstallSlotChunk"/>, the number of bytes of the slot copy that the target partition has received so far.
 /// </param>
-internal sealed record StepResult(bool IsDone, int Taken = 0);
+internal sealed record StepResult(bool IsDone, long Taken = 0);
 
 [JsonDerivedType(typeof(ReadSlotChunk), "piece")]
 [JsonDerivedType(typeof(ReadMembers), "members")]
 [JsonDerivedType(typeof(ReadSlotChanges), "changes")]
+[JsonDerivedType(typeof(CheckSlotCopy), "check")]
 internal abstract record PartitionQuery;
 
 /// <summary>
@@ -63,7 +71,21 @@ internal sealed record ReadSlotChanges(int Slot, long From, ReadOnlyMemory<byte>
 /// Reads a chunk of the serialized state of the slots that the source partition has frozen for a move. The result is a
 /// <see cref="SlotChunk"/>.
 /// </summary>
-internal sealed record ReadSlotChunk(long Move, int Offset, int MaxBytes) : PartitionQuery;
+internal sealed record ReadSlotChunk(long Move, long Offset, int MaxBytes) : PartitionQuery
+{
+    /// <summary>
+    /// Whether the source serializes the slots over several reads, whose results have no bytes and a
+    /// <see cref="SlotCopyId.IsPartial">partial</see> ID.
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsStreamed { get; init; }
+}
+
+/// <summary>
+/// Asks the target partition whether it has restored the slots of a move. The result is a <see cref="StepResult"/>; the query
+/// fails if the application's restore threw.
+/// </summary>
+internal sealed record CheckSlotCopy(long Move) : PartitionQuery;
 
 /// <summary>Reads a partition's <see cref="Members"/>. Unlike a server's status, this read is linearizable.</summary>
 internal sealed record ReadMembers : PartitionQuery;
@@ -76,17 +98,21 @@ internal sealed record ReadMembers : PartitionQuery;
 /// <param name="Length">The length in bytes.</param>
 /// <param name="Hash">The SHA-256 hash of the bytes.</param>
 /// <param name="Version">The state machine version that is required to read the copy.</param>
-internal sealed record SlotCopyId(long Move, int Length, string Hash, int Version)
+internal sealed record SlotCopyId(long Move, long Length, string Hash, int Version)
 {
-    /// <summary>The maximum length of a copy, in bytes. The target holds the whole copy in memory.</summary>
+    /// <summary>The maximum length of a copy, in bytes, unless its move is streamed.</summary>
     public const int MaxLength = 256 * 1024 * 1024;
 
-    /// <summary>Whether the slots exceed <see cref="MaxLength"/>. No copy then exists, and no target accepts this ID.</summary>
+    /// <summary>Whether the slots exceed <see cref="MaxLength"/>.</summary>
     [JsonIgnore]
     public bool IsTooLarge => Length > MaxLength;
+
+    /// <summary>Whether the source has serialized only the first <see cref="Length"/> bytes.</summary>
+    [JsonIgnore]
+    public bool IsPartial => Hash.Length == 0;
 }
 
-internal sealed record SlotChunk(SlotCopyId Copy, int Offset, ReadOnlyMemory<byte> Bytes);
+internal sealed record SlotChunk(SlotCopyId Copy, long Offset, ReadOnlyMemory<byte> Bytes);
 
 /// <summary>A partition's committed configuration.</summary>
 internal sealed record Members(long Index, ImmutableArray<Member> All)

@@ -32,8 +32,7 @@ internal sealed record PartitionSettings
     public TimeSpan RetireAfter { get; init; } = TimeSpan.FromMinutes(1);
 
     /// <summary>
-    /// The number of hash slots that a split or merge moves per batch. While a batch moves, requests for its slots wait, and
-    /// three copies of their state are in memory.
+    /// The number of hash slots that a split or merge moves per batch. While a batch moves, requests for its slots wait.
     /// </summary>
     public int SlotsPerMove { get; init; } = 8;
 

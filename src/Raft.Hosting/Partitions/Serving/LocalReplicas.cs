@@ -18,7 +18,7 @@ internal sealed class LocalReplicas : IReplicas
     private readonly ActorSystem _system;
     private readonly RaftSettings _settings;
     private readonly ReplicaDirectories _directories;
-    private readonly Func<(Func<IStateMachine> StateMachine, ChangeFeed? Changes)> _newReplica;
+    private readonly Func<string, (Func<IStateMachine> StateMachine, ChangeFeed? Changes)> _newReplica;
     private readonly bool _arePeersAuthenticated;
     private readonly Lock _gate = new();
     private readonly Dictionary<int, GroupStorage> _running = [];
@@ -31,7 +31,7 @@ internal sealed class LocalReplicas : IReplicas
 
     public LocalReplicas(
         ActorSystem system, RaftSettings settings, PartitionSettings partitions, ReplicaDirectories directories,
-        Func<(Func<IStateMachine> StateMachine, ChangeFeed? Changes)> newReplica)
+        Func<string, (Func<IStateMachine> StateMachine, ChangeFeed? Changes)> newReplica)
     {
         (_system, _directories, _newReplica) = (system, directories, newReplica);
         _settings = settings with
@@ -64,7 +64,7 @@ internal sealed class LocalReplicas : IReplicas
 
             var storage = _running[partition] = _directories.Open(map, partition);
             SharedStorage.Of(_system).Add(storage);
-            var (stateMachine, changes) = _newReplica();
+            var (stateMachine, changes) = _newReplica(_directories.DirectoryOf(partition));
             Type? stateMachineType = null;
             var environment = new RaftEnvironment(
                 _settings with { Group = storage.Group, InitialConfiguration = initialConfiguration },

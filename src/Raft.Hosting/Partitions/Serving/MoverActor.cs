@@ -20,6 +20,9 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
     private const int MaxFailedMoves = 10;
     private const int IntervalsAfterRefusedAbandon = 60;
 
+    // Larger batches are divided, so that small slots are not frozen for as long as a large one takes to copy.
+    private const int MaxBatchBytes = 16 * 1024 * 1024;
+
     private bool _isBusy;
 
     // The split or merge that the two fields below refer to.
@@ -100,15 +103,14 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
             case (Freezing freezing, _):
                 Copy(freezing.Move, 0);
                 break;
-            case (Reading { Move: { Slots: [var slot] } move }, SlotChunk { Copy.IsTooLarge: true }):
-                Abort(move, $"slot {slot} exceeds the limit of {SlotCopyId.MaxLength >> 20} MiB for a move", canRetry: false);
-                break;
-            case (Reading reading, SlotChunk { Copy.IsTooLarge: true }):
-                _slotsPerMove = reading.Move.Slots.Length / 2;
-                Change(new DecideMove(reading.Move.Id, false), Step.Continue);
-                break;
             case (Reading reading, SlotChunk chunk):
-                Command(reading.Move.To, new InstallSlotChunk(chunk), new Writing(reading.Move, chunk));
+                OnChunkRead(reading.Move, chunk);
+                break;
+            case (Checking checking, StepResult { IsDone: true }):
+                Commit(checking.Move);
+                break;
+            case (Checking checking, _):
+                Abort(checking.Move, "the target no longer has the copy");
                 break;
             case (Writing writing, StepResult response):
                 OnChunkInstalled(writing.Move, writing.Chunk, response);
@@ -171,16 +173,45 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
         }
     }
 
-    private void Copy(SlotMove move, int offset) =>
-        Query(move.From, new ReadSlotChunk(move.Id, offset, environment.ChunkBytes), new Reading(move));
+    private void Copy(SlotMove move, long offset) => Query(
+        move.From, new ReadSlotChunk(move.Id, offset, environment.ChunkBytes) { IsStreamed = move.IsStreamed },
+        new Reading(move));
+
+    private void OnChunkRead(SlotMove move, SlotChunk chunk)
+    {
+        if (move.Slots.Length > 1 && chunk.Copy.Length > MaxBatchBytes)
+        {
+            _slotsPerMove = move.Slots.Length / 2;
+            Change(new DecideMove(move.Id, false), Step.Continue);
+        }
+        else if (chunk.Copy.IsTooLarge && !move.IsStreamed)
+        {
+            Abort(
+                move,
+                $"slot {move.Slots[0]} exceeds {SlotCopyId.MaxLength >> 20} MiB, the limit while a server may run release 0.1",
+                canRetry: false);
+        }
+        else if (chunk.Copy.IsPartial)
+        {
+            Copy(move, chunk.Offset);
+        }
+        else
+        {
+            Command(move.To, new InstallSlotChunk(chunk) { IsStreamed = move.IsStreamed }, new Writing(move, chunk));
+        }
+    }
 
     private void OnChunkInstalled(SlotMove move, SlotChunk chunk, StepResult result)
     {
         _pause += TimeSpan.FromSeconds((double)chunk.Bytes.Length / environment.Settings.MaxBytesPerSecond);
-        if (result.IsDone)
+        if (result.IsDone && move.IsStreamed)
         {
-            (_failedMoves, _slotsPerMove) = (0, Math.Min(2 * _slotsPerMove, environment.Settings.SlotsPerMove));
-            Change(new DecideMove(move.Id, Commits: true), Step.Continue);
+            // Slots that the application cannot restore would stop the target when it concludes the move.
+            Query(move.To, new CheckSlotCopy(move.Id), new Checking(move));
+        }
+        else if (result.IsDone)
+        {
+            Commit(move);
         }
         else if (result.Taken > chunk.Offset)
         {
@@ -190,6 +221,12 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
         {
             Abort(move, "the target rejected the copy, because a leader changed or its state machine has an older version");
         }
+    }
+
+    private void Commit(SlotMove move)
+    {
+        (_failedMoves, _slotsPerMove) = (0, Math.Min(2 * _slotsPerMove, environment.Settings.SlotsPerMove));
+        Change(new DecideMove(move.Id, Commits: true), Step.Continue);
     }
 
     private void Abort(SlotMove move, string reason, bool canRetry = true)
@@ -230,6 +267,8 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
     private sealed record Reading(SlotMove Move) : Undecided(Move);
 
     private sealed record Writing(SlotMove Move, SlotChunk Chunk) : Undecided(Move);
+
+    private sealed record Checking(SlotMove Move) : Undecided(Move);
 
     /// <summary>Delivers a slot move's commit or abort decision to one partition, and then to the next one, if any.</summary>
     private sealed record Concluding(SlotMove Move, ConcludeMove Command, int Partition, int? Next);

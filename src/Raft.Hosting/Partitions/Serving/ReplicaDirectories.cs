@@ -101,6 +101,6 @@ internal sealed class ReplicaDirectories(RaftSettings server, RaftStorageSetting
         }
     }
 
-    private string DirectoryOf(int partition) =>
+    public string DirectoryOf(int partition) =>
         Path.Combine(_root, Partition.GroupOf(server.Group, partition), server.ServerId.Value);
 }

@@ -2,16 +2,16 @@ using Raft.Actors.StateMachine;
 
 namespace Raft.Partitions.State;
 
-/// <summary>A snapshot that consists of some in-memory blocks, followed by the blocks of another snapshot.</summary>
-internal sealed class BlockSnapshot(IEnumerable<ReadOnlyMemory<byte>> first, IStateMachineSnapshot? inner = null)
+/// <summary>A snapshot that consists of some in-memory blocks, followed by the blocks of other snapshots.</summary>
+internal sealed class BlockSnapshot(IEnumerable<ReadOnlyMemory<byte>> first, params IStateMachineSnapshot[] inner)
     : IStateMachineSnapshot
 {
     public static NotSupportedException ManualRestoreNotSupported() => new(
         "one group of a partitioned state cannot be restored on its own: a slot could end up in two partitions, or in none");
 
-    public IEnumerable<ReadOnlyMemory<byte>> Blocks() => first.Concat(inner?.Blocks() ?? []);
+    public IEnumerable<ReadOnlyMemory<byte>> Blocks() => first.Concat(inner.SelectMany(static snapshot => snapshot.Blocks()));
 
-    public void Dispose() => inner?.Dispose();
+    public void Dispose() => Array.ForEach(inner, static snapshot => snapshot.Dispose());
 
     /// <summary>
     /// Wraps this snapshot as an <see cref="ICanonicalSnapshot"/>, so that replicas can compare their state. Both callbacks

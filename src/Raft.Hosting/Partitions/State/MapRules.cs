@@ -52,10 +52,7 @@ internal static class MapRules
             BeginMove { Slots: > 0 } begin
                 when map is { Move: null, Reshaping: { } reshaping }
                     && map.CanMoveSlots(reshaping.From) && map.CanMoveSlots(reshaping.To) =>
-                new(map with
-                {
-                    Move = new(map.Generation, reshaping.From, reshaping.To, [.. reshaping.Slots.Take(begin.Slots)], null),
-                }),
+                new(map with { Move = NextMove(map, reshaping, begin.Slots, version) }),
             DecideMove decide when map.Move is { IsCommitted: null } move && move.Id == decide.Move =>
                 new((decide.Commits ? Commit(map, move) : map) with { Move = move with { IsCommitted = decide.Commits } }),
             EndMove end when map.Move is { IsCommitted: not null } move && move.Id == end.Move => new(map with { Move = null }),
@@ -128,6 +125,14 @@ internal static class MapRules
         merge.From == merge.Into ? Refuse($"partition {merge.From} is named twice")
         : (CheckServing(map, merge.From) ?? CheckServing(map, merge.Into)) is { } refusal ? Refuse(refusal)
         : new(map with { Reshaping = new Reshaping(merge.From, merge.Into, map.SlotsOf(merge.From)) });
+
+    // The version covers only the map's members. A removed server that still hosts a replica may run release 0.1.0.
+    private static SlotMove NextMove(PartitionMap map, Reshaping reshaping, int slots, int version) =>
+        new(map.Generation, reshaping.From, reshaping.To, [.. reshaping.Slots.Take(slots)], null)
+        {
+            IsStreamed = version >= CancellationVersion && map.Find(reshaping.From)!.Replicas
+                .Concat(map.Find(reshaping.To)!.Replicas).All(id => map.FindServer(id)!.IsMember),
+        };
 
     private static string? CheckServing(PartitionMap map, int id) =>
         !map.Owners.Contains(id) ? $"no partition {id} has slots"

@@ -9,13 +9,18 @@ namespace Raft.Partitions.State;
 /// </summary>
 internal sealed partial class PartitionMachine
 {
+    private const int ChunksPerSerializationStep = 4;
+
     private long _lastConcludedMove;
     private Frozen? _frozen;
-    private SlotCopy? _incoming;
+    private IncomingCopy? _incoming;
 
     // The serialized copy of the frozen slots. It is not replicated state: only the replica that serves the chunk reads
     // builds it.
-    private SlotCopy? _outgoing;
+    private OutgoingCopy? _outgoing;
+
+    /// <summary>The directory for the temporary files of large slot copies; null to keep the copies in memory.</summary>
+    public string? SpoolDirectory { get; init; }
 
     /// <summary>
     /// A counter that increases whenever the set of served slots changes. The simulation's invariants use it.
@@ -39,38 +44,56 @@ internal sealed partial class PartitionMachine
             throw new InvalidOperationException($"no slots are frozen for move {read.Move}");
         }
 
-        if (_outgoing?.Id.Move != frozen.Move)
+        try
         {
-            if (Measure(frozen) is not { } length)
+            var copy = _outgoing ??= new OutgoingCopy(SnapshotOf(frozen), frozen.Move, frozen.Version, SpoolDirectory);
+            if (read.IsStreamed)
             {
-                return new SlotChunk(new SlotCopyId(frozen.Move, int.MaxValue, string.Empty, frozen.Version), 0, default);
+                copy.WriteUpTo(copy.Id.Length + ((long)ChunksPerSerializationStep * read.MaxBytes));
+            }
+            else if (copy.Id.IsPartial)
+            {
+                WriteAndVerify(copy, read.MaxBytes);
             }
 
-            using var snapshot = SnapshotOf(frozen);
-            var copy = SlotCopy.Of(snapshot, length, frozen.Move, frozen.Version);
-
-            // Verify that the application can restore the snapshot. A failure here only fails this query, whereas later it
-            // would stop the target's whole group.
-            _ = copy.Read(_factory);
-            _outgoing = copy;
+            return new SlotChunk(copy.Id, read.Offset, copy.Id.IsPartial ? default : copy.Read(read.Offset, read.MaxBytes));
         }
-
-        return new SlotChunk(_outgoing.Id, read.Offset, _outgoing.Slice(read.Offset, read.MaxBytes));
+        catch
+        {
+            // An enumeration that threw would appear to have ended, and the copy to be complete.
+            using var failed = _outgoing;
+            _outgoing = null;
+            throw;
+        }
     }
 
-    private int? Measure(Frozen frozen)
+    // Serves a move that release 0.1.0 may take part in. Its mover expects the whole copy at once, and its target cannot be
+    // asked whether the application can restore the slots. A failure here only fails this query, whereas later it would stop
+    // the target's whole group.
+    private void WriteAndVerify(OutgoingCopy copy, int chunkBytes)
     {
-        using var snapshot = SnapshotOf(frozen);
-        return SlotCopy.Measure(snapshot);
+        copy.WriteUpTo(SlotCopyId.MaxLength);
+        if (!copy.Id.IsPartial)
+        {
+            using var trial = CreateIncoming(copy.Id);
+            while (copy.Read(trial.Length, chunkBytes) is [_, ..] chunk)
+            {
+                trial.Add(chunk);
+            }
+
+            _ = trial.GetSlots();
+        }
     }
 
     private SlotSnapshot SnapshotOf(Frozen frozen) =>
         new(frozen.Slots.Select(number => (number, _slots[number]!.Shift(frozen.Index, frozen.LogTime))));
 
-    private StepResult InstallChunk(SlotChunk chunk, int version)
+    private IncomingCopy CreateIncoming(SlotCopyId id) => new(id, _factory, SpoolDirectory);
+
+    private StepResult InstallChunk(InstallSlotChunk install, int version)
     {
-        var copyId = chunk.Copy;
-        if (copyId.Move <= _lastConcludedMove || copyId.Version > version || copyId.IsTooLarge)
+        var (chunk, copyId) = (install.Chunk, install.Chunk.Copy);
+        if (copyId.Move <= _lastConcludedMove || copyId.Version > version || (copyId.IsTooLarge && !install.IsStreamed))
         {
             return new StepResult(false);
         }
@@ -78,16 +101,19 @@ internal sealed partial class PartitionMachine
         // Never replace a complete copy, because the map may already have committed the move based on it.
         if (chunk.Offset == 0 && _incoming?.Id != copyId && !HasCopyOf(copyId.Move))
         {
-            _incoming = new SlotCopy(copyId);
+            _incoming?.Dispose();
+            _incoming = CreateIncoming(copyId);
         }
 
-        if (_incoming?.Id == copyId && _incoming.Bytes.Length == chunk.Offset && chunk.Offset < copyId.Length)
+        if (_incoming?.Id == copyId && _incoming.Length == chunk.Offset && chunk.Offset < copyId.Length)
         {
             _incoming.Add(chunk.Bytes.Span);
         }
 
-        return new StepResult(HasCopyOf(copyId.Move), _incoming?.Id == copyId ? _incoming.Bytes.Length : 0);
+        return new StepResult(HasCopyOf(copyId.Move), _incoming?.Id == copyId ? _incoming.Length : 0);
     }
+
+    private StepResult CheckCopy(long move) => new(HasCopyOf(move) && _incoming!.GetSlots() is not null);
 
     private bool HasCopyOf(long move) => _incoming?.Id.Move == move && _incoming.IsComplete;
 
@@ -114,15 +140,23 @@ internal sealed partial class PartitionMachine
                 return false;
             }
 
-            foreach (var (number, slot) in Numbered(_incoming!.Read(_factory)))
+            foreach (var (number, slot) in Numbered(_incoming!.GetSlots()))
             {
                 _slots[number] = slot.Shift(-command.Index, -command.LogTime);
                 slot.OnRestored(0);
             }
         }
 
-        (_lastConcludedMove, _frozen, _incoming, _outgoing) = (conclude.Move, null, null, null);
+        (_lastConcludedMove, _frozen) = (conclude.Move, null);
+        DropCopies();
         return true;
+    }
+
+    private void DropCopies()
+    {
+        using var incoming = _incoming;
+        using var outgoing = _outgoing;
+        (_incoming, _outgoing) = (null, null);
     }
 
     private sealed record Frozen(long Move, ImmutableArray<int> Slots, long Index, long LogTime, int Version);

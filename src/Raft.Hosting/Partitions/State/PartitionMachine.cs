@@ -57,7 +57,7 @@ internal sealed partial class PartitionMachine
             RunTimedCommand timed => ApplyTo(timed.Slot, command with { Bytes = timed.Bytes }),
             OpenPartition open => PartitionJson.Write(new StepResult(Open(open))),
             FreezeSlots freeze => PartitionJson.Write(new StepResult(Freeze(freeze, command))),
-            InstallSlotChunk install => PartitionJson.Write(InstallChunk(install.Chunk, command.Version)),
+            InstallSlotChunk install => PartitionJson.Write(InstallChunk(install, command.Version)),
             ConcludeMove conclude => PartitionJson.Write(new StepResult(Conclude(conclude, command))),
             _ => SlotEnvelope.Refusal,
         };
@@ -74,6 +74,7 @@ internal sealed partial class PartitionMachine
         return PartitionJson.Read<PartitionQuery>(query) switch
         {
             ReadSlotChunk read => PartitionJson.Write(ReadChunk(read)),
+            CheckSlotCopy check => PartitionJson.Write(CheckCopy(check.Move)),
             ReadSlotChanges read when !Serves(read.Slot) => SlotEnvelope.Refusal,
             ReadSlotChanges read => SlotEnvelope.WrapResult(SlotChanges.Write(
                 Feeds?.Read(_slots[read.Slot]!.Machine ?? _blank, read)
