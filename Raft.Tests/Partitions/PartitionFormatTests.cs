@@ -33,7 +33,12 @@ public sealed class PartitionFormatTests
         """{"$type":"decide","Move":1,"Commits":true}""",
         """{"$type":"moved","Move":1}""",
         """{"$type":"abandon","Move":1,"Reason":"r"}""",
-        """{"$type":"finish","Partition":2,"Move":1}""");
+        """{"$type":"finish","Partition":2,"Move":1}""",
+        """{"$type":"recover","Server":"a","Id":1,"Changed":2}""",
+        """{"$type":"reset","Id":1,"Changed":2}""",
+        """{"$type":"found","Found":{"Map":"ab","Partitions":[1]},"Server":"a"}""",
+        """{"$type":"adopt"}""",
+        """{"$type":"rebuilt","Owners":[1],"Partitions":[]}""");
 
     [Fact]
     public void Commands_for_splittable_partitions_omit_the_fixed_partition_fields()
@@ -67,7 +72,8 @@ public sealed class PartitionFormatTests
             """{"$type":"piece","Move":1,"Offset":2,"MaxBytes":3}""",
             """{"$type":"members"}""",
             """{"$type":"changes","Slot":1,"From":2,"Prefix":"AQ=="}""",
-            """{"$type":"check","Move":1}""");
+            """{"$type":"check","Move":1}""",
+            """{"$type":"owned"}""");
         AssertRoundTrips<StepResult>("""{"IsDone":true,"Taken":1}""");
         AssertRoundTrips<ReadMap>("""{"Known":1}""");
         AssertRoundTrips<MapResult>("""{"Map":null,"Refusal":"no"}""");

@@ -22,6 +22,10 @@ internal sealed class PartitionEndpoints(PartitionClient client, EndpointSetting
         routes.MapPost("/partitions/{id}/split", context => resolve(context).SplitAsync(context));
         routes.MapPost("/partitions/{id}/merge", context => resolve(context).MergeAsync(context));
         routes.MapPost("/partitions/{id}/verify", context => resolve(context).VerifyAsync(context));
+        routes.MapGet("/partitions/{id}/survivors", context => resolve(context).ShowSurvivorsAsync(context));
+        routes.MapPost("/partitions/{id}/recover", context => resolve(context).RecoverAsync(context));
+        routes.MapPost("/partitions/{id}/reset", context => resolve(context).ResetAsync(context));
+        routes.MapPost("/partitions/rebuild", context => resolve(context).RebuildAsync(context));
         routes.MapPost("/partitions/cancel", context => resolve(context).CancelAsync(context));
         routes.MapPut("/partitions/servers/{id}", context => resolve(context).SetUseAsync(context));
     }
@@ -96,6 +100,48 @@ internal sealed class PartitionEndpoints(PartitionClient client, EndpointSetting
         client.VerifyReplicasAsync(
             ParsePartitionId(IdOf(context), "the path"), VerifyEndpoints.SourceOf(context), context.RequestAborted),
         VerifyEndpoints.Show);
+
+    private Task ShowSurvivorsAsync(HttpContext context)
+    {
+        _ = Allow(context);
+        var id = ParsePartitionId(IdOf(context), "the path");
+        return RespondAsync(context, client.FindLostAsync(id, context.RequestAborted), static lost => new
+        {
+            lost.Slots,
+            lost.Partition.Replicas,
+            Survivors = lost.Survivors.Select(static one => new { Id = one.ServerId.Value, one.LastLogIndex, one.LastLogTerm }),
+        });
+    }
+
+    private Task RecoverAsync(HttpContext context)
+    {
+        var (id, server) = (ParsePartitionId(IdOf(context), "the path"), Allow(context, "from").Parameter("from"));
+        return RespondAsync(
+            context, client.RecoverAsync(id, server, context.RequestAborted),
+            map => new { map.Generation, RecoveringFrom = map.Find(id)!.Wanted[0] });
+    }
+
+    private Task ResetAsync(HttpContext context)
+    {
+        _ = Allow(context);
+        return RespondAsync(
+            context, client.ResetAsync(ParsePartitionId(IdOf(context), "the path"), context.RequestAborted),
+            static map => new { map.Generation, NewPartition = map.LastId });
+    }
+
+    private Task RebuildAsync(HttpContext context) =>
+        bool.TryParse(Allow(context, "force").Parameter("force") ?? "false", out var force)
+        ? RespondAsync(context, client.RebuildMapAsync(force, context.RequestAborted), static map => new
+        {
+            map.Generation,
+            Partitions = map.Partitions.Select(partition => new
+            {
+                partition.Id,
+                Slots = map.SlotsOf(partition.Id).Length,
+                BeginsEmpty = partition.IsReset,
+            }),
+        })
+        : throw new RequestRefusedException(StatusCodes.Status400BadRequest, "the parameter 'force' must be true or false");
 
     private Task CancelAsync(HttpContext context)
     {

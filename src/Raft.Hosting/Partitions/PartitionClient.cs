@@ -8,6 +8,7 @@ using Raft.Partitions.Client;
 using Raft.Partitions.Messages;
 using Raft.Partitions.Model;
 using Raft.Partitions.Planning;
+using Raft.Partitions.State;
 
 namespace Raft.Partitions;
 
@@ -16,12 +17,12 @@ namespace Raft.Partitions;
 /// partition's leader. Thread-safe.
 /// </summary>
 /// <example><code>await stock.For("apples").ApplyAsync(new Reserve("apples", 3));</code></example>
-public sealed class PartitionClient
+public sealed partial class PartitionClient
 {
     private readonly ActorSystem _system;
     private readonly RaftClient[] _slots;
     private readonly GroupAccess _groups;
-    private long _verifications;
+    private long _lastClient;
 
     private PartitionClient(ActorSystem system, RaftClient router, GroupAccess groups)
     {
@@ -90,21 +91,10 @@ public sealed class PartitionClient
         int partition, ServerId source = default, CancellationToken cancellationToken = default)
     {
         var map = await GetMapAsync(cancellationToken).ConfigureAwait(false);
-        var replicas = map.Find(partition)?.Replicas
+        var found = map.Find(partition)
             ?? throw new RaftRequestException(new InvalidRequest($"there is no partition {partition}; see raftctl partitions"));
-        var group = Partition.GroupOf(_groups.Client.Group, partition);
-        var client = RaftClient.Start(
-            _system,
-            _groups.Client with { Group = group, Contacts = [.. map.AddressesOf(replicas)] },
-            $"verify-{group}-{Interlocked.Increment(ref _verifications)}");
-        try
-        {
-            return await client.VerifyReplicasAsync(source, cancellationToken: cancellationToken).ConfigureAwait(false);
-        }
-        finally
-        {
-            _system.Stop(client.Actor);
-        }
+        return await WithClientAsync(
+            map, found, client => client.VerifyReplicasAsync(source, cancellationToken: cancellationToken)).ConfigureAwait(false);
     }
 
     /// <summary>
@@ -194,12 +184,31 @@ public sealed class PartitionClient
 
     private static PartitionMap MapOf(object? result) => PartitionJson.Read<MapResult>(result) switch
     {
-        { Refusal: { } reason } => throw new RaftRequestException(new ConfigurationRefused(reason)),
+        { Refusal: MapRules.NotAMapCommand } =>
+            throw Refused("this needs version 2 of the map, which starts once every member has been up with release 0.2"),
+        { Refusal: { } reason } => throw Refused(reason),
         var response => response.Map!,
     };
 
     private RaftClient ClientOf(int slot) => new(MapGroup, new WrappingRef(
         MapGroup.Actor, $"slot-{slot}", sent => sent is ClientRequest request ? new SlotRequest(slot, request) : sent));
+
+    private async Task<T> WithClientAsync<T>(PartitionMap map, Partition partition, Func<RaftClient, Task<T>> request)
+    {
+        var group = Partition.GroupOf(_groups.Client.Group, partition.Id);
+        var client = RaftClient.Start(
+            _system,
+            _groups.Client with { Group = group, Contacts = [.. map.AddressesOf(partition.Replicas)] },
+            $"operator-{group}-{Interlocked.Increment(ref _lastClient)}");
+        try
+        {
+            return await request(client).ConfigureAwait(false);
+        }
+        finally
+        {
+            _system.Stop(client.Actor);
+        }
+    }
 
     private async Task<PartitionMap> ChangeAsync(MapCommand command, CancellationToken cancellationToken) =>
         MapOf(

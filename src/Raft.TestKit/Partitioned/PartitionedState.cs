@@ -62,6 +62,8 @@ internal sealed class PartitionedState
     /// <summary>The newest partition map that any server has applied.</summary>
     public PartitionMap Map { get; private set; } = new();
 
+    public IEnumerable<int> PartitionIds => _groups.Keys.Where(static id => id != Partition.MapId);
+
     public long Messages => _groups.Values.Sum(static group => group.Network.Delivered);
 
     /// <summary>

@@ -28,6 +28,8 @@ internal sealed class SimulatedProcess(PartitionedState state, ServerId id, stri
 
     public IEnumerable<SimulatedServer> Running => state.ServersOf(id).Where(static server => server.IsUp);
 
+    public ImmutableArray<int> Started => [.. state.PartitionIds.Where(partition => state.ServerOf(partition, id).IsUp)];
+
     public void StartProcess()
     {
         if (IsUp)
@@ -82,7 +84,7 @@ internal sealed class SimulatedProcess(PartitionedState state, ServerId id, stri
             partition, initialConfiguration,
             () => new PartitionMachine(state.NewSlot, RaftSerialization.CodecOf(state.World.System)));
 
-    public void Discard(PartitionMap map, int partition)
+    public void Stop(int partition)
     {
         var server = state.ServerOf(partition, id);
         if (server.IsUp)
@@ -94,8 +96,12 @@ internal sealed class SimulatedProcess(PartitionedState state, ServerId id, stri
             _coalescedHeartbeat!.Tell(UnregisterQuiescence.Instance, node);
             server.Crash(state.World);
         }
+    }
 
-        state.MountEmptyDisk(server);
+    public void Discard(PartitionMap map, int partition)
+    {
+        Stop(partition);
+        state.MountEmptyDisk(state.ServerOf(partition, id));
     }
 
     private void Start(int partition, Configuration initialConfiguration, Func<IStateMachine> factory)

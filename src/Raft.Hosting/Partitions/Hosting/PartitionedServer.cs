@@ -85,16 +85,19 @@ internal sealed class PartitionedServer
         checks[(name, HealthCheckKind.Replication)] = health.FindReplicationProblemAsync;
         checks[(name, HealthCheckKind.Integrity)] = health.FindIntegrityProblemAsync;
         var client = new RaftClientSettings { Group = name, Contacts = contacts };
+        var replicas = new LocalReplicas(
+            system, _settings, _placement, _directories, directory => _newReplica(_settings, codec, directory));
         var environment = new ServerEnvironment(
             _settings.ServerId.Value,
             client.Contacts[0],
             _partitions,
             _placement,
             PartitionClient.GroupsOf(system, client),
-            new LocalReplicas(system, _settings, _placement, _directories, directory => _newReplica(_settings, codec, directory)),
+            replicas,
             Math.Min(MaxChunkBytes, _settings.Admission.MaxCommandBytes / 2))
         {
             IsFixed = _settings.Kind == GroupKind.FixedMap,
+            Repairs = replicas,
         };
         system.ActorOf(
             Props.Create(() => new ReplicaManagerActor(environment)).WithDispatcher("raft.disk-dispatcher"),

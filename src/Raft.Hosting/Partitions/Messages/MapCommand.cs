@@ -24,6 +24,11 @@ namespace Raft.Partitions.Messages;
 [JsonDerivedType(typeof(EndMove), "moved")]
 [JsonDerivedType(typeof(AbandonReshaping), "abandon")]
 [JsonDerivedType(typeof(FinishMove), "finish")]
+[JsonDerivedType(typeof(RecoverPartition), "recover")]
+[JsonDerivedType(typeof(ResetPartition), "reset")]
+[JsonDerivedType(typeof(ReportReplicas), "found")]
+[JsonDerivedType(typeof(AdoptReplicas), "adopt")]
+[JsonDerivedType(typeof(CompleteRebuild), "rebuilt")]
 internal abstract record MapCommand;
 
 internal sealed record InitializeMap(int Partitions) : MapCommand
@@ -77,6 +82,21 @@ internal sealed record AbandonReshaping(long Move, string Reason) : MapCommand;
 
 /// <summary>Records that a partition has received the outcome of its <see cref="Partition.UnfinishedMove"/>.</summary>
 internal sealed record FinishMove(int Partition, long Move) : MapCommand;
+
+/// <summary>Orders a server to make its replica the only member of a partition that has lost its majority.</summary>
+internal sealed record RecoverPartition(int Id, long Changed, string Server) : PartitionChange(Id, Changed);
+
+/// <summary>Replaces a lost partition with an empty one that has a new ID.</summary>
+internal sealed record ResetPartition(int Id, long Changed) : PartitionChange(Id, Changed);
+
+/// <summary>Records that a server cannot serve this map, because it has replicas of a lost one.</summary>
+internal sealed record ReportReplicas(string Server, FoundReplicas Found) : ServerChange(Server);
+
+/// <summary>Begins a rebuild: an unused map takes the identity and the partitions that its servers have reported.</summary>
+internal sealed record AdoptReplicas : MapCommand;
+
+/// <summary>Ends a rebuild with what the partitions have reported (<see cref="Ownership"/>).</summary>
+internal sealed record CompleteRebuild(ImmutableArray<int> Owners, ImmutableArray<Partition> Partitions) : MapCommand;
 
 /// <summary>Reads the partition map. The result contains the map only if it differs from the caller's cached one.</summary>
 /// <param name="Known">The generation of the cached map.</param>

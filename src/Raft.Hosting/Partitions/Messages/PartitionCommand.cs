@@ -1,4 +1,5 @@
 using System.Text.Json.Serialization;
+using Raft.Partitions.Model;
 
 namespace Raft.Partitions.Messages;
 
@@ -22,6 +23,19 @@ internal sealed record OpenPartition(ImmutableArray<int> Slots) : PartitionComma
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public string? Map { get; init; }
+
+    /// <summary>
+    /// For a partition that was recovered or reset, a map generation above the IDs of all its earlier moves; otherwise 0. The
+    /// partition then serves exactly these slots, even if it is open already, and ignores the steps of earlier moves.
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public long Fence { get; init; }
+
+    public static OpenPartition Of(PartitionMap map, Partition partition) => new(map.SlotsOf(partition.Id))
+    {
+        Map = map.IsFixed ? map.Identity : null,
+        Fence = partition.IsReset || partition.IsRecovering ? partition.Changed : 0,
+    };
 }
 
 /// <summary>Stops the source partition from serving these slots until the move is concluded.</summary>
@@ -59,6 +73,7 @@ internal sealed record StepResult(bool IsDone, long Taken = 0);
 [JsonDerivedType(typeof(ReadMembers), "members")]
 [JsonDerivedType(typeof(ReadSlotChanges), "changes")]
 [JsonDerivedType(typeof(CheckSlotCopy), "check")]
+[JsonDerivedType(typeof(ReadOwnership), "owned")]
 internal abstract record PartitionQuery;
 
 /// <summary>
@@ -89,6 +104,18 @@ internal sealed record CheckSlotCopy(long Move) : PartitionQuery;
 
 /// <summary>Reads a partition's <see cref="Members"/>. Unlike a server's status, this read is linearizable.</summary>
 internal sealed record ReadMembers : PartitionQuery;
+
+/// <summary>Reads a partition's <see cref="Ownership"/>.</summary>
+internal sealed record ReadOwnership : PartitionQuery;
+
+/// <summary>What a partition knows of the partition map.</summary>
+/// <param name="Served">The slots that it serves.</param>
+/// <param name="Frozen">The slots that it has frozen for <paramref name="OpenMove"/>.</param>
+/// <param name="OpenMove">The ID of the move, as source or target, whose outcome it awaits; null if there is none.</param>
+/// <param name="Concluded">The ID of the last move that it has concluded.</param>
+/// <param name="Members">Its committed configuration.</param>
+internal sealed record Ownership(
+    ImmutableArray<int> Served, ImmutableArray<int> Frozen, long? OpenMove, long Concluded, Members Members);
 
 /// <summary>
 /// Identifies a serialized copy of the slots that are frozen for a move. The hash is needed because two replicas may

@@ -47,10 +47,20 @@ public sealed record PartitionMap
     public SlotMove? Move { get; init; }
 
     /// <summary>
-    /// Why the servers gave up the last split or merge; null if they did not. The next split or merge clears it.
+    /// Why the servers gave up the last split or merge; null if they did not. The next split, merge or
+    /// cancellation clears it.
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? ReshapingError { get; init; }
+
+    /// <summary>
+    /// While a lost map is being rebuilt, the number of partitions that the group was configured to begin with; otherwise 0.
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public int RebuildingFrom { get; init; }
+
+    /// <summary>Whether the partitions of a lost map are running again, but the owners of the slots are unknown.</summary>
+    internal bool IsRebuilding => RebuildingFrom > 0;
 
     /// <summary>Returns the partition with the given ID, or null if there is none.</summary>
     public Partition? Find(int id) => Partitions.FirstOrDefault(partition => partition.Id == id);
@@ -63,7 +73,7 @@ public sealed record PartitionMap
 
     /// <summary>Whether a partition owns no slots, and is not receiving or giving up any.</summary>
     internal bool IsUnused(int id) => !Owners.Contains(id) && Reshaping?.To != id && Move?.From != id && Move?.To != id
-        && !AwaitsTarget(id);
+        && !AwaitsTarget(id) && !IsRebuilding;
 
     /// <summary>
     /// Whether a partition is the source of a committed, cancelled move whose target has not taken over yet. Until then the
@@ -73,7 +83,7 @@ public sealed record PartitionMap
         && Find(move.To)?.UnfinishedMove?.Id == move.Id;
 
     /// <summary>Whether slots may start to move out of or into a partition.</summary>
-    internal bool CanMoveSlots(int id) => Find(id) is { IsBootstrapped: true, UnfinishedMove: null };
+    internal bool CanMoveSlots(int id) => Find(id) is { IsBootstrapped: true, UnfinishedMove: null, IsRecovering: false };
 
     internal ImmutableArray<string> AddressesOf(IEnumerable<string> servers) =>
         [.. servers.Select(id => FindServer(id)!.Address)];
@@ -112,6 +122,14 @@ public sealed record Partition(int Id)
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public SlotMove? UnfinishedMove { get; init; }
 
+    /// <summary>Whether the partition is being recovered from the replica of the only server in <see cref="Wanted"/>.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsRecovering { get; init; }
+
+    /// <summary>Whether the partition began empty in place of a lost one.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsReset { get; init; }
+
     /// <summary>The name of a partition's group, such as <c>stock.p7</c>.</summary>
     internal static string GroupOf(string group, int id) => id == MapId ? group : $"{group}.p{id}";
 
@@ -148,7 +166,16 @@ public sealed record PartitionServer(string Id, string Address)
 
     /// <summary>The map generation in which a partition was last added to <see cref="Discards"/>.</summary>
     public long Ordered { get; init; }
+
+    /// <summary>The replicas of a lost map that the server has found on its disk; null if there are none.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public FoundReplicas? Found { get; init; }
 }
+
+/// <summary>The replicas on a server's disk that belong to a lost partition map.</summary>
+/// <param name="Map">The identity of the lost map.</param>
+/// <param name="Partitions">The IDs of the partitions, in ascending order.</param>
+public sealed record FoundReplicas(string Map, ImmutableArray<int> Partitions);
 
 /// <summary>The roles that a server may have in a partitioned group.</summary>
 public enum ServerUse

@@ -40,7 +40,8 @@ internal sealed class ReplicaPlan(PartitionMap map, Survey survey, PartitionSett
     public Placement? Next()
     {
         var withLeader = map.Partitions
-            .Where(one => one.IsBootstrapped && !map.IsUnused(one.Id) && survey.LeaderOf(one.Id) is not null);
+            .Where(one => one is { IsBootstrapped: true, IsRecovering: false } && !map.IsUnused(one.Id))
+            .Where(one => survey.LeaderOf(one.Id) is not null);
         var isStable = map.Servers.All(server => survey.IsUp(server.Id) || GetEvictionReason(server.Id) is not null)
             && withLeader.All(static one => one.Replicas.Length == one.Wanted.Length);
         return withLeader.Select(Repair).FirstOrDefault(static repair => repair is not null)

@@ -68,6 +68,9 @@ internal sealed class Survey(TimeSpan startedAt)
 
     public bool IsRunning(int partition, string server) => _lastRound.GetValueOrDefault((partition, server)) is not null;
 
+    /// <summary>Returns the status that a replica reported in the last round, or null.</summary>
+    public RaftStatus? StatusOf(int partition, string server) => _lastRound.GetValueOrDefault((partition, server));
+
     /// <summary>Returns why a replica serves no requests, or null. A nonvoter that is catching up has no problem.</summary>
     public static string? ProblemOf(RaftStatus? status) =>
         status is not null && (status.Failure is not null || status.Configuration.IsVoter(status.ServerId))

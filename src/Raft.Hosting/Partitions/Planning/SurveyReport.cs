@@ -56,6 +56,11 @@ internal static class SurveyReport
             yield return (move.To, $"receive {move.Slots.Length} slots from {move.From}{delay}");
         }
 
+        if (map.IsRebuilding)
+        {
+            yield break;
+        }
+
         if (replicas.Next() is { } placement)
         {
             yield return (placement.Partition.Id, $"move to {string.Join(", ", placement.Servers)}: {placement.Reason}");
@@ -68,7 +73,10 @@ internal static class SurveyReport
     }
 
     private static string? PlanOf(PartitionMap map, Partition partition, ReplicaPlan replicas) =>
-        map.IsUnused(partition.Id) ? "retire"
+        map.IsRebuilding || map.Servers.Any(static server => server.Found is not null)
+            ? "waiting for 'partitions rebuild': the servers have replicas of a lost map"
+        : partition.IsRecovering ? $"recover from the replica on {partition.Wanted[0]}"
+        : map.IsUnused(partition.Id) ? "retire"
         : partition.Replicas.IsEmpty && replicas.PlanInitialPlacement(partition) is null
             ? "bootstrap, once enough servers are up and in use"
         : !partition.IsBootstrapped ? "bootstrap"

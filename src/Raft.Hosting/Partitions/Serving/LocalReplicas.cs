@@ -1,10 +1,12 @@
 using Raft.Actors;
+using Raft.Actors.Maintenance;
 using Raft.Actors.Node;
 using Raft.Actors.Serialization;
 using Raft.Actors.Settings;
 using Raft.Actors.StateMachine;
 using Raft.Actors.Storage;
 using Raft.Actors.Watching;
+using Raft.Partitions.Messages;
 using Raft.Partitions.Model;
 
 namespace Raft.Partitions.Serving;
@@ -13,7 +15,7 @@ namespace Raft.Partitions.Serving;
 /// Starts, stops and deletes this process's partition replicas. Called by the <see cref="ReplicaManagerActor"/> and during the
 /// actor system's shutdown.
 /// </summary>
-internal sealed class LocalReplicas : IReplicas
+internal sealed class LocalReplicas : IReplicas, IReplicaRepairs
 {
     private readonly ActorSystem _system;
     private readonly RaftSettings _settings;
@@ -22,6 +24,7 @@ internal sealed class LocalReplicas : IReplicas
     private readonly bool _arePeersAuthenticated;
     private readonly Lock _gate = new();
     private readonly Dictionary<int, GroupStorage> _running = [];
+    private readonly HashSet<(int Partition, long Changed)> _recovered = [];
 
     // A supervisor actor outlives its deleted replica until the partition is retired. It redirects clients without a timeout,
     // and is reused if the replica is placed on this server again.
@@ -48,6 +51,17 @@ internal sealed class LocalReplicas : IReplicas
         CoordinatedShutdown.Get(system).AddTask(
             CoordinatedShutdown.PhaseBeforeServiceUnbind, $"shut-down-partitions-{settings.Group}", ShutDownAsync);
         system.RegisterOnTermination(Release);
+    }
+
+    public ImmutableArray<int> Started
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return [.. _running.Keys];
+            }
+        }
     }
 
     public void VerifyOwnership(PartitionMap map) => _directories.VerifyOwnership(map);
@@ -102,7 +116,7 @@ internal sealed class LocalReplicas : IReplicas
         }
     }
 
-    public void Discard(PartitionMap map, int partition)
+    public void Stop(int partition)
     {
         lock (_gate)
         {
@@ -114,7 +128,42 @@ internal sealed class LocalReplicas : IReplicas
                 storage.Dispose();
                 _running.Remove(partition);
             }
+        }
+    }
 
+    public FoundReplicas? FindOrphans(PartitionMap map) => _directories.FindOrphans(map);
+
+    public void Recover(PartitionMap map, Partition partition)
+    {
+        lock (_gate)
+        {
+            if (_isShuttingDown || _recovered.Contains((partition.Id, partition.Changed)))
+            {
+                return;
+            }
+
+            Stop(partition.Id);
+            using var replica = _directories.OpenStopped(map, partition.Id);
+            var self = new Server(replica.Server, map.FindServer(replica.Server.Value)!.Address);
+
+            // The commands are part of the same write, so that the replica never serves slots that the map has given away.
+            PartitionCommand[] commands = partition.UnfinishedMove is { IsCommitted: { } isCommitted } move
+                ? [new ConcludeMove(move.Id, isCommitted), OpenPartition.Of(map, partition)]
+                : [OpenPartition.Of(map, partition)];
+            var plan = RecoveryPlan.Create(replica.Server, replica.Read(), new Configuration([self])) with
+            {
+                Commands = [.. commands.Select(PartitionJson.Write)],
+            };
+            replica.RecoverAsync(plan, TimeProvider.System).GetAwaiter().GetResult();
+            _recovered.Add((partition.Id, partition.Changed));
+        }
+    }
+
+    public void Discard(PartitionMap map, int partition)
+    {
+        lock (_gate)
+        {
+            Stop(partition);
             foreach (var retired in _supervisors.Keys.Where(id => map.Find(id) is null && !_running.ContainsKey(id)).ToList())
             {
                 _system.Stop(_supervisors[retired]);

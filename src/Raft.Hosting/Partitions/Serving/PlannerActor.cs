@@ -145,6 +145,11 @@ internal sealed class PlannerActor(ServerEnvironment environment) : MapActor(env
 
     private void Plan(Survey survey)
     {
+        if (Map.IsRebuilding)
+        {
+            return;
+        }
+
         if (TryBegin("placing new partitions", Partition.MapId) is { } placing)
         {
             PlaceNew(survey, placing);
@@ -218,7 +223,7 @@ internal sealed class PlannerActor(ServerEnvironment environment) : MapActor(env
             }
             else if (survey.LeaderOf(id) is not null)
             {
-                var open = new OpenPartition(Map.SlotsOf(id)) { Map = Map.IsFixed ? Map.Identity : null };
+                var open = OpenPartition.Of(Map, Map.Find(id)!);
                 if (TryBegin("bootstrapping", id) is { } job)
                 {
                     Command(id, open, new Opening(job, new ConfirmBootstrap(id, changed)));
@@ -259,7 +264,8 @@ internal sealed class PlannerActor(ServerEnvironment environment) : MapActor(env
         // available bandwidth.
         bool HasCatchingUpReplica(Partition candidate) => survey.LeaderOf(candidate.Id)!.HasCatchingUpReplica;
 
-        bool CanProceed(Partition candidate) => candidate.IsBootstrapped && survey.LeaderOf(candidate.Id) is { } leader
+        bool CanProceed(Partition candidate) => candidate is { IsBootstrapped: true, IsRecovering: false }
+            && survey.LeaderOf(candidate.Id) is { } leader
             && plan.NextMembershipChange(candidate, Members.Of(0, leader.Status.Configuration)) switch
             {
                 null => candidate.Replicas.Length > candidate.Wanted.Length,

@@ -1,4 +1,5 @@
 using Raft.Actors.Integrity;
+using Raft.Actors.Maintenance;
 using Raft.Actors.Settings;
 using Raft.Actors.Storage;
 using Raft.Actors.Storage.Files;
@@ -37,14 +38,36 @@ internal sealed class ReplicaDirectories(RaftSettings server, RaftStorageSetting
 
     public void VerifyOwnership(PartitionMap map)
     {
-        var prefix = $"{server.Group}.p";
-        foreach (var group in new DirectoryInfo(_root).EnumerateDirectories($"{prefix}*"))
+        foreach (var id in ListPartitions())
         {
-            if (int.TryParse(group.Name.AsSpan(prefix.Length), out var id) && id > 0 && Directory.Exists(DirectoryOf(id)))
-            {
-                VerifyOwnership(map, DirectoryOf(id));
-            }
+            VerifyOwnership(map, DirectoryOf(id));
         }
+    }
+
+    /// <inheritdoc cref="IReplicaRepairs.FindOrphans"/>
+    public FoundReplicas? FindOrphans(PartitionMap map)
+    {
+        var owners = ListPartitions()
+            .SelectMany(id => Directory.EnumerateFiles(DirectoryOf(id), $"{MarkerPrefix}*"), static (id, file) => (id, file))
+            .GroupBy(static marker => Path.GetFileName(marker.file)[MarkerPrefix.Length..], static marker => marker.id)
+            .Where(owner => owner.Key != map.Identity)
+            .ToList();
+        return owners switch
+        {
+            [] => null,
+            [var owner] => new FoundReplicas(owner.Key, [.. owner.Order()]),
+            _ => throw new InvalidOperationException(
+                $"{_root} has replicas of several maps ({string.Join(", ", owners.Select(static owner => owner.Key))}); move "
+                    + "those away that you do not need"),
+        };
+    }
+
+    /// <summary>Opens the journal of a replica that is not running.</summary>
+    public StoppedServer OpenStopped(PartitionMap map, int partition)
+    {
+        VerifyOwnership(map, DirectoryOf(partition));
+        return StoppedServer.Open(
+            storage with { Journal = JournalKind.Segments }, server.ServerId, Partition.GroupOf(server.Group, partition));
     }
 
     public GroupStorage Open(PartitionMap map, int partition)
@@ -55,6 +78,9 @@ internal sealed class ReplicaDirectories(RaftSettings server, RaftStorageSetting
         WriteMarker(directory, MarkerPrefix + map.Identity);
         return DirectoryStorage.Open(storage with { Journal = JournalKind.Segments }, new Databases(), group, server.ServerId);
     }
+
+    public string DirectoryOf(int partition) =>
+        Path.Combine(_root, Partition.GroupOf(server.Group, partition), server.ServerId.Value);
 
     public string CreateStateDirectory(int partition) =>
         DurableDirectory.Create(Path.GetDirectoryName(DirectoryOf(partition))!, server.ServerId.Value, "state");
@@ -86,8 +112,8 @@ internal sealed class ReplicaDirectories(RaftSettings server, RaftStorageSetting
         if (!File.Exists(Path.Combine(directory, MarkerPrefix + map.Identity)) && Directory.EnumerateFiles(directory).Any())
         {
             throw new InvalidOperationException(
-                $"{directory} does not belong to the map {map.Identity}; restore the map that it belongs to, or move the "
-                    + "directory away");
+                $"{directory} does not belong to the map {map.Identity}; restore the map that it belongs to, rebuild it "
+                    + "with 'raftctl partitions rebuild', or move the directory away");
         }
     }
 
@@ -101,6 +127,11 @@ internal sealed class ReplicaDirectories(RaftSettings server, RaftStorageSetting
         }
     }
 
-    public string DirectoryOf(int partition) =>
-        Path.Combine(_root, Partition.GroupOf(server.Group, partition), server.ServerId.Value);
+    private IEnumerable<int> ListPartitions()
+    {
+        var prefix = $"{server.Group}.p";
+        return new DirectoryInfo(_root).EnumerateDirectories($"{prefix}*")
+            .Select(group => int.TryParse(group.Name.AsSpan(prefix.Length), out var id) ? id : Partition.MapId)
+            .Where(id => id > Partition.MapId && Directory.Exists(DirectoryOf(id)));
+    }
 }

@@ -32,6 +32,11 @@ internal sealed class ReplicaHealth(ActorSystem system, RaftSettings settings)
             return "the server cannot read the map yet";
         }
 
+        if (map.IsRebuilding || map.Servers.Any(static server => server.Found is not null))
+        {
+            return "the servers have replicas of a lost map; run 'raftctl partitions rebuild'";
+        }
+
         if (map.Owners.IsEmpty || map.Partitions.Any(candidate => !candidate.IsBootstrapped && map.Owners.Contains(candidate.Id)))
         {
             return "the partitions have not been bootstrapped yet";
@@ -56,8 +61,8 @@ internal sealed class ReplicaHealth(ActorSystem system, RaftSettings settings)
 
     /// <summary>
     /// Reports partitions that have at least half of their replicas on removed servers, or whose local replica is down, is not
-    /// serving, or is a voter without a leader. Returns null if there are none, or if the partition map is unavailable; the
-    /// readiness check reports that case.
+    /// serving, or is a voter without a leader, and a split or merge that was given up. Returns null if there are none, or if
+    /// the partition map is unavailable; the readiness check reports that case.
     /// </summary>
     public async Task<string?> FindReplicationProblemAsync(TimeSpan timeout, CancellationToken cancellationToken)
     {
@@ -92,6 +97,8 @@ internal sealed class ReplicaHealth(ActorSystem system, RaftSettings settings)
             || (status.LeaderId.IsNone && status.Configuration.IsVoter(status.ServerId)));
         return string.Join(", ", leaderless) is { Length: > 0 } ids
             ? $"the replicas of these partitions do not respond or know no leader: {ids}; see 'raftctl partitions'"
+            : map.ReshapingError is { } error
+            ? $"the last split or merge was given up: {error}. Start another, or acknowledge it with 'raftctl partitions cancel'"
             : null;
     }
 

@@ -18,6 +18,9 @@ internal sealed class ReplicaManagerActor(ServerEnvironment environment) : MapAc
     {
         Reconcile,
         Wait,
+
+        /// <summary>Ends a request that runs beside the reconciliation loop.</summary>
+        None,
     }
 
     protected override void PreStart() => Refresh(Step.Reconcile);
@@ -36,13 +39,17 @@ internal sealed class ReplicaManagerActor(ServerEnvironment environment) : MapAc
 
     protected override void OnResult(object step, object result)
     {
-        if (step is Step.Reconcile)
+        switch (step, result)
         {
-            Reconcile();
-        }
-        else
-        {
-            ScheduleReconcile();
+            case (Step.Reconcile, _):
+                Reconcile();
+                break;
+            case (Step.Wait, _):
+                ScheduleReconcile();
+                break;
+            case (ConfirmReplicas confirmation, Members { All: [var only] }) when only.Id == environment.Self:
+                Change(confirmation, Step.None);
+                break;
         }
     }
 
@@ -50,23 +57,36 @@ internal sealed class ReplicaManagerActor(ServerEnvironment environment) : MapAc
     {
         Log.Debug(
             "{Server} failed to read or update the partition map, and kept its cached one: {Reason}", environment.Self, reason);
-        ScheduleReconcile();
+        if (step is Step.Reconcile or Step.Wait)
+        {
+            ScheduleReconcile();
+        }
     }
 
     private void Reconcile()
     {
-        // Verify the data on disk before reporting this server's zone, because no partition is placed until then. This
-        // prevents a new partition map from bootstrapping empty partitions next to the data of a lost map.
-        if (Map.FindServer(environment.Self) is not { } self
-            || (self.Zone is null && !Try("use", Partition.MapId, () => environment.Replicas.VerifyOwnership(Map))))
+        foreach (var id in environment.Replicas.Started.Where(IsSuperseded))
+        {
+            Try("stop", id, () => environment.Replicas.Stop(id));
+        }
+
+        if (Map.FindServer(environment.Self) is not { } self)
         {
             ScheduleReconcile();
             return;
         }
 
-        foreach (var partition in Map.Partitions.Where(partition => partition.Replicas.Contains(self.Id)))
+        // Verify the data on disk before reporting this server's zone, because no partition is placed until then. This
+        // prevents a new partition map from bootstrapping empty partitions next to the data of a lost map.
+        if (self.Zone is null && !Try("use", Partition.MapId, () => environment.Replicas.VerifyOwnership(Map)))
         {
-            Try("start", partition.Id, () => environment.Replicas.Start(Map, partition.Id, BootstrapConfigurationOf(partition)));
+            ReportOrphans(self);
+            return;
+        }
+
+        foreach (var partition in Map.Partitions.Where(one => one.Replicas.Contains(self.Id) && !IsSuperseded(one.Id)))
+        {
+            Start(partition);
         }
 
         var deleted = self.Discards.Count(id => Try("delete", id, () => environment.Replicas.Discard(Map, id)));
@@ -77,6 +97,40 @@ internal sealed class ReplicaManagerActor(ServerEnvironment environment) : MapAc
         else if (deleted > 0 && deleted == self.Discards.Length)
         {
             Change(new ConfirmDiscards(self.Id, self.Ordered), Step.Wait);
+        }
+        else
+        {
+            ScheduleReconcile();
+        }
+    }
+
+    // The replicas of a partition that was reset, or is recovered from another server, must not form a majority again.
+    private bool IsSuperseded(int id) => Map.Find(id) is { } partition
+        ? partition.IsRecovering && !partition.Wanted.Contains(environment.Self)
+        : id <= Map.LastId;
+
+    private void Start(Partition partition)
+    {
+        if (partition.IsRecovering && !Try("recover", partition.Id, () => environment.Repairs!.Recover(Map, partition)))
+        {
+            return;
+        }
+
+        Try("start", partition.Id, () => environment.Replicas.Start(Map, partition.Id, BootstrapConfigurationOf(partition)));
+        if (partition.IsRecovering)
+        {
+            // The confirmation orders the deletion of the other replicas, so wait until this one serves.
+            Query(partition.Id, new ReadMembers(), new ConfirmReplicas(partition.Id, partition.Changed));
+        }
+    }
+
+    private void ReportOrphans(PartitionServer self)
+    {
+        FoundReplicas? found = null;
+        Try("list", Partition.MapId, () => found = environment.Repairs?.FindOrphans(Map));
+        if (found is not null && (found.Map != self.Found?.Map || !found.Partitions.SequenceEqual(self.Found.Partitions)))
+        {
+            Change(new ReportReplicas(self.Id, found), Step.Wait);
         }
         else
         {

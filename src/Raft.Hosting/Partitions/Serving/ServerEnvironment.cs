@@ -22,11 +22,17 @@ internal sealed record ServerEnvironment(
 {
     /// <inheritdoc cref="PartitionMap.IsFixed"/>
     public bool IsFixed { get; init; }
+
+    /// <summary>The repairs that work on this server's files; null in the simulation, which has none.</summary>
+    public IReplicaRepairs? Repairs { get; init; }
 }
 
 /// <summary>The partition replicas of one server. Calls may block on disk I/O, and are retried after an exception.</summary>
 internal interface IReplicas
 {
+    /// <summary>The IDs of the partitions whose replicas are running.</summary>
+    ImmutableArray<int> Started { get; }
+
     /// <summary>Throws if the disk holds a replica that belongs to a different partition map.</summary>
     void VerifyOwnership(PartitionMap map);
 
@@ -36,6 +42,22 @@ internal interface IReplicas
     /// <param name="initialConfiguration">The bootstrap configuration; empty if the group is already bootstrapped.</param>
     void Start(PartitionMap map, int partition, Configuration initialConfiguration);
 
+    /// <summary>Stops a replica if it is running, and keeps its data.</summary>
+    void Stop(int partition);
+
     /// <summary>Stops a replica if it is running, and deletes its data, if any.</summary>
     void Discard(PartitionMap map, int partition);
+}
+
+/// <summary>The repairs of one server's replicas. Calls may block on disk I/O, and are retried after an exception.</summary>
+internal interface IReplicaRepairs
+{
+    /// <summary>Returns the replicas on the disk that belong to another map than the given one, or null.</summary>
+    FoundReplicas? FindOrphans(PartitionMap map);
+
+    /// <summary>
+    /// Stops the replica of a partition that <see cref="Partition.IsRecovering"/>, and makes it the only member. Does nothing if
+    /// this process has done so already, because the partition may have gained members since the map was read.
+    /// </summary>
+    void Recover(PartitionMap map, Partition partition);
 }

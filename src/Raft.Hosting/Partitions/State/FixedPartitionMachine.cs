@@ -64,8 +64,14 @@ internal sealed class FixedPartitionMachine(IDurableStateMachine state, PayloadC
 
     public object? Query(object query) =>
         Unwrap(query) is { } innerQuery ? SlotEnvelope.WrapResult(state.Query(innerQuery))
-        : PartitionJson.TryRead<PartitionQuery>(query) is ReadMembers ? PartitionJson.Write(_header.Members)
-        : SlotEnvelope.Refusal;
+        : PartitionJson.TryRead<PartitionQuery>(query) switch
+        {
+            ReadMembers => PartitionJson.Write(_header.Members),
+            ReadOwnership => PartitionJson.Write(new Ownership(
+                _header.Partition?.Slots is { } slots ? [.. Enumerable.Range(slots.First, slots.Count)] : [],
+                Frozen: [], OpenMove: null, Concluded: 0, _header.Members)),
+            _ => SlotEnvelope.Refusal,
+        };
 
     public Func<object?>? BeginQuery(object query) =>
         Unwrap(query) is { } innerQuery && state.BeginQuery(innerQuery) is { } work

@@ -26,7 +26,7 @@ internal sealed class MapMachine : IStateMachine, IConfigurationObserver, IVersi
 
     public object? Apply(in Command command)
     {
-        var result = MapRules.Apply(Map, PartitionJson.TryRead<MapCommand>(command.Bytes), command.Version);
+        var result = MapRules.Apply(Map, PartitionJson.TryRead<MapCommand>(command.Bytes), command.Version, command.Timestamp);
         Map = result.Map ?? Map;
         return PartitionJson.Write(result with { Map = Map });
     }

@@ -7,14 +7,14 @@ namespace Raft.Partitions.State;
 /// The deterministic state transitions of the partition map. The refusal strings are replicated results, so their wording
 /// must not change.
 /// </summary>
-internal static class MapRules
+internal static partial class MapRules
 {
     public const string NotAMapCommand =
         "this group holds the map of a partitioned state; send commands through a PartitionClient";
 
     /// <summary>
-    /// The state machine version from which a cancellation also detaches the move in progress, and servers may abandon a
-    /// split or merge.
+    /// The state machine version from which a cancellation also detaches the move in progress, servers may abandon a
+    /// split or merge, moves are streamed, and lost partitions and maps can be repaired.
     /// </summary>
     public const int CancellationVersion = 2;
 
@@ -23,12 +23,12 @@ internal static class MapRules
     /// <summary>
     /// Applies a command to the partition map. The result holds either the new map or the reason for refusing the command.
     /// </summary>
-    public static MapResult Apply(PartitionMap before, MapCommand? command, int version)
+    public static MapResult Apply(PartitionMap before, MapCommand? command, int version, long timestamp = 0)
     {
         var map = before with { Generation = before.Generation + 1 };
         return command switch
         {
-            InitializeMap { Partitions: > 0 and <= PartitionMap.MaxPartitions } begin when map.Owners.IsEmpty =>
+            InitializeMap { Partitions: > 0 and <= PartitionMap.MaxPartitions } begin when map.Partitions.IsEmpty =>
                 new(Initialize(map, begin.Partitions) with { IsFixed = begin.IsFixed }),
             SplitPartition or MergePartitions when map.IsFixed =>
                 Refuse("these partitions are fixed, because each keeps one state on disk; copy the data into a new state"),
@@ -38,8 +38,12 @@ internal static class MapRules
             MergePartitions merge => Merge(map with { ReshapingError = null }, merge),
 
             // Servers that support only version 1 cannot parse these commands, and respond like this.
-            AbandonReshaping or FinishMove when version < CancellationVersion => Refuse(NotAMapCommand),
-            CancelReshaping => new((version < CancellationVersion ? map : DetachMove(map)) with { Reshaping = null }),
+            AbandonReshaping or FinishMove or RecoverPartition or ResetPartition or ReportReplicas or AdoptReplicas
+                or CompleteRebuild when version < CancellationVersion => Refuse(NotAMapCommand),
+            AdoptReplicas => Adopt(map, timestamp),
+            CompleteRebuild rebuild => Complete(map, rebuild),
+            CancelReshaping =>
+                new((version < CancellationVersion ? map : DetachMove(map)) with { Reshaping = null, ReshapingError = null }),
             AbandonReshaping abandon when map is { Reshaping: not null, Move: { IsCommitted: false } move }
                 && move.Id == abandon.Move => new(map with { Reshaping = null, ReshapingError = abandon.Reason }),
             FinishMove finish when map.Find(finish.Partition)?.UnfinishedMove?.Id == finish.Move =>
@@ -160,10 +164,10 @@ internal static class MapRules
         ],
     };
 
-    private static PartitionMap AddPartition(PartitionMap map, out int id)
+    private static PartitionMap AddPartition(PartitionMap map, out int id, bool isReset = false)
     {
         id = map.LastId + 1;
-        return map with { LastId = id, Partitions = map.Partitions.Add(new Partition(id)) };
+        return map with { LastId = id, Partitions = map.Partitions.Add(new Partition(id) { IsReset = isReset }) };
     }
 
     private static PartitionMap Commit(PartitionMap map, SlotMove move) => map with
@@ -179,7 +183,9 @@ internal static class MapRules
         var changed = change switch
         {
             SetUse set when Enum.IsDefined(set.Use) => server with { Use = set.Use },
-            SetZone { Zone.Length: <= 64 } set => server with { Zone = set.Zone },
+            SetZone { Zone.Length: <= 64 } set => server with { Zone = set.Zone, Found = null },
+            ReportReplicas { Found.Partitions: [_, ..] ids } report when server.Zone is null && ids.Min() > Partition.MapId =>
+                server with { Found = report.Found },
             ConfirmDiscards confirm when confirm.Ordered == server.Ordered => server with { Discards = [] },
             _ => null,
         };
@@ -190,14 +196,20 @@ internal static class MapRules
     {
         WantReplicas { Servers: var wanted } when IsValidPlacement(map, partition, wanted) =>
             new(Replace(map, partition, partition with { Wanted = wanted, Replicas = [.. partition.Replicas.Union(wanted)] })),
-        ConfirmReplicas => new(Replace(map, partition, partition with { Replicas = partition.Wanted })),
+        ConfirmReplicas => new(Replace(map, partition, partition with { Replicas = partition.Wanted, IsRecovering = false })),
         ConfirmBootstrap when !partition.Replicas.IsEmpty =>
             new(Replace(map, partition, partition with { IsBootstrapped = true })),
-        RestartBootstrap when !partition.IsBootstrapped => new(AddPartition(Replace(map, partition, null), out var added) with
-        {
-            Owners = [.. map.Owners.Select(owner => owner == partition.Id ? added : owner)],
-            Reshaping = map.Reshaping?.To == partition.Id ? map.Reshaping with { To = added } : map.Reshaping,
-        }),
+        RestartBootstrap when !partition.IsBootstrapped =>
+            new(AddPartition(Replace(map, partition, null), out var added, partition.IsReset) with
+            {
+                Owners = [.. map.Owners.Select(owner => owner == partition.Id ? added : owner)],
+                Reshaping = map.Reshaping?.To == partition.Id ? map.Reshaping with { To = added } : map.Reshaping,
+            }),
+        RecoverPartition recover when map.FindServer(recover.Server) is not { IsMember: true } =>
+            Refuse($"{recover.Server} is not a member of the map's group; add it again first"),
+        RecoverPartition recover when CheckServing(map, partition.Id) is null && partition.Replicas.Contains(recover.Server) =>
+            new(Recover(map, partition.Id, recover.Server)),
+        ResetPartition when CheckServing(map, partition.Id) is null => new(Reset(map, partition.Id)),
         RetirePartition when map.IsUnused(partition.Id) => new(Replace(map, partition, null)),
         _ => Outdated,
     };
@@ -206,7 +218,7 @@ internal static class MapRules
     // groups. A server that must still delete its old replica of the partition is rejected, because it would delete the new
     // one.
     private static bool IsValidPlacement(PartitionMap map, Partition partition, ImmutableArray<string> servers) =>
-        (partition.IsBootstrapped || partition.Replicas.IsEmpty)
+        (partition.IsBootstrapped || partition.Replicas.IsEmpty) && !partition.IsRecovering
         && !servers.IsEmpty && servers.Distinct().Count() == servers.Length
         && servers.All(id => map.FindServer(id) is { } server && !server.Discards.Contains(partition.Id));
 

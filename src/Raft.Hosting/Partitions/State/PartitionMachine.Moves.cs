@@ -1,5 +1,6 @@
 using Raft.Actors.StateMachine;
 using Raft.Partitions.Messages;
+using Raft.Partitions.Model;
 
 namespace Raft.Partitions.State;
 
@@ -151,6 +152,32 @@ internal sealed partial class PartitionMachine
         DropCopies();
         return true;
     }
+
+    /// <summary>
+    /// Aligns a recovered or reset partition with the map. Its log may lack moves, and commands whose indexes were handed out
+    /// as versions or fencing tokens.
+    /// </summary>
+    private bool Reopen(OpenPartition open, in Command command)
+    {
+        if (open.Fence > _lastConcludedMove && open.Slots.All(Slots.Exists))
+        {
+            var slots = new Slot?[Slots.Count];
+            foreach (var number in open.Slots.Distinct())
+            {
+                var slot = _slots[number] is { Machine: not null } filled ? filled : new Slot(_factory(), 0, 0);
+                slots[number] = slot.SkipAhead(command.Index, command.Timestamp);
+            }
+
+            (_slots, _isOpen, _lastConcludedMove, _frozen) = (slots, true, open.Fence, null);
+            DropCopies();
+        }
+
+        return open.Fence <= _lastConcludedMove;
+    }
+
+    private Ownership GetOwnership() => new(
+        [.. Enumerable.Range(0, Slots.Count).Where(Serves)], _frozen?.Slots ?? [], _frozen?.Move ?? _incoming?.Id.Move,
+        _lastConcludedMove, _members);
 
     private void DropCopies()
     {

@@ -55,6 +55,7 @@ internal sealed partial class PartitionMachine
         : PartitionJson.TryRead<PartitionCommand>(command.Bytes) switch
         {
             RunTimedCommand timed => ApplyTo(timed.Slot, command with { Bytes = timed.Bytes }),
+            OpenPartition { Fence: > 0 } open => PartitionJson.Write(new StepResult(Reopen(open, command))),
             OpenPartition open => PartitionJson.Write(new StepResult(Open(open))),
             FreezeSlots freeze => PartitionJson.Write(new StepResult(Freeze(freeze, command))),
             InstallSlotChunk install => PartitionJson.Write(InstallChunk(install, command.Version)),
@@ -74,6 +75,7 @@ internal sealed partial class PartitionMachine
         return PartitionJson.Read<PartitionQuery>(query) switch
         {
             ReadSlotChunk read => PartitionJson.Write(ReadChunk(read)),
+            ReadOwnership => PartitionJson.Write(GetOwnership()),
             CheckSlotCopy check => PartitionJson.Write(CheckCopy(check.Move)),
             ReadSlotChanges read when !Serves(read.Slot) => SlotEnvelope.Refusal,
             ReadSlotChanges read => SlotEnvelope.WrapResult(SlotChanges.Write(

@@ -23,6 +23,19 @@ internal sealed record Slot(IStateMachine? Machine, long IndexOffset, long TimeO
     public Slot Shift(long index, long time) =>
         Machine is null ? this : this with { IndexOffset = IndexOffset + index, TimeOffset = TimeOffset + time };
 
+    /// <summary>
+    /// Continues the slot's index from the Unix time in microseconds, which advances faster than any log, and notifies the state
+    /// machine that it has lost later commands.
+    /// </summary>
+    public Slot SkipAhead(long index, long timestamp)
+    {
+        var offset = Math.Max(IndexOffset, (timestamp * TimeSpan.MicrosecondsPerMillisecond) - index);
+        var skipped = this with { IndexOffset = offset, LastIndex = index + offset };
+        (Machine as IRestoreObserver)?.OnImported(timestamp);
+        skipped.OnRestored(index);
+        return skipped;
+    }
+
     /// <summary>Notifies the slot's state machine that it was restored at the given partition index.</summary>
     public void OnRestored(long index) =>
         (Machine as IRestoreObserver)?.OnRestored(LastIndex > 0 ? LastIndex : index + IndexOffset);

@@ -1,0 +1,117 @@
+using Raft.Actors.Client;
+using Raft.Partitions.Client;
+using Raft.Partitions.Messages;
+using Raft.Partitions.Model;
+using Raft.Partitions.Planning;
+
+namespace Raft.Partitions;
+
+// The repairs of a lost partition and of a lost map.
+public sealed partial class PartitionClient
+{
+    /// <summary>
+    /// Starts recovering a partition that has lost its majority: one surviving replica becomes its only member, and the servers
+    /// then add replicas again. <b>Writes that this replica lacks are lost, even acknowledged ones.</b>
+    /// </summary>
+    /// <param name="partition">The partition's ID.</param>
+    /// <param name="server">The server whose replica is kept; by default, the one with the newest log that responds.</param>
+    /// <param name="cancellationToken">Cancels the wait. The recovery may still start.</param>
+    /// <returns>The updated map. The recovery has finished when <see cref="Partition.IsRecovering"/> is false.</returns>
+    /// <remarks>
+    /// The servers of the lost replicas must be stopped, and not merely cut off. They may be started again later. The other
+    /// replicas are deleted once the recovered one serves. A split or merge of this partition is cancelled.
+    /// </remarks>
+    /// <exception cref="RaftRequestException">
+    /// The partition has a leader or a majority, no replica survives, or the request's outcome is unknown.
+    /// </exception>
+    public async Task<PartitionMap> RecoverAsync(
+        int partition, string? server = null, CancellationToken cancellationToken = default)
+    {
+        var lost = await FindLostAsync(partition, cancellationToken).ConfigureAwait(false);
+        var survivors = lost.Survivors.Select(static status => status.ServerId.Value).ToList();
+        server ??= survivors.FirstOrDefault()
+            ?? throw Refused($"no replica of partition {partition} responds with data; start one, or reset the partition");
+
+        // During a recovery the other replicas are stopped, and cannot respond.
+        return survivors.Contains(server) || (lost.Partition.IsRecovering && lost.Partition.Replicas.Contains(server))
+            ? await ChangeAsync(new RecoverPartition(partition, lost.Partition.Changed, server), cancellationToken)
+                .ConfigureAwait(false)
+            : throw Refused($"{server} has no surviving replica of partition {partition}; use: {string.Join(", ", survivors)}");
+    }
+
+    /// <summary>
+    /// Gives the slots of a partition that has lost its majority to a new, empty partition. <b>All their data is lost</b>, but
+    /// surviving replicas are only stopped, and keep their directories.
+    /// </summary>
+    /// <param name="partition">The partition's ID.</param>
+    /// <param name="cancellationToken">Cancels the wait. The request may still be applied.</param>
+    /// <returns>
+    /// The updated map. The new partition has the ID <see cref="PartitionMap.LastId"/>, and serves once it
+    /// <see cref="Partition.IsBootstrapped"/>.
+    /// </returns>
+    /// <remarks>
+    /// The servers of the lost replicas must be stopped, and not merely cut off. They may be started again later. The slots'
+    /// indexes and fencing tokens continue above all earlier ones. A split or merge of this partition is cancelled.
+    /// </remarks>
+    /// <exception cref="RaftRequestException">
+    /// The partition has a leader or a majority, or the request's outcome is unknown.
+    /// </exception>
+    public async Task<PartitionMap> ResetAsync(int partition, CancellationToken cancellationToken = default)
+    {
+        var lost = await FindLostAsync(partition, cancellationToken).ConfigureAwait(false);
+        return await ChangeAsync(new ResetPartition(partition, lost.Partition.Changed), cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>
+    /// Rebuilds a partition map that was lost on all servers from the partitions' replicas. Start the servers without the map's
+    /// directories first. After a failure, call this method again.
+    /// </summary>
+    /// <param name="force">
+    /// Whether to finish although partitions do not respond or slots are missing. If exactly one partition does not respond,
+    /// it gets the missing slots, and can be recovered; otherwise they begin empty.
+    /// </param>
+    /// <param name="cancellationToken">Cancels the wait. The rebuild may be left unfinished.</param>
+    /// <returns>The rebuilt map, which has the lost map's identity.</returns>
+    /// <exception cref="RaftRequestException">
+    /// The map is not lost, a server or a partition did not respond, or the request's outcome is unknown.
+    /// </exception>
+    public async Task<PartitionMap> RebuildMapAsync(bool force = false, CancellationToken cancellationToken = default)
+    {
+        var map = await GetMapAsync(cancellationToken).ConfigureAwait(false);
+        map = map.IsRebuilding ? map : await ChangeAsync(new AdoptReplicas(), cancellationToken).ConfigureAwait(false);
+        var claims = await Task.WhenAll(map.Partitions.Select(ReadAsync)).ConfigureAwait(false);
+        var plan = new RebuildPlan(
+            map, claims.Where(static one => one.Claim is not null).ToDictionary(static one => one.Id, static one => one.Claim!));
+        return force || plan.Gap is null
+            ? await ChangeAsync(plan.ToCommand(), cancellationToken).ConfigureAwait(false)
+            : throw Refused($"the rebuild is unfinished: {plan.Gap}. Start the missing servers or wait for their replicas, and "
+                + "try again; force the rebuild only if they are gone for good");
+
+        async Task<(int Id, Ownership? Claim)> ReadAsync(Partition partition)
+        {
+            try
+            {
+                var query = PartitionJson.Write<PartitionQuery>(new ReadOwnership());
+                var read = await WithClientAsync(
+                    map, partition, client => client.ReadAsync(query, cancellationToken: cancellationToken)).ConfigureAwait(false);
+                return (partition.Id, PartitionJson.Read<Ownership>(read.Result));
+            }
+            catch (RaftRequestException)
+            {
+                // The plan reports the partition as not responding.
+                return (partition.Id, null);
+            }
+        }
+    }
+
+    /// <summary>Polls the replicas of a partition that is to be recovered or reset.</summary>
+    /// <exception cref="RaftRequestException">The partition is not lost.</exception>
+    internal async Task<LostPartition> FindLostAsync(int partition, CancellationToken cancellationToken)
+    {
+        var map = await GetMapAsync(cancellationToken).ConfigureAwait(false);
+        var survey = await ClientSurvey.RunAsync(_groups, map, cancellationToken).ConfigureAwait(false);
+        return LostPartition.Find(map, survey, partition, out var refusal) ?? throw Refused(refusal);
+    }
+
+    private static RaftRequestException Refused(string reason) => new(new ConfigurationRefused(reason));
+}

@@ -1,0 +1,36 @@
+using Raft.Partitions.Model;
+
+namespace Raft.Partitions.Planning;
+
+/// <summary>A partition that has lost its majority, and what is left of it.</summary>
+/// <param name="Partition">The partition's entry in the map.</param>
+/// <param name="Slots">The number of its slots.</param>
+/// <param name="Survivors">The replicas that responded and have data, the one with the newest log first.</param>
+internal sealed record LostPartition(Partition Partition, int Slots, ImmutableArray<RaftStatus> Survivors)
+{
+    /// <summary>Returns what is left of a partition, or null with the reason why it must be neither recovered nor reset.</summary>
+    public static LostPartition? Find(PartitionMap map, Survey survey, int id, out string refusal)
+    {
+        if (map.Find(id) is not { IsBootstrapped: true } partition || !map.Owners.Contains(id))
+        {
+            refusal = $"no bootstrapped partition {id} has slots; see 'raftctl partitions'";
+            return null;
+        }
+
+        ImmutableArray<RaftStatus> survivors =
+        [
+            .. partition.Replicas.Select(server => survey.StatusOf(id, server)).OfType<RaftStatus>()
+                .Where(static status => !status.Configuration.Servers.IsEmpty)
+                .OrderByDescending(static status => (status.LastLogTerm, status.LastLogIndex)),
+        ];
+
+        // A majority without a leader may be electing one right now. A recovery that is stuck has a majority of one.
+        var hasMajority = !partition.IsRecovering && survivors is [{ Configuration: var newest }, ..]
+            && 2 * survivors.Count(status => newest.IsVoter(status.ServerId)) > newest.Voters.Count();
+        refusal = survey.LeaderOf(id) is { } leader ? $"partition {id} is not lost: {leader.Server} leads it"
+            : hasMajority ? $"partition {id} is not lost: a majority of its replicas responds. If they elect no leader, see "
+                + "their status, and move the directories of damaged replicas away"
+            : string.Empty;
+        return refusal.Length == 0 ? new LostPartition(partition, map.SlotsOf(id).Length, survivors) : null;
+    }
+}

@@ -1,0 +1,99 @@
+using Raft.Partitions.Messages;
+using Raft.Partitions.Model;
+
+namespace Raft.Partitions.State;
+
+/// <summary>The transitions that repair a lost partition or a lost map.</summary>
+internal static partial class MapRules
+{
+    // Partitions that were retired, or whose servers are absent, may have had higher IDs than any that was found.
+    private const int IdsSkippedByRebuild = 100;
+
+    private static PartitionMap Recover(PartitionMap map, int id, string survivor)
+    {
+        map = EndReshapingOf(map, id);
+        return Replace(map, map.Find(id)!, map.Find(id)! with { Wanted = [survivor], IsRecovering = true });
+    }
+
+    // No deletion is ordered, because the replicas that survive may hold the only copy of the data.
+    private static PartitionMap Reset(PartitionMap map, int id)
+    {
+        map = AddPartition(EndReshapingOf(map, id), out var added, isReset: true);
+        return PruneFormerMembers(map with
+        {
+            Partitions = map.Partitions.RemoveAll(partition => partition.Id == id),
+            Owners = [.. map.Owners.Select(owner => owner == id ? added : owner)],
+        });
+    }
+
+    private static PartitionMap EndReshapingOf(PartitionMap map, int id) =>
+        map.Move?.From == id || map.Move?.To == id || map.Reshaping?.From == id || map.Reshaping?.To == id
+            ? DetachMove(map) with { Reshaping = null }
+            : map;
+
+    private static MapResult Adopt(PartitionMap map, long timestamp)
+    {
+        var found = map.Servers.Where(static server => server.Found is not null).ToList();
+        var identities = found.Select(static server => server.Found!.Map).Distinct().ToList();
+        var silent = map.Servers.Where(static server => server is { Zone: null, Found: null }).Select(static server => server.Id);
+        if (map.Partitions.Any(static partition => !partition.Replicas.IsEmpty))
+        {
+            return Refuse("this map is in use; only a map that was lost on all servers can be rebuilt");
+        }
+
+        if (silent.Any() || map.Owners.IsEmpty)
+        {
+            return Refuse($"not all servers have reported their replicas yet ({string.Join(", ", silent)}); try again in a "
+                + "moment, and start or remove those that are down");
+        }
+
+        if (identities is not [var identity])
+        {
+            return Refuse($"the servers have replicas of {identities.Count} lost maps ({string.Join(", ", identities)}), but "
+                + "a rebuild needs exactly one; move the directories of the others away");
+        }
+
+        // Move IDs are generations, and must exceed those that the partitions have seen. Milliseconds pass faster.
+        var generation = Math.Max(map.Generation, timestamp);
+        var partitions = found
+            .SelectMany(static server => server.Found!.Partitions.Distinct(), static (server, id) => (Server: server.Id, Id: id))
+            .GroupBy(static replica => replica.Id, static replica => replica.Server)
+            .OrderBy(static group => group.Key)
+            .Select(group => new Partition(group.Key)
+            {
+                Replicas = [.. group],
+                Wanted = [.. group],
+                IsBootstrapped = true,
+                Changed = generation,
+            })
+            .ToImmutableArray();
+        return new(map with
+        {
+            Identity = identity,
+            Generation = generation,
+            LastId = partitions[^1].Id + IdsSkippedByRebuild,
+            Servers = [.. map.Servers.Select(static server => server with { Found = null })],
+            Partitions = partitions,
+            Owners = [],
+            Reshaping = null,
+            RebuildingFrom = map.Owners.Distinct().Count(),
+        });
+    }
+
+    private static MapResult Complete(PartitionMap map, CompleteRebuild rebuild)
+    {
+        var ids = rebuild.Partitions.Select(static partition => partition?.Id ?? Partition.MapId).ToHashSet();
+        var isValid = map.IsRebuilding && rebuild.Owners.Length == Slots.Count && ids.IsSupersetOf(rebuild.Owners)
+            && ids.Count == rebuild.Partitions.Length && ids.Min() > Partition.MapId
+            && rebuild.Partitions.All(one => one.Replicas.Concat(one.Wanted).All(id => map.FindServer(id) is not null));
+        return isValid
+            ? new(map with
+            {
+                LastId = Math.Max(map.LastId, ids.Max()),
+                Partitions = [.. rebuild.Partitions.Select(partition => partition with { Changed = map.Generation })],
+                Owners = rebuild.Owners,
+                RebuildingFrom = 0,
+            })
+            : Outdated;
+    }
+}
