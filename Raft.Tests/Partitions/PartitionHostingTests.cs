@@ -184,6 +184,74 @@ public sealed class PartitionHostingTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    [Trait("Category", SlowTest.Category)]
+    public async Task Partition_recovered_from_a_stale_replica_follows_the_map_and_regains_its_replicas()
+    {
+        await StartAllAsync(3, AddPartitions);
+        await CountAsync(1);
+        await Client.VerifyReplicasAsync(1);
+        await DisposeAsync();
+        Directory.Move(_directory["data/counts.p1/n2"], _directory["stale"]);
+        await StartAllAsync(3, AddPartitions);
+        await Repairs.RetryAsync(() => Client.SplitAsync(1));
+        await AwaitAsync(static map => map is { Reshaping: null, Move: null });
+        await CountAsync(2);
+        Assert.Contains("is not lost", (await Assert.ThrowsAsync<RaftRequestException>(() => Client.RecoverAsync(1))).Message);
+        await DisposeAsync();
+        Directory.Delete(_directory["data/counts.p1"], recursive: true);
+        Directory.CreateDirectory(_directory["data/counts.p1"]);
+        Directory.Move(_directory["stale"], _directory["data/counts.p1/n2"]);
+        await StartAllAsync(3, AddPartitions);
+
+        var recovering = await Repairs.RetryAsync(() => Client.RecoverAsync(1));
+        await Repairs.AwaitReplicasAsync(Client, 1, 3);
+
+        // Partition 1 has lost the second round. It must have given up the slots of the split, or the rebuild would see them.
+        Assert.Equal(["n2"], recovering.Find(1)!.Wanted.ToArray());
+        await DisposeAsync();
+        Directory.Delete(_directory["data/counts"], recursive: true);
+        await StartAllAsync(3, AddPartitions);
+        var rebuilt = await Repairs.RetryAsync(() => Client.RebuildMapAsync());
+        Assert.Equal(recovering.Owners.ToArray(), rebuilt.Owners.ToArray());
+        Assert.Equal(recovering.Identity, rebuilt.Identity);
+
+        await Client.MergeAsync(1, 2);
+        await AwaitAsync(static map => map.Owners.All(static owner => owner == 2));
+        foreach (var key in Keys)
+        {
+            var read = await Client.For(key).ReadAsync(new Count(key), timeout: WaitTimeout);
+            Assert.Equal(recovering.Owners[Slots.Of(key)] == 1 ? 1 : 2, read.Result);
+        }
+    }
+
+    [Fact]
+    public async Task Fencing_tokens_keep_increasing_across_a_reset()
+    {
+        await StartAllAsync(1, AddLocks);
+        await AwaitAsync(static map => map.Find(1) is { IsBootstrapped: true });
+        await Task.WhenAll(Enumerable.Range(0, 100).Select(_ => Client.For("lane-25").ApplyAsync(new byte[1], WaitTimeout)));
+        var before = await AcquireTokenAsync();
+        await DisposeAsync();
+        Directory.Delete(_directory["data/locks.p1"], recursive: true);
+        await StartAllAsync(1, AddLocks);
+
+        await Repairs.RetryAsync(() => Client.ResetAsync(1));
+        await AwaitAsync(static map => map.Find(2) is { IsBootstrapped: true });
+
+        Assert.True(await AcquireTokenAsync() > before);
+
+        static void AddLocks(IServiceCollection services) =>
+            services.AddRaft(static raft => raft.AddLocks("locks", partitions: 1));
+
+        async Task<long> AcquireTokenAsync()
+        {
+            await using var held = await _hosts[0].Services.GetRequiredService<CoordinationClient>()
+                .AcquireAsync("invoices", WaitTimeout);
+            return held!.Token;
+        }
+    }
+
+    [Fact]
     public async Task Dictionary_keeps_versions_transactions_and_watchers_across_a_slot_move()
     {
         await StartAllAsync(1, static services =>

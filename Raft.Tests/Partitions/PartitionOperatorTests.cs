@@ -34,7 +34,11 @@ public sealed class PartitionOperatorTests(ITestOutputHelper output) : IAsyncLif
     public async Task Partition_commands_take_effect_and_appear_in_the_dashboard()
     {
         var ids = await AwaitSlotsAsync(512, 512);
-        string[][] commands = [["split", ids[0]], ["merge", ids[0], ids[1]], ["cancel"], ["use", "n1", "none"]];
+        string[][] commands =
+        [
+            ["split", ids[0]], ["merge", ids[0], ids[1]], ["cancel"], ["use", "n1", "none"],
+            ["recover", ids[0], "--yes"], ["reset", ids[0], "--yes"], ["rebuild"],
+        ];
         foreach (var command in commands)
         {
             Assert.Contains("this request is disabled", await RunAsync("readers", 1, command));
@@ -121,6 +125,36 @@ public sealed class PartitionOperatorTests(ITestOutputHelper output) : IAsyncLif
         Assert.Equal((0, string.Empty), (code, error));
         await AwaitAsync("raft/health", static health => $"{health["replication"]}" == "ok");
         Assert.Equal(1, (await client.ForSlot(1).ApplyAsync(new Note("after"), WaitTimeout)).Result);
+    }
+
+    [Fact]
+    [Trait("Category", ProcessGroup.Smoke)]
+    public async Task Lost_partition_is_reset_only_with_yes_and_a_lost_map_is_rebuilt()
+    {
+        var ids = await AwaitSlotsAsync(512, 512);
+        Assert.Contains("n1 leads it", await RunAsync("raft", 1, "reset", ids[0], "--yes"));
+        Assert.Contains("this map is in use", await RunAsync("raft", 1, "rebuild"));
+        await RestartWithoutAsync($"notes.p{ids[0]}");
+
+        Assert.Contains("reset the partition", await RunAsync("raft", 1, "recover", ids[0], "--yes"));
+        Assert.Matches("(?s)\"slots\": 512.*nothing was changed", await RunAsync("raft", 1, "reset", ids[0]));
+        Assert.Contains("\"newPartition\": 3", await RunAsync("raft", 0, "reset", ids[0], "--yes"));
+        await AwaitAsync("raft/health/ready", static response => (bool?)response["ready"] == true);
+        await AwaitSlotsAsync(512, 512);
+        await RestartWithoutAsync("notes");
+        await AwaitAsync("raft/health/ready", static response => $"{response["reason"]}".Contains("partitions rebuild"));
+
+        // The directory of the partition that was reset is still there.
+        Assert.Contains($"do not respond: {ids[0]}; the others hold all but 0", await RunAsync("raft", 1, "rebuild"));
+        await RunAsync("raft", 0, "rebuild", "--force");
+        Assert.Equal([ids[1], "3"], await AwaitSlotsAsync(512, 512));
+
+        async Task RestartWithoutAsync(string group)
+        {
+            await DisposeAsync();
+            Directory.Delete(_directory[group], recursive: true);
+            await InitializeAsync();
+        }
     }
 
     [Theory]

@@ -87,6 +87,39 @@ public sealed class ReshapingTests
     }
 
     [Theory]
+    [InlineData(3, null)]
+    [InlineData(1, null)]
+    [InlineData(3, true)]
+    [InlineData(1, true)]
+    public void Reset_during_a_move_empties_only_the_lost_partition_which_never_serves_again(int lost, bool? isCommitted)
+    {
+        var (moving, other) = (Map.SlotsOf(3)[0], Map.SlotsOf(lost)[^1]);
+        Write(moving, "moving");
+        Write(other, "other");
+        Change(new MergePartitions(3, 1));
+        Await(() => Map.Move is { } move && move.IsCommitted == isCommitted);
+        _state.SetOutage(lost, isDown: true);
+        var isMovingLost = Map.Owners[moving] == lost;
+
+        Change(new ResetPartition(lost, Map.Find(lost)!.Changed));
+        Await(() => _state.IsSettled);
+        _state.SetOutage(lost, isDown: false);
+        _world.RunUntil(_world.Elapsed + TimeSpan.FromSeconds(10));
+
+        Assert.Equal((4, string.Empty), (Map.Owners[other], Write(other, "next")));
+        Assert.Equal(isMovingLost ? string.Empty : "moving", Write(moving, "next"));
+        Assert.All(_state.Processes.Select(process => _state.ServerOf(lost, process.Id)), static replica =>
+        {
+            Assert.False(replica.IsUp);
+            Assert.False(replica.Disk.Durable.Journal.IsNone);
+        });
+
+        Change(new MergePartitions(4, 2));
+        Await(() => _state.IsSettled);
+        Assert.Equal((2, "next"), (Map.Owners[other], Write(other, "last")));
+    }
+
+    [Theory]
     [InlineData(1, true, false)]
     [InlineData(2, false, false)]
     [InlineData(2, true, true)]
@@ -125,7 +158,11 @@ public sealed class ReshapingTests
 
         Assert.Same(moving.Move, MapRules.Apply(moving, new CancelReshaping(), version: 1).Map!.Move);
         Assert.All<MapCommand>(
-            [new AbandonReshaping(7, "reason"), new FinishMove(3, 7)],
+            [
+                new AbandonReshaping(7, "reason"), new FinishMove(3, 7), new ResetPartition(3, Map.Find(3)!.Changed),
+                new RecoverPartition(3, Map.Find(3)!.Changed, "n1"), new ReportReplicas("n1", new("ab", [1])),
+                new AdoptReplicas(), new CompleteRebuild([], []),
+            ],
             command => Assert.Equal(MapRules.Apply(moving, null, version: 1), MapRules.Apply(moving, command, version: 1)));
     }
 

@@ -48,6 +48,20 @@ public sealed class SlotMoveTests
     }
 
     [Fact]
+    public void Recovered_replica_that_missed_moves_serves_exactly_the_slots_of_the_map()
+    {
+        _source.Write(1, "kept");
+        _source.Step(new FreezeSlots(7, [1]));
+
+        Assert.True(_source.Step(new OpenPartition([1, 3]) { Fence = 20 }).IsDone);
+        Assert.True(_source.Step(new OpenPartition([2]) { Fence = 20 }).IsDone);
+
+        Assert.False(_source.Step(new FreezeSlots(19, [1])).IsDone);
+        Assert.Equal([1, 3], Enumerable.Range(0, Slots.Count).Where(_source.Machine.Serves));
+        Assert.Equal("kept", _source.Write(1, "next"));
+    }
+
+    [Fact]
     public void Target_with_an_older_state_machine_version_rejects_the_slot()
     {
         _source.Version = 2;

@@ -4,6 +4,7 @@ using Akka.Persistence.Query;
 using Raft.Partitions.Model;
 using Raft.Persistence;
 using Raft.Tests.Infrastructure;
+using Raft.Tests.Partitions;
 using Raft.Tests.Persistence.Plugin;
 
 namespace Raft.Tests.Persistence.Partitions;
@@ -113,6 +114,43 @@ public sealed class MovingEntitiesTests : IAsyncLifetime, IDisposable
 
         IEnumerable<string> IdsOf(Partition partition) => Enumerable.InfiniteSequence(0, 1)
             .Select(static number => $"{number}").Where(id => map.Owners[Slots.Of(id)] == partition.Id);
+    }
+
+    [Fact]
+    public async Task Entities_survive_the_recovery_of_their_partition_and_the_rebuild_of_the_map()
+    {
+        var map = await AwaitBalancedMapAsync();
+        var ids = Enumerable.Range(0, 16).Select(static number => $"{number}").ToList();
+        var lost = map.Find(map.Owners[Slots.Of(ids[0])])!;
+        foreach (var id in ids)
+        {
+            await (await _group.Application.StartAsync(id)).WriteAsync(id);
+        }
+
+        // The check completes only once every replica has all events, so that any of them may survive.
+        await _group[0].Partitions!.VerifyReplicasAsync(lost.Id);
+        await RestartWithoutAsync((server, group) => group == $"entities-4.p{lost.Id}" && lost.Replicas[0] != $"{server}");
+        await Repairs.RetryAsync(() => _group[0].Partitions!.RecoverAsync(lost.Id));
+        await Repairs.AwaitReplicasAsync(_group[0].Partitions!, lost.Id, 3);
+        await RestartWithoutAsync(static (_, group) => group == "entities-4");
+        var rebuilt = await Repairs.RetryAsync(() => _group[0].Partitions!.RebuildMapAsync());
+
+        Assert.Equal(map.Owners.ToArray(), rebuilt.Owners.ToArray());
+        await using var application = new Application(_group.ClientConfig);
+        foreach (var id in ids)
+        {
+            Assert.Equal([id], await application.RecoverAsync(id));
+        }
+
+        async Task RestartWithoutAsync(Func<int, string, bool> isLost)
+        {
+            await Task.WhenAll(Enumerable.Range(0, 4).Select(server => _group[server].DisposeAsync().AsTask()));
+            foreach (var server in Enumerable.Range(0, 4))
+            {
+                _group.Wipe(server, group => isLost(server, group));
+                _group.Start(server);
+            }
+        }
     }
 
     private static string EventOf(int round) => $"{round} {new string('e', 200)}";

@@ -87,6 +87,15 @@ public sealed class EntityGroup : IAsyncLifetime, IDisposable
     /// <summary>Deletes the data of a stopped server.</summary>
     public void Wipe(int server) => Directory.Delete(_directory[$"{server}"], recursive: true);
 
+    /// <summary>Deletes the directories of those groups on a stopped server whose names match.</summary>
+    public void Wipe(int server, Func<string, bool> isLost)
+    {
+        foreach (var group in new DirectoryInfo(_directory[$"{server}"]).GetDirectories().Where(group => isLost(group.Name)))
+        {
+            group.Delete(recursive: true);
+        }
+    }
+
     public async Task InitializeAsync()
     {
         Array.ForEach([.. Enumerable.Range(0, _servers.Length)], Start);

@@ -43,7 +43,10 @@ internal sealed class SimulatedProcess(PartitionedState state, ServerId id, stri
             static () => new MapMachine());
         var environment = new ServerEnvironment(
             id.Value, Address, state.Plan.Partitions, state.Plan.Settings with { Zone = zone }, state.GroupsFrom(id), this,
-            state.Plan.ChunkBytes);
+            state.Plan.ChunkBytes)
+        {
+            SnapshotThresholdBytes = state.Plan.Snapshots.ThresholdBytes,
+        };
         _incarnations.Add(state.Spawn($"{id}-keeper", Props.Create(() => new ReplicaManagerActor(environment))).Incarnation);
         _incarnations.Add(state.Spawn($"{id}-planner", Props.Create(() => new PlannerActor(environment))).Incarnation);
     }

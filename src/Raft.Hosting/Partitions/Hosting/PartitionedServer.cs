@@ -97,6 +97,7 @@ internal sealed class PartitionedServer
             Math.Min(MaxChunkBytes, _settings.Admission.MaxCommandBytes / 2))
         {
             IsFixed = _settings.Kind == GroupKind.FixedMap,
+            SnapshotThresholdBytes = _settings.Snapshots.ThresholdBytes,
             Repairs = replicas,
         };
         system.ActorOf(

@@ -1,4 +1,6 @@
+using System.Buffers.Text;
 using Akka.Event;
+using Raft.Actors.Client;
 using Raft.Actors.Logging;
 using Raft.Partitions.Client;
 using Raft.Partitions.Messages;
@@ -23,6 +25,8 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
     // Larger batches are divided, so that small slots are not frozen for as long as a large one takes to copy.
     private const int MaxBatchBytes = 16 * 1024 * 1024;
 
+    // The chunks of a large copy that the target's snapshot does not cover yet, and that its log therefore holds in memory.
+    private readonly Queue<(long Index, int Bytes)> _uncompacted = [];
     private bool _isBusy;
 
     // The split or merge that the two fields below refer to.
@@ -34,7 +38,7 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
     private TimeSpan _notifiedAt;
 
     // The delay after a move, to honor the bandwidth limit or to back off after a failure. It never applies while slots are
-    // frozen.
+    // frozen; only a large copy is paced chunk by chunk.
     private TimeSpan _pause;
 
     private enum Step
@@ -67,6 +71,9 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
                 break;
             case Step.Continue:
                 Continue();
+                break;
+            case Pacing pacing:
+                Copy(pacing.Move, pacing.Offset);
                 break;
             default:
                 base.OnReceive(message);
@@ -101,10 +108,14 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
                 OnFailure(step, $"partition {freezing.Move.From} rejected {nameof(FreezeSlots)}");
                 break;
             case (Freezing freezing, _):
+                _uncompacted.Clear();
                 Copy(freezing.Move, 0);
                 break;
             case (Reading reading, SlotChunk chunk):
                 OnChunkRead(reading.Move, chunk);
+                break;
+            case (Pacing pacing, _):
+                Pace(pacing, result as RaftStatus);
                 break;
             case (Checking checking, StepResult { IsDone: true }):
                 Commit(checking.Move);
@@ -203,7 +214,8 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
 
     private void OnChunkInstalled(SlotMove move, SlotChunk chunk, StepResult result)
     {
-        _pause += TimeSpan.FromSeconds((double)chunk.Bytes.Length / environment.Settings.MaxBytesPerSecond);
+        var isLarge = chunk.Copy.Length > MaxBatchBytes;
+        _pause += isLarge ? TimeSpan.Zero : TimeToSend(chunk.Bytes.Length);
         if (result.IsDone && move.IsStreamed)
         {
             // Slots that the application cannot restore would stop the target when it concludes the move.
@@ -212,6 +224,10 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
         else if (result.IsDone)
         {
             Commit(move);
+        }
+        else if (result.Taken > chunk.Offset && isLarge)
+        {
+            Ask(move.To, new ClientRequest(new GetStatus()), new Pacing(move, result.Taken));
         }
         else if (result.Taken > chunk.Offset)
         {
@@ -222,6 +238,26 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
             Abort(move, "the target rejected the copy, because a leader changed or its state machine has an older version");
         }
     }
+
+    // While the target writes a snapshot, its log would grow by everything that is copied meanwhile. Slow down instead of
+    // stopping, so that the copy ends even if the snapshot never does.
+    private void Pace(Pacing pacing, RaftStatus? target)
+    {
+        if (target is not null)
+        {
+            _uncompacted.Enqueue((target.LastLogIndex, Base64.GetMaxEncodedToUtf8Length(environment.ChunkBytes)));
+            while (_uncompacted.TryPeek(out var oldest) && oldest.Index <= target.Snapshot.Index)
+            {
+                _uncompacted.Dequeue();
+            }
+        }
+
+        var isSnapshotDue = _uncompacted.Sum(static chunk => (long)chunk.Bytes) > environment.SnapshotThresholdBytes;
+        Timers.StartSingleTimer(
+            nameof(Pacing), pacing, isSnapshotDue ? environment.Settings.Interval : TimeToSend(environment.ChunkBytes));
+    }
+
+    private TimeSpan TimeToSend(int bytes) => TimeSpan.FromSeconds((double)bytes / environment.Settings.MaxBytesPerSecond);
 
     private void Commit(SlotMove move)
     {
@@ -256,6 +292,9 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
     }
 
     private sealed record ProbingSource(int Target);
+
+    /// <summary>The wait before the chunk at an offset of a large copy is read.</summary>
+    private sealed record Pacing(SlotMove Move, long Offset) : INoSerializationVerificationNeeded;
 
     /// <summary>
     /// A step of a slot move that precedes the commit or abort decision. If the step fails, the move is aborted.

@@ -23,6 +23,9 @@ internal sealed record ServerEnvironment(
     /// <inheritdoc cref="PartitionMap.IsFixed"/>
     public bool IsFixed { get; init; }
 
+    /// <summary>The size of a partition's new log entries at which it takes a snapshot.</summary>
+    public required long SnapshotThresholdBytes { get; init; }
+
     /// <summary>The repairs that work on this server's files; null in the simulation, which has none.</summary>
     public IReplicaRepairs? Repairs { get; init; }
 }

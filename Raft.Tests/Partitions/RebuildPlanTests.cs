@@ -1,0 +1,70 @@
+using Raft.Partitions.Messages;
+using Raft.Partitions.Model;
+using Raft.Partitions.Planning;
+
+namespace Raft.Tests.Partitions;
+
+/// <summary>Tests how the owners of the slots are derived from what the partitions of a lost map report.</summary>
+public sealed class RebuildPlanTests
+{
+    private static readonly PartitionMap Map = new()
+    {
+        LastId = 103,
+        RebuildingFrom = 4,
+        Servers = [new PartitionServer("a", "address")],
+        Partitions = [.. Enumerable.Range(1, 3).Select(static id => new Partition(id) { Replicas = ["a"], Wanted = ["a"] })],
+    };
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Interrupted_move_is_committed_only_if_the_target_has_taken_over(bool hasTakenOver)
+    {
+        var plan = Plan(
+            (1, hasTakenOver ? Claim(0, 513, concluded: 9) : Claim(0, 512) with { OpenMove = 9 }),
+            (2, Claim(513, 1024, concluded: 5) with { Frozen = [512], OpenMove = 9 }),
+            (3, Claim(0, 0)));
+
+        var command = plan.ToCommand();
+
+        Assert.Null(plan.Gap);
+        Assert.Equal(hasTakenOver ? 1 : 2, command.Owners[512]);
+        Assert.Equal(
+            [hasTakenOver ? null : false, hasTakenOver, null],
+            command.Partitions.Select(static partition => partition.UnfinishedMove?.IsCommitted));
+    }
+
+    [Fact]
+    public void Partition_that_was_reset_is_left_out_although_it_responds()
+    {
+        var command = Plan((1, Claim(0, 1024, concluded: 30)), (2, Claim(512, 1024, concluded: 5))).ToCommand();
+
+        Assert.Equal([1], command.Owners.Distinct());
+        Assert.Equal(1, Assert.Single(command.Partitions).Id);
+    }
+
+    [Fact]
+    public void Only_silent_partition_gets_the_missing_slots_so_that_it_can_be_recovered()
+    {
+        var plan = Plan((1, Claim(0, 256)), (3, Claim(512, 1024)));
+
+        Assert.Contains("do not respond: 2; the others hold all but 256", plan.Gap);
+        Assert.Equal([1, 2, 3], plan.ToCommand().Owners.Distinct());
+    }
+
+    [Fact]
+    public void Missing_fixed_partitions_begin_empty_with_their_own_ranges()
+    {
+        var claims = new Dictionary<int, Ownership> { [1] = Claim(0, 256), [3] = Claim(768, 1024) };
+
+        var command = new RebuildPlan(Map with { IsFixed = true }, claims).ToCommand();
+
+        Assert.Equal([1, 104, 105, 3], command.Owners.Chunk(256).Select(static range => Assert.Single(range.Distinct())));
+        Assert.Equal([104, 105], command.Partitions.Where(static one => one.IsReset).Select(static one => one.Id));
+    }
+
+    private static Ownership Claim(int first, int end, long concluded = 0) =>
+        new([.. Enumerable.Range(first, end - first)], [], null, concluded, new Members(1, [new Member("a", "address", true)]));
+
+    private static RebuildPlan Plan(params (int Id, Ownership Claim)[] claims) => new(Map, claims.ToDictionary());
+}
