@@ -45,7 +45,7 @@ public sealed class CanonicalSnapshotTests
 
     [Fact]
     public void Partition_map_hashes_equally_after_replay_and_restore() => Compare(
-        "partition-map/1 json/1/0bd34aa313622971 2861071416eb5918",
+        "partition-map/1 json/1/564ca87c72ac4226 6e6291afcd4a9b1b",
         static () => new MapMachine(),
         static (random, index) => BytesOf(PartitionJson.Write<MapCommand>(random.Next(7) switch
         {

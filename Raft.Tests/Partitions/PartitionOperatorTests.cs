@@ -143,6 +143,7 @@ public sealed class PartitionOperatorTests(ITestOutputHelper output) : IAsyncLif
         await AwaitSlotsAsync(512, 512);
         await RestartWithoutAsync("notes");
         await AwaitAsync("raft/health/ready", static response => $"{response["reason"]}".Contains("partitions rebuild"));
+        await AwaitAsync("raft/partitions", static status => status.ToJsonString().Contains("replicas of a lost map"));
 
         // The directory of the partition that was reset is still there.
         Assert.Contains($"do not respond: {ids[0]}; the others hold all but 0", await RunAsync("raft", 1, "rebuild"));

@@ -93,7 +93,8 @@ public sealed partial class PartitionClient
             {
                 var query = PartitionJson.Write<PartitionQuery>(new ReadOwnership());
                 var read = await WithClientAsync(
-                    map, partition, client => client.ReadAsync(query, cancellationToken: cancellationToken)).ConfigureAwait(false);
+                    map, partition, client => client.ReadAsync(query, cancellationToken: cancellationToken))
+                    .ConfigureAwait(false);
                 return (partition.Id, PartitionJson.Read<Ownership>(read.Result));
             }
             catch (RaftRequestException)

@@ -8,7 +8,7 @@ namespace Raft.Partitions.Planning;
 /// <param name="Survivors">The replicas that responded and have data, the one with the newest log first.</param>
 internal sealed record LostPartition(Partition Partition, int Slots, ImmutableArray<RaftStatus> Survivors)
 {
-    /// <summary>Returns what is left of a partition, or null with the reason why it must be neither recovered nor reset.</summary>
+    /// <summary>Returns what is left of a partition, or null with the reason why it does not count as lost.</summary>
     public static LostPartition? Find(PartitionMap map, Survey survey, int id, out string refusal)
     {
         if (map.Find(id) is not { IsBootstrapped: true } partition || !map.Owners.Contains(id))

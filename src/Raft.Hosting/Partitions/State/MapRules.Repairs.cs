@@ -41,7 +41,12 @@ internal static partial class MapRules
             return Refuse("this map is in use; only a map that was lost on all servers can be rebuilt");
         }
 
-        if (silent.Any() || map.Owners.IsEmpty)
+        if (map.Owners.IsEmpty)
+        {
+            return Refuse("the new map has not been initialized yet; try again in a moment");
+        }
+
+        if (silent.Any())
         {
             return Refuse($"not all servers have reported their replicas yet ({string.Join(", ", silent)}); try again in a "
                 + "moment, and start or remove those that are down");
