@@ -12,7 +12,7 @@ namespace Raft.Tests.Partitions;
 /// <summary>Tests that a split or merge always ends, with the real actors in virtual time.</summary>
 public sealed class ReshapingTests
 {
-    private const string Huge = "huge";
+    private const string Large = "large";
     private const string Unreadable = "unreadable";
     private const int FirstSlotOfSplit = 171;
 
@@ -72,23 +72,66 @@ public sealed class ReshapingTests
     }
 
     [Fact]
-    public void Split_stops_at_a_slot_that_is_too_large_and_reports_it()
+    public void Large_slot_moves_alone_so_that_its_neighbours_are_not_frozen_meanwhile()
     {
         const int Slot = FirstSlotOfSplit + 5;
-        Write(Slot, Huge);
+        Write(Slot, Large);
 
         Change(new SplitPartition(1));
+        Await(() => Map.Move is { IsCommitted: true } move && move.Slots.Contains(Slot));
+
+        Assert.Equal([Slot], Map.Move!.Slots.ToArray());
         Await(() => _state.IsSettled);
+        Assert.Equal((null, 4), (Map.ReshapingError, Map.Owners[Slot]));
+        Assert.Equal(Large, Write(Slot, "small"));
+    }
 
-        Assert.EndsWith($"from partition 1 to 4: slot {Slot} exceeds the limit of 256 MiB for a move", Map.ReshapingError);
-        Assert.Equal(Enumerable.Range(FirstSlotOfSplit, 5), Map.SlotsOf(4));
-        Assert.Equal(Huge, Write(Slot, "small"));
+    [Theory]
+    [InlineData(3, null)]
+    [InlineData(1, null)]
+    [InlineData(3, true)]
+    [InlineData(1, true)]
+    public void Reset_during_a_move_empties_only_the_lost_partition_which_never_serves_again(int lost, bool? isCommitted)
+    {
+        var (moving, other) = (Map.SlotsOf(3)[0], Map.SlotsOf(lost)[^1]);
+        Write(moving, "moving");
+        Write(other, "other");
+        Change(new MergePartitions(3, 1));
+        Await(() => Map.Move is { } move && move.IsCommitted == isCommitted);
+        _state.SetOutage(lost, isDown: true);
+        var isMovingLost = Map.Owners[moving] == lost;
 
-        Change(new SplitPartition(1));
+        Change(new ResetPartition(lost, Map.Find(lost)!.Changed));
         Await(() => _state.IsSettled);
+        _state.SetOutage(lost, isDown: false);
+        _world.RunUntil(_world.Elapsed + TimeSpan.FromSeconds(10));
 
-        Assert.Null(Map.ReshapingError);
-        Assert.Equal(5, Map.Owners[Slot]);
+        Assert.Equal((4, string.Empty), (Map.Owners[other], Write(other, "next")));
+        Assert.Equal(isMovingLost ? string.Empty : "moving", Write(moving, "next"));
+        Assert.All(_state.Processes.Select(process => _state.ServerOf(lost, process.Id)), static replica =>
+        {
+            Assert.False(replica.IsUp);
+            Assert.False(replica.Disk.Durable.Journal.IsNone);
+        });
+
+        Change(new MergePartitions(4, 2));
+        Await(() => _state.IsSettled);
+        Assert.Equal((2, "next"), (Map.Owners[other], Write(other, "last")));
+    }
+
+    [Theory]
+    [InlineData(1, true, false)]
+    [InlineData(2, false, false)]
+    [InlineData(2, true, true)]
+    public void Move_is_streamed_only_if_no_server_can_run_release_0_1(int version, bool isMember, bool isStreamed)
+    {
+        var map = Map with
+        {
+            Reshaping = new Reshaping(3, 1, [1023]),
+            Servers = Map.Servers.SetItem(0, Map.Servers[0] with { IsMember = isMember }),
+        };
+
+        Assert.Equal(isStreamed, MapRules.Apply(map, new BeginMove(1), version).Map!.Move!.IsStreamed);
     }
 
     [Fact]
@@ -101,6 +144,11 @@ public sealed class ReshapingTests
 
         Assert.Contains("this text cannot be restored", Map.ReshapingError);
         Assert.Equal(Unreadable, Write(FirstSlotOfSplit, "next"));
+
+        Change(new SplitPartition(1));
+        Await(() => _state.IsSettled);
+
+        Assert.Null(Map.ReshapingError);
     }
 
     [Fact]
@@ -110,7 +158,11 @@ public sealed class ReshapingTests
 
         Assert.Same(moving.Move, MapRules.Apply(moving, new CancelReshaping(), version: 1).Map!.Move);
         Assert.All<MapCommand>(
-            [new AbandonReshaping(7, "reason"), new FinishMove(3, 7)],
+            [
+                new AbandonReshaping(7, "reason"), new FinishMove(3, 7), new ResetPartition(3, Map.Find(3)!.Changed),
+                new RecoverPartition(3, Map.Find(3)!.Changed, "n1"), new ReportReplicas("n1", new("ab", [1])),
+                new AdoptReplicas(), new CompleteRebuild([], []),
+            ],
             command => Assert.Equal(MapRules.Apply(moving, null, version: 1), MapRules.Apply(moving, command, version: 1)));
     }
 
@@ -151,6 +203,8 @@ public sealed class ReshapingTests
 
     private sealed class Text : IStateMachine
     {
+        private static readonly byte[] Whitespace = [.. Enumerable.Repeat((byte)' ', 1 << 20)];
+
         private string _text = string.Empty;
 
         public object? Apply(in Command command)
@@ -161,9 +215,8 @@ public sealed class ReshapingTests
 
         public object? Query(object query) => _text;
 
-        // The same block again and again, so that the test needs no 257 MiB.
-        public IStateMachineSnapshot TakeSnapshot() => _text == Huge
-            ? new BlockSnapshot([.. Enumerable.Repeat<ReadOnlyMemory<byte>>(new byte[1 << 20], 257)])
+        public IStateMachineSnapshot TakeSnapshot() => _text == Large
+            ? new BlockSnapshot([PartitionJson.Write(_text), .. Enumerable.Repeat<ReadOnlyMemory<byte>>(Whitespace, 17)])
             : JsonSnapshot.Of(_text);
 
         public IStateMachineRestore BeginRestore() => JsonSnapshot.Restore<string>(

@@ -5,7 +5,6 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Raft.Hosting;
 using Raft.Persistence;
-using Raft.Persistence.Migration;
 using Raft.Tests.Persistence.Plugin;
 
 namespace Raft.Tests.Processes.Applications;
@@ -36,9 +35,9 @@ internal static class AccountApplication
             await entity.DeleteAsync(long.MaxValue);
             return "deleted";
         }));
-        app.MapPost("/backup", async (EntityStore store) =>
+        app.MapPost("/backup", async (Raft.Backups.BackupClient backups) =>
         {
-            await EntityBackup.WriteAsync(store, $"data/entities/{config.GetString("raft.server-id")}/state", "backup.db");
+            await backups.WriteAsync("accounts.raftbackup");
             return "written";
         });
         await app.RunAsync();

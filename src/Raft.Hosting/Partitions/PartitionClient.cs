@@ -8,6 +8,7 @@ using Raft.Partitions.Client;
 using Raft.Partitions.Messages;
 using Raft.Partitions.Model;
 using Raft.Partitions.Planning;
+using Raft.Partitions.State;
 
 namespace Raft.Partitions;
 
@@ -16,7 +17,7 @@ namespace Raft.Partitions;
 /// partition's leader. Thread-safe.
 /// </summary>
 /// <example><code>await stock.For("apples").ApplyAsync(new Reserve("apples", 3));</code></example>
-public sealed class PartitionClient
+public sealed partial class PartitionClient
 {
     private readonly ActorSystem _system;
     private readonly RaftClient[] _slots;
@@ -194,7 +195,9 @@ public sealed class PartitionClient
 
     private static PartitionMap MapOf(object? result) => PartitionJson.Read<MapResult>(result) switch
     {
-        { Refusal: { } reason } => throw new RaftRequestException(new ConfigurationRefused(reason)),
+        { Refusal: MapRules.NotAMapCommand } =>
+            throw Refused("this needs version 2 of the map, which starts once every member has been up with release 0.2"),
+        { Refusal: { } reason } => throw Refused(reason),
         var response => response.Map!,
     };
 

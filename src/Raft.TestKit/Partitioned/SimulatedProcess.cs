@@ -28,6 +28,8 @@ internal sealed class SimulatedProcess(PartitionedState state, ServerId id, stri
 
     public IEnumerable<SimulatedServer> Running => state.ServersOf(id).Where(static server => server.IsUp);
 
+    public ImmutableArray<int> Started => [.. state.PartitionIds.Where(partition => state.ServerOf(partition, id).IsUp)];
+
     public void StartProcess()
     {
         if (IsUp)
@@ -41,7 +43,10 @@ internal sealed class SimulatedProcess(PartitionedState state, ServerId id, stri
             static () => new MapMachine());
         var environment = new ServerEnvironment(
             id.Value, Address, state.Plan.Partitions, state.Plan.Settings with { Zone = zone }, state.GroupsFrom(id), this,
-            state.Plan.ChunkBytes);
+            state.Plan.ChunkBytes)
+        {
+            SnapshotThresholdBytes = state.Plan.Snapshots.ThresholdBytes,
+        };
         _incarnations.Add(state.Spawn($"{id}-keeper", Props.Create(() => new ReplicaManagerActor(environment))).Incarnation);
         _incarnations.Add(state.Spawn($"{id}-planner", Props.Create(() => new PlannerActor(environment))).Incarnation);
     }
@@ -82,7 +87,7 @@ internal sealed class SimulatedProcess(PartitionedState state, ServerId id, stri
             partition, initialConfiguration,
             () => new PartitionMachine(state.NewSlot, RaftSerialization.CodecOf(state.World.System)));
 
-    public void Discard(PartitionMap map, int partition)
+    public void Stop(int partition)
     {
         var server = state.ServerOf(partition, id);
         if (server.IsUp)
@@ -94,8 +99,12 @@ internal sealed class SimulatedProcess(PartitionedState state, ServerId id, stri
             _coalescedHeartbeat!.Tell(UnregisterQuiescence.Instance, node);
             server.Crash(state.World);
         }
+    }
 
-        state.MountEmptyDisk(server);
+    public void Discard(PartitionMap map, int partition)
+    {
+        Stop(partition);
+        state.MountEmptyDisk(state.ServerOf(partition, id));
     }
 
     private void Start(int partition, Configuration initialConfiguration, Func<IStateMachine> factory)
