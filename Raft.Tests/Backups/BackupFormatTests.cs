@@ -1,3 +1,4 @@
+using System.Security.Cryptography;
 using Raft.Actors.Client;
 using Raft.Actors.Serialization;
 using Raft.Actors.StateMachine;
@@ -34,7 +35,7 @@ public sealed class BackupFormatTests
 
     [Fact]
     public async Task Archive_format_never_changes() =>
-        Assert.Equal("PINNED", Convert.ToHexString(System.Security.Cryptography.SHA256.HashData(await WriteAsync()))[..16]);
+        Assert.Equal("7123B0168010D836", Convert.ToHexString(SHA256.HashData(await WriteAsync()))[..16]);
 
     [Theory]
     [InlineData(0, 0)]

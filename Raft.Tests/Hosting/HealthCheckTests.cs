@@ -40,9 +40,9 @@ public sealed class HealthCheckTests
 
         Assert.Equal(
             [
-                ("disk", HealthStatus.Degraded), ("integrity", HealthStatus.Healthy), ("live", HealthStatus.Healthy),
-                ("quota", HealthStatus.Healthy), ("ready", HealthStatus.Unhealthy), ("replication", HealthStatus.Healthy),
-                ("snapshots", HealthStatus.Healthy),
+                ("backup", HealthStatus.Healthy), ("disk", HealthStatus.Degraded), ("integrity", HealthStatus.Healthy),
+                ("live", HealthStatus.Healthy), ("quota", HealthStatus.Healthy), ("ready", HealthStatus.Unhealthy),
+                ("replication", HealthStatus.Healthy), ("snapshots", HealthStatus.Healthy),
             ],
             withoutQuorum.Entries.Select(static entry => (entry.Key["raft-counter-".Length..], entry.Value.Status)).Order());
 

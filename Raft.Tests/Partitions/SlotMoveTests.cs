@@ -107,9 +107,15 @@ public sealed class SlotMoveTests
     }
 
     [Fact]
-    public void Partition_and_map_groups_reject_a_manual_restore() => Assert.All<IStateMachine>(
+    public void Partition_and_map_groups_reject_a_manual_restore_of_their_own_snapshot() => Assert.All<IStateMachine>(
         [_source.Machine, new MapMachine()],
-        static machine => Assert.Throws<NotSupportedException>(machine.BeginRestore().Check));
+        static machine =>
+        {
+            using var snapshot = machine.TakeSnapshot();
+            using var restore = machine.BeginRestore();
+            restore.Add(snapshot.Blocks().First());
+            Assert.Throws<NotSupportedException>(restore.Check);
+        });
 
     [Fact]
     public void Slots_cannot_share_a_state_machine_instance()
