@@ -88,7 +88,7 @@ internal sealed class MoveNode(PartitionClient client)
             ? $"moved in {clock.Elapsed.TotalSeconds:0} s: {latencies}"
             : throw new InvalidOperationException("the slot's size changed");
 
-        async Task<object?> SizeAsync() =>
+        async Task<string?> SizeAsync() =>
             (await client.ForSlot(LargeSlot).ReadAsync(ReadOnlyMemory<byte>.Empty, timeout: RequestTimeout)).Result?.ToString();
 
         async Task AwaitMoveAsync()
