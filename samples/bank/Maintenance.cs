@@ -1,6 +1,7 @@
 using Akka.Hosting;
 using Akka.Persistence.Sql;
 using Microsoft.Extensions.Hosting;
+using Raft.Backups;
 using Raft.Hosting;
 using Raft.Persistence;
 using Raft.Persistence.Client;
@@ -8,14 +9,18 @@ using Raft.Persistence.Migration;
 
 namespace ShardedBank;
 
-/// <summary>Operator commands. Each runs on the machine of one branch (docs/operations/backup.md).</summary>
+/// <summary>
+/// Operator commands (docs/operations/backup.md). Backup and restore are clients, so they can run on any machine that the
+/// servers can reach.
+/// </summary>
 public sealed class Maintenance(Branch here, IReadOnlyList<Branch> all)
 {
     public const string Usage = """
-        bank 1|2|3 backup FILE   writes a backup from this running branch.
+        bank 1|2|3 backup FILE   writes a backup of the running bank.
         bank 1|2|3 server        runs only this branch's server. Run all three before the next command.
         bank 1|2|3 restore FILE  fills new servers from a backup.
         bank 1|2|3 import FILE   runs this branch, after moving in from a SQLite file of Akka.Persistence.Sql.
+        To back up or restore from another machine than the branch's, set BANK_CLIENT_HOST to that machine's address.
         """;
 
     /// <summary>Runs a command and returns the process exit code.</summary>
@@ -26,14 +31,14 @@ public sealed class Maintenance(Branch here, IReadOnlyList<Branch> all)
             return command switch
             {
                 ["server"] => await ServeAsync(),
-                ["backup", var file] =>
-                    await ReportAsync(group => EntityBackup.WriteAsync(group, $"data/entities/{here.Id}/state", file)),
-                ["restore", var file] => await ReportAsync(group => EntityBackup.RestoreAsync(group, file)),
+                ["backup", var file] => await ReportAsync(backups => backups.WriteAsync(file)),
+                ["restore", var file] => await RestoreAsync(file),
                 ["import", var file] => await ImportAsync(file),
                 _ => Fail(Usage),
             };
         }
-        catch (Exception failure) when (failure is RaftPersistenceException or IOException or InvalidDataException)
+        catch (Exception failure)
+            when (failure is BackupException or RaftPersistenceException or IOException or InvalidDataException)
         {
             return Fail(failure.Message);
         }
@@ -45,10 +50,14 @@ public sealed class Maintenance(Branch here, IReadOnlyList<Branch> all)
         return 1;
     }
 
-    private RaftRuntime StartClient() => RaftRuntime.Start(raft => raft
-        .AddHocon(here.RaftSettings(all))
-        .AddHocon($"raft.client-only = on, akka.loglevel = WARNING, akka.remote.dot-netty.tcp.hostname = \"{here.Host}\"")
-        .AddPersistence());
+    private RaftRuntime StartClient()
+    {
+        var host = Environment.GetEnvironmentVariable("BANK_CLIENT_HOST") ?? here.Host;
+        return RaftRuntime.Start(raft => raft
+            .AddHocon(here.RaftSettings(all))
+            .AddHocon($"raft.client-only = on, akka.loglevel = WARNING, akka.remote.dot-netty.tcp.hostname = \"{host}\"")
+            .AddPersistence());
+    }
 
     private async Task<int> ServeAsync()
     {
@@ -57,10 +66,18 @@ public sealed class Maintenance(Branch here, IReadOnlyList<Branch> all)
         return 0;
     }
 
-    private async Task<int> ReportAsync(Func<EntityStore, Task<BackupReport>> work)
+    private async Task<int> RestoreAsync(string file)
+    {
+        await using var archive = File.OpenRead(file);
+        return await ReportAsync(backups => backups.RestoreAsync(archive));
+    }
+
+    private async Task<int> ReportAsync(Func<BackupClient, Task<BackupManifest>> work)
     {
         await using var client = StartClient();
-        Console.WriteLine(await work(RaftPersistence.Get(client)));
+        var backup = await work(client.Backups);
+        var entities = backup.Groups[0].Parts[0];
+        Console.WriteLine($"Backup {backup.Id} has {entities.Events} events. Its last offset is {entities.LastOffset}.");
         return 0;
     }
 
