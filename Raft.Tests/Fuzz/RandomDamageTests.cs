@@ -100,7 +100,7 @@ public sealed class RandomDamageTests(ITestOutputHelper output)
 
     /// <summary>
     /// Creates the on-disk files of an entity log after crashes before, during and after a SQLite checkpoint, after a
-    /// graceful stop, and as a backup.
+    /// graceful stop, and as a SQLite backup.
     /// </summary>
     private static async Task<List<FileSet>> EntitySubjectsAsync()
     {
@@ -127,11 +127,7 @@ public sealed class RandomDamageTests(ITestOutputHelper output)
         AddState("entities, stopped");
 
         using var backups = new TemporaryDirectory();
-        using (var source = new Database(replica.File, isReadOnly: true))
-        {
-            BackupFile.Write(source, backups["backup.db"]);
-        }
-
+        StateFiles.WriteSqliteBackup(replica.File, backups["backup.db"]);
         subjects.Add(await ExactAsync("entities' backup", backups.Path, static directory =>
         {
             using var backup = new BackupFile(Path.Combine(directory, "backup.db"));

@@ -23,6 +23,10 @@ internal static class RecordedApplications
 {
     private const string Collections = "collections.tar.gz";
     private const string Entities = "entities.tar.gz";
+    private const string BackupArchive = "backup.raftbackup";
+
+    // Release 0.1.0 recorded this file instead of an archive.
+    private const string SqliteBackup = "backup.db";
 
     // The recorded journals contain this address, so it must not change.
     private const string Address = "127.31.89.9:4053";
@@ -54,7 +58,7 @@ internal static class RecordedApplications
             await ann.SaveAsync(LargeSnapshot);
             await ann.DeleteAsync(1);
             await ann.WriteAsync(new Named("named"), new Tagged("last", ["red"]));
-            await EntityBackup.WriteAsync(server, StateOf(entities), entities["backup.db"]);
+            await server.Runtime.Backups.WriteAsync(entities[BackupArchive]);
         }
 
         await DataArchive.PackAsync(entities.Path, Path.Combine(folder, Entities));
@@ -87,7 +91,15 @@ internal static class RecordedApplications
         }
 
         await using var fresh = new SingleEntityServer();
-        await EntityBackup.RestoreAsync(fresh.System, entities["backup.db"]);
+        if (File.Exists(entities[SqliteBackup]))
+        {
+            await EntityBackup.RestoreAsync(fresh.System, entities[SqliteBackup]);
+        }
+        else
+        {
+            await fresh.System.RestoreAsync(entities[BackupArchive]);
+        }
+
         await AssertRecordedEntitiesAsync(fresh.System);
     }
 

@@ -6,8 +6,7 @@ namespace Raft.Persistence;
 
 /// <summary>
 /// This process's connection to the group or partitions that store the entities. Inject it, or get it from
-/// <see cref="RaftPersistence"/>, for backups, imports and administration. It has the same lifetime as its runtime.
-/// Thread-safe.
+/// <see cref="RaftPersistence"/>, for imports and administration. It has the same lifetime as its runtime. Thread-safe.
 /// </summary>
 public sealed class EntityStore
 {

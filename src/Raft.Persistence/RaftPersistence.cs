@@ -42,7 +42,7 @@ public static class RaftPersistence
     public static EntityStore Get(ActorSystem application) =>
         application.WithExtension<StoreExtension, StoreExtensionProvider>().Store;
 
-    /// <summary>Returns a runtime's <see cref="EntityStore"/>, for backups, imports and administration.</summary>
+    /// <summary>Returns a runtime's <see cref="EntityStore"/>, for imports and administration.</summary>
     /// <param name="runtime">The runtime.</param>
     /// <exception cref="InvalidOperationException"><c>AddPersistence</c> was not called on the runtime's builder.</exception>
     public static EntityStore Get(RaftRuntime runtime)

@@ -1,78 +1,133 @@
 using Raft.Actors.Integrity;
-using Raft.Actors.StateMachine;
+using Raft.Backups;
 using Raft.Persistence.Client;
 using Raft.Persistence.Messages;
 using Raft.Persistence.Migration;
 using Raft.Simulation.Entities;
+using Raft.Tests.Persistence.Store;
 using static Raft.Tests.Persistence.Store.Replica;
 
 namespace Raft.Tests.Persistence.Migration;
 
+/// <summary>Tests backup archives of an unpartitioned group of entities, and the restore of SQLite backup files.</summary>
 public sealed class EntityBackupTests
 {
-    [Fact]
-    public async Task Backup_is_refused_for_a_state_directory_that_is_ahead_of_the_group()
-    {
-        await using SingleEntityServer old = new(), fresh = new();
-        await Task.WhenAll(old.ApplyAsync(Append("a", 0, 9)), fresh.ApplyAsync(Append("b", 0, 1)));
-        var file = fresh.Directory["backup.db"];
-
-        await Assert.ThrowsAsync<RaftPersistenceException>(() => EntityBackup.WriteAsync(fresh.System, old.StateDirectory, file));
-
-        Assert.False(File.Exists(file));
-    }
-
     [Fact]
     public async Task Backup_of_a_state_that_diverged_from_the_majority_is_refused()
     {
         await using SingleEntityServer server = new();
         await server.ApplyAsync(Append("a", 0, 1));
         var outvoted = ReplicaMarks.None with { Outvoted = new StateIsolated("it differed", 3) };
-        new ReplicaFiles(Path.GetDirectoryName(server.StateDirectory)!).WriteMarks(outvoted);
 
-        await Assert.ThrowsAsync<StateDamagedException>(
-            () => EntityBackup.WriteAsync(server.System, server.StateDirectory, server.Directory["backup.db"]));
+        await server.RestartAsync(() => new ReplicaFiles(Path.GetDirectoryName(server.StateDirectory)!).WriteMarks(outvoted));
+
+        await AssertBackupRefusedAsync(server, "it differed");
     }
 
     [Fact]
-    public async Task State_of_an_interrupted_restore_is_rejected_as_a_backup()
+    public async Task Backup_of_a_damaged_state_is_refused()
+    {
+        await using SingleEntityServer server = new();
+        var payload = Enumerable.Repeat((byte)'x', 30_000).ToArray();
+        await server.ApplyAsync(new AppendEvents([new("a", "w", 0, [Event(1) with { Payload = payload }])]));
+        await server.System.CommitAsync();
+
+        await server.RestartAsync(() => StateFiles.Flip(server.DatabaseFile, payload.AsSpan(0, 100)));
+
+        await AssertBackupRefusedAsync(server, "fails its checksum");
+    }
+
+    [Fact]
+    public async Task State_of_an_interrupted_restore_is_neither_backed_up_nor_accepted_as_a_backup()
     {
         await using SingleEntityServer interrupted = new();
         await interrupted.ApplyAsync(new RestoreItems(Guid.NewGuid(), 0, [new RestoredEntity("a", 0, 0)], [], [], -1));
 
-        // A query that runs on a background thread forces the server to commit its state.
-        await Assert.ThrowsAsync<RaftPersistenceException>(
-            () => interrupted.System.Groups.All[0].ReadAsync<EntityPage>(new ReadEntities(0, 1024)));
+        await AssertBackupRefusedAsync(interrupted, "a restore of the entities is unfinished");
 
-        Assert.Throws<InvalidDataException>(() => new BackupFile(Path.Combine(interrupted.StateDirectory, "entities.db")));
+        // Opening the export has committed the state.
+        var refusal = Assert.Throws<InvalidDataException>(() => new BackupFile(interrupted.DatabaseFile));
+        Assert.Contains("its restore never finished", refusal.Message, StringComparison.Ordinal);
     }
 
     [Fact]
     public async Task Backup_contains_all_acknowledged_events_and_restores_only_into_a_new_group()
     {
         await using SingleEntityServer old = new(), fresh = new();
-        var (file, damaged) = (old.Directory["backup.db"], old.Directory["damaged.db"]);
-        await old.ApplyAsync(new ImportEvents("imported", 0, [], 9));
-        await old.ApplyAsync(Append("a", 0, 100));
-        await old.ApplyAsync(Append("a", 100, 100));
-        await old.ApplyAsync(Append("gone", 0, 5));
-        await old.ApplyAsync(new DeleteEvents("gone", 5));
+        var (file, damaged) = (old.Directory["backup.raftbackup"], old.Directory["damaged.raftbackup"]);
+        await WriteEntitiesAsync(old);
 
-        var written = await EntityBackup.WriteAsync(old.System, old.StateDirectory, file);
+        var written = await old.System.Runtime.Backups.WriteAsync(file);
+        var bytes = await File.ReadAllBytesAsync(file);
+        bytes[bytes.Length / 2] ^= 1;
+        await File.WriteAllBytesAsync(damaged, bytes);
+
+        var part = Assert.Single(Assert.Single(written.Groups).Parts);
+        Assert.Equal<(long?, long?)>((200, 205), (part.Events, part.LastOffset));
+        await Assert.ThrowsAsync<IOException>(() => old.System.Runtime.Backups.WriteAsync(file));
+        await AssertRestoreRefusedAsync(old, "not of this backup");
+        await Assert.ThrowsAsync<InvalidDataException>(() => fresh.System.RestoreAsync(damaged));
+        var restored = await fresh.System.RestoreAsync(file);
+        Assert.Equal(part, Assert.Single(Assert.Single(restored.Groups).Parts));
+
+        // The original and the restored group continue identically, and a second restore does not roll anything back.
+        await Task.WhenAll(old.ApplyAsync(Append("gone", 5, 1)), fresh.ApplyAsync(Append("gone", 5, 1)));
+        await AssertRestoreRefusedAsync(fresh, "already been restored");
+        await AssertSameEntitiesAsync(old, fresh);
+
+        async Task AssertRestoreRefusedAsync(SingleEntityServer target, string expectedMessage)
+        {
+            var refusal = await Assert.ThrowsAsync<BackupException>(() => target.System.RestoreAsync(file));
+            Assert.Contains(expectedMessage, refusal.Message, StringComparison.Ordinal);
+            Assert.Equal(Outcome.NotDone, refusal.Outcome);
+        }
+    }
+
+    [Fact]
+    public async Task SQLite_backup_restores_only_if_intact_and_only_into_a_new_group()
+    {
+        await using SingleEntityServer old = new(), fresh = new();
+        var (file, damaged) = (old.Directory["backup.db"], old.Directory["damaged.db"]);
+        await WriteEntitiesAsync(old);
+        await old.System.CommitAsync();
+        StateFiles.WriteSqliteBackup(old.DatabaseFile, file);
         var bytes = await File.ReadAllBytesAsync(file);
         bytes.AsSpan(^8192..).Clear();
         await File.WriteAllBytesAsync(damaged, bytes);
 
-        Assert.Equal(new BackupReport(3, 205), written);
-        await Assert.ThrowsAsync<IOException>(() => EntityBackup.WriteAsync(old.System, old.StateDirectory, file));
         await Assert.ThrowsAsync<RaftPersistenceException>(() => EntityBackup.RestoreAsync(old.System, file));
         await Assert.ThrowsAsync<InvalidDataException>(() => EntityBackup.RestoreAsync(fresh.System, damaged));
-        Assert.Equal(written, await EntityBackup.RestoreAsync(fresh.System, file));
+        Assert.Equal(new BackupReport(3, 205), await EntityBackup.RestoreAsync(fresh.System, file));
 
-        // The original and the restored group continue identically, and a second restore does not roll anything back.
+        // Unlike with an archive, a second restore succeeds, but it does not roll anything back.
         await Task.WhenAll(old.ApplyAsync(Append("gone", 5, 1)), fresh.ApplyAsync(Append("gone", 5, 1)));
         await EntityBackup.RestoreAsync(fresh.System, file);
+        await AssertSameEntitiesAsync(old, fresh);
+    }
+
+    private static async Task WriteEntitiesAsync(SingleEntityServer server)
+    {
+        await server.ApplyAsync(new ImportEvents("imported", 0, [], 9));
+        await server.ApplyAsync(Append("a", 0, 100));
+        await server.ApplyAsync(Append("a", 100, 100));
+        await server.ApplyAsync(Append("gone", 0, 5));
+        await server.ApplyAsync(new DeleteEvents("gone", 5));
+    }
+
+    private static async Task AssertSameEntitiesAsync(SingleEntityServer old, SingleEntityServer fresh)
+    {
         Assert.True(EntityModel.AreEqual(await old.EventsAsync(), await fresh.EventsAsync()));
         Assert.Equal((9, 6), (await fresh.HighestAsync("imported"), await fresh.HighestAsync("gone")));
+    }
+
+    private static async Task AssertBackupRefusedAsync(SingleEntityServer server, string expectedMessage)
+    {
+        var options = new BackupOptions { RetryTimeout = TimeSpan.Zero };
+
+        var refusal = await Assert.ThrowsAsync<BackupException>(
+            () => server.System.Runtime.Backups.WriteAsync(server.Directory["backup.raftbackup"], options));
+
+        Assert.Contains(expectedMessage, refusal.Message, StringComparison.Ordinal);
+        Assert.Empty(Directory.GetFiles(server.Directory.Path, "*backup*"));
     }
 }

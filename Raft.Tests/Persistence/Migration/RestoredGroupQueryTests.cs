@@ -4,7 +4,6 @@ using Akka.Persistence.Query;
 using Akka.Streams;
 using Akka.Streams.Dsl;
 using Raft.Persistence.Client;
-using Raft.Persistence.Migration;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Persistence.Plugin;
 
@@ -29,7 +28,7 @@ public sealed class RestoredGroupQueryTests
         var queries = application.Queries;
         var entity = await application.StartAsync("order");
         await entity.WriteAsync(Events(1));
-        var files = await BackUpAsync(group, partitions, backups);
+        await group[0].Runtime.Backups.WriteAsync(backups["backup.raftbackup"]);
         await entity.WriteAsync(Events(9));
         ISinkQueue<object>[] waiting =
         [
@@ -45,7 +44,7 @@ public sealed class RestoredGroupQueryTests
         await group[0].DisposeAsync();
         group.Wipe(0);
         group.Start(0);
-        await EntityBackup.RestoreAsync(group[0], files);
+        await group[0].RestoreAsync(backups["backup.raftbackup"]);
 
         await Assert.AllAsync(waiting, stream => ExpectFailureAsync(stream, 0));
         await using var restarted = new Application(group[0]);
@@ -98,17 +97,6 @@ public sealed class RestoredGroupQueryTests
     }
 
     private static object[] Events(int count) => [.. Enumerable.Repeat<object>(new Tagged("event", ["tag"]), count)];
-
-    private static async Task<string[]> BackUpAsync(EntityGroup group, int partitions, TemporaryDirectory backups)
-    {
-        var names = partitions == 0 ? ["entities"] : Enumerable.Range(1, partitions).Select(id => $"entities-{partitions}.p{id}");
-        foreach (var name in names)
-        {
-            await EntityBackup.WriteAsync(group[0], group.StateDirectoryOf(0, name), backups[name]);
-        }
-
-        return [.. names.Select(name => backups[name])];
-    }
 
     private static async Task ExpectFailureAsync(ISinkQueue<object> stream, int buffered)
     {

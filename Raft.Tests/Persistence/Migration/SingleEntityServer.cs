@@ -11,13 +11,17 @@ namespace Raft.Tests.Persistence.Migration;
 /// </summary>
 internal sealed class SingleEntityServer : IAsyncDisposable
 {
-    public SingleEntityServer() => System = Start(Directory.Path, $"127.0.0.1:{HostGroup.FreePorts(1)[0]}");
+    private readonly string _address = $"127.0.0.1:{HostGroup.FreePorts(1)[0]}";
+
+    public SingleEntityServer() => System = Start(Directory.Path, _address);
 
     public TemporaryDirectory Directory { get; } = new();
 
     public string StateDirectory => Directory["entities", "one", "state"];
 
-    public EntityProcess System { get; }
+    public string DatabaseFile => Path.Combine(StateDirectory, "entities.db");
+
+    public EntityProcess System { get; private set; }
 
     public static EntityProcess Start(string directory, string address) => EntityProcess.Start($$"""
         akka { loglevel = OFF, stdout-loglevel = OFF }
@@ -36,6 +40,15 @@ internal sealed class SingleEntityServer : IAsyncDisposable
 
     public async Task<StoredEvent[]> EventsAsync() =>
         [.. (await System.Groups.All[0].ReadAsync<EventPage>(new ReadEvents(null, 0, long.MaxValue, 1 << 20))).Events];
+
+    /// <summary>Stops the server, runs an action on its files, starts it again, and waits until it is the leader.</summary>
+    public async Task RestartAsync(Action whileStopped)
+    {
+        await System.DisposeAsync();
+        whileStopped();
+        System = Start(Directory.Path, _address);
+        await System.Client.RequestAsync<LeaderVerified>(new VerifyLeader(), EntityGroup.WaitTimeout);
+    }
 
     public async ValueTask DisposeAsync()
     {

@@ -4,6 +4,7 @@ using Akka.Configuration;
 using Akka.Persistence.Query;
 using Raft.Actors.Client;
 using Raft.Actors.Settings;
+using Raft.Backups;
 using Raft.Partitions.Model;
 using Raft.Persistence.Client;
 using Raft.Persistence.Messages;
@@ -12,6 +13,7 @@ using Raft.Persistence.Query;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Persistence.Migration;
 using Raft.Tests.Persistence.Plugin;
+using Raft.Tests.Persistence.Store;
 
 namespace Raft.Tests.Persistence.Partitions;
 
@@ -193,13 +195,44 @@ public sealed class PartitionedEntitiesTests(ThreePartitions partitions) : IClas
     }
 
     [Fact]
-    public async Task Restore_requires_one_backup_per_partition_and_preserves_offsets()
+    public async Task Restore_requires_the_same_number_of_empty_partitions_and_preserves_offsets()
+    {
+        var ids = await WriteAsync(_application, "archived");
+        using var directory = new TemporaryDirectory();
+        var file = directory["backup.raftbackup"];
+        var written = await _group[0].Runtime.Backups.WriteAsync(file);
+        await using var unpartitioned = new SingleEntityServer();
+        await using var used = await StartAsync(partitions: 3);
+        await (await used.Application.StartAsync("apples")).WriteAsync("in partition 3");
+        await using var group = await StartAsync(partitions: 3);
+
+        // The number of partitions is part of the group's name.
+        await AssertRestoreRefusedAsync(unpartitioned.System, "'entities-3': the cluster has only the groups entities.");
+        await AssertRestoreRefusedAsync(used[0], "not of this backup");
+        await WriteAsync(used.Application, "goes-on");
+        var restored = await group[0].RestoreAsync(file);
+
+        var parts = Assert.Single(written.Groups).Parts.ToArray();
+        Assert.Equal(_group[0].Groups.All.Select(static one => one.Slots?.First), parts.Select(static part => part.Slot));
+        Assert.Equal(parts, Assert.Single(restored.Groups).Parts.ToArray());
+        Assert.Equal(await _application.RecoverAsync(ids[0]), await group.Application.RecoverAsync(ids[0]));
+        Assert.Equal(await EventsAsync(_application, "archived"), await EventsAsync(group.Application, "archived"));
+
+        async Task AssertRestoreRefusedAsync(EntityProcess target, string expectedMessage) => Assert.Contains(
+            expectedMessage, (await Assert.ThrowsAsync<BackupException>(() => target.RestoreAsync(file))).Message);
+    }
+
+    [Fact]
+    public async Task Restore_of_SQLite_backups_requires_one_per_partition_and_preserves_offsets()
     {
         var ids = await WriteAsync(_application, "kept");
         using var directory = new TemporaryDirectory();
-        string[] files = [directory["3.db"], directory["1.db"], directory["2.db"]];
-        var written = await Task.WhenAll(Enumerable.Range(1, 3).Select(id =>
-            EntityBackup.WriteAsync(_group[0], _group.StateDirectoryOf(0, $"entities-3.p{id}"), directory[$"{id}.db"])));
+        string[] files =
+        [
+            await BackUpAsync(_group, 3, "3.db"), await BackUpAsync(_group, 1, "1.db"), await BackUpAsync(_group, 2, "2.db"),
+        ];
+        var written = (await _group[0].Groups.ReadStatisticsAsync(CancellationToken.None)).Select(
+            static (one, index) => new BackupReport(one.Entities, one.LastPosition) { Partition = index + 1 });
         await using var group = await StartAsync(partitions: 3);
         await using var unpartitioned = new SingleEntityServer();
 
@@ -209,26 +242,28 @@ public sealed class PartitionedEntitiesTests(ThreePartitions partitions) : IClas
         await AssertRestoreRefusedAsync(unpartitioned.System, files[..1], "contains a partition with 341 of the 1,024 slots");
         await using var used = await StartAsync(partitions: 3);
         await (await used.Application.StartAsync("apples")).WriteAsync("in partition 3");
-        await EntityBackup.WriteAsync(used[0], used.StateDirectoryOf(0, "entities-3.p2"), directory["other.db"]);
-        await AssertRestoreRefusedAsync(group[0], [.. files[..2], directory["other.db"]], "is from a different deployment");
+        var other = await BackUpAsync(used, 2, "other.db");
+        await AssertRestoreRefusedAsync(group[0], [.. files[..2], other], "is from a different deployment");
         await AssertRestoreRefusedAsync(used[0], files, "not of this backup");
         await WriteAsync(used.Application, "goes-on");
         Assert.Equal(written, await EntityBackup.RestoreAsync(group[0], files));
 
-        Assert.Equal([1, 2, 3], written.Select(static report => report.Partition));
         Assert.Equal(await _application.RecoverAsync(ids[0]), await group.Application.RecoverAsync(ids[0]));
-        Assert.Equal(await EventsAsync(_application), await EventsAsync(group.Application));
+        Assert.Equal(await EventsAsync(_application, "kept"), await EventsAsync(group.Application, "kept"));
+
+        async Task<string> BackUpAsync(EntityGroup source, int partition, string name)
+        {
+            await source[0].CommitAsync();
+            var state = source.StateDirectoryOf(0, $"entities-3.p{partition}");
+            StateFiles.WriteSqliteBackup(Path.Combine(state, "entities.db"), directory[name]);
+            return directory[name];
+        }
 
         static async Task AssertRestoreRefusedAsync(EntityProcess target, string[] backupFiles, string expectedMessage) =>
             Assert.Contains(
                 expectedMessage,
                 (await Assert.ThrowsAsync<RaftPersistenceException>(() => EntityBackup.RestoreAsync(target, backupFiles)))
                     .Message);
-
-        static async Task<IEnumerable<string>> EventsAsync(Application application) =>
-            (await Task.WhenAll(application.Queries.ByPartition().Select(
-                one => application.ToListAsync(one.CurrentEventsByTag("kept", Offset.NoOffset())))))
-            .SelectMany(static events => events).Select(static one => $"{one}");
     }
 
     [Fact]
@@ -276,6 +311,11 @@ public sealed class PartitionedEntitiesTests(ThreePartitions partitions) : IClas
         ConfigurationFactory.ParseString($"test.partitions = {count}").WithFallback(config);
 
     private static string NameOf(EventEnvelope envelope) => $"{envelope.PersistenceId} {envelope.SequenceNr}";
+
+    private static async Task<IEnumerable<string>> EventsAsync(Application application, string tag) =>
+        (await Task.WhenAll(application.Queries.ByPartition().Select(
+            one => application.ToListAsync(one.CurrentEventsByTag(tag, Offset.NoOffset())))))
+        .SelectMany(static events => events).Select(static one => $"{one}");
 
     private static async Task<EntityGroup> StartAsync(int partitions)
     {

@@ -1,9 +1,11 @@
 using Akka.Configuration;
 using Raft.Actors.Client;
+using Raft.Backups;
 using Raft.Hosting;
 using Raft.Partitions;
 using Raft.Persistence;
 using Raft.Persistence.Client;
+using Raft.Persistence.Messages;
 
 namespace Raft.Tests.Persistence.Plugin;
 
@@ -28,6 +30,19 @@ public sealed class EntityProcess(RaftRuntime runtime) : IAsyncDisposable
 
     public static EntityProcess Start(Config config) =>
         new(RaftRuntime.Start(raft => raft.AddHocon(config).AddPersistence(partitions: config.GetInt("test.partitions"))));
+
+    /// <summary>Restores a backup archive from a file.</summary>
+    public async Task<BackupManifest> RestoreAsync(string file)
+    {
+        await using var archive = File.OpenRead(file);
+        return await runtime.Backups.RestoreAsync(archive);
+    }
+
+    /// <summary>
+    /// Forces a group's only server to commit its state, as every query that runs on a background thread does.
+    /// </summary>
+    public Task CommitAsync() =>
+        Task.WhenAll(Groups.All.Select(static group => group.ReadAsync<EntityPage>(new ReadEntities(0, 1024))));
 
     public ValueTask DisposeAsync() => runtime.DisposeAsync();
 

@@ -1,6 +1,5 @@
 using Raft.Actors.StateMachine;
 using Raft.Persistence.Messages;
-using Raft.Persistence.Migration;
 using Raft.Persistence.Store.Sqlite;
 using Raft.Persistence.Store.Sqlite.Checksums;
 using static Raft.Tests.Persistence.Store.Replica;
@@ -57,9 +56,9 @@ public sealed class EntityChecksumTests
                     replica.Blocks();
                     break;
                 case "backup":
-                    using (var source = new Database(replica.File, isReadOnly: true))
+                    using (var view = ((IBackupSource)replica.Log).TakeBackup(new byte[1], replica.Applied, default))
                     {
-                        BackupFile.Write(source, replica.Directory["backup.db"]);
+                        _ = view.Blocks().Sum(static block => block.Length);
                     }
 
                     break;
@@ -70,7 +69,6 @@ public sealed class EntityChecksumTests
         });
 
         Assert.Contains("fails its checksum", damage.Message, StringComparison.Ordinal);
-        Assert.Empty(Directory.GetFiles(replica.Directory.Path, "backup*"));
     }
 
     [Fact]

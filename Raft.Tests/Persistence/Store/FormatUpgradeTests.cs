@@ -120,23 +120,23 @@ public sealed class FormatUpgradeTests : IDisposable
     }
 
     [Fact]
-    public void Backup_of_a_format_1_state_is_restorable_and_has_checksums()
+    public void Format_1_backup_is_restorable_unless_its_structure_is_damaged()
     {
         _source.Apply(Append("an entity", 0, 5));
         WriteOld();
-        using (var source = new Database(_old[Schema.FileName], isReadOnly: true))
+        var file = _old["backup.db"];
+        StateFiles.RunPlain(_old[Schema.FileName], $"VACUUM INTO '{file}'");
+
+        using (var backup = new BackupFile(file))
         {
-            BackupFile.Write(source, _old["backup.db"]);
+            Assert.Equal(5, backup.Commands().Sum(static command => command.Events.Length));
         }
 
-        using (var backup = new BackupFile(_old["backup.db"]))
-        {
-            Assert.Equal(5, backup.Commands(1000).Sum(static command => command.Events.Length));
-        }
-
-        StateFiles.Flip(_old["backup.db"], "CREATE TABLE state"u8);
-        var damage = Assert.Throws<InvalidDataException>(() => new BackupFile(_old["backup.db"]));
-        Assert.Contains("fails its checksum", damage.Message, StringComparison.Ordinal);
+        var bytes = File.ReadAllBytes(file);
+        bytes.AsSpan(^Schema.PageBytes..).Clear();
+        File.WriteAllBytes(file, bytes);
+        var damage = Assert.Throws<InvalidDataException>(() => new BackupFile(file));
+        Assert.Contains("is damaged", damage.Message, StringComparison.Ordinal);
     }
 
     public void Dispose()

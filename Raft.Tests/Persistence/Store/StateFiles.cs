@@ -80,6 +80,16 @@ internal static class StateFiles
             """);
     }
 
+    /// <summary>
+    /// Copies a database as of its last commit with <c>VACUUM INTO</c>, as the backups of release 0.1.0 were written. Unlike
+    /// those, the copy has page checksums.
+    /// </summary>
+    public static void WriteSqliteBackup(string database, string file)
+    {
+        using var source = new Database(database, isReadOnly: true);
+        source["VACUUM INTO ?"].With(file).Run();
+    }
+
     private static FileStream OpenShared(string path) =>
         new(path, FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite | FileShare.Delete);
 }

@@ -1,6 +1,5 @@
 using System.Security.Cryptography;
 using Raft.Actors.StateMachine;
-using Raft.Actors.Storage.Files;
 using Raft.Partitions.Model;
 using Raft.Partitions.State;
 using Raft.Persistence.Backups;
@@ -10,14 +9,13 @@ using Raft.Persistence.Store.Sqlite;
 
 namespace Raft.Persistence.Migration;
 
-/// <summary>A backup: a copy of a server's database at one commit, in a separate SQLite file.</summary>
+/// <summary>Reads a backup of release 0.1.0: a copy of a server's database at one commit, in a SQLite file.</summary>
 internal sealed class BackupFile : IDisposable
 {
     private readonly SqliteRows _rows;
 
     /// <summary>
-    /// Opens a backup and verifies all its pages. A backup from release 0.1.0 has no checksums, so only its structure is
-    /// checked.
+    /// Opens a backup and verifies it. Release 0.1.0 wrote no checksums, so only the structure of its files is checked.
     /// </summary>
     public BackupFile(string path)
     {
@@ -51,7 +49,7 @@ internal sealed class BackupFile : IDisposable
         {
             // Use another exception type, because the damage is in a backup and not in a server's state.
             _rows.Dispose();
-            throw new InvalidDataException($"{damage.Message} Take another backup.", damage);
+            throw new InvalidDataException($"{damage.Message} Use another copy or another backup.", damage);
         }
         catch
         {
@@ -66,34 +64,6 @@ internal sealed class BackupFile : IDisposable
     public FixedPartition? Partition { get; }
 
     public Totals Totals => _rows.Totals;
-
-    /// <summary>
-    /// Copies a database as of its last commit, verifying pages as they are read. The copy has checksums, and is renamed to
-    /// its final path only after an fsync.
-    /// </summary>
-    public static Totals Write(Database source, string path)
-    {
-        // Use a unique temporary name, so that concurrent backups cannot publish each other's partial files.
-        var partial = $"{path}.{Path.GetRandomFileName()}.partial";
-        try
-        {
-            source["VACUUM INTO ?"].With(partial).Run();
-            using (var file = File.OpenHandle(partial, FileMode.Open, FileAccess.ReadWrite))
-            {
-                DurableFile.Sync(file, partial);
-            }
-
-            File.Move(partial, path, overwrite: false);
-        }
-        finally
-        {
-            File.Delete(partial);
-        }
-
-        DurableDirectory.Sync(Path.GetDirectoryName(path)!);
-        using var copy = new Database(path, isReadOnly: true);
-        return StateRow.Read(copy).Totals;
-    }
 
     /// <summary>Returns the commands that restore the backup.</summary>
     public IEnumerable<RestoreItems> Commands(int maxBytes = BackupItems.CommandBytes) =>

@@ -32,7 +32,7 @@ internal sealed class Database : IDisposable
             }
         }
 
-        // Without extended result codes, VACUUM reports a failed checksum as a plain I/O error, even through
+        // Without extended result codes, some statements report a failed checksum as a plain I/O error, even through
         // sqlite3_extended_errcode.
         Check(raw.sqlite3_extended_result_codes(_handle, 1));
         SetBusyTimeout(TimeSpan.FromMinutes(1));
@@ -95,10 +95,6 @@ internal sealed class Database : IDisposable
     }
 
     public void SetBusyTimeout(TimeSpan timeout) => Check(raw.sqlite3_busy_timeout(_handle, (int)timeout.TotalMilliseconds));
-
-    /// <summary>Interrupts long-running statements when the token is cancelled.</summary>
-    public void InterruptOn(CancellationToken cancellationToken) =>
-        raw.sqlite3_progress_handler(_handle, 10_000, _ => cancellationToken.IsCancellationRequested ? 1 : 0, null);
 
     /// <summary>Executes one-off SQL without caching a prepared statement.</summary>
     public void Execute(string sql) => Check(raw.sqlite3_exec(_handle, sql));

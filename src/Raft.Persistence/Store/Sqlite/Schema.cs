@@ -79,7 +79,9 @@ internal static class Schema
 
         if (Check(database) != Format)
         {
-            throw new InvalidDataException($"{database.Path} is a backup, not a server's state. Use EntityBackup.RestoreAsync.");
+            throw new InvalidDataException(
+                $"{database.Path} is a backup in the format of release 0.1.0, not a server's state. Restore it into a new "
+                    + "group with EntityBackup.RestoreAsync.");
         }
 
         using var mode = database["PRAGMA journal_mode = WAL"];
