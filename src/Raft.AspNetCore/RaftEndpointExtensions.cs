@@ -1,10 +1,8 @@
-using Akka.Actor;
 using Microsoft.AspNetCore.Authorization;
 using Microsoft.AspNetCore.Http.Features;
 using Raft.AspNetCore.Dashboard;
 using Raft.AspNetCore.Endpoints;
 using Raft.AspNetCore.Requests;
-using Raft.Hosting;
 
 namespace Raft.AspNetCore;
 

@@ -93,7 +93,11 @@ internal sealed class ArchiveReader(Stream input)
             throw new BackupException(ArchiveFormat.Read<string>(Payload));
         }
 
-        await (OnRecord?.Invoke(this) ?? ValueTask.CompletedTask).ConfigureAwait(false);
+        if (OnRecord is not null)
+        {
+            await OnRecord(this).ConfigureAwait(false);
+        }
+
         return kind;
     }
 

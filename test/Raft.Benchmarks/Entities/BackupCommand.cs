@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Raft.Actors.Storage.Files;
 using Raft.Benchmarks.Load;
 using Raft.Benchmarks.Processes;
 
@@ -76,7 +77,8 @@ internal static class BackupCommand
         var clock = Stopwatch.StartNew();
         using FileStream source = File.OpenRead(file), target = File.Create($"{file}-copy", 1 << 20, FileOptions.DeleteOnClose);
         source.CopyTo(target, 1 << 20);
-        target.Flush(flushToDisk: true);
+        target.Flush();
+        DurableFile.Sync(target.SafeFileHandle, target.Name);
         return clock.Elapsed;
     }
 }
