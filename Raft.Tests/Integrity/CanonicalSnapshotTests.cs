@@ -45,7 +45,7 @@ public sealed class CanonicalSnapshotTests
 
     [Fact]
     public void Partition_map_hashes_equally_after_replay_and_restore() => Compare(
-        "partition-map/1 json/1/564ca87c72ac4226 6e6291afcd4a9b1b",
+        "partition-map/1 json/1/7b167aa54381157a 3dc3a678b4d9c5c9",
         static () => new MapMachine(),
         static (random, index) => BytesOf(PartitionJson.Write<MapCommand>(random.Next(7) switch
         {

@@ -1,6 +1,7 @@
 using Raft.Partitions.Messages;
 using Raft.Partitions.Model;
 using Raft.Partitions.Planning;
+using Raft.Partitions.State;
 
 namespace Raft.Tests.Partitions;
 
@@ -61,6 +62,33 @@ public sealed class RebuildPlanTests
 
         Assert.Equal([1, 104, 105, 3], command.Owners.Chunk(256).Select(static range => Assert.Single(range.Distinct())));
         Assert.Equal([104, 105], command.Partitions.Where(static one => one.IsReset).Select(static one => one.Id));
+    }
+
+    [Fact]
+    public void Replicas_from_before_a_recovery_are_deleted_instead_of_adopted()
+    {
+        (string Id, long Term)[] found = [("survivor", (1 << 20) + 7), ("old", 9), ("older", 8), ("joining", 0)];
+        var empty = new PartitionMap
+        {
+            Owners = [1],
+            Servers = [.. found.Select(static one =>
+                new PartitionServer(one.Id, "address") { Found = new("map", [4]) { Terms = [one.Term] } })],
+        };
+
+        var map = MapRules.Apply(empty, new AdoptReplicas(), MapRules.CancellationVersion).Map!;
+
+        Assert.Equal(["survivor", "joining"], map.Find(4)!.Replicas.ToArray());
+        Assert.Equal(["old", "older"], map.Servers.Where(static one => one.Discards is [4]).Select(static one => one.Id));
+    }
+
+    [Fact]
+    public void Recovery_is_fenced_above_the_moves_that_a_rolled_back_map_has_forgotten()
+    {
+        var rolledBack = Map with { Owners = [1], Partitions = [Map.Partitions[0] with { IsBootstrapped = true }] };
+
+        var map = MapRules.Apply(rolledBack, new RecoverPartition(1, 0, "a"), MapRules.CancellationVersion, timestamp: 9000).Map!;
+
+        Assert.Equal(9000, OpenPartition.Of(map, map.Find(1)!).Fence);
     }
 
     private static Ownership Claim(int first, int end, long concluded = 0) =>

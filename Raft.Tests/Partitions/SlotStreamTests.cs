@@ -50,6 +50,17 @@ public sealed class SlotStreamTests : IDisposable
     }
 
     [Fact]
+    public void Recovered_target_keeps_a_complete_copy_whose_conclusion_it_lacks()
+    {
+        Freeze(5);
+        CopyUpTo(long.MaxValue);
+
+        Assert.True(Step(_target, new OpenPartition([1, 2]) { Fence = 1000 }).IsDone);
+
+        Assert.Equal(5, SetBlocks(_target, 0));
+    }
+
+    [Fact]
     public void Snapshot_from_the_middle_of_a_copy_outlives_the_move_and_lets_a_replica_continue()
     {
         Freeze(50);

@@ -207,7 +207,7 @@ public sealed class PartitionedEntitiesTests(ThreePartitions partitions) : IClas
         await using var group = await StartAsync(partitions: 3);
 
         // The number of partitions is part of the group's name.
-        await AssertRestoreRefusedAsync(unpartitioned.System, "'entities-3': the cluster has only the groups entities.");
+        await AssertRestoreRefusedAsync(unpartitioned.System, "'entities-3': the cluster has only the groups entities");
         await AssertRestoreRefusedAsync(used[0], "not of this backup");
         await WriteAsync(used.Application, "goes-on");
         var restored = await group[0].RestoreAsync(file);

@@ -11,12 +11,13 @@ internal sealed class ArchiveWriter
     private const int BufferBytes = 256 * 1024;
 
     // One fsync of a whole archive would stall the journals on the same disk for seconds.
-    private const long BytesPerSync = 4 * 1024 * 1024;
+    private const long BytesPerSync = 8 * 1024 * 1024;
 
     private readonly ArrayBufferWriter<byte> _buffer = new(2 * BufferBytes);
     private readonly Stream _output;
     private uint _checksum;
     private long _synced;
+    private Task _syncing = Task.CompletedTask;
 
     public ArchiveWriter(Stream output)
     {
@@ -54,6 +55,7 @@ internal sealed class ArchiveWriter
             {
                 var writer = new ArchiveWriter(file) { Sync = () => DurableFile.Sync(file.SafeFileHandle, partial) };
                 result = await write(writer).ConfigureAwait(false);
+                await writer._syncing.ConfigureAwait(false);
                 writer.Sync();
             }
 
@@ -83,10 +85,10 @@ internal sealed class ArchiveWriter
         await _output.FlushAsync(cancellationToken).ConfigureAwait(false);
         Bytes += _buffer.WrittenCount;
         _buffer.ResetWrittenCount();
-        if (Bytes - _synced >= BytesPerSync)
+        if (Sync is not null && Bytes - _synced >= BytesPerSync)
         {
-            _synced = Bytes;
-            Sync?.Invoke();
+            await _syncing.ConfigureAwait(false);
+            (_synced, _syncing) = (Bytes, Task.Run(Sync, CancellationToken.None));
         }
     }
 

@@ -199,8 +199,8 @@ public sealed class BackupClient
             await RunStepAsync(group, Outcome.NotDone, async () =>
             {
                 var target = _groups.FirstOrDefault(candidate => candidate.Name == group.Name) ?? throw new BackupException(
-                    $"the cluster has only the groups {string.Join(", ", _groups.Select(static one => one.Name))}. Add it with the "
-                    + "same kind and, for entities, the same number of partitions, or name the groups to restore");
+                    $"the cluster has only the groups {string.Join(", ", _groups.Select(static one => one.Name))}. Add it, for "
+                    + "entities with the same number of partitions, or name the groups to restore");
                 plans.Add((group, target.Kind == group.Kind && !group.Parts.IsEmpty
                     ? await target.PlanRestoreAsync(group.Parts, run).ConfigureAwait(false)
                     : throw new BackupException($"its kind is {group.Kind} in the backup, but {target.Kind} in the cluster")));

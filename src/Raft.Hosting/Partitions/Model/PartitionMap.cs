@@ -175,7 +175,11 @@ public sealed record PartitionServer(string Id, string Address)
 /// <summary>The replicas on a server's disk that belong to a lost partition map.</summary>
 /// <param name="Map">The identity of the lost map.</param>
 /// <param name="Partitions">The IDs of the partitions, in ascending order.</param>
-public sealed record FoundReplicas(string Map, ImmutableArray<int> Partitions);
+public sealed record FoundReplicas(string Map, ImmutableArray<int> Partitions)
+{
+    /// <summary>The Raft term of each replica, in the same order; 0 for one that has never joined its group.</summary>
+    public ImmutableArray<long> Terms { get; init; } = [];
+}
 
 /// <summary>The roles that a server may have in a partitioned group.</summary>
 public enum ServerUse

@@ -33,6 +33,9 @@ internal sealed class RebuildPlan
     {
         ([], 0) => null,
         ([], var unclaimed) => $"no server has a replica with {unclaimed} of the slots",
+        (var silent, 0) when silent.Max() > _owners.Min() =>
+            $"these partitions do not respond: {string.Join(", ", silent)}. Others hold all slots, but those may be the outdated "
+            + "remains of a reset",
         var (silent, unclaimed) =>
             $"these partitions do not respond: {string.Join(", ", silent)}; the others hold all but {unclaimed} of the slots",
     };

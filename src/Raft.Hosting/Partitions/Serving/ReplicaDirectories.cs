@@ -17,6 +17,9 @@ internal sealed class ReplicaDirectories(RaftSettings server, RaftStorageSetting
 
     private readonly string _root = Path.GetFullPath(storage.Directory);
 
+    // Orphans are listed every second, but do not run, so their journals are read only once.
+    private readonly Dictionary<int, long> _orphanTerms = [];
+
     /// <summary>
     /// Marks the group's directory as holding a partition map. Call this before the map's Raft node starts: if the directory
     /// held an ordinary group's log, the node would ignore those commands and then compact them away.
@@ -57,7 +60,7 @@ internal sealed class ReplicaDirectories(RaftSettings server, RaftStorageSetting
         return owners switch
         {
             [] => null,
-            [var owner] => new FoundReplicas(owner.Key, [.. owner.Order()]),
+            [var owner] => new FoundReplicas(owner.Key, [.. owner.Order()]) { Terms = [.. owner.Order().Select(TermOfOrphan)] },
             _ => throw new InvalidOperationException(
                 $"{_root} has replicas of several maps ({string.Join(", ", owners.Select(static owner => owner.Key))}); move "
                     + "those away that you do not need"),
@@ -127,6 +130,18 @@ internal sealed class ReplicaDirectories(RaftSettings server, RaftStorageSetting
             File.OpenHandle(marker, FileMode.CreateNew, FileAccess.Write).Dispose();
             DurableDirectory.Sync(directory);
         }
+    }
+
+    private long TermOfOrphan(int partition)
+    {
+        if (!_orphanTerms.TryGetValue(partition, out var term))
+        {
+            using var replica = StoppedServer.Open(
+                storage with { Journal = JournalKind.Segments }, server.ServerId, Partition.GroupOf(server.Group, partition));
+            _orphanTerms[partition] = term = replica.Read().Term;
+        }
+
+        return term;
     }
 
     private IEnumerable<int> ListPartitions()

@@ -1,3 +1,4 @@
+using Raft.Actors.Elections;
 using Raft.Partitions.Messages;
 using Raft.Partitions.Model;
 
@@ -60,8 +61,18 @@ internal static partial class MapRules
 
         // Move IDs are generations, and must exceed those that the partitions have seen. Milliseconds pass faster.
         var generation = Math.Max(map.Generation, timestamp);
-        var partitions = found
-            .SelectMany(static server => server.Found!.Partitions.Distinct(), static (server, id) => (Server: server.Id, Id: id))
+        var replicas = found
+            .SelectMany(static server => server.Found!.Partitions.Select(
+                (id, position) => (Server: server.Id, Id: id, Term: server.Found.Terms.ElementAtOrDefault(position))))
+            .DistinctBy(static replica => (replica.Server, replica.Id))
+            .ToList();
+
+        // Replicas from before a partition's forced recovery could form its old majority again. Only the lost map knew that they
+        // are to be deleted.
+        var newestTerms = replicas.GroupBy(static replica => replica.Id, static replica => replica.Term)
+            .ToDictionary(static terms => terms.Key, Enumerable.Max);
+        var superseded = replicas.FindAll(one => one.Term > 0 && TermLimits.IsRecoveryBetween(one.Term, newestTerms[one.Id]));
+        var partitions = replicas.Except(superseded)
             .GroupBy(static replica => replica.Id, static replica => replica.Server)
             .OrderBy(static group => group.Key)
             .Select(group => new Partition(group.Key)
@@ -77,7 +88,15 @@ internal static partial class MapRules
             Identity = identity,
             Generation = generation,
             LastId = partitions[^1].Id + IdsSkippedByRebuild,
-            Servers = [.. map.Servers.Select(static server => server with { Found = null })],
+            Servers =
+            [
+                .. map.Servers.Select(server => server with
+                {
+                    Found = null,
+                    Discards = [.. superseded.Where(replica => replica.Server == server.Id).Select(static replica => replica.Id)],
+                    Ordered = generation,
+                }),
+            ],
             Partitions = partitions,
             Owners = [],
             Reshaping = null,

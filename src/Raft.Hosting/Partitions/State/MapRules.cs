@@ -25,7 +25,9 @@ internal static partial class MapRules
     /// </summary>
     public static MapResult Apply(PartitionMap before, MapCommand? command, int version, long timestamp = 0)
     {
-        var map = before with { Generation = before.Generation + 1 };
+        // A repair's generation must exceed every move ID that the partition has seen, even if the map was rolled back.
+        var isRepair = command is RecoverPartition or ResetPartition;
+        var map = before with { Generation = Math.Max(before.Generation + 1, isRepair ? timestamp : 0) };
         return command switch
         {
             InitializeMap { Partitions: > 0 and <= PartitionMap.MaxPartitions } begin when map.Partitions.IsEmpty =>

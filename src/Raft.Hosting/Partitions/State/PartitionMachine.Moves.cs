@@ -164,7 +164,11 @@ internal sealed partial class PartitionMachine
             var slots = new Slot?[Slots.Count];
             foreach (var number in open.Slots.Distinct())
             {
-                var slot = _slots[number] is { Machine: not null } filled ? filled : new Slot(_factory(), 0, 0);
+                // The log may have a slot's whole copy, but not the conclusion of its move. The source has dropped it by now.
+                var held = _slots[number]
+                    ?? (_incoming is { IsComplete: true } copy ? copy.GetSlots()[number] : null)
+                        ?.Shift(-command.Index, -command.LogTime);
+                var slot = held is { Machine: not null } ? held : new Slot(_factory(), 0, 0);
                 slots[number] = slot.SkipAhead(command.Index, command.Timestamp);
             }
 
