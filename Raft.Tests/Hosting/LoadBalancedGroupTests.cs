@@ -42,6 +42,22 @@ public sealed class LoadBalancedGroupTests(LoadBalancedGroupTests.Deployment dep
     }
 
     [Fact]
+    public async Task Backup_and_restore_work_through_the_proxy()
+    {
+        var client = new RaftClient(deployment[0].GetRequiredKeyedService<RaftClient>("collections").Actor, Timeout);
+        var days = new ReplicatedDictionary<string, string>(client, "days");
+        await days.SetAsync("holiday", "friday");
+        var backup = await RunAsync("counter", "backup", _directory["all"]);
+        await days.SetAsync("holiday", "never");
+
+        var restore = await RunAsync("counter", "restore", _directory["all"], "--group", "collections", "--yes");
+
+        Assert.Equal((0, string.Empty, 0, string.Empty), (backup.Code, backup.Error, restore.Code, restore.Error));
+        Assert.Contains("1024 slots", backup.Output, StringComparison.Ordinal);
+        Assert.Equal("friday", (await days.GetAsync("holiday"))!.Value);
+    }
+
+    [Fact]
     public async Task Diagnostic_bundle_through_a_proxy_fails_instead_of_mixing_data_of_several_servers()
     {
         var (code, _, error) = await RunAsync("collections", "bundle", _directory["bundle.zip"]);
@@ -261,6 +277,7 @@ public sealed class LoadBalancedGroupTests(LoadBalancedGroupTests.Deployment dep
             var server = _servers[Interlocked.Increment(ref _requests) % _servers.Length];
             var url = server.Urls.Single() + context.Request.Path + context.Request.QueryString;
             using var request = new HttpRequestMessage(new HttpMethod(context.Request.Method), url);
+            request.Content = HttpMethods.IsPost(request.Method.Method) ? new StreamContent(context.Request.Body) : null;
             using var response = await _http.SendAsync(request);
             context.Response.StatusCode = (int)response.StatusCode;
             context.Response.ContentType = response.Content.Headers.ContentType?.ToString();

@@ -36,7 +36,7 @@ internal sealed class ArchiveWriter
     {
         if (File.Exists(path))
         {
-            throw new IOException($"{path} already exists. A backup never overwrites a file; choose another name");
+            throw new IOException("the file already exists, and a backup never overwrites one; choose another name");
         }
 
         var partial = PartialPathOf(path, Path.GetRandomFileName());
