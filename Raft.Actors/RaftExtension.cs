@@ -11,6 +11,7 @@ using Raft.Actors.Remoting.FastPath;
 using Raft.Actors.Remoting.Identity;
 using Raft.Actors.Serialization;
 using Raft.Actors.Settings;
+using Raft.Actors.Snapshots;
 using Raft.Actors.StateMachine;
 using Raft.Actors.Storage;
 using Raft.Actors.Storage.Files;
@@ -66,6 +67,9 @@ public sealed class RaftExtension : IExtension
 
     /// <summary>The election rate limiter that all groups of this actor system share.</summary>
     internal ElectionRateLimiter Elections { get; } = new();
+
+    /// <summary>The limiter of early snapshots that all groups of this actor system share.</summary>
+    internal EarlySnapshotLimiter EarlySnapshots { get; } = new();
 
     /// <summary>
     /// Maps each group to the evidence that this server was removed from it without being notified; the value is null if
@@ -127,7 +131,9 @@ public sealed class RaftExtension : IExtension
             ArePeersAuthenticated = ArePeersAuthenticated(),
             HasGauges = true,
             AnnouncesBuild = true,
-            MeasureDisk = () => Disks.Measure(directory),
+            MeasureDisk = new DiskSampler(() => Disks.Measure(directory)).Read,
+            UsesDatabase = RaftStorage.UsesDatabase(_system.Settings.Config, settings.Group),
+            EarlySnapshots = EarlySnapshots,
             Files = new ReplicaFiles(Path.Combine(directory, settings.ServerId.Value)),
         };
         var cluster = settings.Discovery.Enabled ? ICluster.Require(_system, "raft.discovery.enabled", "on") : null;

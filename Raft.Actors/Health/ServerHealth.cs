@@ -20,6 +20,8 @@ internal sealed class ServerHealth(ActorSystem system, string group, HealthLimit
 
     private RaftExtension? Extension => system.HasExtension<RaftExtension>() ? RaftExtension.Get(system) : null;
 
+    private long ReserveBytes => Extension?.MetricsOf(group).Max(static server => server.Disk?.ReserveBytes) ?? 0;
+
     /// <summary>Runs a health check. Returns a description of the problem, or null if the server is healthy.</summary>
     public async Task<string?> FindProblemAsync(HealthCheckKind kind, TimeSpan timeout, CancellationToken cancellationToken)
     {
@@ -72,11 +74,12 @@ internal sealed class ServerHealth(ActorSystem system, string group, HealthLimit
             : null;
 
     /// <summary>
-    /// Returns the free and total bytes of the server's data disk, or null if the data is in an external database.
+    /// Returns the free and total bytes of the server's data disk, or null if all its data is in an external database.
     /// </summary>
     public (long Free, long Total)? GetDiskSpace()
     {
-        if (_storage.Value.Provider == StorageProvider.Postgres)
+        // With PostgreSQL, only a state on disk is local, and only such a state has a reserve.
+        if (_storage.Value.Provider == StorageProvider.Postgres && ReserveBytes == 0)
         {
             return null;
         }
@@ -109,7 +112,7 @@ internal sealed class ServerHealth(ActorSystem system, string group, HealthLimit
     private string? FindDiskProblem()
     {
         // Twice the reserve, so that a large reserve or snapshot cannot cause refusals without a warning.
-        var reserve = Extension?.MetricsOf(group).Max(static server => server.Disk?.ReserveBytes) ?? 0;
+        var reserve = ReserveBytes;
         return GetDiskSpace() is { } disk && disk.Free < Math.Max(limits.FreeBytes, 2 * reserve)
             ? $"the disk of {Path.GetFullPath(_storage.Value.Directory)} has only {disk.Free >> 20} MiB left"
                 + (reserve == 0 ? null

@@ -4,6 +4,7 @@ using Raft.Actors.Applying;
 using Raft.Actors.Integrity;
 using Raft.Actors.Serialization;
 using Raft.Actors.Settings;
+using Raft.Actors.Snapshots;
 using Raft.Actors.StateMachine;
 using Raft.Actors.Telemetry;
 
@@ -42,8 +43,18 @@ internal sealed record RaftEnvironment(
 
     /// <summary>
     /// Returns the free and total bytes of the server's disk, or null if they are unknown. Without it, there is no reserve.
+    /// It must not block.
     /// </summary>
     public Func<(long Free, long Total)?>? MeasureDisk { get; init; }
+
+    /// <summary>
+    /// Whether the snapshots or the journal are in a database. Compaction then frees nothing on the server's disk: PostgreSQL
+    /// is elsewhere, and SQLite keeps freed pages in its files. Only a state on disk has a reserve in that case.
+    /// </summary>
+    public bool UsesDatabase { get; init; }
+
+    /// <summary>The limiter of early snapshots shared by the process's groups; null if this group is not limited.</summary>
+    public EarlySnapshotLimiter? EarlySnapshots { get; init; }
 
     /// <summary>Stores the replica's persistent integrity flags, and preserves a state that a repair replaces.</summary>
     public IReplicaFiles Files { get; init; } =

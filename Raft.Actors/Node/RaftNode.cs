@@ -85,7 +85,8 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
         _restores = new RestoreRequests(state, outbox, _machine, _leadershipTransfer);
         _membership = new LocalMembership(state, outbox);
         _retainedSnapshots = new RetainedSnapshots(state, outbox);
-        _snapshots = new SnapshotCoordinator(state, outbox, _machine, _retainedSnapshots, _observations);
+        _snapshots = new SnapshotCoordinator(
+            state, outbox, _machine, _retainedSnapshots, _observations, environment.EarlySnapshots);
         _snapshotInstaller = new SnapshotInstaller(
             state, outbox, _machine, _faults, _retainedSnapshots, _snapshots, _membership, _observations);
         _snapshotLoader = new SnapshotLoader(state, outbox, _retainedSnapshots, _machine);
@@ -93,7 +94,7 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
         _exports = new SnapshotExporter(state, outbox, _retainedSnapshots, _machine);
         _snapshotCleaner = new SnapshotCleaner(state, outbox, _retainedSnapshots, _snapshots, _exports);
         _storageRepair = new StorageRepair(state, outbox, _machine, _retainedSnapshots, _snapshots, _compaction);
-        _disk = new DiskMonitor(state, outbox, _machine, _snapshots);
+        _disk = new DiskMonitor(state, outbox, _machine, _snapshots, environment.UsesDatabase);
         _bootstrapper = new GroupBootstrapper(state, outbox);
         _forwarder = new RequestForwarder(state, outbox);
         var serving = new ServingStatus(state, _bootstrapper, _machine);

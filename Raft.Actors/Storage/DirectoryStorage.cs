@@ -44,6 +44,9 @@ internal sealed class DirectoryStorage : GroupStorage
     public override string Location => _journal.Location;
 
     /// <inheritdoc />
+    public override bool UsesDatabase => _kind == JournalKind.Sql || _snapshots is not ChunkFiles;
+
+    /// <inheritdoc />
     public override void AcceptCopy() => new DataOrigin(_directory, JournalDirectory.DatabaseFileName).Record();
 
     public static DirectoryStorage Open(RaftStorageSettings settings, Databases databases, string group, ServerId server) =>

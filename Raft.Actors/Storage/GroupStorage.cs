@@ -9,8 +9,14 @@ internal abstract class GroupStorage(string group, ServerId server) : IDisposabl
     /// <summary>The configuration key of <see cref="StateRoot"/>, next to the group's plugin sections.</summary>
     public const string StateRootKey = "state-root";
 
+    /// <summary>The configuration key of <see cref="UsesDatabase"/>, next to the group's plugin sections.</summary>
+    public const string UsesDatabaseKey = "uses-database";
+
     /// <summary>The root directory for a durable state machine's data, regardless of where the journal is stored.</summary>
     public string StateRoot { get; set; } = string.Empty;
+
+    /// <summary>Whether the journal or the snapshots are in SQLite or PostgreSQL.</summary>
+    public virtual bool UsesDatabase => true;
 
     public string Group => group;
 
@@ -34,6 +40,7 @@ internal abstract class GroupStorage(string group, ServerId server) : IDisposabl
         var (journal, snapshots) = (RaftStorage.JournalPlugin(group), RaftStorage.SnapshotPlugin(group));
         return $$"""
             {{RaftStorage.PluginId(group, StateRootKey)}} = {{HoconText.Quote(StateRoot)}}
+            {{RaftStorage.PluginId(group, UsesDatabaseKey)}} = {{(UsesDatabase ? "on" : "off")}}
             {{journal}} {
             {{SetUpJournal(journal, sharesThreads)}}
             }

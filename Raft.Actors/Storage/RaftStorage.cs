@@ -250,6 +250,10 @@ public sealed class RaftStorage : IDisposable
     internal static string CreateStateDirectory(Config system, string group, ServerId server) =>
         DurableDirectory.Create(DirectoryOf(system, group), server.Value, "state");
 
+    /// <summary>Returns whether the group's journal or snapshots are in SQLite or PostgreSQL; false for custom plugins.</summary>
+    internal static bool UsesDatabase(Config system, string group) =>
+        system.GetBoolean(PluginId(group, GroupStorage.UsesDatabaseKey));
+
     /// <summary>Returns the group's directory, which contains one subdirectory per server. It may not exist yet.</summary>
     internal static string DirectoryOf(Config system, string group) => Path.Combine(
         Path.GetFullPath(system.GetString(PluginId(group, GroupStorage.StateRootKey), null)

@@ -1,8 +1,14 @@
 using System.Collections.Concurrent;
+using Akka.Event;
+using Raft.Actors;
+using Raft.Actors.Health;
 using Raft.Actors.Node;
 using Raft.Actors.Node.State;
 using Raft.Actors.Settings;
+using Raft.Actors.Snapshots;
 using Raft.Actors.StateMachine;
+using Raft.Actors.Storage;
+using Raft.Actors.Storage.Files;
 using Raft.Actors.Telemetry;
 using Raft.Tests.Infrastructure;
 
@@ -13,10 +19,14 @@ public sealed class DiskReserveTests(ITestOutputHelper output) : GroupTest(outpu
 {
     private const long Reserve = 16_000;
     private const long Low = Reserve - 1;
+    private const long BelowEstimate = 5000;
     private const long Plenty = 1 << 30;
 
     private readonly ConcurrentDictionary<ServerId, long> _free = [];
+    private readonly EarlySnapshotLimiter _limiter = new();
     private bool _hasRule = true;
+    private bool _usesDatabase;
+    private bool _isLimited;
 
     [Fact]
     public async Task Full_disks_refuse_writes_but_not_removals_reads_sessions_or_membership_changes()
@@ -92,20 +102,136 @@ public sealed class DiskReserveTests(ITestOutputHelper output) : GroupTest(outpu
     }
 
     [Theory]
-    [InlineData(Low, true)]
-    [InlineData(1000, false)]
-    public async Task Low_disk_compacts_the_log_early_if_the_snapshot_fits(long free, bool compacts)
+    [InlineData(Low, 20, true)]
+    [InlineData(BelowEstimate, 40, true)]
+    [InlineData(1000, 20, false)]
+    public async Task Low_disk_compacts_the_log_early_unless_almost_nothing_is_free(long free, int commands, bool compacts)
     {
-        StartGroup(1);
-        var leader = await Leader();
-        for (var i = 0; i < 20; i++)
-        {
-            await Apply(leader, new string('x', 200));
-        }
+        var leader = await StartWithLogAsync(commands);
 
         await SetFreeAsync(free, leader);
 
-        Assert.Equal(compacts, (await StatusOf(leader)).FirstLogIndex > 10);
+        Assert.Equal(compacts, await IsCompactedAsync(leader));
+    }
+
+    [Theory]
+    [InlineData(BelowEstimate)]
+    [InlineData(Low)]
+    public async Task Snapshot_that_reaches_the_margin_is_abandoned_and_tried_again_after_a_removal(long free)
+    {
+        var leader = await StartWithLogAsync();
+        var saved = new TaskCompletionSource();
+        leader.Snapshots.OnSave = _ =>
+        {
+            _free[leader.Id] = 100;
+            return saved.Task;
+        };
+
+        await ExpectLogLines<Warning>(1, "abandoned a snapshot", () => SetFreeAsync(free, leader));
+        leader.Snapshots.OnSave = null;
+        saved.SetResult();
+        _free[leader.Id] = free;
+        await ElapseTime(TimeSpan.FromSeconds(15));
+        Assert.False(await IsCompactedAsync(leader));
+        await Apply(leader, "remove");
+
+        await Eventually(async () => Assert.True(await IsCompactedAsync(leader)));
+    }
+
+    [Fact]
+    public async Task Early_snapshot_waits_for_that_of_another_group_and_then_ends_its_own_turn()
+    {
+        _isLimited = true;
+        var leader = await StartWithLogAsync();
+        var turn = _limiter.TryAcquire(Sys.Scheduler.HighResMonotonicClock);
+
+        await SetFreeAsync(Low, leader);
+        Assert.False(await IsCompactedAsync(leader));
+        _limiter.Release(turn!.Value);
+
+        await Eventually(async () => Assert.True(await IsCompactedAsync(leader)));
+        Assert.NotNull(_limiter.TryAcquire(Sys.Scheduler.HighResMonotonicClock));
+    }
+
+    [Fact]
+    public void Turn_that_is_never_released_expires()
+    {
+        var first = _limiter.TryAcquire(default);
+
+        Assert.NotNull(_limiter.TryAcquire(EarlySnapshotLimiter.MaxTurn));
+        _limiter.Release(first!.Value);
+        Assert.Null(_limiter.TryAcquire(EarlySnapshotLimiter.MaxTurn));
+    }
+
+    [Fact]
+    public async Task State_in_memory_with_a_database_has_no_reserve()
+    {
+        _usesDatabase = true;
+        StartGroup(1);
+        var leader = await Leader();
+
+        await SetFreeAsync(Low, leader);
+
+        Assert.IsType<Applied>(await WriteAsync(leader));
+    }
+
+    [Theory]
+    [InlineData(StorageProvider.Files, JournalKind.Segments, false)]
+    [InlineData(StorageProvider.Files, JournalKind.Sql, true)]
+    [InlineData(StorageProvider.Sqlite, JournalKind.Segments, true)]
+    public void Storage_reports_whether_it_uses_a_database(StorageProvider provider, JournalKind journal, bool expected)
+    {
+        using var directory = new TemporaryDirectory();
+        var settings = new RaftStorageSettings { Provider = provider, Journal = journal, Directory = directory.Path };
+
+        using var storage = RaftStorage.Open(settings, Id(1), "reserve");
+
+        Assert.Equal(expected, RaftStorage.UsesDatabase(storage.Config, "reserve"));
+    }
+
+    [Fact]
+    public async Task Disk_check_with_postgres_covers_a_local_state_that_has_a_reserve()
+    {
+        using var system = ActorSystem.Create(
+            "reserve", "raft.server-id = n1, raft.storage { provider = postgres, connection-string = none, directory = \".\" }");
+        var health = new ServerHealth(system, "raft", HealthLimits.Default);
+        var metrics = new ServerMetrics("raft", Id(1));
+        RaftExtension.Get(system).DynamicServers["raft.p1"] =
+            new StartedServer(system, SettingsOf(1, 1) with { Group = "raft.p1" }, ActorRefs.Nobody, static () => null)
+            {
+                Metrics = metrics,
+            };
+        Assert.Null(health.GetDiskSpace());
+
+        metrics.Disk = new DiskSpace(0, long.MaxValue / 4);
+
+        var problem = await health.FindProblemAsync(HealthCheckKind.Disk, WaitTimeout, CancellationToken.None);
+        Assert.Contains("less than its reserve", problem, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Sampler_returns_the_last_measurement_while_the_volume_hangs()
+    {
+        var (calls, hanging, resumed) = (0, new TaskCompletionSource(), new TaskCompletionSource());
+        var sampler = new DiskSampler(() =>
+        {
+            var call = Interlocked.Increment(ref calls);
+            if (call == 2)
+            {
+                hanging.SetResult();
+                SpinWait.SpinUntil(() => resumed.Task.IsCompleted, WaitTimeout);
+            }
+
+            return (call, 100);
+        });
+
+        Assert.Equal((1, 100), sampler.Read());
+        Assert.True(SpinWait.SpinUntil(() => hanging.Task.IsCompleted, WaitTimeout));
+        Assert.Equal((1, 100), sampler.Read());
+        Assert.Equal(2, Volatile.Read(ref calls));
+        resumed.SetResult();
+
+        Assert.True(SpinWait.SpinUntil(() => sampler.Read()?.Free > 2, WaitTimeout));
     }
 
     [Fact]
@@ -146,7 +272,24 @@ public sealed class DiskReserveTests(ITestOutputHelper output) : GroupTest(outpu
     private protected override RaftEnvironment Customize(RaftEnvironment environment) => environment with
     {
         MeasureDisk = () => (_free.GetValueOrDefault(environment.Settings.ServerId, Plenty), 2 * Plenty),
+        UsesDatabase = _usesDatabase,
+        EarlySnapshots = _isLimited ? _limiter : null,
     };
+
+    /// <summary>Starts a single server. By default, its next snapshot is estimated at more than half of the reserve.</summary>
+    private async Task<TestServer> StartWithLogAsync(int commands = 40)
+    {
+        StartGroup(1);
+        var leader = await Leader();
+        for (var i = 0; i < commands; i++)
+        {
+            await Apply(leader, new string('x', 200));
+        }
+
+        return leader;
+    }
+
+    private async Task<bool> IsCompactedAsync(TestServer server) => (await StatusOf(server)).FirstLogIndex > 10;
 
     private TestServer[] FollowersOf(TestServer leader) => [.. Servers.Where(server => server != leader)];
 

@@ -7,7 +7,8 @@ using Raft.Actors.Node.StateMachine;
 namespace Raft.Actors.Node.Snapshotting;
 
 /// <summary>Measures the server's disk, and asks a state on disk to release space while it is down to its reserve.</summary>
-internal sealed class DiskMonitor(NodeState state, Outbox outbox, StateMachineProxy machine, SnapshotCoordinator snapshots)
+internal sealed class DiskMonitor(
+    NodeState state, Outbox outbox, StateMachineProxy machine, SnapshotCoordinator snapshots, bool usesDatabase)
 {
     private static readonly TimeSpan ReleaseInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan WarningInterval = TimeSpan.FromMinutes(1);
@@ -24,7 +25,9 @@ internal sealed class DiskMonitor(NodeState state, Outbox outbox, StateMachinePr
             return;
         }
 
-        state.Disk.Measure(now, snapshots.NextSnapshotBytes, isStoringSnapshot: snapshots.Pending is not null);
+        state.Disk.Measure(
+            now, snapshots.NextSnapshotBytes, isStoringSnapshot: snapshots.Pending is not null,
+            hasReserve: machine.IsDurable || !usesDatabase);
         if (state.Disk.Shortage is not { } disk)
         {
             return;

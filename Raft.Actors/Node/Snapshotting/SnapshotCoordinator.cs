@@ -13,18 +13,28 @@ namespace Raft.Actors.Node.Snapshotting;
 /// received at a time.
 /// </summary>
 internal sealed class SnapshotCoordinator(
-    NodeState state, Outbox outbox, StateMachineProxy machine, RetainedSnapshots retained, ObservationPublisher observations)
+    NodeState state, Outbox outbox, StateMachineProxy machine, RetainedSnapshots retained, ObservationPublisher observations,
+    EarlySnapshotLimiter? limiter = null)
 {
     // While the disk is low, snapshots are at least this far apart, and take at most about a tenth of the time.
     private const int EarlySnapshotPauseFactor = 10;
     private static readonly TimeSpan MinEarlySnapshotPause = TimeSpan.FromSeconds(2);
+
+    // The node measures its disk only after a message, so a trial needs a timer.
+    private static readonly TimeSpan TrialTick = TimeSpan.FromMilliseconds(20);
 
     private readonly SnapshotPolicy _policy =
         new(state.Settings.Snapshots, state.Settings.RestartMinBackoff, state.Settings.RestartMaxBackoff);
 
     private readonly List<IActorRef> _waitingClients = [];
     private TimeSpan _startedAt;
+    private long _startedAtIndex;
     private TimeSpan _noEarlySnapshotBefore;
+    private long? _turn;
+
+    // A trial is an early snapshot whose estimate does not fit. It is abandoned when less than its margin is free.
+    private (long Number, long Margin)? _trial;
+    private long _abandonedTrialIndex;
 
     /// <summary>The snapshot being taken or received; null if there is none.</summary>
     public PendingSnapshot? Pending { get; private set; }
@@ -41,13 +51,6 @@ internal sealed class SnapshotCoordinator(
     public long NextSnapshotBytes => machine.IsDurable || !state.Settings.Snapshots.IsEnabled
         ? 0
         : (retained.Newest?.Content.Bytes ?? 0) + _policy.BytesSinceSnapshot;
-
-    /// <summary>
-    /// Whether a snapshot should release the log and the deleted data on a low disk. One that may not fit is left to the usual
-    /// thresholds, because filling the disk would stop the journal.
-    /// </summary>
-    private bool IsEarlySnapshotDue =>
-        state.Disk.Shortage is { } disk && disk.FreeBytes > NextSnapshotBytes && state.Now >= _noEarlySnapshotBefore;
 
     /// <summary>Starts the snapshot policy and its timer after recovery.</summary>
     public void Start()
@@ -93,7 +96,7 @@ internal sealed class SnapshotCoordinator(
     {
         if (state.Settings.Snapshots.IsEnabled)
         {
-            outbox.Timers.StartPeriodicTimer(NodeTick.Snapshot, NodeTick.Snapshot, _policy.Tick);
+            outbox.Timers.StartPeriodicTimer(NodeTick.Snapshot, NodeTick.Snapshot, _trial is null ? _policy.Tick : TrialTick);
         }
     }
 
@@ -118,12 +121,79 @@ internal sealed class SnapshotCoordinator(
     /// <summary>Takes a snapshot if one is due.</summary>
     public void TakeIfDue()
     {
-        if (machine.StoppedAt is null && GetRejection() is null
-            && (_policy.IsDue(machine.LastApplied, state.Now) || ((state.IsLogFull || IsEarlySnapshotDue) && !IsBackingOff)))
+        SuperviseEarlySnapshot();
+        if (machine.StoppedAt is not null || GetRejection() is not null)
+        {
+            return;
+        }
+
+        if (_policy.IsDue(machine.LastApplied, state.Now) || (state.IsLogFull && !IsBackingOff))
         {
             BeginTaking();
         }
+        else if (state.Disk.Shortage is { } disk && state.Now >= _noEarlySnapshotBefore && !IsBackingOff)
+        {
+            TakeEarly(disk.FreeBytes);
+        }
     }
+
+    /// <summary>
+    /// Takes a snapshot to release the log and the deleted data on a low disk. It must leave a margin, because a full disk
+    /// would stop the journal. Deletions raise the estimate although they shrink the state, so only a trial can show whether
+    /// the snapshot fits after them.
+    /// </summary>
+    private void TakeEarly(long free)
+    {
+        var margin = Math.Min(state.Disk.BaseBytes, free) / 2;
+        var fits = NextSnapshotBytes < free - margin;
+
+        // With very little space, a trial could fill the disk between two measurements.
+        if ((!fits && (free < state.Disk.BaseBytes / 4 || machine.LastApplied <= _abandonedTrialIndex))
+            || (limiter is not null && (_turn = limiter.TryAcquire(state.Now)) is null))
+        {
+            return;
+        }
+
+        BeginTaking();
+        if (!fits)
+        {
+            _trial = (Pending!.Number, margin);
+            StartTimer();
+        }
+    }
+
+    /// <summary>Abandons a trial that has reached its margin, and cleans up after an early snapshot has ended.</summary>
+    private void SuperviseEarlySnapshot()
+    {
+        if (_trial is var (number, margin))
+        {
+            if (Pending is { IsStored: false } pending && pending.Number == number && state.Disk.Space?.FreeBytes < margin)
+            {
+                outbox.Logger.Warning(
+                    "{Server} abandoned a snapshot because less than {Margin} bytes were free; delete more data or enlarge the "
+                    + "disk",
+                    state.Name, margin);
+                Abandon("the disk has no room for the snapshot");
+                _abandonedTrialIndex = _startedAtIndex;
+                PauseEarlySnapshots();
+            }
+
+            if (Pending?.Number != number)
+            {
+                _trial = null;
+                StartTimer();
+            }
+        }
+
+        if (_turn is { } turn && Pending is not { IsReceived: false })
+        {
+            limiter!.Release(turn);
+            _turn = null;
+        }
+    }
+
+    private void PauseEarlySnapshots() =>
+        _noEarlySnapshotBefore = state.Now + MinEarlySnapshotPause + (EarlySnapshotPauseFactor * (state.Now - _startedAt));
 
     /// <summary>
     /// Takes a snapshot to replace damaged files, even if there are no new entries. Respects the backoff after a failure.
@@ -159,7 +229,7 @@ internal sealed class SnapshotCoordinator(
     private void BeginTaking()
     {
         var number = Begin(first: null);
-        _startedAt = state.Now;
+        (_startedAt, _startedAtIndex) = (state.Now, machine.LastApplied);
         state.Journal.WhenDurable(() =>
         {
             if (Pending?.Number == number)
@@ -245,7 +315,7 @@ internal sealed class SnapshotCoordinator(
     private void OnTaken(StoredSnapshot snapshot)
     {
         var (index, bytes) = (snapshot.Index, snapshot.Content.Bytes);
-        _noEarlySnapshotBefore = state.Now + MinEarlySnapshotPause + (EarlySnapshotPauseFactor * (state.Now - _startedAt));
+        PauseEarlySnapshots();
         outbox.Logger.Info("{Server} took a snapshot at index {Index} ({Bytes} bytes)", state.Name, index, bytes);
         observations.PublishSnapshotProgress(SnapshotActivity.Taken, default, index, bytes, bytes);
         RespondToWaiting(new SnapshotTaken(index, snapshot.Content.Term, bytes));

@@ -11,7 +11,7 @@ namespace Raft.Actors.Node.State;
 /// <param name="metrics">Receives each measurement.</param>
 internal sealed class DiskReserve(long configured, Func<(long Free, long Total)?> measure, ServerMetrics metrics)
 {
-    // A measurement is a system call of microseconds, and a fast disk loses a few megabytes between two.
+    // A fast disk loses a few megabytes between two measurements.
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(20);
 
     private TimeSpan _dueAt;
@@ -33,7 +33,8 @@ internal sealed class DiskReserve(long configured, Func<(long Free, long Total)?
     /// <param name="now">The current time.</param>
     /// <param name="snapshotBytes">The estimated size of the next snapshot.</param>
     /// <param name="isStoringSnapshot">Whether that snapshot is being written.</param>
-    public void Measure(TimeSpan now, long snapshotBytes, bool isStoringSnapshot)
+    /// <param name="hasReserve">Whether the server keeps a reserve on this disk.</param>
+    public void Measure(TimeSpan now, long snapshotBytes, bool isStoringSnapshot, bool hasReserve = true)
     {
         _dueAt = now + Interval;
         if (measure() is not var (free, total))
@@ -45,7 +46,7 @@ internal sealed class DiskReserve(long configured, Func<(long Free, long Total)?
         // A snapshot in progress has taken part of its room already, which must not count twice.
         _freeBeforeSnapshot = isStoringSnapshot ? _freeBeforeSnapshot : free;
         var room = Math.Clamp(snapshotBytes - (_freeBeforeSnapshot - free), 0, snapshotBytes);
-        BaseBytes = Math.Min(configured, total / 2);
+        BaseBytes = hasReserve ? Math.Min(configured, total / 2) : 0;
         metrics.Disk = Space = new DiskSpace(free, BaseBytes == 0 ? 0 : BaseBytes + room);
     }
 }

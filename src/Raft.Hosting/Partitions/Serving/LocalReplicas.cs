@@ -100,7 +100,8 @@ internal sealed class LocalReplicas : IReplicas, IReplicaRepairs
                 HasGauges = true,
                 AnnouncesBuild = true,
                 Files = _directories.FilesOf(partition),
-                MeasureDisk = _directories.MeasureDisk,
+                MeasureDisk = _directories.Disk.Read,
+                EarlySnapshots = RaftExtension.Get(_system).EarlySnapshots,
             };
             if (_supervisors.TryGetValue(partition, out var supervisor))
             {

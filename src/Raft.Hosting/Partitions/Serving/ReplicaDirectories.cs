@@ -16,6 +16,10 @@ internal sealed class ReplicaDirectories(RaftSettings server, RaftStorageSetting
     private const string MarkerPrefix = "partition-of-";
 
     private readonly string _root = Path.GetFullPath(storage.Directory);
+    private DiskSampler? _disk;
+
+    /// <summary>The sampler that all partitions share.</summary>
+    public DiskSampler Disk => LazyInitializer.EnsureInitialized(ref _disk, () => new DiskSampler(() => Disks.Measure(_root)));
 
     /// <summary>
     /// Marks the group's directory as holding a partition map. Call this before the map's Raft node starts: if the directory
@@ -35,8 +39,6 @@ internal sealed class ReplicaDirectories(RaftSettings server, RaftStorageSetting
         GroupKindMarker.Require(storage.Directory, server);
         WriteMarker(DirectoryOf(Partition.MapId), GroupKindMarker.NameOf(server.Kind));
     }
-
-    public (long Free, long Total)? MeasureDisk() => Disks.Measure(_root);
 
     public void VerifyOwnership(PartitionMap map)
     {
