@@ -16,6 +16,10 @@ internal sealed class ReplicaDirectories(RaftSettings server, RaftStorageSetting
     private const string MarkerPrefix = "partition-of-";
 
     private readonly string _root = Path.GetFullPath(storage.Directory);
+    private DiskSampler? _disk;
+
+    /// <summary>The sampler that all partitions share.</summary>
+    public DiskSampler Disk => LazyInitializer.EnsureInitialized(ref _disk, () => new DiskSampler(() => Disks.Measure(_root)));
 
     // Orphans are listed every second, but do not run, so their journals are read only once.
     private readonly Dictionary<int, long> _orphanTerms = [];
@@ -38,8 +42,6 @@ internal sealed class ReplicaDirectories(RaftSettings server, RaftStorageSetting
         GroupKindMarker.Require(storage.Directory, server);
         WriteMarker(DirectoryOf(Partition.MapId), GroupKindMarker.NameOf(server.Kind));
     }
-
-    public (long Free, long Total)? MeasureDisk() => Disks.Measure(_root);
 
     public void VerifyOwnership(PartitionMap map)
     {
