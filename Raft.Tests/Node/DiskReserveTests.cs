@@ -120,16 +120,14 @@ public sealed class DiskReserveTests(ITestOutputHelper output) : GroupTest(outpu
     public async Task Snapshot_that_reaches_the_margin_is_abandoned_and_tried_again_after_a_removal(long free)
     {
         var leader = await StartWithLogAsync();
-        var saved = new TaskCompletionSource();
         leader.Snapshots.OnSave = _ =>
         {
             _free[leader.Id] = 100;
-            return saved.Task;
+            return new TaskCompletionSource().Task;
         };
 
         await ExpectLogLines<Warning>(1, "abandoned a snapshot", () => SetFreeAsync(free, leader));
         leader.Snapshots.OnSave = null;
-        saved.SetResult();
         _free[leader.Id] = free;
         await ElapseTime(TimeSpan.FromSeconds(15));
         Assert.False(await IsCompactedAsync(leader));
