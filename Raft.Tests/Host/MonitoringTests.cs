@@ -27,6 +27,7 @@ public sealed partial class MonitoringTests
         telemetry.Map(application);
         await application.StartAsync();
         var server = MetricNamesTests.MeasureEverything("monitoring");
+        using var backups = Raft.Backups.BackupSchedule.CreateMeter(static () => TimeSpan.FromHours(1), TimeSpan.FromHours(6));
         string exported;
         try
         {
@@ -46,7 +47,8 @@ public sealed partial class MonitoringTests
         }
 
         var series = Series().Matches(exported).Select(static match => match.Value).ToHashSet();
-        var labels = Labels().Matches(exported).Select(static match => match.Groups[1].Value).Append("instance").ToHashSet();
+        var labels = Labels().Matches(exported).Select(static match => match.Groups[1].Value)
+            .Concat(["instance", "job"]).ToHashSet();
         foreach (var file in new[] { "deploy/monitoring/alerts.yml", "deploy/monitoring/dashboard.json" })
         {
             var text = string.Join('\n', RepositoryFiles.Lines(file));

@@ -36,7 +36,7 @@ public sealed class PartitionFormatTests
         """{"$type":"finish","Partition":2,"Move":1}""",
         """{"$type":"recover","Server":"a","Id":1,"Changed":2}""",
         """{"$type":"reset","Id":1,"Changed":2}""",
-        """{"$type":"found","Found":{"Map":"ab","Partitions":[1]},"Server":"a"}""",
+        """{"$type":"found","Found":{"Map":"ab","Partitions":[1],"Terms":[3]},"Server":"a"}""",
         """{"$type":"adopt"}""",
         """{"$type":"rebuilt","Owners":[1],"Partitions":[]}""");
 

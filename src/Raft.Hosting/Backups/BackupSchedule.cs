@@ -35,6 +35,20 @@ internal sealed class BackupSchedule(
 
     private TimeSpan? Age => DateTimeOffset.UtcNow - _observed.Newest;
 
+    /// <summary>Publishes a schedule's gauges until the result is disposed.</summary>
+    public static Meter CreateMeter(Func<TimeSpan?> age, TimeSpan interval)
+    {
+        var meter = new Meter(RaftTelemetry.MeterName);
+        meter.CreateObservableGauge(
+            "raft.backup.age",
+            () => age() is { } known ? [new Measurement<double>(known.TotalSeconds)] : Array.Empty<Measurement<double>>(),
+            "s",
+            "Time since the newest complete backup in this server's raft.backup.directory began; absent if there is none.");
+        meter.CreateObservableGauge(
+            "raft.backup.interval", () => interval.TotalSeconds, "s", "The value of raft.backup.interval.");
+        return meter;
+    }
+
     /// <summary>Runs the schedule, with its health checks and metrics, until the actor system shuts down.</summary>
     public void Start()
     {
@@ -66,14 +80,7 @@ internal sealed class BackupSchedule(
 
     private async Task RunAsync(CancellationToken stopping)
     {
-        using var meter = new Meter(RaftTelemetry.MeterName);
-        meter.CreateObservableGauge(
-            "raft.backup.age",
-            () => Age is { } age ? [new Measurement<double>(age.TotalSeconds)] : Array.Empty<Measurement<double>>(),
-            "s",
-            "Time since the newest complete backup in this server's raft.backup.directory began; absent if there is none.");
-        meter.CreateObservableGauge(
-            "raft.backup.interval", () => settings.Interval.TotalSeconds, "s", "The value of raft.backup.interval.");
+        using var meter = CreateMeter(() => Age, settings.Interval);
         var failedAt = DateTimeOffset.MinValue;
         while (true)
         {
