@@ -30,12 +30,12 @@ public sealed class BackupTests : IAsyncLifetime
         var archive = await FillAndBackUpAsync(old);
 
         // This lock's slot was empty when the backup was taken.
-        var token = await old.TokenOfAsync("door");
+        var token = await old.TokenOfAsync("report");
         await fresh.Partitions.For("stray").ApplyAsync(new Note("stray"));
         await fresh.Runtime.Backups.RestoreAsync(archive);
 
         Assert.All(await fresh.ReadAsync(), static keys => Assert.Equal(Keys, keys));
-        Assert.True(await fresh.TokenOfAsync("door") > token);
+        Assert.True(await fresh.TokenOfAsync("report") > token);
     }
 
     [Fact]
@@ -112,12 +112,12 @@ public sealed class BackupTests : IAsyncLifetime
     {
         var store = Start(1, lockPartitions: 2);
         var archive = await FillAndBackUpAsync(store);
-        await using var held = await store.Runtime.Locks.AcquireAsync("door");
+        await using var held = await store.Runtime.Locks.AcquireAsync("report");
 
         await store.Runtime.Backups.RestoreAsync(archive, new() { Groups = ["locks"] });
 
         await using var other = store.Runtime.CreateLockClient(null);
-        Assert.Null(await other.AcquireAsync("door", TimeSpan.Zero));
+        Assert.Null(await other.AcquireAsync("report", TimeSpan.Zero));
     }
 
     [Fact]

@@ -46,7 +46,7 @@ public sealed class DisasterDrillTests(ITestOutputHelper output) : IDisposable
             Assert.Empty(acknowledged.Except(keys));
             Assert.Distinct(keys);
         });
-        Assert.True(await restored.TokenOfAsync("door") > token);
+        Assert.True(await restored.TokenOfAsync("report") > token);
         await restored.WriteAsync("afterwards");
     }
 
@@ -143,7 +143,7 @@ public sealed class DisasterDrillTests(ITestOutputHelper output) : IDisposable
             await Task.WhenAll(WriteAsync(store, $"{writer}-{number}"), Task.Delay(100));
             if (writer == 0)
             {
-                _tokens.Enqueue(await store.TokenOfAsync("door"));
+                _tokens.Enqueue(await store.TokenOfAsync("report"));
             }
         }
     }

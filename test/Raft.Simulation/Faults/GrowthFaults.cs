@@ -11,7 +11,7 @@ internal sealed record FullDisks(ImmutableArray<ServerId> Servers, TimeSpan For)
 
     public static FullDisks Draw(FaultDraw from)
     {
-        // Equal disks fill up together.
+        // Equal disks become full together.
         var share = from.Random.Pick(1, 1, 0.5);
         return new([.. from.Servers.Where(_ => from.Random.Chance(share))], from.Length(0.5, 8, 20));
     }
