@@ -31,11 +31,14 @@ public sealed class BackupTests : IAsyncLifetime
 
         // This lock's slot was empty when the backup was taken.
         var token = await old.TokenOfAsync("report");
+        var restoredAfter = DateTimeOffset.UtcNow.AddMinutes(-1).ToUnixTimeMilliseconds() * TimeSpan.MicrosecondsPerMillisecond;
         await fresh.Partitions.For("stray").ApplyAsync(new Note("stray"));
         await fresh.Runtime.Backups.RestoreAsync(archive);
 
         Assert.All(await fresh.ReadAsync(), static keys => Assert.Equal(Keys, keys));
-        Assert.True(await fresh.TokenOfAsync("report") > token);
+
+        // The new log soon passes a low token by itself, so also require the jump that outruns any lost group.
+        Assert.True(await fresh.TokenOfAsync("report") > Math.Max(token, restoredAfter));
     }
 
     [Fact]
