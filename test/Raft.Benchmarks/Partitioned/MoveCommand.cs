@@ -30,7 +30,9 @@ internal static class MoveCommand
             var peaks = Array.ConvertAll(
                 (await node.AskAsync("peaks", WaitTimeout)).Split(' '),
                 static text => long.Parse(text, CultureInfo.InvariantCulture));
-            Console.WriteLine($"n{group.IndexOf(node) + 1}: live heap {peaks[0] - size}, working set {peaks[1] - size}");
+            Console.WriteLine(
+                $"n{group.IndexOf(node) + 1}: live heap {peaks[0] - size}, working set {peaks[1] - size}; "
+                    + $"garbage collection paused it for {peaks[2]} ms");
         }
 
         return 0;

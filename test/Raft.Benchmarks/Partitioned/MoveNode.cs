@@ -20,6 +20,7 @@ internal sealed class MoveNode(PartitionClient client)
 
     private (long Live, long WorkingSet) _baseline;
     private (long Live, long WorkingSet) _peak;
+    private TimeSpan _pausesBefore;
 
     public static async Task<int> RunAsync(string[] settings)
     {
@@ -63,10 +64,13 @@ internal sealed class MoveNode(PartitionClient client)
     {
         GC.Collect();
         _peak = _baseline = Measure();
+        _pausesBefore = GC.GetTotalPauseDuration();
         return "ok";
     }
 
-    private string GetPeaks() => $"{(_peak.Live - _baseline.Live) >> 20} {(_peak.WorkingSet - _baseline.WorkingSet) >> 20}";
+    private string GetPeaks() =>
+        $"{(_peak.Live - _baseline.Live) >> 20} {(_peak.WorkingSet - _baseline.WorkingSet) >> 20} "
+        + $"{(GC.GetTotalPauseDuration() - _pausesBefore).TotalMilliseconds:0}";
 
     private async Task<string> FillAsync(int mebibytes)
     {

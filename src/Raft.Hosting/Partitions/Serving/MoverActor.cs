@@ -25,7 +25,11 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
     // Larger batches are divided, so that small slots are not frozen for as long as a large one takes to copy.
     private const int MaxBatchBytes = 16 * 1024 * 1024;
 
-    // The chunks of a large copy that the target's snapshot does not cover yet, and that its log therefore holds in memory.
+    // Chunks are read and installed in windows. Writes to the target's other slots wait behind a whole window.
+    private const int MaxWindowBytes = 512 * 1024;
+    private const int MaxWindowChunks = 16;
+
+    // The windows of a large copy that the target's snapshot does not cover yet, and that its log therefore holds in memory.
     private readonly Queue<(long Index, int Bytes)> _uncompacted = [];
     private bool _isBusy;
 
@@ -36,9 +40,10 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
     // Lowered while the next slots are too large to move together.
     private int _slotsPerMove = environment.Settings.SlotsPerMove;
     private TimeSpan _notifiedAt;
+    private TimeSpan _windowStartedAt;
 
     // The delay after a move, to honor the bandwidth limit or to back off after a failure. It never applies while slots are
-    // frozen; only a large copy is paced chunk by chunk.
+    // frozen; only a large copy is paced window by window.
     private TimeSpan _pause;
 
     private enum Step
@@ -73,7 +78,7 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
                 Continue();
                 break;
             case Pacing pacing:
-                Copy(pacing.Move, pacing.Offset);
+                Copy(pacing.Move, pacing.Offset, pacing.Length);
                 break;
             default:
                 base.OnReceive(message);
@@ -109,10 +114,14 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
                 break;
             case (Freezing freezing, _):
                 _uncompacted.Clear();
-                Copy(freezing.Move, 0);
+                Copy(freezing.Move, 0, length: 0);
                 break;
-            case (Reading reading, SlotChunk chunk):
-                OnChunkRead(reading.Move, chunk);
+            case (InWindow request, _):
+                request.Window.Succeed(request.Position, result);
+                ContinueIfComplete(request.Window);
+                break;
+            case (Reading reading, RequestWindow window):
+                OnChunksRead(reading.Move, window.GetResults<SlotChunk>());
                 break;
             case (Pacing pacing, _):
                 Pace(pacing, result as RaftStatus);
@@ -123,8 +132,8 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
             case (Checking checking, _):
                 Abort(checking.Move, "the target no longer has the copy");
                 break;
-            case (Writing writing, StepResult response):
-                OnChunkInstalled(writing.Move, writing.Chunk, response);
+            case (Writing writing, RequestWindow window):
+                OnChunksInstalled(writing, window.GetResults<StepResult>());
                 break;
             case (Concluding concluding, StepResult { IsDone: false }):
                 OnFailure(step, $"partition {concluding.Partition} rejected {nameof(ConcludeMove)}");
@@ -142,7 +151,12 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
 
     protected override void OnFailure(object step, string reason)
     {
-        if (step is Undecided undecided)
+        if (step is InWindow request)
+        {
+            request.Window.Fail(reason);
+            ContinueIfComplete(request.Window);
+        }
+        else if (step is Undecided undecided)
         {
             Abort(undecided.Move, reason);
         }
@@ -184,12 +198,37 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
         }
     }
 
-    private void Copy(SlotMove move, long offset) => Query(
-        move.From, new ReadSlotChunk(move.Id, offset, environment.ChunkBytes) { IsStreamed = move.IsStreamed },
-        new Reading(move));
-
-    private void OnChunkRead(SlotMove move, SlotChunk chunk)
+    // Wait for all requests even after a failure, so that the mover has only one step in progress.
+    private void ContinueIfComplete(RequestWindow window)
     {
+        if (window is { IsComplete: true, Failure: { } reason })
+        {
+            OnFailure(window.Step, reason);
+        }
+        else if (window.IsComplete)
+        {
+            OnResult(window.Step, window);
+        }
+    }
+
+    /// <summary>Reads the window at an offset, or a single chunk while the copy's length is unknown (0).</summary>
+    private void Copy(SlotMove move, long offset, long length)
+    {
+        _windowStartedAt = Now;
+        var chunkBytes = environment.ChunkBytes;
+        var chunksLeft = (length - offset + chunkBytes - 1) / chunkBytes;
+        var count = (int)Math.Clamp(Math.Min(chunksLeft, MaxWindowBytes / chunkBytes), 1, MaxWindowChunks);
+        var window = new RequestWindow(new Reading(move), count);
+        for (var position = 0; position < count; position++)
+        {
+            var read = new ReadSlotChunk(move.Id, offset + (position * chunkBytes), chunkBytes) { IsStreamed = move.IsStreamed };
+            Query(move.From, read, new InWindow(window, position));
+        }
+    }
+
+    private void OnChunksRead(SlotMove move, SlotChunk[] chunks)
+    {
+        var chunk = chunks[0];
         if (move.Slots.Length > 1 && chunk.Copy.Length > MaxBatchBytes)
         {
             _slotsPerMove = move.Slots.Length / 2;
@@ -204,34 +243,47 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
         }
         else if (chunk.Copy.IsPartial)
         {
-            Copy(move, chunk.Offset);
+            Copy(move, chunk.Offset, length: 0);
         }
         else
         {
-            Command(move.To, new InstallSlotChunk(chunk) { IsStreamed = move.IsStreamed }, new Writing(move, chunk));
+            // After a leader change at the source, later chunks may belong to another copy.
+            Install(move, [.. chunks.TakeWhile(next => next.Copy == chunk.Copy)]);
         }
     }
 
-    private void OnChunkInstalled(SlotMove move, SlotChunk chunk, StepResult result)
+    private void Install(SlotMove move, SlotChunk[] chunks)
     {
-        var isLarge = chunk.Copy.Length > MaxBatchBytes;
-        _pause += isLarge ? TimeSpan.Zero : TimeToSend(chunk.Bytes.Length);
-        if (result.IsDone && move.IsStreamed)
+        var writing = new Writing(move, chunks[0].Offset, chunks.Sum(static chunk => chunk.Bytes.Length), chunks[0].Copy.Length);
+        var window = new RequestWindow(writing, chunks.Length);
+        foreach (var (position, chunk) in chunks.Index())
+        {
+            Command(move.To, new InstallSlotChunk(chunk) { IsStreamed = move.IsStreamed }, new InWindow(window, position));
+        }
+    }
+
+    // Retries can reorder a window. The target ignores a chunk that arrives early, so resume at the length that it reports.
+    private void OnChunksInstalled(Writing writing, StepResult[] results)
+    {
+        var (move, isLarge) = (writing.Move, writing.Length > MaxBatchBytes);
+        var (isDone, taken) = (results.Any(static result => result.IsDone), results.Max(static result => result.Taken));
+        _pause += isLarge ? TimeSpan.Zero : TimeToSend(writing.Bytes);
+        if (isDone && move.IsStreamed)
         {
             // Slots that the application cannot restore would stop the target when it concludes the move.
             Query(move.To, new CheckSlotCopy(move.Id), new Checking(move));
         }
-        else if (result.IsDone)
+        else if (isDone)
         {
             Commit(move);
         }
-        else if (result.Taken > chunk.Offset && isLarge)
+        else if (taken > writing.Offset && isLarge)
         {
-            Ask(move.To, new ClientRequest(new GetStatus()), new Pacing(move, result.Taken));
+            Ask(move.To, new ClientRequest(new GetStatus()), new Pacing(move, taken, writing.Length, writing.Bytes));
         }
-        else if (result.Taken > chunk.Offset)
+        else if (taken > writing.Offset)
         {
-            Copy(move, result.Taken);
+            Copy(move, taken, writing.Length);
         }
         else
         {
@@ -245,16 +297,24 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
     {
         if (target is not null)
         {
-            _uncompacted.Enqueue((target.LastLogIndex, Base64.GetMaxEncodedToUtf8Length(environment.ChunkBytes)));
+            _uncompacted.Enqueue((target.LastLogIndex, Base64.GetMaxEncodedToUtf8Length(pacing.SentBytes)));
             while (_uncompacted.TryPeek(out var oldest) && oldest.Index <= target.Snapshot.Index)
             {
                 _uncompacted.Dequeue();
             }
         }
 
-        var isSnapshotDue = _uncompacted.Sum(static chunk => (long)chunk.Bytes) > environment.SnapshotThresholdBytes;
-        Timers.StartSingleTimer(
-            nameof(Pacing), pacing, isSnapshotDue ? environment.Settings.Interval : TimeToSend(environment.ChunkBytes));
+        var isSnapshotDue = _uncompacted.Sum(static window => (long)window.Bytes) > environment.SnapshotThresholdBytes;
+        var delay = TimeToSend(pacing.SentBytes) - (Now - _windowStartedAt)
+            + (isSnapshotDue ? environment.Settings.Interval : TimeSpan.Zero);
+        if (delay > TimeSpan.Zero)
+        {
+            Timers.StartSingleTimer(nameof(Pacing), pacing, delay);
+        }
+        else
+        {
+            Copy(pacing.Move, pacing.Offset, pacing.Length);
+        }
     }
 
     private TimeSpan TimeToSend(int bytes) => TimeSpan.FromSeconds((double)bytes / environment.Settings.MaxBytesPerSecond);
@@ -293,8 +353,10 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
 
     private sealed record ProbingSource(int Target);
 
-    /// <summary>The wait before the chunk at an offset of a large copy is read.</summary>
-    private sealed record Pacing(SlotMove Move, long Offset) : INoSerializationVerificationNeeded;
+    private sealed record InWindow(RequestWindow Window, int Position);
+
+    /// <summary>The wait before the window at an offset of a large copy is read.</summary>
+    private sealed record Pacing(SlotMove Move, long Offset, long Length, int SentBytes) : INoSerializationVerificationNeeded;
 
     /// <summary>
     /// A step of a slot move that precedes the commit or abort decision. If the step fails, the move is aborted.
@@ -305,7 +367,8 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
 
     private sealed record Reading(SlotMove Move) : Undecided(Move);
 
-    private sealed record Writing(SlotMove Move, SlotChunk Chunk) : Undecided(Move);
+    /// <summary>Installs a window of bytes at an offset of a copy with the given length.</summary>
+    private sealed record Writing(SlotMove Move, long Offset, int Bytes, long Length) : Undecided(Move);
 
     private sealed record Checking(SlotMove Move) : Undecided(Move);
 

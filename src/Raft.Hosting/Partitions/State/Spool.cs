@@ -2,11 +2,12 @@ using System.Buffers;
 using System.Security.Cryptography;
 using Microsoft.Win32.SafeHandles;
 using Raft.Actors.StateMachine;
+using Raft.Actors.Storage.Files;
 
 namespace Raft.Partitions.State;
 
 /// <summary>
-/// An append-only sequence of bytes, whose head is in memory and whose tail is in a temporary file. The file is never synced:
+/// An append-only sequence of bytes, whose head is in memory and whose tail is in a temporary file. The file is not durable:
 /// after a restart, the bytes come from the log and the snapshots again.
 /// </summary>
 /// <param name="directory">The directory for the file; null to keep all bytes in memory, as the simulation does.</param>
@@ -15,6 +16,9 @@ internal sealed class Spool(string? directory) : IDisposable
     public const int HeadBytes = 1024 * 1024;
 
     private const int BlockBytes = 64 * 1024;
+
+    // The kernel would otherwise write hundreds of megabytes at once, and every journal on the disk would wait behind them.
+    private const int BytesPerSync = 2 * 1024 * 1024;
 
     private readonly ArrayBufferWriter<byte> _head = new();
     private readonly IncrementalHash _hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
@@ -35,6 +39,10 @@ internal sealed class Spool(string? directory) : IDisposable
         if (inHead < bytes.Length)
         {
             RandomAccess.Write(_tail ??= CreateFile(directory!), bytes[inHead..], Length + inHead - HeadBytes);
+            if ((Length + bytes.Length) / BytesPerSync > Length / BytesPerSync)
+            {
+                DurableFile.Sync(_tail, directory!);
+            }
         }
 
         _hash.AppendData(bytes);
