@@ -165,6 +165,7 @@ internal sealed class PartitionedState
         _isHealed = true;
         _cuts.ToList().ForEach(cut => HealLink(cut.From, cut.To));
         _groups.Values.ToList().ForEach(static group => group.Network.Faults = new NetworkFaults());
+        Processes.ForEach(static process => process.IsDiskFull = false);
         Processes.ForEach(static process => process.Pause(TimeSpan.Zero, withNodes: true));
         Processes.ForEach(static process => process.StartProcess());
     }

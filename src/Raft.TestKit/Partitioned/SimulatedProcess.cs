@@ -26,6 +26,9 @@ internal sealed class SimulatedProcess(PartitionedState state, ServerId id, stri
 
     public bool IsUp => _incarnations.Count > 0;
 
+    /// <summary>Whether the disk that all replicas share is down to its reserve.</summary>
+    public bool IsDiskFull { get; set; }
+
     public IEnumerable<SimulatedServer> Running => state.ServersOf(id).Where(static server => server.IsUp);
 
     public ImmutableArray<int> Started => [.. state.PartitionIds.Where(partition => state.ServerOf(partition, id).IsUp)];
@@ -132,6 +135,7 @@ internal sealed class SimulatedProcess(PartitionedState state, ServerId id, stri
             _coalescedHeartbeat = state.NetworkOf(partition).StartCoalescedHeartbeat(server, incarnation);
         }
 
+        var reserve = settings.Admission.DiskReserve;
         state.Watch(incarnation, partition, server);
         server.Start(state.World, incarnation, new RaftEnvironment(
             settings,
@@ -141,6 +145,7 @@ internal sealed class SimulatedProcess(PartitionedState state, ServerId id, stri
             SeededRandom.Stream(state.World.Seed, incarnation.Name).Next(int.MaxValue))
         {
             HeartbeatCoalescer = _coalescedHeartbeat,
+            MeasureDisk = () => (IsDiskFull ? reserve / 2 : 10 * reserve, 20 * reserve),
         });
     }
 }

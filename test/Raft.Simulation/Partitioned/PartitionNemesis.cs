@@ -109,7 +109,8 @@ internal sealed class PartitionNemesis
 
     private void InjectFault(SimulatedProcess process)
     {
-        var fault = _random.Pick("crash", "crash", "cut", "cut", "pause", "late planner", "power failure", "disk loss");
+        var fault = _random.Pick(
+            "crash", "crash", "cut", "cut", "pause", "late planner", "power failure", "disk loss", "full disks");
         switch (fault)
         {
             case "crash":
@@ -125,6 +126,13 @@ internal sealed class PartitionNemesis
             case "power failure":
                 _state.Processes.ForEach(static target => target.Kill());
                 _state.Processes.ForEach(target => ScheduleAfter(0.5, target.StartProcess));
+                break;
+            case "full disks":
+                // Equal disks become full together.
+                var share = _random.Pick(1, 0.5);
+                var full = _state.Processes.FindAll(other => other == process || _random.Chance(share));
+                full.ForEach(static target => target.IsDiskFull = true);
+                ScheduleAfter(5, () => full.ForEach(static target => target.IsDiskFull = false));
                 break;
 
             // A group of three cannot survive two lost disks.
