@@ -9,7 +9,7 @@ namespace Raft.Benchmarks.Partitioned;
 /// </summary>
 internal static class MoveCommand
 {
-    private static readonly TimeSpan WaitTimeout = TimeSpan.FromMinutes(20);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromHours(1);
 
     public static async Task<int> RunAsync(string[] options)
     {
