@@ -1,9 +1,9 @@
+using Raft.Benchmarks.ColdStart;
 using Raft.Benchmarks.Compare;
 using Raft.Benchmarks.Endurance;
 using Raft.Benchmarks.Entities;
 using Raft.Benchmarks.Failover;
 using Raft.Benchmarks.Flood;
-using Raft.Benchmarks.Hops;
 using Raft.Benchmarks.Load;
 using Raft.Benchmarks.Micro;
 using Raft.Benchmarks.Partitioned;
@@ -21,24 +21,20 @@ try
     return args switch
     {
         ["compare", .. var options] => await CompareCommand.RunAsync(options),
+        ["cold-start", .. var options] => await ColdStartCommand.RunAsync(options),
         ["failover", .. var options] => await FailoverCommand.RunAsync(options),
-        ["hops", .. var options] => await HopsCommand.RunAsync(options),
         ["micro", .. var options] => MicroCommand.Run(options),
         ["quiescence", .. var options] => await QuiescenceCommand.RunAsync(options),
         ["steady", .. var options] => await SteadyCommand.RunAsync(options),
         ["soak", .. var options] => await SoakCommand.RunAsync(options),
-        ["load", .. var options] => await LoadCommand.RunAsync(options),
         ["reads", .. var options] => await ReadsCommand.RunAsync(options),
-        ["objects", .. var options] => await ObjectsCommand.RunAsync(options),
-        ["slices", .. var options] => await SlicesCommand.RunAsync(options),
-        ["metrics", .. var options] => await MetricsCommand.RunAsync(options),
         ["flood", .. var options] => await FloodCommand.RunAsync(options),
         ["longrun", .. var options] => await LongRunCommand.RunAsync(options),
         ["snapshot", .. var options] => await SnapshotCommand.RunAsync(options),
         ["entities", .. var options] => await EntitiesCommand.RunAsync(options),
         ["backup", .. var options] => await BackupCommand.RunAsync(options),
         ["millions", .. var options] => await MillionsCommand.RunAsync(options),
-        ["partitions", .. var options] => await PartitionsCommand.RunAsync(options),
+        ["partition-failover", .. var options] => await PartitionFailoverCommand.RunAsync(options),
         ["move", .. var options] => await MoveCommand.RunAsync(options),
         ["move-node", .. var settings] => await MoveNode.RunAsync(settings),
         ["partition-node", .. var settings] => await PartitionNode.RunAsync(settings),
@@ -62,24 +58,19 @@ static int Usage()
         """
         usage: dotnet run -c Release --project test/Raft.Benchmarks -- COMMAND [--directory DIR] [--journal sql|segments]
 
-          compare   alternates the same workloads on RaftAkka and DotNext: medians, the ratio ours/theirs, JSON and SVG files
-                    [--workloads usual|curve|KEY,KEY] [--seconds S] [--warm-up S] [--rounds N] [--nodes 3|5] [--output PATH]
-                    [--against kommander|EXECUTABLE: compare with Kommander, or another build of these benchmarks, instead]
-                    [--hocon TEXT]
+          compare   warm sides take alternating turns: ratios with intervals, the cost per request, JSON and SVG files
+                    [--sides client,actors,dotnext] [--workloads usual|curve|KEY,KEY] [--turns N] [--seconds S] [--warm-up S]
+                    [--rounds N] [--hocon TEXT] [--output PATH]
+          cold-start  three new hosts: the time to the first write, the writes of the next seconds, and resident memory
+                    [--hosts EXECUTABLE,EXECUTABLE] [--rounds N] [--seconds S]
           failover  time from kill -9 of the leader to the next commit, RaftAkka and DotNext, timeouts 150-300 ms and 1-2 s
                     [--times N] [--only PART-OF-NAME]
-          hops      the stages of one Apply: microseconds, bytes allocated, and a command's cost per process [--seconds S]
           micro     BenchmarkDotNet on the parts that need no disk or network: serializers, log, batches, quorum, reads
                     [--filter GLOB]
           quiescence  resource use, start and wake times of quiescent groups [--seconds S] [--groups N,N] [--hocon TEXT]
           steady    leader changes under load while another process saturates all cores [--minutes M] [--hogs N]
           soak      a long run at half of peak load: throughput, latency, memory and disk usage [--minutes M]
-          load      three processes over Akka.Remote on loopback, an fsync per commit, clients in the leader's process;
-                    ops/s, p50 and p99 of each workload [--seconds S]
           reads     64 readers at each consistency level alongside 64 writers, on one server and on several [--seconds S]
-          objects   records as commands, serialized as JSON and with Hyperion, versus raw bytes [--seconds S] [--rounds N]
-          slices    a follower's memory when the state machine retains commands, with and without copying [--seconds S]
-          metrics   the overhead of an attached metrics listener [--turns N]
           flood     fire-and-forget commands to a leader with a slow disk: responses, memory, heartbeats and health afterwards
                     [--commands N] [--bytes 1KiB] [--write-time MILLISECONDS] [--mailbox bounded|unbounded]
           longrun   millions of entries into a small state: memory and disk usage over time, and the final restart time
@@ -93,11 +84,12 @@ static int Usage()
                     of disk [--size 2GiB] [--event 4KiB]
           millions  ten million events of a million entities: disk, memory, restart after a kill, catch-up of an empty server;
                     needs 14 GB of disk [--entities N] [--events EACH] [--hocon TEXT]
-          partitions  versus Kommander, versus one group on a fast and a slow disk (needs cc), and failover after a kill
-                    [--only kommander,fast-disk,slow-disk,kill] [--clients N] [--seconds S] [--warm-up S] [--rounds N]
-                    [--hocon TEXT]
+          partition-failover  failover and rebalancing of 16 partitions after a kill [--rounds N] [--hocon TEXT]
           move      moves one large slot to another partition: extra memory, and the write latency of other slots
                     [--size 1GiB] [--servers N] [--hocon TEXT]
+
+        The sides of compare, each as KIND, or as KIND@EXECUTABLE for another build of these benchmarks:
         """);
+    Console.Error.WriteLine(SideCatalog.Usage);
     return 2;
 }

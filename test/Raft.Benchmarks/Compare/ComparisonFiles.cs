@@ -1,19 +1,18 @@
 using System.Runtime.InteropServices;
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using Raft.Benchmarks.Load;
 
 namespace Raft.Benchmarks.Compare;
 
-/// <summary>Writes a comparison as a JSON file with every run, and as SVG charts.</summary>
+/// <summary>Writes a comparison as a JSON file with every turn, and as SVG charts.</summary>
 internal static class ComparisonFiles
 {
-    private static readonly (string Name, Func<WorkloadResult, double> Of)[] Percentiles =
+    private static readonly (string Name, Func<Turn, double> Of)[] Percentiles =
     [
-        ("p50", static result => result.P50),
-        ("p90", static result => result.P90),
-        ("p99", static result => result.P99),
-        ("p99.9", static result => result.P999),
+        ("p50", static turn => turn.Result.P50),
+        ("p90", static turn => turn.Result.P90),
+        ("p99", static turn => turn.Result.P99),
+        ("p99.9", static turn => turn.Result.P999),
     ];
 
     private static readonly JsonSerializerOptions Readable = new()
@@ -39,25 +38,14 @@ internal static class ComparisonFiles
                 },
                 At = DateTimeOffset.Now,
                 Comparison = comparison,
-                Medians = workloads.Select(workload => new
-                {
-                    workload.Name,
-                    Ratio = comparison.Ratio(workload),
-                    Ours = Medians(comparison, comparison.Ours, workload),
-                    Theirs = Medians(comparison, comparison.Theirs, workload),
-                }),
             },
             Readable));
         File.WriteAllText($"{path}.svg", Picture(comparison, workloads));
     }
 
-    private static Dictionary<string, double> Medians(Comparison comparison, string side, ComparedWorkload workload) =>
-        Percentiles.Append(("operationsPerSecond", static result => result.OperationsPerSecond))
-            .ToDictionary(static value => value.Item1, value => comparison.Median(side, workload, value.Item2));
-
     private static string Picture(Comparison comparison, ComparedWorkload[] workloads)
     {
-        var sides = comparison.Sides;
+        var sides = comparison.Sides.Index().ToArray();
         var svg = new SvgPicture();
         var curve = workloads.Where(static workload => workload.IsOnCurve).OrderBy(static workload => workload.Clients).ToArray();
         if (curve.Length > 0)
@@ -67,9 +55,10 @@ internal static class ComparisonFiles
                 [.. curve.Select(static workload => $"{workload.Clients}")],
                 [.. sides.Select(
                     side => new Series(
-                        side,
+                        side.Item,
                         [.. curve.Select(
-                            workload => comparison.Median(side, workload, static result => result.OperationsPerSecond))]))]);
+                            workload => comparison.Median(
+                                side.Index, workload, static turn => turn.Result.OperationsPerSecond))]))]);
         }
 
         foreach (var workload in workloads)
@@ -78,7 +67,8 @@ internal static class ComparisonFiles
                 $"Latency, {workload.Name}, ms",
                 [.. Percentiles.Select(static percentile => percentile.Name)],
                 [.. sides.Select(side => new Series(
-                    side, [.. Percentiles.Select(percentile => comparison.Median(side, workload, percentile.Of))]))]);
+                    side.Item,
+                    [.. Percentiles.Select(percentile => comparison.Median(side.Index, workload, percentile.Of))]))]);
         }
 
         return svg.ToString();

@@ -10,6 +10,13 @@ internal sealed record Booking(Guid Id, string Account, DateTime At, decimal Amo
         19.85m,
         null,
         [new Position("nail", 200, 0.05m), new Position("hammer", 1, 9.85m)]);
+
+    /// <summary>Returns the settings with which a server's clients send bookings in an object format.</summary>
+    public static string SettingsFor(string format) => $"""
+        raft.types = ["{typeof(Booking).AssemblyQualifiedName}", "{typeof(Position).AssemblyQualifiedName}"]
+        raft.object-formats = [{format}]
+        benchmark.commands = objects
+        """;
 }
 
 /// <summary>A line item of a booking.</summary>

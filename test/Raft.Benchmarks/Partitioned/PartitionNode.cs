@@ -48,6 +48,7 @@ internal sealed class PartitionNode(RaftClient group, PartitionClient? client, P
             {
                 ["leads"] => string.Join(' ', await node.GetLedPartitionsAsync()),
                 ["write", .. var arguments] => await PartitionClients.RunAsync(arguments, node.WriteAsync),
+                [ResourceUsage.Command] => ResourceUsage.OfThisProcess(),
                 _ => $"unknown command {commandLine}",
             });
         }

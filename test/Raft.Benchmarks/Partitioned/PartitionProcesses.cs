@@ -8,7 +8,9 @@ namespace Raft.Benchmarks.Partitioned;
 /// <param name="partitions">The number of partitions, or 0 for one ordinary group.</param>
 /// <param name="hocon">Additional settings.</param>
 /// <param name="disk">The library that slows down their fsyncs, or null to use the disk at full speed.</param>
-internal sealed class PartitionProcesses(string directory, int servers, int partitions, string hocon, SlowSync? disk = null)
+/// <param name="executable">The benchmark executable that runs the servers, or null for the current one.</param>
+internal sealed class PartitionProcesses(
+    string directory, int servers, int partitions, string hocon, SlowSync? disk = null, string? executable = null)
     : ProcessGroup(directory, servers)
 {
     public string NodeCommand { get; init; } = "partition-node";
@@ -17,7 +19,7 @@ internal sealed class PartitionProcesses(string directory, int servers, int part
     {
         string[] command =
         [
-            Environment.ProcessPath!,
+            executable ?? Environment.ProcessPath!,
             NodeCommand,
             $"Partitions={partitions}",
             $"Raft:ServerId=n{index + 1}",

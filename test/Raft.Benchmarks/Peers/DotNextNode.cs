@@ -77,6 +77,7 @@ internal sealed class DotNextNode
                 write => TryAsync(WriteAsync(write)))).Encode(),
         ["probe"] => _probe.Start(),
         ["probed"] => await _probe.FirstAsync(),
+        [ResourceUsage.Command] => ResourceUsage.OfThisProcess(),
         _ => $"unknown command {command[0]}",
     };
 

@@ -44,16 +44,16 @@ internal sealed class KommanderNode
     }
 
     /// <summary>
-    /// Runs the server. The arguments are the directory, the server's index, the number of partitions, whether to coalesce
-    /// appends, and the ports of all servers.
+    /// Runs the server. The arguments are the directory, the server's index, the number of partitions, and the ports of all
+    /// servers.
     /// </summary>
     public static async Task<int> RunAsync(string[] options)
     {
-        var ports = options[4..].Select(Parse).ToArray();
+        var ports = options[3..].Select(Parse).ToArray();
         var port = ports[Parse(options[1])];
         var logger = NullLogger<IRaft>.Instance;
         using var raft = new RaftManager(
-            Settings(port, Parse(options[2]), bool.Parse(options[3])),
+            Settings(port, Parse(options[2])),
             new StaticDiscovery([.. ports.Where(other => other != port).Select(AddressOf)]),
             new RocksDbWAL(options[0], "log", logger, syncWrites: true),
             new GrpcCommunication(),
@@ -75,13 +75,12 @@ internal sealed class KommanderNode
     /// Returns Kommander's defaults, except that TLS is off and the limits allow many outstanding commands. By default, a
     /// server fsyncs entries before they count as replicated, and does not fsync again for the commit marker.
     /// </summary>
-    private static RaftConfiguration Settings(int port, int partitions, bool coalesces) => new()
+    private static RaftConfiguration Settings(int port, int partitions) => new()
     {
         NodeId = port,
         Host = IPAddress.Loopback.ToString(),
         Port = port,
         InitialPartitions = partitions,
-        GrpcEnableAppendLogsCoalescing = coalesces,
         GrpcScheme = "http://",
         TransportSecurity = new RaftTransportSecurityOptions { RequireTls = false },
         MaxQueuedClientProposalsPerPartition = MaxOutstanding,
@@ -124,6 +123,7 @@ internal sealed class KommanderNode
                 Parse(seconds),
                 () => TryAsync(ReadAsync()),
                 write => TryAsync(WriteAsync(Partition, write)))).Encode(),
+        [ResourceUsage.Command] => ResourceUsage.OfThisProcess(),
         _ => $"unknown command {command[0]}",
     };
 

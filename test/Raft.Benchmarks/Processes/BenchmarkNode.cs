@@ -10,10 +10,10 @@ using Raft.Actors.Settings;
 using Raft.Actors.Storage;
 using Raft.Benchmarks.Failover;
 using Raft.Benchmarks.Flood;
-using Raft.Benchmarks.Floor;
 using Raft.Benchmarks.Load;
 using Raft.Collections.KeyValue;
 using Raft.Host.Hosting;
+using Raft.Host.Telemetry;
 
 namespace Raft.Benchmarks.Processes;
 
@@ -67,16 +67,13 @@ internal sealed class BenchmarkNode
         ];
 
         // Attach a metrics listener, as Raft.Host always does.
-        await using var listener = new AlternatingMetricsListener(
-            settings.ServerId.Value, config.GetBoolean("benchmark.listened-in-turn", false));
+        using var telemetry = new HostTelemetry(settings.ServerId.Value);
         using var storage = RaftStorage.Open(RaftStorageSettings.Create(config), settings.ServerId, groups);
         var system = ActorSystem.Create("raft", storage.Apply(BootstrapSetup.Create().WithConfig(config)));
         var isKeyValue = config.GetString("benchmark.state-machine", "count") == "key-value";
-        var (retainOneIn, copies) = (config.GetInt("benchmark.keeps-one-in"), config.GetBoolean("benchmark.copies"));
         var started = groups.Select(group => RaftExtension.Get(system).Start(
             settings with { Group = group },
-            () => isKeyValue ? new KeyValueStateMachine() : new CountingStateMachine(retainOneIn, copies))).ToArray();
-        RoundTrip.StartEcho(system);
+            () => isKeyValue ? new KeyValueStateMachine() : new CountingStateMachine())).ToArray();
         var node = new BenchmarkNode(
             system, started, isKeyValue, config.GetString("benchmark.commands", "bytes") == "objects");
         while (await Console.In.ReadLineAsync() is { } line && line != "quit")
@@ -100,15 +97,9 @@ internal sealed class BenchmarkNode
                 TimeSpan.FromSeconds(Parse(warmUp) + Parse(seconds))), Parse(warmUp)),
         ["calls", var clients, var bytes, var reads, var warmUp, var seconds] =>
             (await CallAsync(Parse(clients), Parse(bytes), Parse(reads), Parse(warmUp), Parse(seconds))).Encode(),
-        ["round-trip", var address, var bytes, var seconds] =>
-            (await RoundTrip.MeasureAsync(_system, address, Parse(bytes), Parse(seconds))).Encode(),
-        ["append", var file, var bytes, var seconds] => DiskAppend.Measure(file, Parse(bytes), Parse(seconds)).Encode(),
-        ["follow", var file, var bytes] => QuorumAppend.Follow(file, Parse(bytes)),
-        ["lead", var file, var bytes, var seconds, .. var ports] =>
-            QuorumAppend.Lead(file, Parse(bytes), Parse(seconds), ports.Select(Parse)).Encode(),
         ["groups"] => await CountGroupsAsync(),
         ["wake", var count] => await WakeAsync(Parse(count)),
-        ["resources"] => ProcessResourceUsage.OfThisProcess().Encode(),
+        [ResourceUsage.Command] => ResourceUsage.OfThisProcess(),
         ["probe"] => _probe.Start(),
         ["probed"] => await _probe.FirstAsync(),
         ["run-snapshot", var clients, var bytes] => await LoadDuringAsync(SnapshotAsync(), Parse(clients), Parse(bytes)),

@@ -22,21 +22,13 @@ internal sealed class KeyValueLoad(int keys, int bytes)
 }
 
 /// <summary>A minimal state machine that counts commands.</summary>
-/// <param name="retainOneIn">Retains one in this many commands in memory, or none if 0.</param>
-/// <param name="copies">Whether to retain a copy of the command instead of the slice that was passed in.</param>
-internal sealed class CountingStateMachine(int retainOneIn = 0, bool copies = false) : IStateMachine
+internal sealed class CountingStateMachine : IStateMachine
 {
-    private readonly List<ReadOnlyMemory<byte>> _retained = [];
     private long _count;
 
     public object? Apply(in Command command)
     {
         _count++;
-        if (retainOneIn > 0 && _count % retainOneIn == 0)
-        {
-            _retained.Add(copies ? command.Bytes.ToArray() : command.Bytes);
-        }
-
         return null;
     }
 

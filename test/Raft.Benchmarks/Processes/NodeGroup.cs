@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Raft.Actors.Settings;
 
 namespace Raft.Benchmarks.Processes;
@@ -13,13 +14,15 @@ internal sealed class NodeGroup : ProcessGroup
     /// <param name="servers">The number of servers.</param>
     /// <param name="hocon">Additional settings for every server.</param>
     /// <param name="executable">The benchmark executable that runs the servers, or null for the current one.</param>
-    public NodeGroup(string directory, int servers, string hocon, string? executable = null)
+    /// <param name="hasTls">Whether the servers use mutual TLS.</param>
+    public NodeGroup(string directory, int servers, string hocon, string? executable = null, bool hasTls = false)
         : base(directory, servers)
     {
         _executable = executable ?? Environment.ProcessPath!;
+        var scheme = hasTls ? "akka.ssl.tcp" : "akka.tcp";
         var list = string.Join(
             ", ",
-            Ports.Select((port, i) => $$"""{ id = n{{i + 1}}, address = "akka.tcp://raft@127.0.0.1:{{port}}" }"""));
+            Ports.Select((port, i) => $$"""{ id = n{{i + 1}}, address = "{{scheme}}://raft@127.0.0.1:{{port}}" }"""));
         _files = [.. Ports.Select((port, i) =>
         {
             var nodeDirectory = Directory.CreateDirectory(DirectoryOf(i)).FullName;
@@ -31,8 +34,7 @@ internal sealed class NodeGroup : ProcessGroup
                   servers = [ {{list}} ]
                   storage.directory = {{HoconText.Quote(nodeDirectory)}}
                 }
-                # The echo that tells what a round trip takes by itself: bytes (4), sent to a selection (6).
-                raft.inbound-filter.serializers = [4, 6]
+                {{(hasTls ? CreateCertificate($"n{i + 1}") : string.Empty)}}
                 akka {
                   loglevel = WARNING
                   stdout-loglevel = OFF
@@ -48,13 +50,30 @@ internal sealed class NodeGroup : ProcessGroup
         })];
     }
 
-    /// <summary>Returns a server's Akka address.</summary>
-    public string AddressOf(int index) => $"akka.tcp://raft@127.0.0.1:{Ports[index]}";
-
     /// <summary>Returns the total size of a server's files whose names start with a prefix.</summary>
     public long BytesOf(int index, string prefix) => new DirectoryInfo(DirectoryOf(index))
         .EnumerateFiles($"{prefix}*", SearchOption.AllDirectories)
         .Sum(static file => file.Exists ? file.Length : 0);
 
     protected override string[] CommandOf(int index) => [_executable, "node", _files[index]];
+
+    /// <summary>Creates a server's certificate, and returns the settings that use it.</summary>
+    private string CreateCertificate(string server)
+    {
+        var directory = Path.Combine(Root, "certificates");
+        using var issuer = Process.Start(new ProcessStartInfo(
+            HostExecutable, ["certificates", "--out", directory, "--group", "bench", "--servers", $"{server}=127.0.0.1"])
+        {
+            RedirectStandardOutput = true,
+        })!;
+        var output = issuer.StandardOutput.ReadToEnd();
+        issuer.WaitForExit();
+        return issuer.ExitCode != 0 ? throw new InvalidOperationException($"failed to create a certificate: {output}") : $$"""
+            raft.tls.authority = {{HoconText.Quote(Path.Combine(directory, "authority.pem"))}}
+            akka.remote.dot-netty.tcp {
+              enable-ssl = true
+              ssl.certificate { path = {{HoconText.Quote(Path.Combine(directory, $"{server}.pfx"))}}, password = "" }
+            }
+            """;
+    }
 }

@@ -60,6 +60,9 @@ internal sealed class NodeProcess : IDisposable
         throw new InvalidOperationException($"a server process exited with code {_process.ExitCode}; see its error output");
     }
 
+    /// <summary>Discards the output of a process that takes no commands, which would block once its pipe is full.</summary>
+    public void DiscardOutput() => _process.BeginOutputReadLine();
+
     public async Task<NodeStatus> StatusAsync() => NodeStatus.Decode(await AskAsync("status"));
 
     /// <summary>Shuts the process down gracefully.</summary>

@@ -30,6 +30,10 @@ internal abstract class ProcessGroup : IDisposable
         }
     }
 
+    /// <summary>The executable of the host that was built with the benchmarks.</summary>
+    public static string HostExecutable =>
+        Path.Combine(AppContext.BaseDirectory, OperatingSystem.IsWindows() ? "Raft.Host.exe" : "Raft.Host");
+
     public int Count => _nodes.Length;
 
     public IEnumerable<NodeProcess> Running => _nodes.OfType<NodeProcess>();

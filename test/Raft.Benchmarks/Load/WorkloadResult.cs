@@ -2,24 +2,6 @@ using System.Globalization;
 
 namespace Raft.Benchmarks.Load;
 
-/// <summary>
-/// A workload: a number of clients, each with one outstanding command of the given size. A size of 0 means a linearizable
-/// read.
-/// </summary>
-internal sealed record Workload(string Name, int Clients, int Bytes)
-{
-    /// <summary>The standard workloads, which match those used to measure the other Raft libraries.</summary>
-    public static readonly Workload[] All =
-    [
-        new("1 client", 1, 256),
-        new("64 clients", 64, 256),
-        new("1024 outstanding", 1024, 256),
-        new("16 clients of 64 KiB", 16, 64 * 1024),
-        new("1 reader", 1, 0),
-        new("64 readers", 64, 0),
-    ];
-}
-
 /// <summary>The result of a workload.</summary>
 /// <param name="Operations">The number of acknowledged commands.</param>
 /// <param name="Failures">The number of failed commands.</param>
@@ -40,6 +22,12 @@ internal sealed record WorkloadResult(
         double At(double quantile) => sorted.Length == 0 ? double.NaN : sorted[(int)(quantile * (sorted.Length - 1))];
         return new WorkloadResult(sorted.Length, failures, seconds, At(0.5), At(0.9), At(0.99), At(0.999), At(1));
     }
+
+    /// <summary>Combines concurrent workloads. Each percentile is the worst one's, which bounds the true value.</summary>
+    public static WorkloadResult Combine(WorkloadResult[] parts) => new(
+        parts.Sum(static part => part.Operations), parts.Sum(static part => part.Failures),
+        parts.Max(static part => part.Seconds), parts.Max(static part => part.P50), parts.Max(static part => part.P90),
+        parts.Max(static part => part.P99), parts.Max(static part => part.P999), parts.Max(static part => part.Max));
 
     public string Encode() =>
         string.Create(

@@ -1,0 +1,77 @@
+using Raft.Benchmarks.Load;
+using Raft.Benchmarks.Partitioned;
+using Raft.Benchmarks.Peers;
+using Raft.Benchmarks.Processes;
+
+namespace Raft.Benchmarks.Compare;
+
+/// <summary>Creates the sides that the command line names, as <c>KIND</c> or <c>KIND@EXECUTABLE</c>.</summary>
+/// <param name="hocon">Additional settings for every RaftAkka server.</param>
+internal sealed class SideCatalog(string hocon) : IDisposable
+{
+    public const string Usage = """
+        client, follower: RaftClient in the leader's or a follower's process; tls, sqlite, five: variants of client
+        actors: actors that send to the node; json, hyperion: the same with records as commands
+        group: one group of AddRaft; partitions: eight, with clients at their leaders; anywhere: eight, with any key
+        slow-group, slow-partitions: with 5 ms per fsync (needs cc)
+        dotnext, kommander, kommander-partitions: other libraries
+        """;
+
+    private const int Servers = 3;
+    private const int Partitions = 8;
+
+    private readonly Lazy<SlowSync> _slowDisk = new();
+
+    /// <exception cref="UsageException">The kind is unknown.</exception>
+    public Side Parse(string text)
+    {
+        var (kind, executable) = text.Split('@', 2) is [var before, var after] ? (before, after) : (text, null);
+        var name = executable is null ? kind : $"{kind}@{Path.GetFileName(executable)}";
+        return kind switch
+        {
+            "client" => Client(string.Empty),
+            "follower" => Client(string.Empty) with { Placement = ClientPlacement.Follower },
+            "tls" => new(name, directory => new NodeGroup(directory, Servers, hocon, executable, hasTls: true))
+            {
+                Load = Side.ByCalls,
+            },
+            "sqlite" => Client("raft.storage.journal = sql"),
+            "five" => Client(string.Empty, servers: 5),
+            "actors" => Side.Ours(name, Servers, hocon, executable),
+            "json" or "hyperion" => Side.Ours(name, Servers, $"{Booking.SettingsFor(kind)}\n{hocon}", executable),
+            "group" or "slow-group" => Hosted(0, ClientPlacement.PartitionLeaders),
+            "partitions" or "slow-partitions" => Hosted(Partitions, ClientPlacement.PartitionLeaders),
+            "anywhere" => Hosted(Partitions, ClientPlacement.Anywhere),
+            "dotnext" => Side.DotNext(Servers),
+            "kommander" => new("Kommander", static directory => new KommanderGroup(directory, Servers)),
+            "kommander-partitions" => new(name, static directory => new KommanderGroup(directory, Servers, Partitions))
+            {
+                Placement = ClientPlacement.PartitionLeaders,
+                Partitions = Partitions,
+            },
+            _ => throw new UsageException($"--sides {text}: use some of these\n{Usage}"),
+        };
+
+        Side Client(string settings, int servers = Servers) =>
+            Side.Ours(name, servers, $"{settings}\n{hocon}", executable) with { Load = Side.ByCalls };
+
+        Side Hosted(int partitions, ClientPlacement placement)
+        {
+            var disk = kind.StartsWith("slow-", StringComparison.Ordinal) ? _slowDisk.Value : null;
+            return new(name, directory => new PartitionProcesses(directory, Servers, partitions, hocon, disk, executable))
+            {
+                Placement = placement,
+                Partitions = Math.Max(1, partitions),
+                MinLatency = disk is null ? 0 : SlowSync.Milliseconds,
+            };
+        }
+    }
+
+    public void Dispose()
+    {
+        if (_slowDisk.IsValueCreated)
+        {
+            _slowDisk.Value.Dispose();
+        }
+    }
+}
