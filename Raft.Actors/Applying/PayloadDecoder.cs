@@ -11,15 +11,16 @@ internal sealed class PayloadDecoder(PayloadCodec codec)
     /// <summary>Decodes the command in a log entry.</summary>
     /// <param name="entry">An entry of kind <see cref="EntryKind.Command"/>.</param>
     /// <param name="version">The group's state machine version at that entry.</param>
+    /// <param name="decoded">The entry's command, if it is already decoded.</param>
     /// <exception cref="PayloadException">This server cannot decode the command.</exception>
-    public Command DecodeCommand(LogEntry entry, int version)
+    public Command DecodeCommand(LogEntry entry, int version, object? decoded = null)
     {
         var isBytes = entry.Data.Format == PayloadFormat.Bytes;
         return new Command(
             entry.Index,
             entry.Term,
             isBytes ? entry.Data.Bytes : ReadOnlyMemory<byte>.Empty,
-            isBytes ? null : codec.Decode(entry.Data),
+            isBytes ? null : decoded ?? codec.Decode(entry.Data),
             entry.Extensions,
             entry.Timestamp)
         {

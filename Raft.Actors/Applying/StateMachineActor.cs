@@ -171,7 +171,7 @@ internal sealed partial class StateMachineActor(
     {
         while (_lastApplied < committed.CommitIndex && _fault is null && _isolation is null)
         {
-            var lastIndex = CollectBatch(committed);
+            var lastIndex = CollectBatch(committed, nextReply);
             if (_fault is not null || _isolation is not null || !TryApply(out var elapsed))
             {
                 break;
@@ -213,7 +213,7 @@ internal sealed partial class StateMachineActor(
     /// Collects the commands of the next batch, and the responses to entries that the state machine does not execute.
     /// </summary>
     /// <returns>The index of the last entry in the batch.</returns>
-    private long CollectBatch(ApplyCommitted committed)
+    private long CollectBatch(ApplyCommitted committed, int nextReply)
     {
         long lastIndex;
         var end = Math.Min(committed.CommitIndex, _lastApplied + _responses.Length);
@@ -225,6 +225,9 @@ internal sealed partial class StateMachineActor(
         for (lastIndex = _lastApplied; lastIndex < end; lastIndex++)
         {
             var entry = committed.Log[lastIndex + 1];
+            var decoded = nextReply < committed.Replies.Length && committed.Replies[nextReply].Index == entry.Index
+                ? committed.Replies[nextReply++].Decoded
+                : null;
             if (committed.IsSkipped(entry))
             {
                 if (!TrySkip(entry, out _responses[lastIndex - _lastApplied]))
@@ -279,7 +282,7 @@ internal sealed partial class StateMachineActor(
 
             var verdict = Decide(entry);
             if (verdict.Kind == SessionVerdictKind.Wait
-                || (verdict.Kind == SessionVerdictKind.Apply && !TryDecode(entry)))
+                || (verdict.Kind == SessionVerdictKind.Apply && !TryDecode(entry, decoded)))
             {
                 break;
             }
@@ -354,11 +357,11 @@ internal sealed partial class StateMachineActor(
         return new Applied(entry.Index, entry.Term, result);
     }
 
-    private bool TryDecode(LogEntry entry)
+    private bool TryDecode(LogEntry entry, object? decoded)
     {
         try
         {
-            _batch.Add(_decoder.DecodeCommand(entry, _version) with { LogTime = _sessions.Time });
+            _batch.Add(_decoder.DecodeCommand(entry, _version, decoded) with { LogTime = _sessions.Time });
             return true;
         }
         catch (PayloadException exception)

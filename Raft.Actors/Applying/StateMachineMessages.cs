@@ -31,7 +31,14 @@ internal sealed record ApplyCommitted(LogView Log, long CommitIndex, ImmutableAr
 }
 
 /// <summary>A client that is waiting for the result of an entry.</summary>
-internal readonly record struct PendingReply(long Index, IActorRef Client);
+internal readonly record struct PendingReply(long Index, IActorRef Client)
+{
+    /// <summary>
+    /// The command as the leader decoded it when it checked the entry's bytes; null if it did not. Nothing else refers to this
+    /// copy, so the state machine receives it instead of decoding the entry again.
+    /// </summary>
+    public object? Decoded { get; init; }
+}
 
 /// <summary>From the node: run these queries after all previously sent entries have been applied.</summary>
 internal sealed record RunQueries(ImmutableArray<ClientQuery> Queries)

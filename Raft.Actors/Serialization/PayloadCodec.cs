@@ -126,16 +126,12 @@ internal sealed class PayloadCodec
     /// values that were set by a <c>with</c> expression, and a committed command that cannot be decoded would halt every
     /// server. <inheritdoc cref="Encode" path="/param" />
     /// </summary>
+    /// <returns>The payload, and the object that was decoded from it, if any.</returns>
     /// <exception cref="PayloadException">The value cannot be encoded or decoded.</exception>
-    public EncodedPayload EncodeReadable(object? value)
+    public (EncodedPayload Payload, object? Copy) EncodeReadable(object? value)
     {
         var payload = Encode(value);
-        if (payload.IsObject && value is not EncodedPayload)
-        {
-            _ = Decode(payload);
-        }
-
-        return payload;
+        return (payload, payload.IsObject && value is not EncodedPayload ? Decode(payload) : null);
     }
 
     /// <summary>

@@ -66,6 +66,24 @@ public sealed class RaftExtensionTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    public async Task Leader_applies_the_copy_that_it_decoded_when_it_accepted_a_local_command()
+    {
+        var config = Config(typeof(Numbered));
+        var storage = RaftStorage.Open(RaftStorageSettings.Create(config), new ServerId("n1"), "ledger");
+        var system = Start(BootstrapSetup.Create().WithConfig(config), storage);
+        var raft = RaftExtension.Get(system).Start(Settings("ledger"), static () => new Sum());
+        await ApplyWithRetry(raft, new Apply(new Deposit("a", 0)));
+        Apply[] requests = [.. Enumerable.Range(0, 200).Select(static value => new Apply(new Numbered(value)))];
+        var before = Numbered.Instances;
+
+        var responses = await Task.WhenAll(requests.Select(request => raft.Ask<Applied>(request, Timeout)));
+
+        Assert.Equal(requests.Select(static request => request.Command), responses.Select(static response => response.Result));
+        Assert.All(requests.Zip(responses), static pair => Assert.NotSame(pair.Item1.Command, pair.Item2.Result));
+        Assert.Equal(requests.Length, Numbered.Instances - before);
+    }
+
+    [Fact]
     public void In_memory_journal_must_be_configured_explicitly()
     {
         var system = ActorSystem.Create("memory", Config());
@@ -145,11 +163,27 @@ public sealed class RaftExtensionTests : IAsyncLifetime, IDisposable
             """).WithFallback(RaftRemoting.Defaults);
     }
 
+    /// <summary>A command that counts its instances.</summary>
+    public sealed record Numbered
+    {
+        private static int _instances;
+
+        public Numbered(int value)
+        {
+            Value = value;
+            Interlocked.Increment(ref _instances);
+        }
+
+        public static int Instances => Volatile.Read(ref _instances);
+
+        public int Value { get; }
+    }
+
     private sealed class Sum : IStateMachine
     {
         private long _sum;
 
-        public object? Apply(in Command command) => _sum += ((Deposit)command.Value!).Amount;
+        public object? Apply(in Command command) => command.Value is Deposit deposit ? _sum += deposit.Amount : command.Value;
 
         public object? Query(object query) => query is Deposit ? _sum : throw new NotSupportedException($"{query}");
 

@@ -26,9 +26,10 @@ internal sealed class AdmissionController(
     public void Propose(Apply apply, bool isTimed = false)
     {
         EncodedPayload data;
+        object? decoded;
         try
         {
-            data = machine.Codec.EncodeReadable(apply.Command);
+            (data, decoded) = machine.Codec.EncodeReadable(apply.Command);
         }
         catch (PayloadException exception)
         {
@@ -53,6 +54,7 @@ internal sealed class AdmissionController(
         {
             var proposal = new Proposal(EntryKind.Command, data, apply.Extensions, outbox.Sender)
             {
+                Decoded = decoded,
                 Session = apply.Session,
                 IsTimed = isTimed,
                 MinimumVersion = apply.MinimumVersion,

@@ -7,6 +7,9 @@ namespace Raft.Actors.Node.Leader;
 /// <summary>A client's request to append a log entry.</summary>
 internal sealed record Proposal(EntryKind Kind, EncodedPayload Data, ReadOnlyMemory<byte> Extensions, IActorRef Client)
 {
+    /// <inheritdoc cref="PendingReply.Decoded"/>
+    public object? Decoded { get; init; }
+
     /// <summary>The client session that the entry belongs to or operates on.</summary>
     public CommandSession? Session { get; init; }
 
@@ -96,7 +99,8 @@ internal sealed class ProposalQueue(AdmissionSettings settings, ServerMetrics? m
         var sender = FindOrAdd(proposal.Client);
         sender.InFlight.Add(proposal.Size);
         _inFlight.Add(proposal.Size);
-        _uncommitted.Enqueue(new Accepted(index, proposal.Client, proposal.Size, sender, now, proposal.TraceParent));
+        _uncommitted.Enqueue(
+            new Accepted(index, proposal.Client, proposal.Size, sender, now, proposal.TraceParent, proposal.Decoded));
         UpdatePendingMetric();
     }
 
@@ -218,8 +222,8 @@ internal sealed class ProposalQueue(AdmissionSettings settings, ServerMetrics? m
         while (_uncommitted.TryPeek(out var accepted) && accepted.Index <= commitIndex)
         {
             var committedAt = metrics?.Trace("raft.replicate", accepted.TraceParent, accepted.Since) ?? default;
-            _applying.Enqueue(_uncommitted.Dequeue() with { CommittedAt = committedAt });
-            replies.Add(new PendingReply(accepted.Index, accepted.Client));
+            _applying.Enqueue(_uncommitted.Dequeue() with { CommittedAt = committedAt, Decoded = null });
+            replies.Add(new PendingReply(accepted.Index, accepted.Client) { Decoded = accepted.Decoded });
         }
 
         metrics?.RecordCommitted(replies.Count, first.Since);
@@ -342,7 +346,7 @@ internal sealed class ProposalQueue(AdmissionSettings settings, ServerMetrics? m
     }
 
     private readonly record struct Accepted(
-        long Index, IActorRef Client, int Size, ProposalSender Sender, TimeSpan Since, string? TraceParent)
+        long Index, IActorRef Client, int Size, ProposalSender Sender, TimeSpan Since, string? TraceParent, object? Decoded)
     {
         public TimeSpan CommittedAt { get; init; }
     }
