@@ -94,6 +94,7 @@ internal sealed partial class StateMachineActor
                 && _stateMachine is IRestoreObserver observer)
             {
                 (_stateMachine as IBackupSource)?.OnImportedAt(_sessions.Time);
+                (_stateMachine as IStoresLogIndexes)?.CapIndexes(entry.Index, _version);
                 observer.OnImported(entry.Timestamp);
                 observer.OnRestored(entry.Index);
             }

@@ -16,7 +16,7 @@ namespace Raft.Collections.KeyValue;
 /// <para>Instances are not thread-safe. The server never calls a state machine concurrently.</para>
 /// </remarks>
 public sealed class KeyValueStateMachine
-    : IStateMachine, IVersionedStateMachine, IRestoreObserver, IDiskReserveRule, IQuotaReporter
+    : IStateMachine, IVersionedStateMachine, IRestoreObserver, IDiskReserveRule, IQuotaReporter, IStoresLogIndexes
 {
     private readonly ChangeFeed? _feed;
     private ImmutableSortedSet<KeyValueEntry>.Builder _entries = ImmutableSortedSet.CreateBuilder(KeyOrder.Instance);
@@ -111,6 +111,20 @@ public sealed class KeyValueStateMachine
 
     /// <inheritdoc />
     public void OnRestored(long index) => _feed?.Restored(index);
+
+    // A later write could otherwise give a key the version that it has now, and a conditional write would miss that change.
+    // Release 0.1.0 keeps the versions.
+    void IStoresLogIndexes.CapIndexes(long index, int version)
+    {
+        if (version >= KeyValueQuota.Version)
+        {
+            foreach (var entry in _entries.ToImmutable().Where(entry => entry.Version > index))
+            {
+                _entries.Remove(entry);
+                _entries.Add(entry with { Version = index });
+            }
+        }
+    }
 
     /// <inheritdoc />
     public IStateMachineSnapshot TakeSnapshot() => new KeyValueSnapshot(_entries.ToImmutable(), _quota);
