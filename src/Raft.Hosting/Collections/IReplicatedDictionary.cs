@@ -95,6 +95,14 @@ public interface IReplicatedDictionary<TKey, TValue>
     /// </param>
     /// <param name="cancellationToken">Stops waiting; the write may still be applied.</param>
     /// <returns>The value that was stored.</returns>
+    /// <exception cref="RaftRequestException">
+    /// A request failed, or waiting and conflicts took longer than the client's timeout (<see cref="DeadlineExceeded"/> with
+    /// <see cref="Outcome.NotDone"/>). A write that has been sent has a full timeout of its own.
+    /// </exception>
+    /// <remarks>
+    /// One client's calls on a key take turns, and each makes its own write. After a conflict with another writer, a call backs
+    /// off for a random time of up to 50 ms. If <paramref name="update"/> runs for more than a second, the next call starts.
+    /// </remarks>
     Task<TValue> AddOrUpdateAsync(
         TKey key, TValue added, Func<TValue, TValue> update, CancellationToken cancellationToken = default);
 

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using Raft.Actors.Client;
@@ -15,6 +16,8 @@ public sealed class ReplicatedDictionary<TKey, TValue> : IReplicatedDictionary<T
 {
     private readonly DictionaryFormat<TKey, TValue> _format;
     private readonly KeyValueClient _store;
+    private readonly UpdateQueues _updates;
+    private readonly TimeSpan _timeout;
 
     /// <summary>
     /// Opens a dictionary without contacting the group. A dictionary that has never been written to is empty.
@@ -31,16 +34,17 @@ public sealed class ReplicatedDictionary<TKey, TValue> : IReplicatedDictionary<T
     {
         ArgumentNullException.ThrowIfNull(client);
         (_store, _format) = (new KeyValueClient(client), new DictionaryFormat<TKey, TValue>(name));
+        (_updates, _timeout) = (UpdateQueues.Of(client), client.Settings.Timeout);
     }
 
     /// <inheritdoc />
     public Task<Versioned<TValue>?> GetAsync(
         TKey key, ReadConsistency consistency = ReadConsistency.Linearizable, CancellationToken cancellationToken = default) =>
-        ReadAsync(key, consistency, null, cancellationToken);
+        ReadAsync(key, consistency, null, null, cancellationToken);
 
     /// <inheritdoc />
     public Task<Versioned<TValue>?> GetAsync(TKey key, TimeSpan maxStaleness, CancellationToken cancellationToken = default) =>
-        ReadAsync(key, ReadConsistency.Bounded, maxStaleness, cancellationToken);
+        ReadAsync(key, ReadConsistency.Bounded, maxStaleness, null, cancellationToken);
 
     /// <inheritdoc />
     public async Task<Versioned<IReadOnlyDictionary<TKey, TValue>>> GetAllAsync(CancellationToken cancellationToken = default)
@@ -68,15 +72,38 @@ public sealed class ReplicatedDictionary<TKey, TValue> : IReplicatedDictionary<T
         TKey key, TValue added, Func<TValue, TValue> update, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(update);
-        while (true)
+        var started = Stopwatch.GetTimestamp();
+        using var ticket = _updates.Join(_format.WriteKey(key));
+        for (var conflicts = 0; ; conflicts++)
         {
-            var current = await GetAsync(key, cancellationToken: cancellationToken).ConfigureAwait(false);
-            var value = current is null ? added : update(current.Value);
+            if (!await ticket.TryTakeTurnAsync(Remaining(conflicts), cancellationToken).ConfigureAwait(false))
+            {
+                throw TimedOut(conflicts);
+            }
+
+            var current = await ReadAsync(key, ReadConsistency.Linearizable, null, Remaining(conflicts), cancellationToken)
+                .ConfigureAwait(false);
+            var value = current is null ? added : ticket.Run(update, current.Value);
+
+            // The write gets a full timeout, so that a long wait in the queue does not end in an unknown outcome.
             if (await TryUpdateAsync(key, value, current?.Version ?? 0, cancellationToken).ConfigureAwait(false))
             {
                 return value;
             }
+
+            // Keep the turn while backing off: the next call in the queue would meet the same competitor.
+            var limit = Math.Min(UpdateQueues.MaxBackoff.TotalMilliseconds, 5 * Math.Pow(2, conflicts));
+            await Task.Delay(TimeSpan.FromMilliseconds(limit * Random.Shared.NextDouble()), cancellationToken)
+                .ConfigureAwait(false);
         }
+
+        TimeSpan Remaining(int conflicts) =>
+            _timeout - Stopwatch.GetElapsedTime(started) is { Ticks: > 0 } remaining ? remaining : throw TimedOut(conflicts);
+
+        RaftRequestException TimedOut(int conflicts) => new(new DeadlineExceeded(
+            Outcome.NotDone, conflicts,
+            $"other updates of the key kept this one waiting for {_timeout.TotalSeconds} s; check that the group has a leader, "
+                + "spread the updates over more keys, or raise the client's timeout"));
     }
 
     /// <inheritdoc />
@@ -142,11 +169,12 @@ public sealed class ReplicatedDictionary<TKey, TValue> : IReplicatedDictionary<T
     }
 
     private async Task<Versioned<TValue>?> ReadAsync(
-        TKey key, ReadConsistency consistency, TimeSpan? maxStaleness, CancellationToken cancellationToken)
+        TKey key, ReadConsistency consistency, TimeSpan? maxStaleness, TimeSpan? timeout, CancellationToken cancellationToken)
     {
         var stored = _format.WriteKey(key);
         var read = new Read(KeyValueQuery.Get(stored).Encode(), consistency) { MaxStaleness = maxStaleness };
-        var (found, _) = await _store.ReadAsync<KeyValueQueryResult.Value>(read, cancellationToken).ConfigureAwait(false);
+        var (found, _) = await _store.ReadAsync<KeyValueQueryResult.Value>(read, timeout, cancellationToken)
+            .ConfigureAwait(false);
         return found.Exists ? new(_format.ReadValue(stored, found.Bytes), found.Version) : null;
     }
 
