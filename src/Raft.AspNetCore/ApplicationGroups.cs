@@ -70,13 +70,39 @@ internal sealed class ApplicationGroups
     public static RaftRuntime? RuntimeOf(IServiceProvider services) => services.GetService<RaftRuntime>()
         ?? (services.GetService<ActorSystem>() is { } application ? RaftRuntime.Locate(application)?.Invoke() : null);
 
+    /// <summary>
+    /// Runs a request's endpoint. If the request addresses a partition, it first resolves this server's replica, or else
+    /// another server's. The latter is not cached, because replicas and leaders move.
+    /// </summary>
+    public async Task ServeAsync(HttpContext context, Func<Task> endpoint)
+    {
+        Group? group = null;
+        if (context.Request.RouteValues[Parameter] is string name && ParentOf(name) is { } parent)
+        {
+            group = FindReplica(parent, name) ?? await ConnectAsync(parent, name, context.RequestAborted);
+            context.Features.Set(group);
+        }
+
+        try
+        {
+            await endpoint();
+        }
+        finally
+        {
+            if (group is { Gateway.Remote: not null })
+            {
+                group.Gateway.Stop();
+            }
+        }
+    }
+
     public GroupEndpoints EndpointsOf(HttpContext context) => GroupOf(context).Endpoints;
 
     public PartitionEndpoints PartitionsOf(HttpContext context) => GroupOf(context) switch
     {
         { Partitions: { } partitions } => new PartitionEndpoints(partitions, Settings),
         var other => throw NotFound(
-            $"group '{other.Server.Settings.Group}' is not partitioned; select another group with groups/NAME"),
+            $"group '{other.Gateway.Group}' is not partitioned; select another group with groups/NAME"),
     };
 
     public ActorSystem SystemOf(HttpContext context) => GroupOf(context).Server.System;
@@ -125,6 +151,15 @@ internal sealed class ApplicationGroups
         };
     }
 
+    private static async Task<Group> ConnectAsync(Group parent, string name, CancellationToken aborted)
+    {
+        var (system, settings, _, _) = parent.Server;
+        var remote = await RemoteReplica.FindAsync(system, settings.ServerId, parent.Partitions!, name, aborted);
+        var gateway = new RaftGateway(system, name, remote.Actor, Settings, remote) { FollowsRedirects = true };
+        var endpoints = new GroupEndpoints(system, gateway, ActorRefs.Nobody, Settings, parent.Process, settings.Group);
+        return new(parent.Server, parent.Process, ActorRefs.Nobody, gateway, endpoints, new LockEndpoints(gateway, Settings));
+    }
+
     private static RequestRefusedException Starting() =>
         new(StatusCodes.Status503ServiceUnavailable, "the application is starting; try again");
 
@@ -140,23 +175,21 @@ internal sealed class ApplicationGroups
     }
 
     private Group GroupOf(HttpContext context) => context.Request.RouteValues[Parameter] is string name
-        ? All.FirstOrDefault(group => group.Server.Settings.Group == name)
-            ?? FindReplica(name)
+        ? context.Features.Get<Group>()
+            ?? All.FirstOrDefault(group => group.Server.Settings.Group == name)
             ?? throw NotFound($"this process has no server of group '{RequestTarget.Truncate(name)}'; the status endpoint "
                 + "lists its groups")
         : All.FirstOrDefault() ?? throw NotFound("this process has no server of any group; add one in services.AddRaft(…)");
 
-    /// <summary>Returns this server's replica of a partition, or null if the name is not that of a partition's group.</summary>
-    /// <exception cref="RequestRefusedException">This server hosts no replica of the partition.</exception>
-    private Group? FindReplica(string name)
-    {
-        var parentName = Partition.ParentOf(name);
-        if (All.FirstOrDefault(group => group.Partitions is not null && group.Server.Settings.Group == parentName)
-            is not { } parent)
-        {
-            return null;
-        }
+    /// <summary>Returns the partitioned group that has a partition of this name's form, or null if there is none.</summary>
+    private Group? ParentOf(string name) =>
+        Partition.ParentOf(name) is { } parent && !All.Any(group => group.Server.Settings.Group == name)
+            ? All.FirstOrDefault(group => group.Partitions is not null && group.Server.Settings.Group == parent)
+            : null;
 
+    /// <summary>Returns this server's replica of a partition, or null if it has none.</summary>
+    private Group? FindReplica(Group parent, string name)
+    {
         var running = RaftExtension.Get(parent.Server.System).DynamicServers;
         lock (_replicasLock)
         {
@@ -170,12 +203,9 @@ internal sealed class ApplicationGroups
                 }
             }
 
-            if (!_replicas.TryGetValue(name, out var group))
+            if (!_replicas.TryGetValue(name, out var group) && running.GetValueOrDefault(name) is { } server)
             {
-                var server = running.GetValueOrDefault(name) ?? throw NotFound(
-                    $"server {parent.Server.Settings.ServerId} has no replica of '{RequestTarget.Truncate(name)}'; "
-                        + $"'partitions' at groups/{parentName} lists the servers that have one");
-                _replicas[name] = group = CreateGroup(server, parent.Process, runtime: null, partitionOf: parentName);
+                _replicas[name] = group = CreateGroup(server, parent.Process, runtime: null, partitionOf: parent.Gateway.Group);
             }
 
             return group;

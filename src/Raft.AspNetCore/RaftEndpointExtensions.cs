@@ -80,7 +80,7 @@ public static class RaftEndpointExtensions
                 }
 
                 await access.RequireAsync(context, RequiredRole.For(context));
-                await next(invocation);
+                await groups.ServeAsync(context, async () => await next(invocation));
             });
             return Results.Empty;
         });

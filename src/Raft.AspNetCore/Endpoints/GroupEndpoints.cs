@@ -8,6 +8,7 @@ namespace Raft.AspNetCore.Endpoints;
 /// <summary>The endpoints common to all groups, regardless of their state machine.</summary>
 internal sealed class GroupEndpoints
 {
+    private readonly RaftGateway _gateway;
     private readonly MemberEndpoints _members;
     private readonly SnapshotEndpoints _snapshots;
     private readonly EntryEndpoints _entries;
@@ -24,12 +25,13 @@ internal sealed class GroupEndpoints
         string? partitionOf = null)
     {
         var health = new ServerHealth(system, gateway.Group, HealthLimits.Default, partitionOf);
+        _gateway = gateway;
         _members = new(gateway, system, settings) { PartitionOf = partitionOf };
         _snapshots = new(gateway, settings) { IsPartition = partitionOf is not null };
         _entries = new(gateway, settings);
         _verify = new(gateway, settings);
         _status = new(gateway, health, settings, process);
-        _dashboard = new(history, health, process);
+        _dashboard = new(history, health, process) { IsPartition = partitionOf is not null, Remote = gateway.Remote?.Status };
     }
 
     /// <summary>Maps the endpoints, each with its required role.</summary>
@@ -43,8 +45,15 @@ internal sealed class GroupEndpoints
         MemberEndpoints.Map(readable, context => resolve(context)._members);
         EntryEndpoints.Map(readable, context => resolve(context)._entries);
         VerifyEndpoints.Map(readable, context => resolve(context)._verify);
-        StatusEndpoints.Map(readable, context => resolve(context)._status);
+        StatusEndpoints.Map(readable, context => resolve(context).LocalStatus());
         DashboardEndpoints.Map(readable, context => resolve(context)._dashboard);
         SnapshotEndpoints.Map(routes.WithRequiredRole(Role.Operate, Role.Operate), context => resolve(context)._snapshots);
+    }
+
+    // Another replica's status or health must not pass for this server's.
+    private StatusEndpoints LocalStatus()
+    {
+        _gateway.RequireLocalNode();
+        return _status;
     }
 }

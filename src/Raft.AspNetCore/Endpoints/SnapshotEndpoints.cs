@@ -46,6 +46,7 @@ internal sealed partial class SnapshotEndpoints(RaftGateway gateway, EndpointSet
 
     private async Task TakeAsync(HttpContext context)
     {
+        gateway.RequireLocalNode();
         Target(context).AllowOnly();
         await RespondAsync(
             context, await gateway.AskLocalAsync(new TakeSnapshot(), Deadline.After(SnapshotTimeout), context.RequestAborted));

@@ -11,9 +11,11 @@ namespace Raft.AspNetCore.Gateway;
 /// <summary>
 /// Submits requests from HTTP clients to the local node without retrying them, and reports their outcome. A follower forwards
 /// them to the leader or returns the leader's address (<c>raft.apply-on-follower</c>). Only snapshot imports and exports and
-/// consistency checks use a client that tracks the leader.
+/// consistency checks use a client that tracks the leader. On a server without a replica of a partition, a
+/// <see cref="RemoteReplica"/> takes the role of the local node.
 /// </summary>
-internal sealed class RaftGateway(ActorSystem system, string group, IActorRef raft, EndpointSettings settings)
+internal sealed class RaftGateway(
+    ActorSystem system, string group, IActorRef raft, EndpointSettings settings, RemoteReplica? remote = null)
 {
     private static readonly ShuttingDown Stopped = new(Outcome.NotDone);
 
@@ -23,16 +25,29 @@ internal sealed class RaftGateway(ActorSystem system, string group, IActorRef ra
         new RaftClientSettings
         {
             Group = group,
-            Contacts = [((ExtendedActorSystem)system).Provider.DefaultAddress.ToString()],
+            Contacts = remote?.Addresses ?? [((ExtendedActorSystem)system).Provider.DefaultAddress.ToString()],
             AttemptTimeout = settings.RequestTimeout,
         },
         $"raft-import-{group}-{Guid.NewGuid():N}"));
 
     // Requests that arrive after the node has stopped, while HTTP is draining, fail immediately instead of timing out.
-    private readonly Task _stopped = raft.WatchAsync();
+    private readonly Task _stopped = remote is null ? raft.WatchAsync() : new TaskCompletionSource().Task;
 
     /// <summary>The group's name.</summary>
     public string Group => group;
+
+    /// <summary>The other server's replica that receives the requests, or null if the node is local.</summary>
+    public RemoteReplica? Remote => remote;
+
+    /// <summary>Refuses a request about this server's own replica, if it has none.</summary>
+    /// <exception cref="RequestRefusedException">The node is remote.</exception>
+    public void RequireLocalNode()
+    {
+        if (remote is not null)
+        {
+            throw new RequestRefusedException(StatusCodes.Status404NotFound, remote.Refusal);
+        }
+    }
 
     /// <summary>Stops the gateway's client actor, if it has started one.</summary>
     public void Stop()

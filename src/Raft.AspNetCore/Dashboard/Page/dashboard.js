@@ -86,11 +86,11 @@ function memberRow(member, data) {
     match.append(element('progress', '', { max: 100, value: member.snapshot.percent }));
   }
   const contact = isLeader ? '' : member.lastContactMs == null ? 'none yet' : milliseconds(member.lastContactMs);
-  row.append(server, role, match, element('td', contact, { 'data-name': 'Last contact' }), operations(member));
+  row.append(server, role, match, element('td', contact, { 'data-name': 'Last contact' }), operations(member, data));
   return row;
 }
 
-function operations(member) {
+function operations(member, data) {
   const cell = element('td', '', { class: 'operate' });
   const id = encodeURIComponent(member.id);
   const add = (text, confirmation, method, path) => {
@@ -101,6 +101,8 @@ function operations(member) {
   if (member.votes && member.role !== 'leader') {
     add('Make leader', `Transfer leadership to ${member.id}?`, 'POST', `/leader?to=${id}`);
   }
+  // A partition's replicas are placed automatically.
+  if (data.isPartition) return cell;
   if (member.votes) add('Demote', `Demote ${member.id} to nonvoter? It keeps its data.`, 'POST', `/members/${id}/demote`);
   else add('Promote', `Promote ${member.id} to voter?`, 'POST', `/members/${id}/promote`);
   add('Remove', `Remove ${member.id} from the group?`, 'DELETE', `/members/${id}`);
@@ -195,14 +197,13 @@ function fillTable(table, items, columns, isBad) {
 }
 
 // Polled separately, because this request takes a second and needs a quorum.
-async function pollPartitions(group, server) {
+async function pollPartitions(group) {
   const data = await send('GET', '/partitions', 20000).then(response => response.json())
     .catch(() => ({ error: 'This server is not responding.' }));
   find('partition-trouble').textContent = data.error ?? data.partitions.filter(partition => partition.problem)
     .map(partition => `Partition ${partition.id}, on ${partition.problem}`)
     .concat(data.reshapingError ? [`The last split or merge was given up: ${data.reshapingError}`] : []).join('. ');
-  // A server has a dashboard only for the partitions that it hosts.
-  const withLink = partition => !partition.replicas.includes(server) ? partition
+  const withLink = partition => partition.replicas.length === 0 ? partition
     : { ...partition, id: element('a', partition.id, { href: `?group=${encodeURIComponent(`${group}.p${partition.id}`)}` }) };
   fillTable(find('partitions'), data.partitions?.map(withLink), {
     id: 'Partition', slots: 'Slots', leader: 'Leader', entriesPerSecond: 'Entries per second', replicas: 'Replicas',
@@ -211,7 +212,7 @@ async function pollPartitions(group, server) {
   fillTable(find('partition-servers'), data.servers,
     { id: 'Server', state: 'State', zone: 'Zone', use: 'Use', replicas: 'Replicas', leaders: 'Leaders' },
     server => server.state === 'silent');
-  setTimeout(pollPartitions, 2000, group, server);
+  setTimeout(pollPartitions, 2000, group);
 }
 
 function show(data) {
@@ -220,7 +221,8 @@ function show(data) {
   find('group').textContent = data.group ?? 'Raft';
   find('groups').replaceChildren(...(data.groups ?? []).filter(name => name !== data.group)
     .map(name => element('a', name, { href: `?group=${encodeURIComponent(name)}` })));
-  const source = `Served by ${data.server ?? 'a server'}.`;
+  const source = data.isForwarded ? `Reported by ${data.server}, without history, because this server has no replica.`
+    : `Served by ${data.server ?? 'a server'}.`;
   find('summary').textContent = data.wasRemoved
     ? `${data.server} was removed from the group and no longer receives updates. Open the dashboard of a member: `
       + `${data.members.map(member => member.id).join(', ')}. You can add ${data.server} back from there.`
@@ -228,6 +230,9 @@ function show(data) {
     : `No leader is known in term ${data.term ?? '?'}. ${source}`;
   find('summary').className = data.leader || data.wasRemoved ? '' : 'bad';
   document.body.classList.toggle('may-operate', data.mayOperate && !data.wasRemoved);
+  find('add').hidden = data.isPartition;
+  find('take-snapshot').hidden = data.isForwarded;
+  find('server-title').textContent = data.isForwarded ? 'Reporting replica' : 'This server';
 
   // Do not replace the rows while a button is pressed, or the click would be lost.
   if (!find('members').matches(':active')) {
@@ -235,7 +240,7 @@ function show(data) {
   }
   if (data.isPartitioned && data.server && find('partitioned').hidden) {
     find('partitioned').hidden = false;
-    pollPartitions(data.group, data.server);
+    pollPartitions(data.group);
   }
   showHistory(data);
   showServer(data);
