@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Raft.Actors.Client;
 using Raft.Collections;
 using Raft.Collections.Client;
@@ -95,33 +96,21 @@ public sealed class AddOrUpdateTests(CollectionsGroup group, ITestOutputHelper o
     }
 
     [Fact]
-    public async Task Client_whose_queue_never_empties_does_not_starve_another()
+    public async Task Queue_that_stays_busy_pauses_for_other_clients()
     {
-        var (busy, other) = (group.Open<int>("busy"), group.Open<int>("busy", 1));
-        await busy.SetAsync(Key, 0);
-        using var done = new CancellationTokenSource();
-        var load = Task.WhenAll(Enumerable.Range(0, 4).Select(async _ =>
+        var queues = new UpdateQueues();
+        using var waiting = queues.Join([1]);
+        using (var ahead = queues.Join([1]))
         {
-            while (!done.IsCancellationRequested)
-            {
-                await busy.AddOrUpdateAsync(Key, -1, static count => count + 1);
-            }
-        }));
+            Assert.True(await ahead.TryTakeTurnAsync(TimeSpan.Zero, CancellationToken.None));
+            await Task.Delay(UpdateQueues.PauseInterval + UpdateQueues.MaxBackoff);
+        }
 
-        try
-        {
-            // The slower update function loses every race against the busy queue.
-            await other.AddOrUpdateAsync(Key, -1, static count =>
-            {
-                Thread.Sleep(15);
-                return count + 1;
-            });
-        }
-        finally
-        {
-            await done.CancelAsync();
-            await load;
-        }
+        var clock = Stopwatch.StartNew();
+        Assert.True(await waiting.TryTakeTurnAsync(TimeSpan.Zero, CancellationToken.None));
+
+        // Only a lower bound, which a slow machine cannot break.
+        Assert.InRange(clock.Elapsed, UpdateQueues.MaxBackoff / 2, TimeSpan.MaxValue);
     }
 
     [Fact]

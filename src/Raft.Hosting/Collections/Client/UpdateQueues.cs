@@ -18,9 +18,11 @@ internal sealed class UpdateQueues
     /// <summary>The longest backoff after a conflict with another client.</summary>
     public static readonly TimeSpan MaxBackoff = TimeSpan.FromMilliseconds(50);
 
-    // A queue that never empties wins almost every race, because it reads as soon as its previous write completes. It
-    // therefore pauses for MaxBackoff at this interval, which lets a client that is backing off take over.
-    private static readonly TimeSpan PauseInterval = TimeSpan.FromMilliseconds(400);
+    /// <summary>
+    /// How often a busy queue pauses for <see cref="MaxBackoff"/>, so that a client that is backing off can take over. Otherwise
+    /// the queue would win almost every race, because it reads as soon as its previous write completes.
+    /// </summary>
+    public static readonly TimeSpan PauseInterval = TimeSpan.FromMilliseconds(400);
 
     // Per client instead of per dictionary, because RaftRuntime.GetDictionary returns a new instance each time.
     private static readonly ConditionalWeakTable<RaftClient, UpdateQueues> ByClient = [];
