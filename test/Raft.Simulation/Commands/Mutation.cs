@@ -351,7 +351,8 @@ internal sealed record Mutation(string Name, string File, string Original, strin
         ForLocks("locks: tokens decrease after an import", "Coordinator.cs",
             "Math.Max(Math.Max(_lastToken, _stateBeforeRestore.LastToken), timestamp * TokensPerMillisecond)",
             "_lastToken + (0 * timestamp)"),
-        ForPartitions("partitions: the map changes before the data is copied", "Serving/MoverActor.cs", "Copy(freezing.Move, 0);",
+        ForPartitions("partitions: the map changes before the data is copied", "Serving/MoverActor.cs",
+            "Copy(freezing.Move, 0, length: 0);",
             "Change(new DecideMove(freezing.Move.Id, true), Step.Continue);"),
         ForPartitions(
             "partitions: a move commits after a failed copy", "Serving/MoverActor.cs", "Commits: false", "Commits: true"),
