@@ -34,8 +34,8 @@ internal sealed record ApplyCommitted(LogView Log, long CommitIndex, ImmutableAr
 internal readonly record struct PendingReply(long Index, IActorRef Client)
 {
     /// <summary>
-    /// The command as the leader decoded it when it checked the entry's bytes; null if it did not. Nothing else refers to this
-    /// copy, so the state machine receives it instead of decoding the entry again.
+    /// The command as the leader decoded it when it checked the entry's bytes; null if no copy was retained. Nothing else
+    /// refers to this copy, so the state machine receives it instead of decoding the entry again.
     /// </summary>
     public object? Decoded { get; init; }
 }

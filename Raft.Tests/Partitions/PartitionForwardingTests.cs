@@ -44,11 +44,10 @@ public sealed class PartitionForwardingTests : IAsyncLifetime, IDisposable
         Assert.Contains(target, await RunAsync("transfer", target));
 
         var remedy = $"{_outsider} has no replica of 'notes.p1'; send it to one of {string.Join(", ", _replicas)}";
-        foreach (var path in new[] { "status", "health", "health/live", "health/ready" })
-        {
-            await AssertRefusedAsync(HttpMethod.Get, path, HttpStatusCode.NotFound, remedy);
-        }
-
+        await AssertRefusedAsync(HttpMethod.Get, "status", HttpStatusCode.NotFound, remedy);
+        await AssertRefusedAsync(HttpMethod.Get, "health", HttpStatusCode.NotFound, remedy);
+        await AssertRefusedAsync(HttpMethod.Get, "health/live", HttpStatusCode.NotFound, "this server has no replica");
+        await AssertRefusedAsync(HttpMethod.Get, "health/ready", HttpStatusCode.NotFound, "this server has no replica");
         await AssertRefusedAsync(HttpMethod.Post, "snapshots", HttpStatusCode.NotFound, remedy);
         await AssertRefusedAsync(HttpMethod.Post, "snapshots/export", HttpStatusCode.Conflict, "not a backup");
         await AssertRefusedAsync(HttpMethod.Delete, $"members/{target}", HttpStatusCode.Conflict, "placed automatically");

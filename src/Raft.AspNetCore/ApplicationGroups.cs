@@ -79,7 +79,10 @@ internal sealed class ApplicationGroups
         Group? group = null;
         if (context.Request.RouteValues[Parameter] is string name && ParentOf(name) is { } parent)
         {
-            group = FindReplica(parent, name) ?? await ConnectAsync(parent, name, context.RequestAborted);
+            // Anyone may send a probe, so it must neither cause work on other servers nor reveal their names.
+            group = FindReplica(parent, name) ?? (RequiredRole.For(context) == Role.None
+                ? throw NotFound($"this server has no replica of '{RequestTarget.Truncate(name)}'")
+                : await ConnectAsync(parent, name, context.RequestAborted));
             context.Features.Set(group);
         }
 
@@ -181,7 +184,7 @@ internal sealed class ApplicationGroups
                 + "lists its groups")
         : All.FirstOrDefault() ?? throw NotFound("this process has no server of any group; add one in services.AddRaft(…)");
 
-    /// <summary>Returns the partitioned group that has a partition of this name's form, or null if there is none.</summary>
+    /// <summary>Returns the partitioned group NAME for a group name NAME.pID, or null if there is none.</summary>
     private Group? ParentOf(string name) =>
         Partition.ParentOf(name) is { } parent && !All.Any(group => group.Server.Settings.Group == name)
             ? All.FirstOrDefault(group => group.Partitions is not null && group.Server.Settings.Group == parent)

@@ -50,7 +50,7 @@ internal sealed class GroupEndpoints
         SnapshotEndpoints.Map(routes.WithRequiredRole(Role.Operate, Role.Operate), context => resolve(context)._snapshots);
     }
 
-    // Another replica's status or health must not pass for this server's.
+    // Another replica's status or health must not be reported as this server's.
     private StatusEndpoints LocalStatus()
     {
         _gateway.RequireLocalNode();

@@ -40,11 +40,11 @@ public sealed class ReplicatedDictionary<TKey, TValue> : IReplicatedDictionary<T
     /// <inheritdoc />
     public Task<Versioned<TValue>?> GetAsync(
         TKey key, ReadConsistency consistency = ReadConsistency.Linearizable, CancellationToken cancellationToken = default) =>
-        ReadAsync(key, consistency, null, null, cancellationToken);
+        ReadAsync(key, consistency, null, cancellationToken);
 
     /// <inheritdoc />
     public Task<Versioned<TValue>?> GetAsync(TKey key, TimeSpan maxStaleness, CancellationToken cancellationToken = default) =>
-        ReadAsync(key, ReadConsistency.Bounded, maxStaleness, null, cancellationToken);
+        ReadAsync(key, ReadConsistency.Bounded, maxStaleness, cancellationToken);
 
     /// <inheritdoc />
     public async Task<Versioned<IReadOnlyDictionary<TKey, TValue>>> GetAllAsync(CancellationToken cancellationToken = default)
@@ -81,17 +81,16 @@ public sealed class ReplicatedDictionary<TKey, TValue> : IReplicatedDictionary<T
                 throw TimedOut(conflicts);
             }
 
-            var current = await ReadAsync(key, ReadConsistency.Linearizable, null, Remaining(conflicts), cancellationToken)
-                .ConfigureAwait(false);
+            // The read and the write each get a full timeout. With only the remainder, a long queue would make every call time
+            // out during its turn, some with an unknown outcome.
+            var current = await GetAsync(key, ReadConsistency.Linearizable, cancellationToken).ConfigureAwait(false);
             var value = current is null ? added : ticket.Run(update, current.Value);
-
-            // The write gets a full timeout, so that a long wait in the queue does not end in an unknown outcome.
             if (await TryUpdateAsync(key, value, current?.Version ?? 0, cancellationToken).ConfigureAwait(false))
             {
                 return value;
             }
 
-            // Keep the turn while backing off: the next call in the queue would meet the same competitor.
+            // Keep the turn while backing off: the next call in the queue would conflict with the same writer.
             var limit = Math.Min(UpdateQueues.MaxBackoff.TotalMilliseconds, 5 * Math.Pow(2, conflicts));
             await Task.Delay(TimeSpan.FromMilliseconds(limit * Random.Shared.NextDouble()), cancellationToken)
                 .ConfigureAwait(false);
@@ -169,12 +168,11 @@ public sealed class ReplicatedDictionary<TKey, TValue> : IReplicatedDictionary<T
     }
 
     private async Task<Versioned<TValue>?> ReadAsync(
-        TKey key, ReadConsistency consistency, TimeSpan? maxStaleness, TimeSpan? timeout, CancellationToken cancellationToken)
+        TKey key, ReadConsistency consistency, TimeSpan? maxStaleness, CancellationToken cancellationToken)
     {
         var stored = _format.WriteKey(key);
         var read = new Read(KeyValueQuery.Get(stored).Encode(), consistency) { MaxStaleness = maxStaleness };
-        var (found, _) = await _store.ReadAsync<KeyValueQueryResult.Value>(read, timeout, cancellationToken)
-            .ConfigureAwait(false);
+        var (found, _) = await _store.ReadAsync<KeyValueQueryResult.Value>(read, cancellationToken).ConfigureAwait(false);
         return found.Exists ? new(_format.ReadValue(stored, found.Bytes), found.Version) : null;
     }
 

@@ -6,7 +6,7 @@ namespace Raft.TestKit.Histories;
 /// Wraps the state machine under test on one server, and records each applied command in the <see cref="AppliedLog"/>.
 /// </summary>
 internal sealed class RecordedMachine(string server, IStateMachine machine, AppliedLog log)
-    : IStateMachine, IVersionedStateMachine, ITimedStateMachine, IConfigurationObserver, IRestoreObserver
+    : IStateMachine, IVersionedStateMachine, ITimedStateMachine, IConfigurationObserver, IRestoreObserver, IStoresLogIndexes
 {
     /// <summary>The wrapped state machine.</summary>
     public IStateMachine Machine => machine;
@@ -38,6 +38,8 @@ internal sealed class RecordedMachine(string server, IStateMachine machine, Appl
             log.ApplyConfiguration(server, observer, index, configuration);
         }
     }
+
+    public void CapIndexes(long index, int version) => (machine as IStoresLogIndexes)?.CapIndexes(index, version);
 
     public void OnImported(long timestamp) => (machine as IRestoreObserver)?.OnImported(timestamp);
 

@@ -33,13 +33,10 @@ internal sealed class KeyValueClient(RaftClient client)
         };
     }
 
-    public Task<(T Response, long Index)> ReadAsync<T>(Read read, CancellationToken cancellationToken)
-        where T : KeyValueQueryResult => ReadAsync<T>(read, null, cancellationToken);
-
-    public async Task<(T Response, long Index)> ReadAsync<T>(Read read, TimeSpan? timeout, CancellationToken cancellationToken)
+    public async Task<(T Response, long Index)> ReadAsync<T>(Read read, CancellationToken cancellationToken)
         where T : KeyValueQueryResult
     {
-        var (index, result) = await client.RequestAsync<ReadResult>(read, timeout, cancellationToken).ConfigureAwait(false);
+        var (index, result) = await client.RequestAsync<ReadResult>(read, null, cancellationToken).ConfigureAwait(false);
         return (KeyValueQueryResult.Decode(BytesOf(result)) as T ?? throw UnexpectedResult(result, Outcome.NotDone), index);
     }
 

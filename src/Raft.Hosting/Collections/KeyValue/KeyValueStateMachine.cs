@@ -113,7 +113,7 @@ public sealed class KeyValueStateMachine
     public void OnRestored(long index) => _feed?.Restored(index);
 
     // A later write could otherwise give a key the version that it has now, and a conditional write would miss that change.
-    // Release 0.1.0 keeps the versions.
+    // At version 0, match the replicas of release 0.1.0, which keep the versions.
     void IStoresLogIndexes.CapIndexes(long index, int version)
     {
         if (version >= KeyValueQuota.Version)

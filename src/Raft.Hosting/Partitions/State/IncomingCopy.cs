@@ -49,6 +49,9 @@ internal sealed class IncomingCopy(SlotCopyId id, Func<IStateMachine> factory, s
 
     public IStateMachineSnapshot TakeSnapshot() => _bytes.TakeSnapshot();
 
+    /// <inheritdoc cref="Spool.SyncIfDue"/>
+    public void SyncIfDue() => _bytes.SyncIfDue();
+
     public void Dispose()
     {
         _bytes.Dispose();

@@ -43,6 +43,9 @@ internal sealed class OutgoingCopy(SlotSnapshot snapshot, long move, int version
         return chunk;
     }
 
+    /// <inheritdoc cref="Spool.SyncIfDue"/>
+    public void SyncIfDue() => _bytes.SyncIfDue();
+
     public void Dispose()
     {
         _bytes.Dispose();

@@ -51,6 +51,7 @@ internal sealed partial class PartitionMachine
             if (read.IsStreamed)
             {
                 copy.WriteUpTo(copy.Id.Length + ((long)ChunksPerSerializationStep * read.MaxBytes));
+                copy.SyncIfDue();
             }
             else if (copy.Id.IsPartial)
             {
@@ -109,6 +110,7 @@ internal sealed partial class PartitionMachine
         if (_incoming?.Id == copyId && _incoming.Length == chunk.Offset && chunk.Offset < copyId.Length)
         {
             _incoming.Add(chunk.Bytes.Span);
+            _incoming.SyncIfDue();
         }
 
         return new StepResult(HasCopyOf(copyId.Move), _incoming?.Id == copyId ? _incoming.Length : 0);

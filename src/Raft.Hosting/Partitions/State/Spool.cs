@@ -16,13 +16,12 @@ internal sealed class Spool(string? directory) : IDisposable
     public const int HeadBytes = 1024 * 1024;
 
     private const int BlockBytes = 64 * 1024;
-
-    // The kernel would otherwise write hundreds of megabytes at once, and every journal on the disk would wait behind them.
     private const int BytesPerSync = 2 * 1024 * 1024;
 
     private readonly ArrayBufferWriter<byte> _head = new();
     private readonly IncrementalHash _hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
     private SafeFileHandle? _tail;
+    private long _syncedLength;
 
     // The owner and each open snapshot. Snapshots are read and disposed on other threads, and may outlive the owner.
     private int _references = 1;
@@ -39,14 +38,23 @@ internal sealed class Spool(string? directory) : IDisposable
         if (inHead < bytes.Length)
         {
             RandomAccess.Write(_tail ??= CreateFile(directory!), bytes[inHead..], Length + inHead - HeadBytes);
-            if ((Length + bytes.Length) / BytesPerSync > Length / BytesPerSync)
-            {
-                DurableFile.Sync(_tail, directory!);
-            }
         }
 
         _hash.AppendData(bytes);
         Length += bytes.Length;
+    }
+
+    /// <summary>
+    /// Syncs the file if it has grown by a few megabytes. The kernel would otherwise write hundreds of megabytes at once, and
+    /// every journal on the disk would wait behind them.
+    /// </summary>
+    public void SyncIfDue()
+    {
+        if (_tail is not null && Length - _syncedLength >= BytesPerSync)
+        {
+            DurableFile.Sync(_tail, directory!);
+            _syncedLength = Length;
+        }
     }
 
     /// <summary>Fills the destination with the bytes from an offset. They must have been appended.</summary>
