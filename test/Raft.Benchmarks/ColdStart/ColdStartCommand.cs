@@ -75,7 +75,7 @@ internal static class ColdStartCommand
 
         var firstWrite = clock.Elapsed;
         var status = await http.GetFromJsonAsync<JsonElement>($"http://127.0.0.1:{group.HttpPorts[0]}/status");
-        var leader = group.HttpPorts[status.GetProperty("leaderId").GetString()![1] - '1'];
+        var leader = group.HttpPorts[status.GetProperty("leader").GetString()![1] - '1'];
         var writes = await Task.WhenAll(Enumerable.Range(0, Connections).Select(async connection =>
         {
             var count = 0;
