@@ -10,6 +10,8 @@ namespace Raft.Actors.Client;
 /// </remarks>
 internal sealed class ClientSessionState
 {
+    private const int MaxIdleResults = 256;
+
     private readonly HashSet<long> _inFlight = [];
     private long _sequence;
     private int _maxWindow;
@@ -18,6 +20,9 @@ internal sealed class ClientSessionState
 
     // The last sequence number assigned when the window was halved. Rejections of commands up to it do not halve it again.
     private long _halvedAt;
+
+    // The highest LowestPendingSequence that was sent in a new command or a keep-alive.
+    private long _reportedSequence;
 
     /// <summary>The session id; 0 while there is no session.</summary>
     public long Id { get; private set; }
@@ -28,13 +33,19 @@ internal sealed class ClientSessionState
     /// <summary>Whether a session exists and its window of sequence numbers has room for another command.</summary>
     public bool HasCapacity => Id > 0 && _sequence + 1 - LowestPendingSequence < _window;
 
+    /// <summary>
+    /// Whether the client is idle while the group retains many of its results. They count towards the byte limit of all
+    /// sessions, so they should not wait for the next periodic keep-alive.
+    /// </summary>
+    public bool HasResultsToRelease => _inFlight.Count == 0 && LowestPendingSequence - _reportedSequence > MaxIdleResults;
+
     /// <summary>Starts using a newly registered session.</summary>
     /// <param name="id">The session id.</param>
     /// <param name="maxResults">The number of results that the session retains.</param>
     public void Begin(long id, int maxResults)
     {
         Id = id;
-        (_sequence, LowestPendingSequence) = (0, 1);
+        (_sequence, LowestPendingSequence, _reportedSequence) = (0, 1, 1);
         _inFlight.Clear();
         _maxWindow = _window = Math.Max(1, maxResults);
         (_completedInRound, _halvedAt) = (0, 0);
@@ -46,7 +57,15 @@ internal sealed class ClientSessionState
     public CommandSession Next()
     {
         _inFlight.Add(++_sequence);
+        _reportedSequence = LowestPendingSequence;
         return new CommandSession(Id, _sequence, LowestPendingSequence);
+    }
+
+    /// <summary>Creates a keep-alive, which also releases the results of completed commands.</summary>
+    public KeepSessionAlive CreateKeepAlive()
+    {
+        _reportedSequence = LowestPendingSequence;
+        return new KeepSessionAlive(Id, LowestPendingSequence);
     }
 
     /// <summary>Updates a command's lowest pending sequence number before it is resent.</summary>

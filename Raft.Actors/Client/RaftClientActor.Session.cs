@@ -20,6 +20,8 @@ internal sealed partial class RaftClientActor
         }
     }
 
+    private void SendKeepAlive() => Start(_session.CreateKeepAlive(), SendMode.Immediate, _settings.Timeout, null);
+
     private void OnRegistered(SessionRegistered registered)
     {
         _isRegistering = false;

@@ -113,9 +113,7 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
                 Register();
                 break;
             case Tick.KeepAlive when _session.Id > 0:
-                Start(
-                    new KeepSessionAlive(_session.Id, _session.LowestPendingSequence),
-                    SendMode.Immediate, _settings.Timeout, null);
+                SendKeepAlive();
                 break;
             case Tick.KeepAlive:
                 break;
@@ -400,6 +398,10 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
         }
 
         SendQueued();
+        if (_session.HasResultsToRelease)
+        {
+            SendKeepAlive();
+        }
     }
 
     private enum Tick

@@ -24,9 +24,9 @@ public sealed record SessionSettings
 
     /// <summary>
     /// The maximum number of results retained per session, which also limits the session's commands in flight
-    /// (<c>max-results</c>). Must be positive. The default is 256.
+    /// (<c>max-results</c>). Must be positive. The default is 1024.
     /// </summary>
-    public int MaxResults { get; init; } = 256;
+    public int MaxResults { get; init; } = 1024;
 
     /// <summary>
     /// The maximum size of a retained result, in bytes (<c>max-result-bytes</c>). A larger result is returned once, and

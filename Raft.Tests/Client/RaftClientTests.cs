@@ -224,6 +224,25 @@ public sealed class RaftClientTests : Akka.TestKit.Xunit2.TestKit
         Assert.Equal(new KeepSessionAlive(40, 2), (await NextRequestAsync()).Request);
     }
 
+    [Fact]
+    public async Task Client_releases_the_results_of_a_large_burst_without_waiting_for_the_next_keep_alive()
+    {
+        const int Commands = 300;
+        var client = Start(exactlyOnce: true, attemptTimeout: TimeSpan.FromMinutes(1), maxRequests: 2 * Commands);
+        for (var number = 0; number < Commands; number++)
+        {
+            client.Tell(new ClientRequest(Command($"{number}")), _caller);
+        }
+
+        (await ExpectRegistrationAsync()).Respond(new SessionRegistered(40, TimeSpan.FromHours(1), MaxResults: 1024));
+        for (var number = 0; number < Commands; number++)
+        {
+            (await NextRequestAsync()).Respond(new Applied(41 + number, 1, null));
+        }
+
+        Assert.Equal(new KeepSessionAlive(40, Commands + 1), (await NextRequestAsync()).Request);
+    }
+
     /// <summary>After a session has expired, the client registers a new one only for its next command.</summary>
     [Fact]
     public async Task Keep_alives_stop_when_the_session_has_expired()
@@ -444,7 +463,7 @@ public sealed class RaftClientTests : Akka.TestKit.Xunit2.TestKit
 
     private static Apply Command(string text) => new(System.Text.Encoding.UTF8.GetBytes(text));
 
-    private IActorRef Start(bool exactlyOnce, TimeSpan? attemptTimeout = null)
+    private IActorRef Start(bool exactlyOnce, TimeSpan? attemptTimeout = null, int maxRequests = 8)
     {
         var settings = new RaftClientSettings
         {
@@ -454,7 +473,7 @@ public sealed class RaftClientTests : Akka.TestKit.Xunit2.TestKit
             AttemptTimeout = attemptTimeout ?? TimeSpan.FromMilliseconds(250),
             MinBackoff = TimeSpan.FromMilliseconds(5),
             MaxBackoff = TimeSpan.FromMilliseconds(50),
-            MaxRequests = 8,
+            MaxRequests = maxRequests,
         };
         return Sys.ActorOf(
             RaftClientActor.Props(settings, address => new FakeServer(address, _servers.Ref), 1));
