@@ -13,7 +13,7 @@ internal sealed record Booking(Guid Id, string Account, DateTime At, decimal Amo
 
     /// <summary>Returns the settings with which a server's clients send bookings in an object format.</summary>
     public static string SettingsFor(string format) => $"""
-        raft.types = ["{typeof(Booking).AssemblyQualifiedName}", "{typeof(Position).AssemblyQualifiedName}"]
+        raft.types = ["{typeof(Booking)}, Raft.Benchmarks", "{typeof(Position)}, Raft.Benchmarks"]
         raft.object-formats = [{format}]
         benchmark.commands = objects
         """;

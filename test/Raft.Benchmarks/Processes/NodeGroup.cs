@@ -72,7 +72,7 @@ internal sealed class NodeGroup : ProcessGroup
             raft.tls.authority = {{HoconText.Quote(Path.Combine(directory, "authority.pem"))}}
             akka.remote.dot-netty.tcp {
               enable-ssl = true
-              ssl.certificate { path = {{HoconText.Quote(Path.Combine(directory, $"{server}.pfx"))}}, password = "" }
+              ssl.certificate.path = {{HoconText.Quote(Path.Combine(directory, server, $"{server}.pfx"))}}
             }
             """;
     }
