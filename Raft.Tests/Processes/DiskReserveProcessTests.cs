@@ -12,6 +12,7 @@ namespace Raft.Tests.Processes;
 public sealed class DiskReserveProcessTests(ITestOutputHelper output)
 {
     private const int DiskMebibytes = 150;
+    private const int SegmentMebibytes = 16;
     private const int Writers = 4;
 
     [RootFact]
@@ -33,7 +34,9 @@ public sealed class DiskReserveProcessTests(ITestOutputHelper output)
                 Assert.Equal(200, (await host.Client.AdministerAsync(HttpMethod.Delete, $"/kv/{key}")).Status));
         }
 
-        await WriteAgainAsync(group, stored.Length / 2, PutAsync);
+        // Half of the disk is the reserve, and the journal is released in whole segments. The rest holds the snapshot and the
+        // room for the next one. The first writes got further, because no snapshot existed yet.
+        await WriteAgainAsync(group, (((DiskMebibytes / 2) - (3 * SegmentMebibytes)) << 20) / 2 / value.Length, PutAsync);
         Assert.Contains((await group.ConvergedAsync()).Keys, key => $"{key}".Contains(stored[0], StringComparison.Ordinal));
         AssertNoFailure(group);
 
