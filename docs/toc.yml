@@ -54,6 +54,8 @@
   items:
   - name: Architecture
     href: internals/architecture.md
+  - name: Threading
+    href: internals/threading.md
   - name: hashicorp/raft
     href: internals/hashicorp-raft.md
   - name: Testing RaftAkka

@@ -1,3 +1,4 @@
+using Raft.Actors.Dispatch;
 using Raft.Actors.Durable;
 using Raft.Actors.Replication;
 using Raft.Actors.StateMachine;
@@ -10,6 +11,7 @@ namespace Raft.Actors.Applying;
 internal sealed partial class StateMachineActor
 {
     private readonly List<DiskWork> _startedQueries = [];
+    private readonly List<(IActorRef Client, IRaftReply Response)> _queryResponses = [];
 
     /// <summary>
     /// Converts a query's exception to a failure. Damaged state is reported as <see cref="Unavailable"/>, so that the client
@@ -50,8 +52,15 @@ internal sealed partial class StateMachineActor
         {
             if (RunOrStartQuery(query) is { } response)
             {
-                query.Client.Tell(response);
+                _queryResponses.Add((query.Client, response));
             }
+        }
+
+        // After all queries, because the state machine must not run while a turn is open.
+        using (Turn.Begin())
+        {
+            _queryResponses.ForEach(static one => one.Client.Tell(one.Response));
+            _queryResponses.Clear();
         }
 
         if (_startedQueries.Count > 0)

@@ -1,4 +1,5 @@
 using Akka.Persistence;
+using Raft.Actors.Dispatch;
 using Raft.Actors.Integrity;
 using Raft.Actors.Serialization;
 using Raft.Actors.Sessions;
@@ -184,29 +185,36 @@ internal sealed partial class StateMachineActor(
 
             // Before the responses, so that a health check that follows a write sees that write.
             PublishQuota();
-            var nextResult = 0;
-            for (var index = _lastApplied + 1; index <= lastIndex; index++)
-            {
-                var entry = committed.Log[index];
-                var response = _responses[index - _lastApplied - 1] ?? Complete(entry, _batch.Results[nextResult++]);
-                if (nextReply < committed.Replies.Length && committed.Replies[nextReply].Index == index)
-                {
-                    committed.Replies[nextReply].Client.Tell(
-                        GetFilterRejection(entry) ?? _decoder.DecodeResponse(response, entry));
-                    nextReply++;
-                }
-            }
-
             var commands = _batch.Results.Length;
-            _batch.Clear();
-            Array.Clear(_responses);
-            _lastApplied = lastIndex;
-            _lastAppliedTerm = committed.Log[lastIndex].Term;
-            ReportApplied(_lastApplied, _lastAppliedTerm);
+            CompleteBatch(committed, lastIndex, ref nextReply);
             ScheduleCommit();
             metrics.RecordApplied(elapsed, commands);
             ScheduleTimedCommand();
         }
+    }
+
+    /// <summary>Responds to the clients of an applied batch, and reports its last index to the node.</summary>
+    private void CompleteBatch(ApplyCommitted committed, long lastIndex, ref int nextReply)
+    {
+        // The state machine is not called here, so the clients and the node can continue on this thread.
+        using var turn = Turn.Begin();
+        var nextResult = 0;
+        for (var index = _lastApplied + 1; index <= lastIndex; index++)
+        {
+            var entry = committed.Log[index];
+            var response = _responses[index - _lastApplied - 1] ?? Complete(entry, _batch.Results[nextResult++]);
+            if (nextReply < committed.Replies.Length && committed.Replies[nextReply].Index == index)
+            {
+                committed.Replies[nextReply].Client.Tell(GetFilterRejection(entry) ?? _decoder.DecodeResponse(response, entry));
+                nextReply++;
+            }
+        }
+
+        _batch.Clear();
+        Array.Clear(_responses);
+        _lastApplied = lastIndex;
+        _lastAppliedTerm = committed.Log[lastIndex].Term;
+        ReportApplied(_lastApplied, _lastAppliedTerm);
     }
 
     /// <summary>

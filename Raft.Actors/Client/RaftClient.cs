@@ -293,18 +293,12 @@ public sealed partial class RaftClient
     /// <summary>
     /// Sends a request to the client's actor. With a single caller, the resulting work (appending and replicating) runs
     /// inline on the caller's thread. With concurrent callers, running inline would replicate each request in its own
-    /// message, so a pool thread handles their requests in batches instead.
+    /// message, so a worker handles their requests in batches instead.
     /// </summary>
     private void Send(ClientRequest request, ResponseTask pending, bool isOnlyCaller)
     {
-        if (isOnlyCaller)
-        {
-            WorkChain.Run(static call => call.Actor.Tell(call.request, call.pending), (Actor, request, pending));
-        }
-        else
-        {
-            Actor.Tell(request, pending);
-        }
+        using var turn = isOnlyCaller ? Turn.Begin() : null;
+        Actor.Tell(request, pending);
     }
 
     /// <summary>

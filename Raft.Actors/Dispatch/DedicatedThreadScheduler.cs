@@ -12,12 +12,12 @@ namespace Raft.Actors.Dispatch;
 /// </summary>
 /// <remarks>
 /// Akka.NET's default scheduler runs its timer wheel on the .NET thread pool. If any code in the process starves the pool,
-/// timers stop firing, heartbeats stop, and a healthy leader is deposed. Together with <c>raft.node-dispatcher</c>, this
-/// scheduler isolates elections from such starvation.
+/// timers stop firing, heartbeats stop, and a healthy leader is deposed. This scheduler isolates elections from such
+/// starvation.
 /// <para>It uses the same tick as Akka's wheel (<c>akka.scheduler.tick-duration</c>, 10 ms), so that the timers of many
 /// groups share a wake-up. It sleeps through ticks in which nothing is due, which would otherwise be most of an idle
-/// process's CPU time. An actor on a <see cref="ChainedExecutor"/> dispatcher runs on this thread when its timer fires, so
-/// its work must be short.</para>
+/// process's CPU time. The timers that are due together share a <see cref="Turn"/>, so the heartbeats of all groups reach
+/// a peer in one packet.</para>
 /// </remarks>
 internal sealed class DedicatedThreadScheduler : SchedulerBase, IDisposable
 {
@@ -169,64 +169,70 @@ internal sealed class DedicatedThreadScheduler : SchedulerBase, IDisposable
 
     private void Run()
     {
-        while (TryWait(out var timer))
+        var due = new List<Timer>();
+        while (WaitForDue(due))
         {
-            try
+            using var turn = Turn.Begin();
+            due.ForEach(Fire);
+            due.Clear();
+        }
+    }
+
+    private void Fire(Timer timer)
+    {
+        try
+        {
+            if (timer.Cancelable is not { IsCancellationRequested: true })
             {
-                // Run the receiving actor on this thread. A pool thread woken for a few microseconds of work would then spin
-                // looking for more.
-                WorkChain.Run(static action => action(), timer.Action);
+                timer.Action();
             }
-            catch (Exception exception)
-            {
-                // As in Akka's scheduler, one failing timer must not stop the others.
-                Log.Error(exception, "a scheduled action threw an exception");
-            }
+        }
+        catch (Exception exception)
+        {
+            // As in Akka's scheduler, one failing timer must not stop the others.
+            Log.Error(exception, "a scheduled action threw an exception");
         }
     }
 
     /// <summary>
-    /// Waits for the next due timer that is not cancelled, and reschedules it if it is periodic. Returns false once the
-    /// scheduler is disposed.
+    /// Waits until timers are due, collects them, and reschedules the periodic ones. Returns false once the scheduler
+    /// is disposed.
     /// </summary>
-    private bool TryWait(out Timer timer)
+    private bool WaitForDue(List<Timer> due)
     {
         lock (_lock)
         {
+            var now = MonotonicClock;
             while (!_isDisposed)
             {
-                if (!_timers.TryPeek(out timer, out var key))
-                {
-                    Monitor.Wait(_lock);
-                    continue;
-                }
-
-                var remaining = RoundUpToTick(key.Due) - MonotonicClock;
+                var remaining = _timers.TryPeek(out var timer, out var key) ? RoundUpToTick(key.Due) - now : TimeSpan.MaxValue;
                 if (timer.Cancelable is { IsCancellationRequested: true })
                 {
                     _timers.Dequeue();
                 }
-                else if (remaining > TimeSpan.Zero)
+                else if (remaining <= TimeSpan.Zero)
                 {
-                    // Round up, because a wait that ends early would spin. Cap the value, because Monitor.Wait takes an int.
-                    Monitor.Wait(_lock, (int)Math.Min(Math.Ceiling(remaining.TotalMilliseconds), int.MaxValue));
-                }
-                else
-                {
-                    _timers.Dequeue();
+                    due.Add(_timers.Dequeue());
                     if (timer.Interval is { } interval)
                     {
                         // Runs that were missed during a long pause are skipped.
                         var next = key.Due + interval;
-                        Add(timer, next > MonotonicClock ? next : Align(MonotonicClock + interval, interval));
+                        Add(timer, next > now ? next : Align(now + interval, interval));
                     }
-
+                }
+                else if (due.Count > 0)
+                {
                     return true;
+                }
+                else
+                {
+                    // Round up, because a wait that ends early would spin. Cap the value, because Monitor.Wait takes an int.
+                    Monitor.Wait(_lock, (int)Math.Min(Math.Ceiling(remaining.TotalMilliseconds), int.MaxValue));
+                    now = MonotonicClock;
                 }
             }
         }
 
-        timer = default;
         return false;
     }
 

@@ -31,15 +31,14 @@ internal static class ConfigurationKeys
     /// </summary>
     private static readonly ImmutableArray<string> UncheckedSections =
     [
-        "raft.node-dispatcher", "raft.chained-dispatcher", "raft.state-machine-dispatcher", "raft.node-mailbox",
-        "raft.tls.servers", GroupSections.Path,
+        "raft.node-dispatcher", "raft.state-machine-dispatcher", "raft.node-mailbox", "raft.tls.servers", GroupSections.Path,
     ];
 
     /// <summary>The keys that all groups of an actor system share. A group's section cannot override them.</summary>
     private static readonly ImmutableArray<string> SharedKeys =
     [
         "group", "groups", "types", "object-formats", "remoting", "inbound-filter", "tls", "client-only", "persistence",
-        "backup", "node-dispatcher", "chained-dispatcher", "state-machine-dispatcher", "node-mailbox",
+        "backup", "node-dispatcher", "state-machine-dispatcher", "node-mailbox",
     ];
 
     /// <summary>

@@ -199,11 +199,10 @@ public sealed record RaftSettings
     /// string selects the actor system's default dispatcher.
     /// </summary>
     /// <remarks>
-    /// The default, <c>raft.chained-dispatcher</c>, uses the .NET thread pool and runs the work that a message triggers on
-    /// the same thread. Use <c>raft.node-dispatcher</c> if the application may block thread pool threads, which would delay
-    /// heartbeats and cause elections.
+    /// The default, <c>raft.node-dispatcher</c>, runs the work that a message triggers on the same thread, and does not use
+    /// the .NET thread pool.
     /// </remarks>
-    public string Dispatcher { get; init; } = "raft.chained-dispatcher";
+    public string Dispatcher { get; init; } = "raft.node-dispatcher";
 
     /// <summary>
     /// The id of the state machine's dispatcher (<c>raft.state-machine.dispatcher</c>). The default,

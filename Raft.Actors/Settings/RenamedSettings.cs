@@ -12,6 +12,7 @@ internal static class RenamedSettings
         ("door", "inbound-filter"),
         ("intake", "admission"),
         ("intake-mailbox", "node-mailbox"),
+        ("chained-dispatcher", "node-dispatcher"),
         ("membership.answer-timeout", "membership.response-timeout"),
         ("sessions.max-answers", "sessions.max-results"),
         ("sessions.max-answer-bytes", "sessions.max-result-bytes"),

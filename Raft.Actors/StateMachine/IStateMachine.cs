@@ -49,8 +49,8 @@ public readonly record struct Command(
 /// instance receives the same commands in the same order.
 /// </summary>
 /// <remarks>
-/// Calls are never concurrent, so an implementation needs no locks. They do arrive on varying threads (the state machine
-/// dispatcher's, or a borrowed socket or journal thread), so do not rely on thread affinity.
+/// Calls are never concurrent, so an implementation needs no locks. They do arrive on varying threads of the state machine
+/// dispatcher, so do not rely on thread affinity.
 /// <para><see cref="Apply"/> must be deterministic. The state and the result may depend only on the commands, and not on a
 /// local clock, random numbers or the order of an unordered collection.</para>
 /// <para>Validate every command, and report a rejection, such as insufficient funds or a missing key, as a <b>result</b>. An

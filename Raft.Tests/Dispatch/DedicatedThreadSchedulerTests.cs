@@ -106,7 +106,7 @@ public sealed class DedicatedThreadSchedulerTests : IDisposable
     }
 
     [Fact]
-    public async Task Actor_on_the_chained_dispatcher_runs_on_the_scheduler_thread()
+    public async Task Actor_on_the_node_dispatcher_runs_on_the_scheduler_thread()
     {
         var config = Akka.Configuration.ConfigurationFactory.ParseString(
             """akka.scheduler.implementation = "Raft.Actors.Dispatch.DedicatedThreadScheduler, Raft.Actors" """)
@@ -114,7 +114,7 @@ public sealed class DedicatedThreadSchedulerTests : IDisposable
         using var system = ActorSystem.Create("timers", config);
         var ranOn = new TaskCompletionSource<string?>(TaskCreationOptions.RunContinuationsAsynchronously);
         var actor = system.ActorOf(
-            Props.Create(() => new ThreadNameReporter(ranOn)).WithDispatcher("raft.chained-dispatcher"), "teller");
+            Props.Create(() => new ThreadNameReporter(ranOn)).WithDispatcher("raft.node-dispatcher"), "teller");
 
         // Wait until the actor has started, because its first run is on another thread.
         await actor.Ask<ActorIdentity>(new Identify(1), Timeout);

@@ -1,4 +1,3 @@
-using Raft.Actors.Settings;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Dispatch;
@@ -11,9 +10,6 @@ namespace Raft.Tests.Dispatch;
 [Trait("Category", LongTest.Category)]
 public sealed class StarvedThreadPoolTests(ITestOutputHelper output) : GroupTest(output, TestTime.Real)
 {
-    protected override RaftSettings SettingsOf(int number, int size) =>
-        base.SettingsOf(number, size) with { Dispatcher = "raft.node-dispatcher" };
-
     [Fact]
     public async Task Thread_pool_starvation_causes_no_election()
     {

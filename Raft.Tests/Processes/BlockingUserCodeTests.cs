@@ -1,7 +1,9 @@
+using System.Collections.Concurrent;
 using System.Diagnostics;
 using Akka.Configuration;
 using Raft.Actors;
 using Raft.Actors.Client;
+using Raft.Actors.Dispatch;
 using Raft.Actors.Settings;
 using Raft.Actors.StateMachine;
 using Raft.Actors.Storage;
@@ -40,7 +42,6 @@ public sealed class BlockingUserCodeTests : IAsyncLifetime, IDisposable
                   servers = [{ id = n0, address = "{{addresses[0]}}" }, { id = n1, address = "{{addresses[1]}}" }]
                   storage.directory = "{{_directory[$"n{index}"]}}"
                   leader-lease-timeout = 1s
-                  state-machine-dispatcher.dedicated-threads.borrow-below = 0.5ms
                 }
                 akka { loglevel = OFF, remote.dot-netty.tcp { hostname = "127.0.0.1", port = {{port}} } }
                 """).WithFallback(NodeConfiguration.Defaults());
@@ -68,16 +69,25 @@ public sealed class BlockingUserCodeTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
-    public async Task Commits_continue_when_a_followers_state_machine_blocks_the_socket_thread()
+    public async Task Commits_continue_when_a_followers_state_machine_blocks()
     {
-        _servers[1 - _leader].Machine.OnApply = () =>
-        {
-            if (Thread.CurrentThread.Name!.StartsWith("reader", StringComparison.Ordinal))
-            {
-                Block();
-            }
-        };
+        _servers[1 - _leader].Machine.OnCall = Block;
         await AssertCommitsContinueAsync();
+    }
+
+    [Fact]
+    public async Task State_machines_run_only_on_their_dispatchers_threads_and_outside_turns()
+    {
+        var calls = new ConcurrentBag<(string? Thread, Turn? Turn)>();
+        _servers.ForEach(server => server.Machine.OnCall = () => calls.Add((Thread.CurrentThread.Name, Turn.Current)));
+        for (var i = 0; i < 200; i++)
+        {
+            await Task.WhenAll(_client.ApplyAsync(new byte[1]), _client.ReadAsync(new byte[1]));
+        }
+
+        Assert.InRange(calls.Count, 400, 601);
+        Assert.All(calls, static call => Assert.StartsWith("raft.state-machine", call.Thread, StringComparison.Ordinal));
+        Assert.All(calls, static call => Assert.Null(call.Turn));
     }
 
     [Fact]
@@ -99,10 +109,6 @@ public sealed class BlockingUserCodeTests : IAsyncLifetime, IDisposable
         await AssertCommitsContinueAsync();
     }
 
-    /// <summary>
-    /// Under this load, the dispatcher's watchdog for blocked threads also moves work away from threads that are only waiting
-    /// for a CPU core.
-    /// </summary>
     [Fact]
     public async Task Leadership_is_stable_while_70_busy_processes_compete_for_the_CPU()
     {
@@ -162,15 +168,19 @@ public sealed class BlockingUserCodeTests : IAsyncLifetime, IDisposable
 
     private sealed class Machine : IStateMachine
     {
-        public Action? OnApply { get; set; }
+        public Action? OnCall { get; set; }
 
         public object? Apply(in Command command)
         {
-            OnApply?.Invoke();
+            OnCall?.Invoke();
             return null;
         }
 
-        public object? Query(object query) => null;
+        public object? Query(object query)
+        {
+            OnCall?.Invoke();
+            return null;
+        }
 
         public IStateMachineSnapshot TakeSnapshot() => JsonSnapshot.Of(0);
 

@@ -11,7 +11,7 @@ public sealed class BurstTests : TransportTests
     public async Task Sender_thread_sends_a_burst_while_the_thread_pool_is_blocked()
     {
         var (_, server, arrivals) = await ListenAsync();
-        var (client, _, _) = await ListenAsync("sender-thread = on");
+        var (client, _, _) = await ListenAsync();
         var outgoing = await client.Associate(server);
         var unread = ((SocketConnection)await Next(arrivals)).Socket;
         var payload = Payload(1);

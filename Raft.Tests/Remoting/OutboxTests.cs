@@ -19,12 +19,10 @@ public sealed class OutboxTests
                 var outbox = new Outbox(long.MaxValue, littleEndian);
                 var payloads = lengths.Select(static (length, index) =>
                     ByteString.CopyFrom([.. Enumerable.Range(index, length).Select(static i => (byte)i)])).ToArray();
-                var results = payloads.Select(payload => outbox.Post(payload.Span[..1], payload.Span[1..])).ToArray();
+                Assert.All(payloads, payload => Assert.True(outbox.Post(payload.Span[..1], payload.Span[1..])));
 
                 // Use SequenceEqual, because Assert.Equal would slowly compare each byte as an object.
                 Assert.True(payloads.SequenceEqual(Drain(outbox, littleEndian)));
-                Assert.Equal(PostResult.SendNow, results[0]);
-                Assert.All(results.Skip(1), static result => Assert.Equal(PostResult.Queued, result));
             },
             inputs: 100);
 
@@ -45,15 +43,17 @@ public sealed class OutboxTests
     }
 
     [Fact]
-    public void Post_to_a_drained_outbox_makes_the_caller_the_sender()
+    public void Only_one_thread_sends_until_the_outbox_is_empty()
     {
         var outbox = new Outbox(100, littleEndian: true);
-        Assert.Equal(PostResult.SendNow, outbox.Post([], new byte[1]));
+        outbox.Post([], new byte[1]);
+        Assert.True(outbox.TryBeginSending());
         Assert.True(outbox.TryTake(out _));
-        Assert.Equal(PostResult.Queued, outbox.Post([], new byte[1]));
+        outbox.Post([], new byte[1]);
+        Assert.False(outbox.TryBeginSending());
         Assert.True(outbox.TryTake(out _));
         Assert.False(outbox.TryTake(out _));
-        Assert.Equal(PostResult.SendNow, outbox.Post([], new byte[1]));
+        Assert.True(outbox.TryBeginSending());
     }
 
     [Fact]
@@ -61,13 +61,13 @@ public sealed class OutboxTests
     {
         var outbox = new Outbox(100, littleEndian: true);
         outbox.Post([], new byte[101]);
-        Assert.Equal(PostResult.Refused, outbox.Post([], new byte[1]));
+        Assert.False(outbox.Post([], new byte[1]));
 
         // The batch being sent counts toward the limit until the next one is requested.
         Assert.True(outbox.TryTake(out _));
-        Assert.Equal(PostResult.Refused, outbox.Post([], new byte[1]));
+        Assert.False(outbox.Post([], new byte[1]));
         Assert.False(outbox.TryTake(out _));
-        Assert.Equal(PostResult.SendNow, outbox.Post([], new byte[1]));
+        Assert.True(outbox.Post([], new byte[1]));
     }
 
     [Fact]
@@ -75,15 +75,13 @@ public sealed class OutboxTests
     {
         var outbox = new Outbox(100, littleEndian: true);
         outbox.Post([], new byte[1]);
-        Assert.False(outbox.Close());
-        Assert.Equal(PostResult.Refused, outbox.Post([], new byte[1]));
+        outbox.Close();
+        Assert.False(outbox.Post([], new byte[1]));
         Assert.True(outbox.TryTake(out _));
         Assert.False(outbox.IsDrained);
         Assert.False(outbox.TryTake(out _));
         Assert.True(outbox.IsDrained);
-        Assert.False(outbox.Close());
-
-        Assert.True(new Outbox(100, littleEndian: true).Close());
+        Assert.False(outbox.TryBeginSending());
     }
 
     /// <summary>Drains an outbox, and returns the payloads that the peer would read.</summary>

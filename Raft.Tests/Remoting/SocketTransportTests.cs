@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using Akka.Configuration;
 using Akka.Remote.Transport;
 using Google.Protobuf;
+using Raft.Actors.Dispatch;
 using Raft.Actors.Remoting.Sockets;
 
 namespace Raft.Tests.Remoting;
@@ -258,70 +259,48 @@ public sealed class SocketTransportTests : TransportTests
     }
 
     [Fact]
-    public async Task Frames_that_arrive_together_reach_a_batch_listener_as_one_batch()
+    public async Task Frames_that_arrive_together_are_delivered_in_one_turn()
     {
         var (_, server, arrivals) = await ListenAsync();
         using var peer = new TcpClient(server.Host!, server.Port!.Value);
-        var reader = new BatchReader();
+        var reader = new TurnReader();
         (await Next(arrivals)).ReadHandlerSource.SetResult(reader);
         await peer.GetStream().WriteAsync(new byte[] { 1, 0, 0, 0, 7, 1, 0, 0, 0, 8 });
-        Assert.Equal(2, await reader.FirstBatch.WaitAsync(Timeout));
+        Assert.Equal(2, await reader.FramesOfFirstTurn.WaitAsync(Timeout));
     }
 
     [Fact]
-    public async Task Replacement_thread_continues_reading_while_the_original_thread_blocks()
+    public async Task Frames_written_in_a_turn_are_sent_when_it_ends()
     {
         var (_, server, arrivals) = await ListenAsync();
-        using var peer = new TcpClient(server.Host!, server.Port!.Value);
+        var (client, _, _) = await ListenAsync();
+        var outgoing = await client.Associate(server);
+        var unread = ((SocketConnection)await Next(arrivals)).Socket;
 
-        // One frame, and the start of the next.
-        await peer.GetStream().WriteAsync(new byte[] { 1, 0, 0, 0, 7, 1, 0 });
-        var (connection, reader) = (await Next(arrivals), new BlockingReader());
-        connection.ReadHandlerSource.SetResult(reader);
-        (await reader.Blocked.Task.WaitAsync(Timeout))!();
-        await peer.GetStream().WriteAsync(new byte[] { 0, 0, 8 });
-        Assert.Equal(8, await reader.Second.Task.WaitAsync(Timeout));
-        Assert.True(reader.FirstThread!.Join(Timeout), "two threads are reading the connection");
+        using (Turn.Begin())
+        {
+            Assert.True(outgoing.Write(Payload(1)));
+            Assert.True(outgoing.Write(Payload(2)));
+            Assert.False(unread.Poll(TimeSpan.FromMilliseconds(100), SelectMode.SelectRead));
+        }
+
+        Assert.True(unread.Poll(Timeout, SelectMode.SelectRead));
+        Assert.Equal(5 + 6, unread.Available);
     }
 
-    private sealed class BlockingReader : IBatchListener
+    private sealed class TurnReader : IHandleEventListener, IFlushable
     {
-        public TaskCompletionSource<Action?> Blocked { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        private readonly TaskCompletionSource<int> _firstTurn = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        private int _frames;
 
-        public TaskCompletionSource<byte> Second { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
-
-        public Thread? FirstThread { get; private set; }
+        public Task<int> FramesOfFirstTurn => _firstTurn.Task;
 
         public void Notify(IHandleEvent ev)
         {
-            if (FirstThread is not null && ev is InboundPayload frame)
-            {
-                Second.SetResult(frame.Payload[0]);
-            }
+            _frames++;
+            Turn.Current?.FlushAtEnd(this);
         }
 
-        public bool NotifyBatch(Action notifyEach, Action? replaceThread)
-        {
-            notifyEach();
-            FirstThread ??= Thread.CurrentThread;
-            return !Blocked.TrySetResult(replaceThread) || !Second.Task.Wait(2 * Timeout);
-        }
-    }
-
-    private sealed class BatchReader : IBatchListener
-    {
-        private readonly TaskCompletionSource<int> _firstBatch = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        private int _frames;
-
-        public Task<int> FirstBatch => _firstBatch.Task;
-
-        public void Notify(IHandleEvent ev) => _frames++;
-
-        public bool NotifyBatch(Action notifyEach, Action? replaceThread)
-        {
-            notifyEach();
-            _firstBatch.TrySetResult(_frames);
-            return true;
-        }
+        public void Flush() => _firstTurn.TrySetResult(_frames);
     }
 }

@@ -13,7 +13,7 @@ public sealed class ReferenceConfTests
     private static readonly string[] NotSettings =
     [
         "inbound-filter.", "remoting.", "tls.", "storage.", "types", "object-formats",
-        "node-dispatcher.", "chained-dispatcher.", "state-machine-dispatcher.", "disk-dispatcher.", "node-mailbox.",
+        "node-dispatcher.", "state-machine-dispatcher.", "disk-dispatcher.", "node-mailbox.",
     ];
 
     [Fact]

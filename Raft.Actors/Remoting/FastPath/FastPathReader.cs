@@ -1,4 +1,3 @@
-using Raft.Actors.Dispatch;
 using Raft.Actors.Remoting.Frames;
 using Raft.Actors.Serialization;
 
@@ -39,12 +38,9 @@ internal sealed class FastPathReader
         var message = _serializer!.FromBinary(
             frame.Slice(offset, parts.Message.Length), MessageTable.DecodeManifest(parts.Manifest));
         var sender = parts.Sender.IsEmpty ? ActorRefs.NoSender : _senders.Find(parts.Sender);
-        var delivery = new Delivery(_recipients.Find(parts.Recipient), message, sender);
-        WorkChain.Run(static delivery => delivery.Recipient.Tell(delivery.Message, delivery.Sender), delivery);
+        _recipients.Find(parts.Recipient).Tell(message, sender);
         return true;
     }
-
-    private readonly record struct Delivery(IActorRef Recipient, object Message, IActorRef? Sender);
 
     // The serializer is not registered until RaftExtension has been created.
     private bool HasSerializer() =>

@@ -1,6 +1,5 @@
 using Akka.Remote.Transport;
 using Google.Protobuf;
-using Raft.Actors.Dispatch;
 using Raft.Actors.Remoting.FastPath;
 using Raft.Actors.Remoting.Identity;
 using Raft.Actors.Remoting.Sockets;
@@ -95,22 +94,9 @@ internal sealed class FilteredConnection : AssociationHandle, IFastPathConnectio
         }
     }
 
-    private sealed class FilteredReader(FilteredConnection connection, IHandleEventListener reader) : IBatchListener
+    private sealed class FilteredReader(FilteredConnection connection, IHandleEventListener reader) : IHandleEventListener
     {
-        // The size of a few short log entries. After a larger batch, more data is probably in transit, so this thread keeps
-        // reading instead of being lent to the node.
-        private const int SmallBatchBytes = 2048;
-
         private readonly FastPathReader _fastPath = connection._filter.CreateReader();
-        private int _batchBytes;
-
-        /// <summary>
-        /// Delivers all frames of one socket read together, so that the node handles them in one mailbox run and persists
-        /// their entries in one write.
-        /// </summary>
-        public bool NotifyBatch(Action notifyEach, Action? replaceThread) => WorkChain.Run(
-            static batch => batch.Reader.Deliver(batch.notifyEach, batch.replaceThread),
-            (Reader: this, notifyEach, replaceThread));
 
         public void Notify(IHandleEvent ev)
         {
@@ -121,21 +107,10 @@ internal sealed class FilteredConnection : AssociationHandle, IFastPathConnectio
                 return;
             }
 
-            _batchBytes += frame.Payload.Length;
             if (connection._filter.Allows(frame.Payload.Span, connection.RemoteAddress, connection._peer, out var parts)
                 && !(connection._hasResponded && _fastPath.Deliver(frame.Payload.Memory, parts)))
             {
-                WorkChain.Run(static delivery => delivery.Reader.Notify(delivery.Event), (Reader: reader, Event: ev));
-            }
-        }
-
-        private void Deliver(Action notifyEach, Action? replaceThread)
-        {
-            _batchBytes = 0;
-            notifyEach();
-            if (replaceThread is not null && _batchBytes <= SmallBatchBytes)
-            {
-                WorkChain.Lend(replaceThread);
+                reader.Notify(ev);
             }
         }
     }

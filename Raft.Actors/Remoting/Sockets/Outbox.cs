@@ -2,22 +2,6 @@ using System.Buffers;
 
 namespace Raft.Actors.Remoting.Sockets;
 
-/// <summary>The result of posting a payload to an <see cref="Outbox"/>.</summary>
-internal enum PostResult
-{
-    /// <summary>The payload was rejected, because the queue is full or the connection is closing.</summary>
-    Refused,
-
-    /// <summary>The payload was queued, and the thread that is currently sending will send it.</summary>
-    Queued,
-
-    /// <summary>
-    /// The payload was queued and no thread is sending. The caller must send until <see cref="Outbox.TryTake"/> returns
-    /// false.
-    /// </summary>
-    SendNow,
-}
-
 /// <summary>
 /// The queue of a connection's unsent frames. Any thread may post, but only one sends at a time; frames posted meanwhile are
 /// sent as a batch. Frames are copied into pooled arrays, because allocating costs far more than copying.
@@ -39,51 +23,52 @@ internal sealed class Outbox(long maxBytes, bool littleEndian)
     /// <summary>Whether the outbox is closed and all its frames have been sent.</summary>
     public bool IsDrained { get; private set; }
 
-    /// <summary>Enqueues a copy of a payload that is given in two parts.</summary>
-    public PostResult Post(ReadOnlySpan<byte> head, ReadOnlySpan<byte> tail)
+    /// <summary>
+    /// Enqueues a copy of a payload that is given in two parts. Returns false if the queue is full or the outbox is closed.
+    /// </summary>
+    public bool Post(ReadOnlySpan<byte> head, ReadOnlySpan<byte> tail)
     {
         lock (_gate)
         {
             if (_isClosed || _bytes > maxBytes)
             {
-                return PostResult.Refused;
+                return false;
             }
 
             var frame = Reserve(FrameBuffer.HeaderSize + head.Length + tail.Length);
             FrameBuffer.WriteHeader(frame, head.Length + tail.Length, littleEndian);
             head.CopyTo(frame[FrameBuffer.HeaderSize..]);
             tail.CopyTo(frame[(FrameBuffer.HeaderSize + head.Length)..]);
-            if (_isSending)
-            {
-                return PostResult.Queued;
-            }
-
-            _isSending = true;
-            return PostResult.SendNow;
+            return true;
         }
     }
 
     /// <summary>
-    /// Stops accepting payloads. Returns true if this call closed the outbox and everything has already been sent.
+    /// Makes the caller the sender, which must call <see cref="TryTake"/> until that returns false. Returns false if another
+    /// thread is the sender; that thread also sends everything that has been posted so far.
     /// </summary>
-    public bool Close()
+    public bool TryBeginSending()
     {
         lock (_gate)
         {
-            if (_isClosed)
-            {
-                return false;
-            }
+            var wasSending = _isSending;
+            _isSending = true;
+            return !wasSending;
+        }
+    }
 
+    /// <summary>Stops accepting payloads. The outbox is drained once a sender has found it empty.</summary>
+    public void Close()
+    {
+        lock (_gate)
+        {
             _isClosed = true;
-            IsDrained = !_isSending;
-            return IsDrained;
         }
     }
 
     /// <summary>
-    /// Dequeues the next batch of frames, which is valid until the next call. Returns false if the queue is empty; the next
-    /// post then returns <see cref="PostResult.SendNow"/>.
+    /// Dequeues the next batch of frames, which is valid until the next call. Returns false if the queue is empty; the
+    /// caller is then no longer the sender.
     /// </summary>
     public bool TryTake(out ReadOnlyMemory<byte> bytes)
     {

@@ -19,12 +19,9 @@ internal sealed class ReaderThreads(int maxThreads)
     /// <summary>Runs work on a dedicated thread. Returns false if no thread is available.</summary>
     /// <param name="name">The thread's name.</param>
     /// <param name="work">The work to run.</param>
-    /// <param name="isReplacement">
-    /// Whether the thread replaces a blocked one, which exits when it unblocks. Replacements may exceed the limit.
-    /// </param>
-    public bool TryStart(string name, Action work, bool isReplacement)
+    public bool TryStart(string name, Action work)
     {
-        if (Interlocked.Increment(ref _count) > maxThreads && !isReplacement)
+        if (Interlocked.Increment(ref _count) > maxThreads)
         {
             Interlocked.Decrement(ref _count);
             return false;

@@ -1,13 +1,14 @@
 using System.Diagnostics;
 using System.Net.Sockets;
 using Akka.Remote.Transport;
+using Raft.Actors.Dispatch;
 
 namespace Raft.Actors.Remoting.Sockets;
 
 // The read side of a connection: chooses the reading thread and delivers frames to the listener.
 public sealed partial class SocketConnection
 {
-    private void StartReading(IHandleEventListener listener, bool isReplacement = false)
+    private void StartReading(IHandleEventListener listener)
     {
         Interlocked.Exchange(ref _listener, listener);
         if (_disassociated is not null)
@@ -20,13 +21,9 @@ public sealed partial class SocketConnection
         // data that a TLS stream has already buffered.
         if (IsOutgoing
             || _stream is not NetworkStream
-            || !_transport.Readers.TryStart($"reader {RemoteAddress}", () => ReadOnThread(listener), isReplacement))
+            || !_transport.Readers.TryStart($"reader {RemoteAddress}", () => ReadOnThread(listener)))
         {
-            // Do not read inline: data may already be available, and a caller that is replacing a blocked thread has other
-            // threads to monitor.
-#pragma warning disable RS0030 // The transport decides nothing, and does not run in the simulation.
-            _ = Task.Run(() => ReadAsync(listener));
-#pragma warning restore RS0030
+            _ = ReadAsync(listener);
         }
     }
 
@@ -47,7 +44,6 @@ public sealed partial class SocketConnection
         try
         {
             var startedAt = Stopwatch.GetTimestamp();
-            var replaceThread = () => StartReading(listener, isReplacement: true);
             while (WaitForData(startedAt))
             {
                 var read = _stream.Read(_frames.FreeSpace.Span);
@@ -57,10 +53,7 @@ public sealed partial class SocketConnection
                     return;
                 }
 
-                if (!OnBytesRead(read, listener, replaceThread))
-                {
-                    return;
-                }
+                OnBytesRead(read, listener);
             }
 
             _ = ReadAsync(listener);
@@ -100,7 +93,7 @@ public sealed partial class SocketConnection
         {
             while (await _stream.ReadAsync(_frames.FreeSpace).ConfigureAwait(false) is var read and > 0)
             {
-                OnBytesRead(read, listener, replaceThread: null);
+                OnBytesRead(read, listener);
             }
 
             OnEndOfStream();
@@ -112,9 +105,10 @@ public sealed partial class SocketConnection
     }
 
     /// <summary>
-    /// Delivers all complete frames to the listener. Returns false if another thread has taken over reading.
+    /// Delivers all complete frames in one turn, so that a node handles its frames in one mailbox run and persists their
+    /// entries in one write.
     /// </summary>
-    private bool OnBytesRead(int read, IHandleEventListener listener, Action? replaceThread)
+    private void OnBytesRead(int read, IHandleEventListener listener)
     {
         if (!_hasReceived)
         {
@@ -123,17 +117,7 @@ public sealed partial class SocketConnection
         }
 
         _frames.Advance(read);
-        if (listener is IBatchListener batch)
-        {
-            return batch.NotifyBatch(_deliverFrames ??= () => DeliverFrames(batch), replaceThread);
-        }
-
-        DeliverFrames(listener);
-        return true;
-    }
-
-    private void DeliverFrames(IHandleEventListener listener)
-    {
+        using var turn = Turn.Begin();
         while (_frames.TryTake(out var payload))
         {
             // Data that arrives after a local close is read and discarded, so that the peer's writes do not trigger a TCP

@@ -3,15 +3,16 @@ using System.Net.Security;
 using System.Net.Sockets;
 using Akka.Remote.Transport;
 using Google.Protobuf;
+using Raft.Actors.Dispatch;
 using Raft.Actors.Remoting.Sockets.Errors;
 
 namespace Raft.Actors.Remoting.Sockets;
 
 /// <summary>
 /// A TCP connection to another actor system, optionally secured by TLS. A frame written to an idle connection is sent
-/// immediately on the caller's thread; frames written during a send are batched. Any thread may write.
+/// on the caller's thread; frames written during a send, or in one turn of Raft's actors, are batched. Any thread may write.
 /// </summary>
-public sealed partial class SocketConnection : AssociationHandle, IThreadPoolWorkItem
+public sealed partial class SocketConnection : AssociationHandle, IThreadPoolWorkItem, IFlushable
 {
     // A write this soon after the previous send is usually part of a burst. It is offloaded to another thread and batched
     // with the writes that follow, which is faster than one system call each.
@@ -39,7 +40,6 @@ public sealed partial class SocketConnection : AssociationHandle, IThreadPoolWor
     private volatile bool _hasResponded;
     private volatile Disassociated? _disassociated;
     private volatile IHandleEventListener? _listener;
-    private Action? _deliverFrames;
 
     internal SocketConnection(
         SocketTransport transport, Socket socket, Stream stream, Address local, Address remote, bool isOutgoing)
@@ -100,20 +100,25 @@ public sealed partial class SocketConnection : AssociationHandle, IThreadPoolWor
             _transport.OnFirstWrite(this);
         }
 
-        var result = _outbox.Post(head, tail);
-        if (result == PostResult.SendNow)
+        if (!_outbox.Post(head, tail))
         {
-            if (Stopwatch.GetTimestamp() - Volatile.Read(ref _lastSent) < BurstWindow)
-            {
-                _transport.Bursts.Add(this);
-            }
-            else
-            {
-                _ = SendAsync();
-            }
+            return false;
         }
 
-        return result != PostResult.Refused;
+        if (Turn.Current is { } turn)
+        {
+            turn.FlushAtEnd(this);
+        }
+        else if (Stopwatch.GetTimestamp() - Volatile.Read(ref _lastSent) >= BurstWindow)
+        {
+            Flush();
+        }
+        else if (_outbox.TryBeginSending())
+        {
+            _transport.Sender.Enqueue(this);
+        }
+
+        return true;
     }
 
     /// <summary>Closes the connection gracefully, after sending the queued frames.</summary>
@@ -122,15 +127,14 @@ public sealed partial class SocketConnection : AssociationHandle, IThreadPoolWor
 
     void IThreadPoolWorkItem.Execute() => _ = SendAsync();
 
+    void IFlushable.Flush() => Flush();
+
     /// <summary>Closes the connection after sending the queued frames, or aborts it after the flush timeout.</summary>
     internal void Close()
     {
         _isClosing = true;
-        if (_outbox.Close())
-        {
-            _ = SendAsync();
-        }
-
+        _outbox.Close();
+        Flush();
         if (!Ended.IsCompleted)
         {
             _ = AbortAfterTimeoutAsync();
@@ -153,6 +157,14 @@ public sealed partial class SocketConnection : AssociationHandle, IThreadPoolWor
         NotifyDisassociated();
     }
 
+    private void Flush()
+    {
+        if (_outbox.TryBeginSending())
+        {
+            _ = SendAsync();
+        }
+    }
+
     private async Task AbortAfterTimeoutAsync()
     {
         await Task.WhenAny(Ended, Task.Delay(_settings.FlushWait)).ConfigureAwait(false);
@@ -168,7 +180,7 @@ public sealed partial class SocketConnection : AssociationHandle, IThreadPoolWor
                 await _stream.WriteAsync(bytes).ConfigureAwait(false);
                 if (batches == MaxInlineBatches)
                 {
-                    _transport.Bursts.Add(this);
+                    _transport.Sender.Enqueue(this);
                     return;
                 }
             }

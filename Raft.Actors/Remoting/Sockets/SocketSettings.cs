@@ -49,9 +49,6 @@ internal sealed record SocketSettings
     /// </summary>
     public required int ReaderThreads { get; init; }
 
-    /// <summary>Whether the <see cref="BurstSender"/> uses a dedicated thread.</summary>
-    public bool HasSenderThread { get; init; }
-
     /// <summary>Reads the settings.</summary>
     /// <exception cref="ConfigurationException">A setting is invalid; the message names it.</exception>
     public static SocketSettings Create(ActorSystem system, Config config)
@@ -80,7 +77,6 @@ internal sealed record SocketSettings
             KeepAlive = config.GetBoolean("tcp-keepalive", true),
             PreferIPv6 = config.GetBoolean("dns-use-ipv6", false),
             ReaderThreads = config.GetInt("reader-threads", 16),
-            HasSenderThread = config.GetBoolean("sender-thread", false),
         };
     }
 

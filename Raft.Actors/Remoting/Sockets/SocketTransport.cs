@@ -7,6 +7,7 @@ using Akka.Configuration;
 using Akka.Event;
 using Akka.Remote;
 using Akka.Remote.Transport;
+using Raft.Actors.Dispatch;
 using Raft.Actors.Logging;
 using Raft.Actors.Remoting.Sockets.Errors;
 using Raft.Actors.Remoting.Sockets.Tls;
@@ -67,7 +68,6 @@ public sealed class SocketTransport : Transport
         Readers = new ReaderThreads(Settings.ReaderThreads);
         _sockets = new SocketFactory(Settings);
         _tls = isSecure ? new TlsLayer(system, config, policy, _log) : null;
-        Bursts = new BurstSender(Settings.HasSenderThread);
         SchemeIdentifier = isSecure ? "ssl.tcp" : "tcp";
         MaximumPayloadBytes = Settings.MaxFrame;
     }
@@ -79,7 +79,10 @@ public sealed class SocketTransport : Transport
 
     internal ReaderThreads Readers { get; }
 
-    internal BurstSender Bursts { get; }
+    /// <summary>
+    /// The thread that sends the rest of a burst. The connection sends nothing meanwhile, so a starved thread pool would stall it.
+    /// </summary>
+    internal WorkerPool Sender { get; } = new("sender", 1, runsTurns: false);
 
     /// <summary>
     /// Loads the certificate file configured in <c>akka.remote.dot-netty.tcp.ssl.certificate</c>, to detect errors before
@@ -195,7 +198,7 @@ public sealed class SocketTransport : Transport
         _isShutDown = true;
         _server?.Dispose();
         _tls?.Dispose();
-        Bursts.Stop();
+        Sender.Shutdown();
         var connections = _connections.Keys.ToArray();
         foreach (var connection in connections)
         {

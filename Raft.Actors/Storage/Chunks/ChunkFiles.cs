@@ -17,7 +17,7 @@ internal sealed class ChunkFiles(string directory, string persistenceId) : ISnap
     /// <inheritdoc />
     public string SetUp(string pluginId, bool sharesThreads) => $$"""
         class = "{{PluginHocon.NameOf(typeof(ChunkStore))}}"
-        {{(sharesThreads ? PluginHocon.SharedThreads("snapshot") : PluginHocon.DedicatedThread(pluginId, "chained = off"))}}
+        {{(sharesThreads ? PluginHocon.SharedThreads("snapshot") : PluginHocon.DedicatedThread(pluginId))}}
         directory = {{HoconText.Quote(_folder)}}
         persistence-id = "{{SnapshotKeys.PersistenceIdOf(persistenceId)}}"
         """;

@@ -8,16 +8,12 @@ internal static class PluginHocon
     /// <summary>Returns the assembly-qualified name by which Akka.NET loads a type.</summary>
     public static string NameOf(Type type) => $"{type.FullName}, {type.Assembly.GetName().Name}";
 
-    /// <summary>
-    /// Returns HOCON that runs a plugin on a dedicated thread, with the given <c>dedicated-threads</c> settings.
-    /// </summary>
-    public static string DedicatedThread(string pluginId, string settings) => $$"""
+    /// <summary>Returns HOCON that runs a plugin on a dedicated thread.</summary>
+    public static string DedicatedThread(string pluginId) => $$"""
         plugin-dispatcher = "{{pluginId}}.dispatcher"
         dispatcher {
           type = Dispatcher
           executor = "{{NameOf(typeof(DedicatedThreadsExecutor))}}"
-          dedicated-threads { {{settings}} }
-          throughput = 1
         }
         """;
 

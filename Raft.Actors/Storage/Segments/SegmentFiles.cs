@@ -11,16 +11,13 @@ internal sealed class SegmentFiles(string directory, string persistenceId, long 
 {
     private const int BytesPerWrite = 4 * 1024 * 1024;
 
-    // With `chained = on`, the node handles a completed write directly on the journal's thread, before the next write starts.
-    private const string Chained = "chained = on, borrow-below = 1ms";
-
     /// <inheritdoc />
     public string Location => directory;
 
     /// <inheritdoc />
     public string SetUp(string pluginId, bool sharesThreads) => $$"""
         class = "{{PluginHocon.NameOf(typeof(SegmentJournal))}}"
-        {{(sharesThreads ? PluginHocon.SharedThreads("journal") : PluginHocon.DedicatedThread(pluginId, Chained))}}
+        {{(sharesThreads ? PluginHocon.SharedThreads("journal") : PluginHocon.DedicatedThread(pluginId))}}
         directory = {{HoconText.Quote(directory)}}
         persistence-id = "{{persistenceId}}"
         segment-size = {{segmentSize}}B

@@ -2,6 +2,7 @@ using Akka.Configuration;
 using Akka.Event;
 using Akka.Persistence;
 using Akka.Persistence.Journal;
+using Raft.Actors.Dispatch;
 using Raft.Actors.Storage.Files;
 
 namespace Raft.Actors.Storage.Segments;
@@ -181,6 +182,8 @@ internal sealed class SegmentJournal : WriteJournalBase, IWithTimers
 
     private void Respond(WriteMessages write, Func<IPersistentRepresentation, object> createResponse, object summary)
     {
+        // The disk's work is done, so the node can continue on this thread.
+        using var turn = Turn.Begin();
         write.PersistentActor.Tell(summary, Self);
         foreach (var envelope in write.Messages)
         {

@@ -16,8 +16,15 @@ internal sealed class RuntimeSettings
     public const string SectionName = "Raft";
 
     // Dead letters and lost connections are normal in a Raft group, so Akka's logging of them is disabled. Raft logs them
-    // itself when they matter.
-    private const string OwnSystemDefaults = "akka { log-dead-letters = off, remote.log-remote-lifecycle-events = off }";
+    // itself when they matter. Timers and Akka.Remote stay off the .NET thread pool, which the application may block.
+    private const string OwnSystemDefaults = """
+        akka {
+          log-dead-letters = off
+          remote.log-remote-lifecycle-events = off
+          scheduler.implementation = "Raft.Actors.Dispatch.DedicatedThreadScheduler, Raft.Actors"
+          remote.default-remote-dispatcher.executor = "Raft.Actors.Dispatch.TurnExecutor, Raft.Actors"
+        }
+        """;
 
     private readonly SectionReader? _reader;
     private readonly Dictionary<string, ImmutableArray<string>> _addresses = new(StringComparer.Ordinal);

@@ -50,7 +50,6 @@ internal static class WorldConfiguration
           }
         }
         raft.node-dispatcher.type = {{Dispatcher}}
-        raft.chained-dispatcher.type = {{Dispatcher}}
         raft.disk-dispatcher.type = {{Dispatcher}}
         raft.state-machine-dispatcher.type = {{Dispatcher}}
         """)
