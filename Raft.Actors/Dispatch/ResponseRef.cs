@@ -69,7 +69,7 @@ internal sealed class ResponseRef(IActorRef requester, object request, ActorPath
 
     private ActorPath Register()
     {
-        var path = client.Parent / (Provider.TempPath().Name + client.Name);
+        var path = ResponsePaths.Create(Provider, client.Name);
         if (!_isClosed)
         {
             Provider.RegisterTempActor(this, path);

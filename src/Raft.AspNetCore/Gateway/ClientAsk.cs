@@ -1,5 +1,6 @@
 using System.Net;
 using Akka.Actor;
+using Raft.Actors.Dispatch;
 
 namespace Raft.AspNetCore.Gateway;
 
@@ -12,29 +13,12 @@ internal static class ClientAsk
 {
     /// <summary>Sends a request and waits for the response.</summary>
     /// <exception cref="AskTimeoutException">No response arrived in time.</exception>
-    public static async Task<object> AskAsync(
+    public static Task<object> AskAsync(
         ActorSystem system, ICanTell target, object request, IPAddress? client, TimeSpan timeout,
         CancellationToken cancellationToken)
     {
-        var provider = ((ExtendedActorSystem)system).Provider;
-        var temporary = provider.TempPath();
         var address = client is null ? "local" : Convert.ToHexString(client.GetAddressBytes());
-        var path = temporary.Parent / $"{temporary.Name}~{address}";
-        var response = new TaskCompletionSource<object>(TaskCreationOptions.RunContinuationsAsynchronously);
-        var replyTo = new FutureActorRef<object>(response, path, provider);
-        provider.RegisterTempActor(replyTo, path);
-        try
-        {
-            target.Tell(request, replyTo);
-            return await response.Task.WaitAsync(timeout, cancellationToken);
-        }
-        catch (TimeoutException)
-        {
-            throw new AskTimeoutException($"no response within {timeout}");
-        }
-        finally
-        {
-            provider.UnregisterTempActor(path);
-        }
+        return ResponsePaths.AskAsync(
+            ((ExtendedActorSystem)system).Provider, target, request, $"~{address}", timeout, cancellationToken);
     }
 }

@@ -1,6 +1,7 @@
 using System.Net;
 using Akka.Actor;
 using Raft.Actors.Client;
+using Raft.Actors.Dispatch;
 using Raft.Actors.Model;
 using Raft.Actors.Protocol;
 using Raft.Actors.Telemetry;
@@ -129,7 +130,7 @@ internal sealed class RaftGateway(
         var timeout = deadline.Remaining;
         try
         {
-            return await raft.Ask<object>(new GetStatus(), timeout, aborted) switch
+            return await raft.AskRemoteAsync(new GetStatus(), timeout, aborted) switch
             {
                 RaftStatus status => (status, null),
                 RaftFailure failure => (null, failure.Message),

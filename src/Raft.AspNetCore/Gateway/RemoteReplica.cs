@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Akka.Actor;
 using Raft.Actors.Client;
+using Raft.Actors.Dispatch;
 using Raft.Actors.Model;
 using Raft.Actors.Node;
 using Raft.Actors.Protocol;
@@ -66,7 +67,7 @@ internal sealed record RemoteReplica(IActorRef Actor, RaftStatus Status, Immutab
             var actor = ((ExtendedActorSystem)system).Provider.ResolveActorRef($"{address}/user/{RaftSupervisor.NameOf(group)}");
             try
             {
-                return await actor.Ask<object>(new GetStatus(), StatusTimeout, aborted) is RaftStatus status
+                return await actor.AskRemoteAsync(new GetStatus(), StatusTimeout, aborted) is RaftStatus status
                     ? new(actor, status, addresses, refusal)
                     : null;
             }

@@ -2,6 +2,7 @@ using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 using Raft.Actors;
 using Raft.Actors.Client;
+using Raft.Actors.Dispatch;
 using Raft.Actors.Node;
 using Raft.Actors.Serialization;
 using Raft.Actors.Snapshots;
@@ -122,7 +123,7 @@ internal sealed class StateExport(IActorRef server, long id, ExportChunk first)
     {
         try
         {
-            var response = await actor.Ask<object>(request, timeout, cancellationToken).ConfigureAwait(false);
+            var response = await actor.AskRemoteAsync(request, timeout, cancellationToken).ConfigureAwait(false);
             return response is ExportChunk or LeaderInfo or RaftFailure
                 ? (IRaftReply)response
                 : new SnapshotNotFound($"the server sent the unexpected response {response}");

@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Raft.Actors.Dispatch;
 using Raft.Actors.Protocol;
 using Raft.Persistence.Messages;
 
@@ -199,7 +200,7 @@ internal sealed class ChangeSignal(ImmutableArray<IActorRef> servers, Func<Task<
         while (NextPoll(server) is var (request, generation))
         {
             // Ignore timeouts and failures. The other servers are polled too, and this one is retried.
-            var response = server.Ask<object>(request, PollDuration + (5 * RetryDelay));
+            var response = server.AskRemoteAsync(request, PollDuration + (5 * RetryDelay), CancellationToken.None);
             await ((Task)response).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (!response.IsCompletedSuccessfully || !ProcessResponse(await response.ConfigureAwait(false), generation))
             {

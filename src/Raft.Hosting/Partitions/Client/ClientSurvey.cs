@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Raft.Actors.Dispatch;
 using Raft.Partitions.Model;
 using Raft.Partitions.Planning;
 
@@ -41,7 +42,7 @@ internal static class ClientSurvey
                 var replica = groups.Resolve(partition, address);
                 return (
                     partition,
-                    await replica.Ask<object>(new GetStatus(), RoundDuration, cancellationToken).ConfigureAwait(false));
+                    await replica.AskRemoteAsync(new GetStatus(), RoundDuration, cancellationToken).ConfigureAwait(false));
             }
             catch (AskTimeoutException)
             {

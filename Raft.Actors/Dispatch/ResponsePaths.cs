@@ -1,0 +1,54 @@
+using System.Security.Cryptography;
+
+namespace Raft.Actors.Dispatch;
+
+/// <summary>
+/// Creates the temporary paths to which other processes respond. Akka.NET numbers its temporary actors from the same start in
+/// every process, so after a restart, a late response to the previous process would complete an unrelated request
+/// (findings/akka-ask-answered-by-a-previous-process.sh). Use <c>Ask</c> only for a request that stays in this process.
+/// </summary>
+internal static class ResponsePaths
+{
+    /// <summary>The length of the unique part of a name, which precedes the client's name.</summary>
+    public const int IdLength = 16;
+
+    private static long _lastId = BitConverter.ToInt64(RandomNumberGenerator.GetBytes(sizeof(long)));
+
+    /// <summary>Returns a new path <c>/temp/{id}{suffix}</c>.</summary>
+    /// <param name="provider">The actor system's provider. Without remoting, as in the simulation, the id is Akka's.</param>
+    /// <param name="suffix">Empty, or <c>~{client}</c> to name the client for the leader's admission control.</param>
+    public static ActorPath Create(IActorRefProvider provider, string suffix) => provider.TempContainer.Path
+        / (provider.DefaultAddress.HasGlobalScope
+            ? $"{Interlocked.Increment(ref _lastId):x16}{suffix}"
+            : provider.TempPath().Name + suffix);
+
+    /// <summary>Sends a request that may reach another process, and waits for the response.</summary>
+    /// <exception cref="AskTimeoutException">No response arrived in time.</exception>
+    public static Task<object> AskRemoteAsync(
+        this IActorRef target, object request, TimeSpan timeout, CancellationToken cancellationToken) =>
+        AskAsync(((IInternalActorRef)target).Provider, target, request, string.Empty, timeout, cancellationToken);
+
+    /// <inheritdoc cref="AskRemoteAsync" />
+    public static async Task<object> AskAsync(
+        IActorRefProvider provider, ICanTell target, object request, string suffix, TimeSpan timeout,
+        CancellationToken cancellationToken)
+    {
+        var path = Create(provider, suffix);
+        var response = new TaskCompletionSource<object>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var replyTo = new FutureActorRef<object>(response, path, provider);
+        provider.RegisterTempActor(replyTo, path);
+        try
+        {
+            target.Tell(request, replyTo);
+            return await response.Task.WaitAsync(timeout, cancellationToken).ConfigureAwait(false);
+        }
+        catch (TimeoutException)
+        {
+            throw new AskTimeoutException($"no response within {timeout}");
+        }
+        finally
+        {
+            provider.UnregisterTempActor(path);
+        }
+    }
+}
