@@ -1,6 +1,7 @@
 using Akka.Event;
 using Raft.Actors.Dispatch;
 using Raft.Actors.Remoting;
+using Raft.Actors.Remoting.FastPath;
 using Raft.Actors.Serialization;
 
 namespace Raft.Actors.Client;
@@ -29,6 +30,7 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
     private readonly CallSchedule _calls = new();
     private readonly SortedSet<ClientCall> _queued = new(ArrivalOrder);
     private readonly long _frameBytes = FrameSizeCheck.GetMaxFrameSize(Context.System);
+    private (string Address, IActorRef Server)? _lastRemote;
     private long _lastNumber;
     private int _inFlight;
     private TimeSpan _timerDueAt = TimeSpan.MaxValue;
@@ -216,7 +218,26 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
 
         Schedule(call, now + _settings.AttemptTimeout);
         ScheduleCheck();
-        _resolve(address).Tell(call.Request, call.ReplyTo);
+        ResolveForCalls(address).Tell(call.Request, call.ReplyTo);
+    }
+
+    /// <summary>Resolves a server; a remote one to a reference that bypasses Akka.Remote's actors.</summary>
+    private IActorRef ResolveForCalls(string address)
+    {
+        if (_lastRemote?.Address == address)
+        {
+            return _lastRemote.Value.Server;
+        }
+
+        var server = _resolve(address);
+        if (server is Akka.Remote.RemoteActorRef)
+        {
+            var system = Context.System;
+            server = new FastPathActorRef(server, FastPathConnections.Of(system), RaftSerialization.CodecOf(system));
+            _lastRemote = (address, server);
+        }
+
+        return server;
     }
 
     private void Enqueue(ClientCall call, SortedSet<ClientCall> queue)

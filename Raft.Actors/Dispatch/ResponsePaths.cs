@@ -22,6 +22,15 @@ internal static class ResponsePaths
             ? $"{Interlocked.Increment(ref _lastId):x16}{suffix}"
             : provider.TempPath().Name + suffix);
 
+    /// <summary>
+    /// Returns the offset of the id in a UTF-8 path <c>…/temp/{id}~{client}</c>, or -1 for a path of any other form.
+    /// </summary>
+    public static int FindId(ReadOnlySpan<byte> path)
+    {
+        var name = path.LastIndexOf((byte)'/') + 1;
+        return path[..name].EndsWith("/temp/"u8) && path[name..].IndexOf((byte)'~') == IdLength ? name : -1;
+    }
+
     /// <summary>Sends a request that may reach another process, and waits for the response.</summary>
     /// <exception cref="AskTimeoutException">No response arrived in time.</exception>
     public static Task<object> AskRemoteAsync(

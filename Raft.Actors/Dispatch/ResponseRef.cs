@@ -5,6 +5,15 @@ namespace Raft.Actors.Dispatch;
 /// <param name="Response">The response.</param>
 internal sealed record ReplyReceived(object Request, object Response) : INoSerializationVerificationNeeded;
 
+/// <summary>The response address of one request, in this process or another.</summary>
+internal interface IResponseRef
+{
+    /// <summary>
+    /// The client on whose behalf the request is sent. The leader's admission control gives each client its own share.
+    /// </summary>
+    ActorPath Client { get; }
+}
+
 /// <summary>
 /// A lightweight reply address for one request. Responses carry no correlation id, so each request needs its own address, as
 /// with <c>Ask</c>. A full actor per request would cost more than the request itself.
@@ -14,15 +23,13 @@ internal sealed record ReplyReceived(object Request, object Response) : INoSeria
 /// <param name="client">The client on whose behalf the request is sent (<see cref="GetClientPath"/>).</param>
 /// <param name="task">The local task that awaits the request's result, if any.</param>
 internal sealed class ResponseRef(IActorRef requester, object request, ActorPath client, ResponseTask? task = null)
-    : MinimalActorRef
+    : MinimalActorRef, IResponseRef
 {
     private readonly Lock _lock = new();
     private ActorPath? _path;
     private bool _isClosed;
 
-    /// <summary>
-    /// The client on whose behalf the request is sent. The leader's admission control gives each client its own share.
-    /// </summary>
+    /// <inheritdoc />
     public ActorPath Client => client;
 
     /// <summary>

@@ -34,9 +34,6 @@ internal static class MessageTable
     public static bool IsWireManifest(ReadOnlySpan<byte> manifest) =>
         manifest is [(byte)'p' or (byte)'q' or (byte)'r' or (byte)'f', (byte)'.', ..];
 
-    /// <summary>Returns whether a manifest denotes a peer message, including types added by later versions.</summary>
-    public static bool IsPeerManifest(ReadOnlySpan<byte> manifest) => manifest is [(byte)'p', (byte)'.', ..];
-
     public static readonly IReadOnlyList<MessageFormat> All =
     [
         Peer<RequestPreVote>("p.pv", PeerFormat.Write, PeerFormat.ReadRequestPreVote),

@@ -1,4 +1,6 @@
 using System.Collections.Concurrent;
+using Raft.Actors.Dispatch;
+using Raft.Actors.Node.Leader;
 using Raft.Actors.Remoting;
 using Raft.Actors.Remoting.FastPath;
 using Raft.Actors.Serialization;
@@ -53,6 +55,48 @@ public sealed class FastPathTests : IAsyncLifetime
             from.Tell(message, ActorRefs.NoSender);
             Assert.Equal(Bytes(here, message), Bytes(here, Next().Message));
         }
+    }
+
+    [Theory]
+    [MemberData(nameof(Receivers))]
+    public async Task Every_request_and_response_of_a_client_arrives_unchanged(string receiver, bool hasFastPath)
+    {
+        var (here, there) = (Start(""), Start(receiver));
+        var requester = here.ActorOf(Props.Create(() => new Collector(_received)));
+        var server = Reference(here, there, there.ActorOf(Props.Create(() => new Collector(_received)), "server"));
+        var replyTo = new ResponseRef(requester, "request", ResponseRef.GetClientPath(requester, "orders"));
+        var samples = Samples.All.Select(static sample => sample.Message).ToArray();
+        await OpenAsync(here, server, requester);
+
+        IActorRef client = ActorRefs.Nobody;
+        foreach (var request in samples.OfType<IRaftRequest>())
+        {
+            server.Tell(request, replyTo);
+            (var received, client) = Next();
+            Assert.Equal(Bytes(here, request), Bytes(there, received));
+        }
+
+        Assert.Equal(hasFastPath, client is RemoteResponseRef);
+        Assert.Equal(replyTo.Path.ToStringWithAddress(AddressOf(here)), client.Path.ToString());
+        Assert.Equal($"{AddressOf(here)}/temp/~orders", ProposalSender.Of(client).ToString());
+        foreach (var response in samples.OfType<IRaftReply>())
+        {
+            client.Tell(response, ActorRefs.NoSender);
+            Assert.Equal(Bytes(there, response), Bytes(here, Assert.IsType<ReplyReceived>(Next().Message).Response));
+        }
+    }
+
+    [Fact]
+    public async Task Requests_of_an_applications_actor_stay_with_Akka_Remote_which_keeps_their_order()
+    {
+        var (here, there) = (Start(""), Start(""));
+        var sender = here.ActorOf(Props.Create(() => new Collector(_received)));
+        var server = Reference(here, there, there.ActorOf(Props.Create(() => new Collector(_received)), "server"));
+        await OpenAsync(here, server, sender);
+
+        server.Tell(new Apply(1), sender);
+
+        Assert.IsType<Akka.Remote.RemoteActorRef>(Next().Sender);
     }
 
     [Fact]

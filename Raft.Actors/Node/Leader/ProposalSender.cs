@@ -32,7 +32,7 @@ internal sealed class ProposalSender(ActorPath path)
     /// <summary>Returns the actor path under which a client's proposals are counted for fair admission.</summary>
     public static ActorPath Of(IActorRef client)
     {
-        if (client is ResponseRef responseRef)
+        if (client is IResponseRef responseRef)
         {
             return responseRef.Client;
         }

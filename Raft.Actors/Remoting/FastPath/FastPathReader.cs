@@ -1,10 +1,12 @@
+using System.Text;
+using Raft.Actors.Dispatch;
 using Raft.Actors.Remoting.Frames;
 using Raft.Actors.Serialization;
 
 namespace Raft.Actors.Remoting.FastPath;
 
 /// <summary>
-/// Deserializes peer messages from frames that passed the inbound filter, and delivers them directly to their recipients. Not
+/// Deserializes messages from frames that passed the inbound filter, and delivers them directly to their recipients. Not
 /// thread-safe.
 /// </summary>
 internal sealed class FastPathReader
@@ -24,12 +26,20 @@ internal sealed class FastPathReader
     }
 
     /// <summary>
-    /// Delivers a frame's peer message. Returns false if the frame contains anything else and must be processed by
-    /// Akka.Remote.
+    /// Delivers a frame's peer message, or a request or response of the library's clients. Returns false if the frame
+    /// contains anything else and must be processed by Akka.Remote, which keeps other senders' messages in order.
     /// </summary>
     public bool Deliver(ReadOnlyMemory<byte> frame, in PeerFrame parts)
     {
-        if (!frame.Span.Overlaps(parts.Message, out var offset) || !HasSerializer())
+        var responseId = ResponsePaths.FindId(parts.Recipient);
+        var isEligible = parts.Manifest switch
+        {
+            [(byte)'p', (byte)'.', ..] => true,
+            [(byte)'q', (byte)'.', ..] => ResponsePaths.FindId(parts.Sender) >= 0,
+            [(byte)'r' or (byte)'f', (byte)'.', ..] => responseId >= 0,
+            _ => false,
+        };
+        if (!isEligible || !frame.Span.Overlaps(parts.Message, out var offset) || !HasSerializer())
         {
             return false;
         }
@@ -37,9 +47,27 @@ internal sealed class FastPathReader
         // The message and its log entries reference the frame's buffer from now on; nothing is copied.
         var message = _serializer!.FromBinary(
             frame.Slice(offset, parts.Message.Length), MessageTable.DecodeManifest(parts.Manifest));
-        var sender = parts.Sender.IsEmpty ? ActorRefs.NoSender : _senders.Find(parts.Sender);
-        _recipients.Find(parts.Recipient).Tell(message, sender);
+
+        // A response address whose request has ended resolves to Nobody, which drops the message.
+        var recipient = responseId >= 0
+            ? _system.Provider.TempContainer.GetChild([Encoding.UTF8.GetString(parts.Recipient[responseId..])])
+            : _recipients.Find(parts.Recipient);
+        recipient.Tell(message, FindSender(parts.Sender));
         return true;
+    }
+
+    private IActorRef? FindSender(ReadOnlySpan<byte> path)
+    {
+        if (ResponsePaths.FindId(path) is not (>= 0 and var id))
+        {
+            return path.IsEmpty ? ActorRefs.NoSender : _senders.Find(path);
+        }
+
+        // The inbound filter has limited the length of the path.
+        Span<byte> client = stackalloc byte[path.Length - ResponsePaths.IdLength];
+        path[..id].CopyTo(client);
+        path[(id + ResponsePaths.IdLength)..].CopyTo(client[id..]);
+        return new RemoteResponseRef(path.ToArray(), (FastPathActorRef)_senders.Find(client), _system.Provider);
     }
 
     // The serializer is not registered until RaftExtension has been created.

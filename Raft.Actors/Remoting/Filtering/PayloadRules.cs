@@ -42,7 +42,7 @@ internal sealed class PayloadRules(InboundFilterSettings settings, IdentityRules
     /// <summary>Checks a payload and returns the reason for rejecting it, or null if it is allowed.</summary>
     /// <param name="payload">The message as Akka.Remote wraps it: bytes, serializer ID and manifest.</param>
     /// <param name="peer">The identity in the peer's certificate; null if identities are not checked.</param>
-    /// <param name="parts">The manifest and bytes, if the payload is itself a peer message.</param>
+    /// <param name="parts">The manifest and bytes, if the payload is itself one of the library's messages.</param>
     public FrameRejection? Check(ReadOnlySpan<byte> payload, CertificateIdentity? peer, out PeerFrame parts) =>
         Check(payload, PayloadPosition.Message, peer, out parts);
 
@@ -79,7 +79,7 @@ internal sealed class PayloadRules(InboundFilterSettings settings, IdentityRules
             return new FrameRejection(FrameRejectionKind.TooLong, serializer, FrameRejection.Sanitize(manifest));
         }
 
-        if (serializer == RaftMessageSerializer.FixedIdentifier && MessageTable.IsPeerManifest(manifest))
+        if (serializer == RaftMessageSerializer.FixedIdentifier)
         {
             parts = new PeerFrame { Manifest = manifest, Message = message };
         }

@@ -35,14 +35,16 @@ internal static class EnvelopeWriter
             : sender.Path.ToSerializationFormatWithAddress(self));
 
     /// <summary>Encodes an envelope field that contains an actor path.</summary>
-    public static byte[] EncodeActorField(byte number, string path)
+    public static byte[] EncodeActorField(byte number, string path) => EncodeActorField(number, Encoding.UTF8.GetBytes(path));
+
+    /// <summary>Encodes an envelope field that contains an actor path in UTF-8.</summary>
+    public static byte[] EncodeActorField(byte number, ReadOnlySpan<byte> text)
     {
-        var text = Encoding.UTF8.GetBytes(path);
         var actor = 1 + VarintSize(text.Length) + text.Length;
         var field = new byte[1 + VarintSize(actor) + actor];
         var offset = WriteTag(field, 0, (byte)((number << 3) | 2), actor);
         offset = WriteTag(field, offset, MessageTag, text.Length);
-        text.CopyTo(field, offset);
+        text.CopyTo(field.AsSpan(offset));
         return field;
     }
 

@@ -1,8 +1,8 @@
 namespace Raft.Actors.Remoting.Frames;
 
 /// <summary>
-/// The parts of a frame that contains only a peer message; all are empty for any other frame. The inbound filter extracts
-/// them during validation, so the fast path delivers exactly the bytes that were validated.
+/// The parts of a frame that contains only one of the library's messages; all are empty for any other frame. The inbound
+/// filter extracts them during validation, so the fast path delivers exactly the bytes that were validated.
 /// </summary>
 internal readonly ref struct PeerFrame
 {

@@ -151,7 +151,7 @@ public sealed class FrameRulesTests
     }
 
     [Fact]
-    public void Only_a_plain_peer_message_is_handed_to_the_fast_path()
+    public void Only_a_plain_message_of_the_library_is_handed_to_the_fast_path()
     {
         var heartbeat = Payload(RaftMessageSerializer.FixedIdentifier, "p.hb", [1, 2, 3]);
         Assert.Null(Rules().Check(Message("/user/to", "/user/from", heartbeat), null, out var parts));
@@ -163,7 +163,6 @@ public sealed class FrameRulesTests
         var acknowledgement = Field(1, Fixed64(1, 5));
         byte[][] others =
         [
-            Frame(Envelope(Payload(RaftMessageSerializer.FixedIdentifier, "q.s", [1]))),
             Frame(Envelope(Payload(22, "p.hb", [1]))),
             Frame(Envelope(Payload(6, string.Empty, Selection(heartbeat, "user", "raft-kv")))),
             Frame(Envelope(heartbeat, sequence: 7)),
