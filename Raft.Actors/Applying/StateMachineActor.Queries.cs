@@ -48,25 +48,36 @@ internal sealed partial class StateMachineActor
 
     private void OnQueries(RunQueries request)
     {
+        var clock = Context.System.Scheduler;
+        var sendAt = clock.HighResMonotonicClock + Turn.MaxDuration;
         foreach (var query in request.Queries)
         {
             if (RunOrStartQuery(query) is { } response)
             {
                 _queryResponses.Add((query.Client, response));
             }
+
+            // Slow queries must not hold back the responses of a whole batch.
+            if (clock.HighResMonotonicClock >= sendAt)
+            {
+                SendQueryResponses();
+                sendAt = clock.HighResMonotonicClock + Turn.MaxDuration;
+            }
         }
 
-        // After all queries, because the state machine must not run while a turn is open.
-        using (Turn.Begin())
-        {
-            _queryResponses.ForEach(static one => one.Client.Tell(one.Response));
-            _queryResponses.Clear();
-        }
-
+        SendQueryResponses();
         if (_startedQueries.Count > 0)
         {
             DispatchQueries();
         }
+    }
+
+    /// <summary>Sends the collected responses. They are collected because no query may run while a turn is open.</summary>
+    private void SendQueryResponses()
+    {
+        using var turn = Turn.Begin();
+        _queryResponses.ForEach(static one => one.Client.Tell(one.Response));
+        _queryResponses.Clear();
     }
 
     private IRaftReply? RunOrStartQuery(ClientQuery request)

@@ -196,7 +196,7 @@ internal sealed partial class StateMachineActor(
     /// <summary>Responds to the clients of an applied batch, and reports its last index to the node.</summary>
     private void CompleteBatch(ApplyCommitted committed, long lastIndex, ref int nextReply)
     {
-        // The state machine is not called here, so the clients and the node can continue on this thread.
+        // The application's state machine is not called here, so the clients and the node can continue on this thread.
         using var turn = Turn.Begin();
         var nextResult = 0;
         for (var index = _lastApplied + 1; index <= lastIndex; index++)

@@ -297,7 +297,10 @@ public sealed partial class RaftClient
     /// </summary>
     private void Send(ClientRequest request, ResponseTask pending, bool isOnlyCaller)
     {
-        using var turn = isOnlyCaller ? Turn.Begin() : null;
+        // An actor that awaited something in the caller's synchronization context would continue there.
+        using var turn = isOnlyCaller && SynchronizationContext.Current is null && TaskScheduler.Current == TaskScheduler.Default
+            ? Turn.Begin()
+            : null;
         Actor.Tell(request, pending);
     }
 

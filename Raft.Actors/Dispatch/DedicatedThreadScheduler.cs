@@ -68,26 +68,34 @@ internal sealed class DedicatedThreadScheduler : SchedulerBase, IDisposable
         }
     }
 
-    /// <summary>Stops the thread and discards all pending timers. The actor system calls this when it terminates.</summary>
+    /// <summary>
+    /// Stops the thread. The actor system calls this when it terminates. Pending one-time actions run now, as with Akka's
+    /// scheduler, because such an action stops each dispatcher's threads.
+    /// </summary>
     public void Dispose()
     {
+        List<Timer> actions;
         lock (_lock)
         {
             _isDisposed = true;
+            actions = [.. _timers.UnorderedItems.Select(static item => item.Element)
+                .Where(static timer => timer is { IsMessage: false, Interval: null })];
             _timers.Clear();
             Monitor.Pulse(_lock);
         }
+
+        actions.ForEach(Fire);
     }
 
     /// <inheritdoc />
     protected override void InternalScheduleTellOnce(
         TimeSpan delay, ICanTell receiver, object message, IActorRef sender, ICancelable cancelable) =>
-        Schedule(delay, null, cancelable, () => receiver.Tell(message, sender));
+        Schedule(delay, null, cancelable, () => receiver.Tell(message, sender), isMessage: true);
 
     /// <inheritdoc />
     protected override void InternalScheduleTellRepeatedly(
         TimeSpan initialDelay, TimeSpan interval, ICanTell receiver, object message, IActorRef sender, ICancelable cancelable) =>
-        Schedule(initialDelay, interval, cancelable, () => receiver.Tell(message, sender));
+        Schedule(initialDelay, interval, cancelable, () => receiver.Tell(message, sender), isMessage: true);
 
     /// <inheritdoc />
     protected override void InternalScheduleOnce(TimeSpan delay, Action action, ICancelable cancelable) =>
@@ -107,7 +115,7 @@ internal sealed class DedicatedThreadScheduler : SchedulerBase, IDisposable
         TimeSpan initialDelay, TimeSpan interval, IRunnable action, ICancelable cancelable) =>
         Schedule(initialDelay, interval, cancelable, action.Run);
 
-    private void Schedule(TimeSpan delay, TimeSpan? interval, ICancelable? cancelable, Action action)
+    private void Schedule(TimeSpan delay, TimeSpan? interval, ICancelable? cancelable, Action action, bool isMessage = false)
     {
         if (cancelable is { IsCancellationRequested: true })
         {
@@ -119,7 +127,12 @@ internal sealed class DedicatedThreadScheduler : SchedulerBase, IDisposable
             if (!_isDisposed)
             {
                 var due = MonotonicClock + delay;
-                Add(new Timer(action, interval, cancelable), interval is { } every ? Align(due, every) : due);
+                Add(new Timer(action, interval, cancelable, isMessage), interval is { } every ? Align(due, every) : due);
+            }
+            else if (!isMessage)
+            {
+                // A dispatcher stops its threads at once when it sees this exception.
+                throw new SchedulerException("cannot schedule an action, because the actor system has terminated");
             }
         }
     }
@@ -172,8 +185,22 @@ internal sealed class DedicatedThreadScheduler : SchedulerBase, IDisposable
         var due = new List<Timer>();
         while (WaitForDue(due))
         {
-            using var turn = Turn.Begin();
-            due.ForEach(Fire);
+            foreach (var timer in due)
+            {
+                if (timer.IsMessage)
+                {
+                    _ = Turn.Begin();
+                }
+                else
+                {
+                    // An application's action may wait for an actor, which an open turn would hold back.
+                    Turn.Current?.Dispose();
+                }
+
+                Fire(timer);
+            }
+
+            Turn.Current?.Dispose();
             due.Clear();
         }
     }
@@ -236,5 +263,5 @@ internal sealed class DedicatedThreadScheduler : SchedulerBase, IDisposable
         return false;
     }
 
-    private readonly record struct Timer(Action Action, TimeSpan? Interval, ICancelable? Cancelable);
+    private readonly record struct Timer(Action Action, TimeSpan? Interval, ICancelable? Cancelable, bool IsMessage);
 }

@@ -10,9 +10,11 @@ namespace Raft.Actors.Dispatch;
 /// <remarks>Nothing in a turn may block, because the other ready actors wait for it.</remarks>
 internal sealed class Turn : IDisposable
 {
-    // After this time the remaining actors move to their workers, so that a busy node neither keeps a reader thread from its
-    // connection nor delays a flush.
-    private static readonly TimeSpan MaxDuration = TimeSpan.FromMilliseconds(1);
+    /// <summary>
+    /// After this time the remaining actors move to their workers, so that a busy node neither keeps a reader thread from its
+    /// connection nor delays a flush.
+    /// </summary>
+    public static readonly TimeSpan MaxDuration = TimeSpan.FromMilliseconds(1);
 
     [ThreadStatic]
     private static Turn? _ofThread;

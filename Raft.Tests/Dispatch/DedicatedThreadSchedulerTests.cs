@@ -108,19 +108,40 @@ public sealed class DedicatedThreadSchedulerTests : IDisposable
     [Fact]
     public async Task Actor_on_the_node_dispatcher_runs_on_the_scheduler_thread()
     {
-        var config = Akka.Configuration.ConfigurationFactory.ParseString(
-            """akka.scheduler.implementation = "Raft.Actors.Dispatch.DedicatedThreadScheduler, Raft.Actors" """)
-            .WithFallback(RaftSettings.DefaultConfig());
-        using var system = ActorSystem.Create("timers", config);
-        var ranOn = new TaskCompletionSource<string?>(TaskCreationOptions.RunContinuationsAsynchronously);
+        using var system = StartSystem();
+        var ranOn = new TaskCompletionSource<Thread>(TaskCreationOptions.RunContinuationsAsynchronously);
         var actor = system.ActorOf(
-            Props.Create(() => new ThreadNameReporter(ranOn)).WithDispatcher("raft.node-dispatcher"), "teller");
+            Props.Create(() => new ThreadReporter(ranOn)).WithDispatcher("raft.node-dispatcher"), "teller");
 
         // Wait until the actor has started, because its first run is on another thread.
         await actor.Ask<ActorIdentity>(new Identify(1), Timeout);
         system.Scheduler.ScheduleTellOnce(TimeSpan.FromMilliseconds(50), actor, "now", ActorRefs.NoSender);
-        Assert.Equal("raft-scheduler", await ranOn.Task.WaitAsync(Timeout));
+        Assert.Equal("raft-scheduler", (await ranOn.Task.WaitAsync(Timeout)).Name);
         await system.Terminate();
+    }
+
+    /// <summary>Akka.NET stops a dispatcher's threads in a scheduled action.</summary>
+    [Theory]
+    [InlineData("raft.node-dispatcher")]
+    [InlineData("raft.state-machine-dispatcher")]
+    public async Task Dispatcher_threads_exit_when_the_actor_system_terminates(string dispatcher)
+    {
+        var system = StartSystem();
+        var thread = new TaskCompletionSource<Thread>(TaskCreationOptions.RunContinuationsAsynchronously);
+        system.ActorOf(Props.Create(() => new ThreadReporter(thread)).WithDispatcher(dispatcher)).Tell("now");
+        var worker = await thread.Task.WaitAsync(Timeout);
+
+        await system.Terminate();
+
+        Assert.True(worker.Join(Timeout), $"{worker.Name} is still running");
+    }
+
+    [Fact]
+    public void Scheduled_action_runs_outside_a_turn()
+    {
+        ((IScheduler)_scheduler).Advanced.ScheduleOnce(
+            TimeSpan.Zero, () => _fired.Add(Turn.Current is null ? "outside" : "inside"));
+        Assert.Equal("outside", Next());
     }
 
     [Theory]
@@ -155,10 +176,14 @@ public sealed class DedicatedThreadSchedulerTests : IDisposable
         Assert.Equal("goes on", Next());
     }
 
-    private sealed class ThreadNameReporter(TaskCompletionSource<string?> ranOn) : UntypedActor
+    private sealed class ThreadReporter(TaskCompletionSource<Thread> ranOn) : UntypedActor
     {
-        protected override void OnReceive(object message) => ranOn.TrySetResult(Thread.CurrentThread.Name);
+        protected override void OnReceive(object message) => ranOn.TrySetResult(Thread.CurrentThread);
     }
+
+    private static ActorSystem StartSystem() => ActorSystem.Create("timers", Akka.Configuration.ConfigurationFactory
+        .ParseString("""akka.scheduler.implementation = "Raft.Actors.Dispatch.DedicatedThreadScheduler, Raft.Actors" """)
+        .WithFallback(RaftSettings.DefaultConfig()));
 
     private void Schedule(string name, int milliseconds) =>
         ((IAdvancedScheduler)_scheduler).ScheduleOnce(TimeSpan.FromMilliseconds(milliseconds), () => _fired.Add(name));

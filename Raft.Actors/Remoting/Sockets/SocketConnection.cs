@@ -49,6 +49,9 @@ public sealed partial class SocketConnection : AssociationHandle, IThreadPoolWor
         (_transport, _settings, _socket, _stream) = (transport, transport.Settings, socket, stream);
         _outbox = new Outbox(_settings.MaxQueuedBytes, _settings.LittleEndian);
         _frames = new FrameBuffer(isOutgoing ? _settings.MaxFrame : MaxHandshakeFrame, _settings.LittleEndian);
+
+        // Otherwise the connection would keep the AsyncLocal values of the request that opened it, such as its trace.
+        using var noFlow = ExecutionContext.SuppressFlow();
         ReadHandlerSource.Task.ContinueWith(
             listener => StartReading(listener.Result),
             CancellationToken.None,

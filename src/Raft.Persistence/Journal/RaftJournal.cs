@@ -3,6 +3,7 @@ using Akka.Configuration;
 using Akka.Event;
 using Akka.Persistence;
 using Akka.Persistence.Journal;
+using Raft.Actors.Dispatch;
 using Raft.Persistence.Client;
 using Raft.Persistence.Messages;
 
@@ -15,6 +16,8 @@ namespace Raft.Persistence.Journal;
 /// </summary>
 internal sealed class RaftJournal : WriteJournalBase
 {
+    private const string WriteDispatcher = "akka.persistence.journal.raft.write-dispatcher";
+
     private readonly EntityGroups _groups = RaftPersistence.Get(Context.System).Groups;
     private readonly IActorRef _self = Context.Self;
     private readonly IActorRef _writes;
@@ -28,7 +31,7 @@ internal sealed class RaftJournal : WriteJournalBase
         _payloads = new EntityPayloadSerializer(system, config);
         _encode = written => _payloads.Write(AdaptToJournal(written), system.Scheduler.Now.UtcTicks);
         _writes = Context.ActorOf(
-            Props.Create<WriteActor>(_groups).WithDeploy(Deploy.Local).WithDispatcher(Context.Props.Dispatcher), "writes");
+            Props.Create<WriteActor>(_groups).WithDeploy(Deploy.Local).WithDispatcher(WriteDispatcher), "writes");
         _eventStream = system.Settings.Config.GetBoolean("akka.persistence.publish-plugin-commands") ? system.EventStream : null;
     }
 
@@ -37,7 +40,7 @@ internal sealed class RaftJournal : WriteJournalBase
         switch (message)
         {
             case WriteMessages write:
-                _writes.Tell(new PendingEntityWrite(write, _encode, _groups.Settings.MaxWriteBytes, _groups.Now));
+                Submit(new PendingEntityWrite(write, _encode, _groups.Settings.MaxWriteBytes, _groups.Now));
                 return true;
             case ReplayMessages replay:
                 _ = RecoverAsync(replay);
@@ -52,6 +55,16 @@ internal sealed class RaftJournal : WriteJournalBase
             default:
                 return false;
         }
+    }
+
+    /// <summary>
+    /// Passes a serialized write on. If no other is waiting, this thread carries it to the leader's log; otherwise a worker
+    /// batches the writes while this thread serializes the next.
+    /// </summary>
+    private void Submit(PendingEntityWrite write)
+    {
+        using var turn = Context is ICell { HasMessages: false } ? Turn.Begin() : null;
+        _writes.Tell(write);
     }
 
     private Task AwaitWritesAsync(string entity)
