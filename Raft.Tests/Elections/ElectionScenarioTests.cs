@@ -22,6 +22,22 @@ public sealed class ElectionScenarioTests(ITestOutputHelper output) : ScenarioTe
         Assert.Equal((granted, 5), (response.Granted, response.Header.Term));
     }
 
+    [Fact]
+    public async Task Vote_from_an_earlier_term_is_not_counted()
+    {
+        var voter = ProbeAs(2);
+        var candidate = await StartWithLog(WithoutStepDown(SettingsOf(1, 3)), term: 5, ConfigurationOf(3), 1);
+        Grant(voter, await Next<RequestPreVote>(voter));
+        var request = await Next<RequestVote>(voter);
+
+        // The rejection follows on the same route. If the stale vote counted, the server would lead before it arrives.
+        Grant(voter, request with { Header = request.Header with { Term = 5 } });
+        voter.Reply(new VoteResponse(Header(2, 1, 7), Granted: false));
+
+        await Eventually(async () => Assert.True((await StatusOf(candidate)) is { Term: 7 } or { Role: RaftRole.Leader }));
+        Assert.Equal(1, (await StatusOf(candidate)).LastLogIndex);
+    }
+
     /// <summary>Servers vote "at most once" in a term, and the vote is kept "on stable storage" (3.4 and 3.8).</summary>
     [Fact]
     public async Task Vote_survives_a_restart()
