@@ -80,7 +80,7 @@ public sealed class SocketTransport : Transport
     internal ReaderThreads Readers { get; }
 
     /// <summary>
-    /// The thread that sends the rest of a burst. The connection sends nothing meanwhile, so a starved thread pool would stall it.
+    /// Sends the rest of a burst. The connection sends nothing else meanwhile, so a starved thread pool would stall it.
     /// </summary>
     internal WorkerPool Sender { get; } = new("sender", 1, runsTurns: false);
 
