@@ -18,6 +18,7 @@ namespace Raft.Actors.Client;
 /// <para>By default, commands use a client session, so a retried command is applied only once
 /// (<see cref="RaftClientSettings.ExactlyOnce"/>). A failed request throws a <see cref="RaftRequestException"/>, whose
 /// outcome tells whether the command may have been applied.</para>
+/// <para>Concurrent requests may be applied in any order. Await a command before you send one that must follow it.</para>
 /// <para>Actors can send requests such as <see cref="Apply"/> directly to <see cref="Actor"/>, wrapped in a
 /// <see cref="ClientRequest"/> to set a timeout.</para>
 /// </remarks>

@@ -7,8 +7,8 @@ using Raft.Actors.Serialization;
 namespace Raft.Actors.Client;
 
 /// <summary>
-/// Tracks a group's leader and sends requests to it in order of arrival. Each request is a <see cref="ClientCall"/>, which
-/// decides on retries. Requests beyond the in-flight limit are queued here instead of being rejected.
+/// Tracks a group's leader and sends requests to it. Each request is a <see cref="ClientCall"/>, which decides on retries.
+/// Requests beyond the in-flight limit are queued here, in order of arrival, instead of being rejected.
 /// </summary>
 internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
 {

@@ -133,6 +133,23 @@ public sealed class FastPathTests : IAsyncLifetime
         await OpenAsync(here, server, ActorRefs.Nobody);
     }
 
+    [Fact]
+    public async Task Actor_recreated_under_the_same_name_receives_peer_messages()
+    {
+        var (here, there) = (Start(""), Start(""));
+        var props = Props.Create(() => new Collector(_received));
+        var first = there.ActorOf(props, "server");
+        var server = Reference(here, there, "server");
+        await OpenAsync(here, server, ActorRefs.Nobody);
+
+        await first.GracefulStop(Timeout);
+        await UntilAsync(() => ((ExtendedActorSystem)there).Guardian.GetChild(["server"]).IsNobody(), static () => { });
+        there.ActorOf(props, "server");
+        server.Tell(Beat(7), ActorRefs.NoSender);
+
+        Assert.Equal(7, Assert.IsType<Heartbeat>(Next().Message).Sequence);
+    }
+
     public Task InitializeAsync() => Task.CompletedTask;
 
     public async Task DisposeAsync()
