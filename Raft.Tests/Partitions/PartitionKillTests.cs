@@ -14,7 +14,7 @@ using Raft.Tests.Processes;
 namespace Raft.Tests.Partitions;
 
 /// <summary>
-/// Tests a group of sixteen partitions in five processes that are killed during splits and merges.
+/// Tests a group of sixteen partitions in five processes that are killed during splits and merges, or lose power.
 /// <c>RAFT_TEST_PARTITION_ROUNDS</c> sets how often the faults are repeated.
 /// </summary>
 [Collection(ProcessGroup.Name)]
@@ -22,9 +22,11 @@ namespace Raft.Tests.Partitions;
 public sealed class PartitionKillTests(ITestOutputHelper output) : IDisposable
 {
     private const string Name = "notes";
-    private const int Writers = 8;
 
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromMinutes(3);
+
+    private static readonly int Rounds =
+        int.Parse(Environment.GetEnvironmentVariable("RAFT_TEST_PARTITION_ROUNDS") ?? "1", CultureInfo.InvariantCulture);
 
     private readonly HostGroup _group = new(
         output,
@@ -36,6 +38,7 @@ public sealed class PartitionKillTests(ITestOutputHelper output) : IDisposable
     private readonly ConcurrentDictionary<string, int> _acknowledged = new();
     private readonly ConcurrentDictionary<string, Outcome> _failed = new();
     private PartitionClient _client = null!;
+    private LoopDisk? _disk;
 
     // Half of the writers target the key slots that are moving to another partition or will move next.
     private volatile int[] _hotSlots = [];
@@ -48,19 +51,11 @@ public sealed class PartitionKillTests(ITestOutputHelper output) : IDisposable
     public async Task Acknowledged_writes_are_stored_exactly_once_after_splits_merges_moves_and_kills()
     {
         StartServers();
-        var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
-        builder.Configuration.AddCommandLine(["Raft:ClientOnly=true", "Raft:Address=127.0.0.1:0", $"Raft:Servers={Servers}"]);
-        AddNotes(builder.Services);
-        using var application = builder.Build();
-        await application.StartAsync();
-        try
+        await WithClientAsync(async () =>
         {
-            var runtime = application.Services.GetRequiredService<RaftRuntime>();
-            _client = PartitionClient.Start(runtime.ActorSystem, runtime.ClientSettingsOf(Name) with { Timeout = WaitTimeout });
-            await AwaitAsync("begun", static map => map.Partitions.Count(static partition => partition.IsBootstrapped) == 16);
-            var writers = Task.WhenAll(Enumerable.Range(0, Writers).Select(writer => Task.Run(() => WriteAsync(writer))));
-            var rounds = Environment.GetEnvironmentVariable("RAFT_TEST_PARTITION_ROUNDS") ?? "1";
-            for (var round = int.Parse(rounds, CultureInfo.InvariantCulture); round > 0; round--)
+            // The delay leaves CPU time for five servers on a machine with few cores.
+            var writers = StartWriters(8, TimeSpan.FromMilliseconds(40));
+            for (var round = 0; round < Rounds; round++)
             {
                 await ReshapeAndKillAsync();
             }
@@ -68,15 +63,29 @@ public sealed class PartitionKillTests(ITestOutputHelper output) : IDisposable
             _isStopping = true;
             await writers;
             await AssertWritesStoredOnceAsync();
-        }
-        finally
-        {
-            _isStopping = true;
-            await application.StopAsync();
-        }
+        });
     }
 
-    public void Dispose() => _group.Dispose();
+    [LoopDiskFact]
+    public async Task Power_failure_of_all_servers_under_load_loses_no_acknowledged_write()
+    {
+        var disk = _disk = new LoopDisk();
+        StartServers();
+        await WithClientAsync(async () =>
+        {
+            for (var round = 0; round < Rounds; round++)
+            {
+                await CutPowerUnderLoadAsync(disk);
+                await AssertWritesStoredOnceAsync();
+            }
+        });
+    }
+
+    public void Dispose()
+    {
+        _group.Dispose();
+        _disk?.Dispose();
+    }
 
     /// <summary>The entry point of each server process.</summary>
     internal static int RunServer()
@@ -102,7 +111,7 @@ public sealed class PartitionKillTests(ITestOutputHelper output) : IDisposable
                 ["ASPNETCORE_URLS"] = host.Options.Http.ToString(),
                 ["Raft__ServerId"] = host.Id,
                 ["Raft__Servers"] = Servers,
-                ["Raft__Storage__Directory"] = host.Options.DataDirectory,
+                ["Raft__Storage__Directory"] = _disk is null ? host.Options.DataDirectory : Path.Combine(_disk.Root, host.Id),
                 ["Raft__Partitions__Interval"] = "500ms",
                 ["Raft__Partitions__SlotsPerMove"] = "4",
 
@@ -111,6 +120,52 @@ public sealed class PartitionKillTests(ITestOutputHelper output) : IDisposable
                 ["Raft__Snapshots__TrailingEntries"] = "8",
             }));
             host.Start();
+        }
+    }
+
+    private async Task WithClientAsync(Func<Task> test)
+    {
+        var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
+        builder.Configuration.AddCommandLine(["Raft:ClientOnly=true", "Raft:Address=127.0.0.1:0", $"Raft:Servers={Servers}"]);
+        AddNotes(builder.Services);
+        using var application = builder.Build();
+        await application.StartAsync();
+        try
+        {
+            var runtime = application.Services.GetRequiredService<RaftRuntime>();
+            _client = PartitionClient.Start(runtime.ActorSystem, runtime.ClientSettingsOf(Name) with { Timeout = WaitTimeout });
+            await AwaitAsync("begun", static map => map.Partitions.Count(static partition => partition.IsBootstrapped) == 16);
+            await test();
+        }
+        finally
+        {
+            _isStopping = true;
+            await application.StopAsync();
+        }
+    }
+
+    private async Task CutPowerUnderLoadAsync(LoopDisk disk)
+    {
+        var wanted = _acknowledged.Count + 3000;
+        var writers = StartWriters(64, TimeSpan.Zero);
+        await AwaitAsync("the power fails", _ => _acknowledged.Count >= wanted);
+        var beforeFailure = _acknowledged.Keys;
+        _isStopping = true;
+        disk.CutPower();
+        foreach (var host in _group.Hosts)
+        {
+            host.Kill();
+        }
+
+        disk.Restart();
+        StartServers();
+        await writers;
+
+        // The processes outlive their disk for a moment, in which an fdatasync that was in progress may report success.
+        foreach (var key in _acknowledged.Keys.Except(beforeFailure))
+        {
+            _acknowledged.TryRemove(key, out _);
+            _failed[key] = Outcome.Unknown;
         }
     }
 
@@ -185,13 +240,16 @@ public sealed class PartitionKillTests(ITestOutputHelper output) : IDisposable
     private string NextKeyIn(int[] slots) => Enumerable.Range(0, int.MaxValue)
         .Select(_ => $"{Interlocked.Increment(ref _lastKey)}").First(key => slots is [] || slots.Contains(Slots.Of(key)));
 
-    private async Task WriteAsync(int writer)
+    private Task StartWriters(int count, TimeSpan delay)
     {
-        while (!_isStopping)
+        _isStopping = false;
+        return Task.WhenAll(Enumerable.Range(0, count).Select(writer => Task.Run(async () =>
         {
-            // The delay leaves CPU time for five servers on a machine with few cores.
-            await Task.WhenAll(WriteNoteAsync(NextKeyIn(writer % 2 == 0 ? _hotSlots : [])), Task.Delay(40));
-        }
+            while (!_isStopping)
+            {
+                await Task.WhenAll(WriteNoteAsync(NextKeyIn(writer % 2 == 0 ? _hotSlots : [])), Task.Delay(delay));
+            }
+        })));
     }
 
     private async Task WriteNoteAsync(string key)
