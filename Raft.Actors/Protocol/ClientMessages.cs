@@ -53,6 +53,9 @@ public sealed record Apply(object Command) : IRaftRequest
     /// </summary>
     public string? TraceParent { get; init; }
 
+    /// <summary>The command as an object, if it is small and came from another process.</summary>
+    internal DecodedCommand? Decoded { get; init; }
+
     /// <summary>
     /// Returns a description with the command's type but not its content, because dead letter logs print messages.
     /// </summary>

@@ -49,7 +49,7 @@ internal static class RequestFormat
             return unreadable;
         }
 
-        _ = codec.Decode(payload);
+        var decoded = codec.Decode(payload);
         object command = payload.Format == PayloadFormat.Bytes ? payload.Bytes : payload;
         return new Apply(command)
         {
@@ -58,6 +58,7 @@ internal static class RequestFormat
             Session = SessionFormat.ReadOptional(ref reader),
             MinimumVersion = minimumVersion,
             TraceParent = reader.TraceParent(),
+            Decoded = payload is { IsObject: true, Length: <= DecodedCommand.MaxBytes } ? new(payload, decoded) : null,
         };
     }
 

@@ -68,11 +68,7 @@ public sealed class RaftExtensionTests : IAsyncLifetime, IDisposable
     [Fact]
     public async Task Leader_applies_the_copy_that_it_decoded_when_it_accepted_a_local_command()
     {
-        var config = Config(typeof(Numbered));
-        var storage = RaftStorage.Open(RaftStorageSettings.Create(config), new ServerId("n1"), "ledger");
-        var system = Start(BootstrapSetup.Create().WithConfig(config), storage);
-        var raft = RaftExtension.Get(system).Start(Settings("ledger"), static () => new Sum());
-        await ApplyWithRetry(raft, new Apply(new Deposit("a", 0)));
+        var (_, raft) = await StartWithNumberedAsync();
         Apply[] requests = [.. Enumerable.Range(0, 200).Select(static value => new Apply(new Numbered(value)))];
         var before = Numbered.Instances;
 
@@ -81,6 +77,23 @@ public sealed class RaftExtensionTests : IAsyncLifetime, IDisposable
         Assert.Equal(requests.Select(static request => request.Command), responses.Select(static response => response.Result));
         Assert.All(requests.Zip(responses), static pair => Assert.NotSame(pair.Item1.Command, pair.Item2.Result));
         Assert.Equal(requests.Length, Numbered.Instances - before);
+    }
+
+    [Fact]
+    public async Task Leader_applies_the_deserialized_copy_of_a_remote_command_only_once()
+    {
+        var (system, raft) = await StartWithNumberedAsync();
+        var sent = new Apply(new Numbered(1));
+        var serializer = (Akka.Serialization.SerializerWithStringManifest)system.Serialization.FindSerializerFor(sent);
+        var received = serializer.FromBinary(serializer.ToBinary(sent), serializer.Manifest(sent));
+        var before = Numbered.Instances;
+
+        var first = await raft.Ask<Applied>(received, Timeout);
+        Assert.Equal(before, Numbered.Instances);
+
+        var second = await raft.Ask<Applied>(received, Timeout);
+        Assert.Equal([sent.Command, sent.Command], [first.Result, second.Result]);
+        Assert.NotSame(first.Result, second.Result);
     }
 
     [Fact]
@@ -161,6 +174,16 @@ public sealed class RaftExtensionTests : IAsyncLifetime, IDisposable
             akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = 0 }
             akka.loglevel = WARNING
             """).WithFallback(RaftRemoting.Defaults);
+    }
+
+    private async Task<(ActorSystem System, IActorRef Raft)> StartWithNumberedAsync()
+    {
+        var config = Config(typeof(Numbered));
+        var storage = RaftStorage.Open(RaftStorageSettings.Create(config), new ServerId("n1"), "ledger");
+        var system = Start(BootstrapSetup.Create().WithConfig(config), storage);
+        var raft = RaftExtension.Get(system).Start(Settings("ledger"), static () => new Sum());
+        await ApplyWithRetry(raft, new Apply(new Deposit("a", 0)));
+        return (system, raft);
     }
 
     /// <summary>A command that counts its instances.</summary>

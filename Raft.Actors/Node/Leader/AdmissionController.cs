@@ -14,9 +14,6 @@ internal sealed class AdmissionController(
     NodeState state, Outbox outbox, StateMachineProxy machine, LeaderState leadership, ProposalQueue proposals,
     CommandTypeValidator types, CommandVersionGate version, DiskReserveGate disks)
 {
-    // The in-flight limits count only serialized bytes, so the decoded copies of larger commands are not retained.
-    private const int MaxDecodedBytes = 2048;
-
     // Cap the timeout, so that a client-supplied value cannot overflow the clock.
     private static readonly TimeSpan MaxEnqueueTimeout = TimeSpan.FromDays(1);
 
@@ -57,7 +54,7 @@ internal sealed class AdmissionController(
         {
             var proposal = new Proposal(EntryKind.Command, data, apply.Extensions, outbox.Sender)
             {
-                Decoded = size <= MaxDecodedBytes ? decoded : null,
+                Decoded = size <= DecodedCommand.MaxBytes ? decoded ?? apply.Decoded?.Take(data) : null,
                 Session = apply.Session,
                 IsTimed = isTimed,
                 MinimumVersion = apply.MinimumVersion,
