@@ -56,7 +56,7 @@ internal sealed partial class RaftNode
                 _faults.OnFault(fault);
                 break;
             case Snapshots.ViewTaken view:
-                view.View?.Dispose();
+                view.Discard(_logger);
                 break;
             case Shutdown { IsRemote: false }:
                 BecomeStopping();

@@ -69,7 +69,7 @@ internal sealed partial class RaftNode
                 _faults.OnFault(fault);
                 break;
             case Snapshots.ViewTaken view:
-                view.View?.Dispose();
+                view.Discard(_logger);
                 break;
             case NodeTick.StopDeadline:
                 _logger.Warning("{Server} timed out waiting for its journal and is stopping", PersistenceId);

@@ -31,7 +31,7 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
     private IActorRef? _node;
     private IActorRef? _changes;
     private readonly NodeHealth _health = new();
-    private readonly DeadLetterResponder _deadLetters = new(Context.Self.Path / NodeName);
+    private readonly DeadLetterResponder _deadLetters = new(Context.Self.Path / NodeName, Context.GetLogger());
     private bool _isStopping;
     private IActorRef? _journal;
     private bool _staysUntilSystemStops;

@@ -1,3 +1,5 @@
+using Akka.Event;
+using Raft.Actors.Dispatch;
 using Raft.Actors.StateMachine;
 
 namespace Raft.Actors.Snapshots;
@@ -17,7 +19,27 @@ internal sealed record ViewTaken(
     long Term,
     ImmutableArray<ReadOnlyMemory<byte>> Library,
     ImmutableArray<ReadOnlyMemory<byte>> Replacement,
-    IStateMachineSnapshot? View);
+    IStateMachineSnapshot? View)
+{
+    /// <summary>Disposes a view that will not be written. It is the application's code, so it never runs in a turn.</summary>
+    public void Discard(ILoggingAdapter logger)
+    {
+        if (Turn.Current is not null)
+        {
+            ThreadPool.UnsafeQueueUserWorkItem(Discard, logger, preferLocal: false);
+            return;
+        }
+
+        try
+        {
+            View?.Dispose();
+        }
+        catch (Exception exception)
+        {
+            logger.Error(exception, "The state machine failed to dispose its unused snapshot of index {Index}", Index);
+        }
+    }
+}
 
 /// <summary>Asks the state machine actor whether a manual restore can be completed. Does not change any state.</summary>
 internal sealed record CheckReplacement(long RestoreId);

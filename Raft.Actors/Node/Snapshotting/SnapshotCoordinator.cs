@@ -254,13 +254,13 @@ internal sealed class SnapshotCoordinator(
     {
         if (Pending?.Number != view.Number)
         {
-            view.View?.Dispose();
+            view.Discard(outbox.Logger);
             return;
         }
 
         if (state.Log.Skips.SpansIndex(view.Index))
         {
-            view.View?.Dispose();
+            view.Discard(outbox.Logger);
             OnFailed(view.Number, "an entry is being skipped");
             return;
         }

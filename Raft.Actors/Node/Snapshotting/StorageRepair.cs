@@ -108,7 +108,7 @@ internal sealed class StorageRepair(
     {
         var (settings, store, keys) = (state.Settings, retained.Store, retained.Keys);
         var props = Props.Create(() => new StorageScrubber(settings, store, keys));
-        return outbox.Spawn(props.On(settings.StateMachineDispatcher), "scrubber");
+        return outbox.Spawn(props.On(Durable.DiskWorkers.Dispatcher), "scrubber");
     }
 
     private void OnSnapshotUnreadable(SnapshotUnreadable unreadable)

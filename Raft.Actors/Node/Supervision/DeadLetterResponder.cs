@@ -10,7 +10,8 @@ namespace Raft.Actors.Node.Supervision;
 /// abruptly when a write fails, and Akka turns the queued messages into dead letters.
 /// </summary>
 /// <param name="node">The node's path.</param>
-internal sealed class DeadLetterResponder(ActorPath node)
+/// <param name="logger">The supervisor's logger.</param>
+internal sealed class DeadLetterResponder(ActorPath node, ILoggingAdapter logger)
 {
     /// <summary>
     /// Sends a failure to the clients whose request became a dead letter, and disposes any snapshot view that the dead letter
@@ -32,10 +33,10 @@ internal sealed class DeadLetterResponder(ActorPath node)
                 deadLetter.Sender.Tell(notDone, self);
                 break;
             case ViewTaken view when IsNodeOrChild(deadLetter.Recipient):
-                view.View?.Dispose();
+                view.Discard(logger);
                 break;
             case WriteSnapshot write when IsNodeOrChild(deadLetter.Recipient):
-                write.View.View?.Dispose();
+                write.View.Discard(logger);
                 break;
             case RunQueries batch when IsNodeOrChild(deadLetter.Recipient):
                 foreach (var query in batch.Queries)

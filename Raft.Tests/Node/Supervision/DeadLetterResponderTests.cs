@@ -1,5 +1,6 @@
 using Akka.Event;
 using Raft.Actors.Applying;
+using Raft.Actors.Dispatch;
 using Raft.Actors.Node.Supervision;
 using Raft.Actors.Snapshots;
 using Raft.Actors.StateMachine;
@@ -19,7 +20,7 @@ public sealed class DeadLetterResponderTests : Akka.TestKit.Xunit2.TestKit
     {
         _node = Sys.ActorOf(Props.Create(static () => new Parent()), "node");
         _child = new PathOnlyActorRef(_node.Path / "state-machine");
-        _responder = new DeadLetterResponder(_node.Path);
+        _responder = new DeadLetterResponder(_node.Path, Log);
     }
 
     [Fact]
@@ -51,6 +52,19 @@ public sealed class DeadLetterResponderTests : Akka.TestKit.Xunit2.TestKit
         HandleDeadLetter(new ViewTaken(1, 1, 1, [], [], view), _node);
 
         Assert.Equal(1, view.Disposals);
+    }
+
+    [Fact]
+    public async Task Snapshot_view_is_not_disposed_in_a_turn()
+    {
+        var view = new DisposalCountingSnapshot();
+
+        using (Turn.Begin())
+        {
+            HandleDeadLetter(new ViewTaken(1, 1, 1, [], [], view), _node);
+        }
+
+        Assert.Null(await view.DisposedIn.Task.WaitAsync(TimeSpan.FromSeconds(20)));
     }
 
     [Fact]
@@ -92,8 +106,14 @@ public sealed class DeadLetterResponderTests : Akka.TestKit.Xunit2.TestKit
     {
         public int Disposals { get; private set; }
 
+        public TaskCompletionSource<Turn?> DisposedIn { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
         public IEnumerable<ReadOnlyMemory<byte>> Blocks() => throw new NotSupportedException();
 
-        public void Dispose() => Disposals++;
+        public void Dispose()
+        {
+            Disposals++;
+            DisposedIn.TrySetResult(Turn.Current);
+        }
     }
 }
