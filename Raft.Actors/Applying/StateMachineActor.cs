@@ -211,7 +211,7 @@ internal sealed partial class StateMachineActor(
         }
 
         _batch.Clear();
-        Array.Clear(_responses);
+        Array.Clear(_responses, 0, (int)(lastIndex - _lastApplied));
         _lastApplied = lastIndex;
         _lastAppliedTerm = committed.Log[lastIndex].Term;
         ReportApplied(_lastApplied, _lastAppliedTerm);

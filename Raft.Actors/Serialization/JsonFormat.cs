@@ -32,14 +32,20 @@ internal sealed class JsonFormat : IObjectFormat
         var carried = new HashSet<CarriedType>();
         foreach (var element in elements)
         {
-            contract.Require(element);
+            // Simple types need no validation. Their metadata is created on first use, because it takes 400 JIT compilations.
+            var isSimple = JsonContract.SimpleTypes.Contains(element);
+            if (!isSimple)
+            {
+                contract.Require(element);
+            }
+
             var name = new CarriedType(NameOf(element));
+            var discriminators = isSimple ? [] : contract.DiscriminatorsIn(element);
             carried.Add(name);
-            carried.UnionWith(contract.DiscriminatorsIn(element).Select(discriminator => Derived(name, discriminator)));
+            carried.UnionWith(discriminators.Select(discriminator => Derived(name, discriminator)));
             foreach (var type in new[] { element, element.MakeArrayType(), typeof(List<>).MakeGenericType(element) })
             {
-                types.Add(
-                    new JsonType(NameOf(type), name, contract.GetTypeInfo(type), contract.DiscriminatorsIn(element).Count > 0));
+                types.Add(new JsonType(NameOf(type), name, type, contract, discriminators.Count > 0));
             }
         }
 
@@ -47,12 +53,12 @@ internal sealed class JsonFormat : IObjectFormat
             is { } duplicates)
         {
             throw new NotSupportedException(
-                $"{string.Join(" and ", duplicates.Select(static type => type.Info.Type.AssemblyQualifiedName))} have the same "
+                $"{string.Join(" and ", duplicates.Select(static type => type.Type.AssemblyQualifiedName))} have the same "
                 + $"name, '{duplicates.Key}'; rename one of them with [PayloadName]");
         }
 
         Types = [.. carried];
-        _byType = types.ToFrozenDictionary(static type => type.Info.Type);
+        _byType = types.ToFrozenDictionary(static type => type.Type);
         _byName = types.ToFrozenDictionary(static type => type.Name, StringComparer.Ordinal)
             .GetAlternateLookup<ReadOnlySpan<char>>();
     }
@@ -75,7 +81,7 @@ internal sealed class JsonFormat : IObjectFormat
         }
         catch (Exception cause)
         {
-            throw new PayloadException($"failed to serialize an object of type '{type.Info.Type}': {cause.Message}", cause);
+            throw new PayloadException($"failed to serialize an object of type '{type.Type}': {cause.Message}", cause);
         }
 
         var size = (long)type.Prefix.Length + json.Length;
@@ -172,10 +178,13 @@ internal sealed class JsonFormat : IObjectFormat
     /// <summary>The serialization metadata of one type.</summary>
     /// <param name="Name">The type's name in payloads.</param>
     /// <param name="Element">The type announced to peers: the type itself, or the element type of a list or array.</param>
-    /// <param name="Info">The JSON serialization contract.</param>
+    /// <param name="Type">The type.</param>
+    /// <param name="Contract">The JSON serialization rules.</param>
     /// <param name="HasDerived">Whether instances may contain a type discriminator.</param>
-    private sealed record JsonType(string Name, CarriedType Element, JsonTypeInfo Info, bool HasDerived)
+    private sealed record JsonType(string Name, CarriedType Element, Type Type, JsonContract Contract, bool HasDerived)
     {
+        public JsonTypeInfo Info => field ??= Contract.GetTypeInfo(Type);
+
         public byte[] Prefix { get; } = [.. Encoding.UTF8.GetBytes(Name), NameSeparator];
 
         public IReadOnlyList<CarriedType> ElementOnly { get; } = [Element];

@@ -25,17 +25,17 @@ internal static class JsonResponse
 
     public static async Task WriteAsync(HttpContext context, int status, object body)
     {
-        var bytes = JsonSerializer.SerializeToUtf8Bytes(body, Options);
+        // One array, because each write to the body is sent on its own.
+        byte[] bytes = [.. JsonSerializer.SerializeToUtf8Bytes(body, Options), (byte)'\n'];
         context.Response.StatusCode = status;
         context.Response.ContentType = "application/json; charset=utf-8";
-        context.Response.ContentLength = bytes.Length + 1;
+        context.Response.ContentLength = bytes.Length;
 
         // The response reflects the current state. Without this header a cache may store it, even a 404 for a missing key.
         context.Response.Headers.CacheControl = "no-store";
         if (!HttpMethods.IsHead(context.Request.Method))
         {
             await context.Response.Body.WriteAsync(bytes, context.RequestAborted);
-            await context.Response.Body.WriteAsync("\n"u8.ToArray(), context.RequestAborted);
         }
     }
 
