@@ -149,9 +149,9 @@ public sealed class PartitionKillTests(ITestOutputHelper output) : IDisposable
         var wanted = _acknowledged.Count + 3000;
         var writers = StartWriters(64, TimeSpan.Zero);
         await AwaitAsync("the power fails", _ => _acknowledged.Count >= wanted);
-        var beforeFailure = _acknowledged.Keys;
+        ICollection<string> beforeFailure = [];
+        disk.CutPower(() => beforeFailure = _acknowledged.Keys);
         _isStopping = true;
-        disk.CutPower();
         foreach (var host in _group.Hosts)
         {
             host.Kill();

@@ -45,11 +45,13 @@ internal sealed class LoopDisk : IDisposable
     private string Image => _directory["image"];
 
     /// <summary>Simulates an immediate power failure.</summary>
-    public void CutPower()
+    /// <param name="lastMoment">Runs just before the failure.</param>
+    public void CutPower(Action? lastMoment = null)
     {
         // The shutdown ioctl can be issued on any file of the file system.
         using var file = File.OpenHandle(Path.Combine(Root, "switch"), FileMode.OpenOrCreate);
         var flags = NoLogFlush;
+        lastMoment?.Invoke();
         if (ioctl(file, ShutdownRequest, ref flags) != 0)
         {
             throw new Win32Exception(Marshal.GetLastPInvokeError());
