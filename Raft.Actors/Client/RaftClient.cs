@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.Runtime.CompilerServices;
 using Raft.Actors.Dispatch;
 using Raft.Actors.Membership.Discovery;
 using Raft.Actors.Node;
@@ -20,7 +19,7 @@ namespace Raft.Actors.Client;
 /// outcome tells whether the command may have been applied.</para>
 /// <para>Concurrent requests may be applied in any order. Await a command before you send one that must follow it.</para>
 /// <para>Actors can send requests such as <see cref="Apply"/> directly to <see cref="Actor"/>, wrapped in a
-/// <see cref="ClientRequest"/> to set a timeout.</para>
+/// <see cref="ClientRequest"/> to set a timeout. Such a message can overtake a pending call.</para>
 /// </remarks>
 /// <example>
 /// Apply a command, then run a linearizable query. The state machine defines the meaning of both.
@@ -40,7 +39,7 @@ public sealed partial class RaftClient
     private static readonly TimeSpan GracePeriod = TimeSpan.FromSeconds(5);
 
     private readonly Lazy<CancellationToken> _stopped;
-    private readonly StrongBox<int> _pendingCount = new();
+    private readonly RequestBatcher _batcher = new();
 
     /// <summary>
     /// Creates a client that wraps an existing client actor. To start a new client, use <see cref="Start"/>.
@@ -61,7 +60,7 @@ public sealed partial class RaftClient
 
     /// <summary>Creates a client that shares another client's actor, through a reference that wraps each request.</summary>
     internal RaftClient(RaftClient other, IActorRef wrapper) =>
-        (Actor, Settings, _stopped, _pendingCount) = (wrapper, other.Settings, other._stopped, other._pendingCount);
+        (Actor, Settings, _stopped, _batcher) = (wrapper, other.Settings, other._stopped, other._batcher);
 
     /// <summary>
     /// The actor that implements this client. It accepts Raft requests, <see cref="ClientRequest"/> and
@@ -256,11 +255,13 @@ public sealed partial class RaftClient
         using var linked = cancellationToken.CanBeCanceled
             ? CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, stopped)
             : null;
-        var isOnlyCaller = Interlocked.Increment(ref _pendingCount.Value) == 1;
+
+        // A long poll is always pending, so counting it would make the only caller wait for a batch.
+        var batcher = request.Request is ReadChanges ? new RequestBatcher() : _batcher;
         try
         {
             var pending = new ResponseTask(Actor, static response => response is not (RaftFailure or MalformedMessage));
-            Send(request, pending, isOnlyCaller);
+            batcher.Send(Actor, request, pending, isUrgent: request.IsIdempotent);
             response = await pending.Response.WaitAsync(request.Timeout!.Value + GracePeriod, linked?.Token ?? stopped)
                 .ConfigureAwait(false);
         }
@@ -279,7 +280,7 @@ public sealed partial class RaftClient
         }
         finally
         {
-            Interlocked.Decrement(ref _pendingCount.Value);
+            batcher.OnCompleted();
         }
 
         return response switch
@@ -289,20 +290,6 @@ public sealed partial class RaftClient
             _ => throw new InvalidOperationException(
                 $"{request.Request.GetType().Name} received an unexpected response: {response}"),
         };
-    }
-
-    /// <summary>
-    /// Sends a request to the client's actor. With a single caller, the resulting work (appending and replicating) runs
-    /// inline on the caller's thread. With concurrent callers, running inline would replicate each request in its own
-    /// message, so a worker handles their requests in batches instead.
-    /// </summary>
-    private void Send(ClientRequest request, ResponseTask pending, bool isOnlyCaller)
-    {
-        // An actor that awaited something in the caller's synchronization context would continue there.
-        using var turn = isOnlyCaller && SynchronizationContext.Current is null && TaskScheduler.Current == TaskScheduler.Default
-            ? Turn.Begin()
-            : null;
-        Actor.Tell(request, pending);
     }
 
     /// <summary>

@@ -35,12 +35,12 @@ internal static class ResponsePaths
     /// <exception cref="AskTimeoutException">No response arrived in time.</exception>
     public static Task<object> AskRemoteAsync(
         this IActorRef target, object request, TimeSpan timeout, CancellationToken cancellationToken) =>
-        AskAsync(((IInternalActorRef)target).Provider, target, request, string.Empty, timeout, cancellationToken);
+        AskAsync(((IInternalActorRef)target).Provider, target, request, string.Empty, timeout, batcher: null, cancellationToken);
 
     /// <inheritdoc cref="AskRemoteAsync" />
     public static async Task<object> AskAsync(
         IActorRefProvider provider, ICanTell target, object request, string suffix, TimeSpan timeout,
-        CancellationToken cancellationToken)
+        RequestBatcher? batcher, CancellationToken cancellationToken)
     {
         var path = Create(provider, suffix);
         var response = new TaskCompletionSource<object>(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -48,7 +48,15 @@ internal static class ResponsePaths
         provider.RegisterTempActor(replyTo, path);
         try
         {
-            target.Tell(request, replyTo);
+            if (batcher is null)
+            {
+                target.Tell(request, replyTo);
+            }
+            else
+            {
+                batcher.Send(target, request, replyTo);
+            }
+
             return await response.Task.WaitAsync(timeout, cancellationToken).ConfigureAwait(false);
         }
         catch (TimeoutException)
@@ -57,6 +65,7 @@ internal static class ResponsePaths
         }
         finally
         {
+            batcher?.OnCompleted();
             provider.UnregisterTempActor(path);
         }
     }

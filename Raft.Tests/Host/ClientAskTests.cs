@@ -21,17 +21,17 @@ public sealed class ClientAskTests() : Akka.TestKit.Xunit2.TestKit("akka.test.si
     public async Task Request_without_a_response_times_out_or_can_be_cancelled()
     {
         await Assert.ThrowsAsync<AskTimeoutException>(
-            () => ClientAsk.AskAsync(Sys, TestActor, "silence", null, TimeSpan.FromMilliseconds(50), default));
+            () => new ClientAsk(Sys).AskAsync(TestActor, "silence", null, TimeSpan.FromMilliseconds(50), default));
         using var cancelled = new CancellationTokenSource();
-        var request = ClientAsk.AskAsync(Sys, TestActor, "silence", null, TimeSpan.FromSeconds(30), cancelled.Token);
+        var request = new ClientAsk(Sys).AskAsync(TestActor, "silence", null, TimeSpan.FromSeconds(30), cancelled.Token);
         await cancelled.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => request);
     }
 
     private async Task<ActorPath> SenderOf(string? address)
     {
-        var response = ClientAsk.AskAsync(
-            Sys, TestActor, "request", address is null ? null : IPAddress.Parse(address), TimeSpan.FromSeconds(10), default);
+        var response = new ClientAsk(Sys).AskAsync(
+            TestActor, "request", address is null ? null : IPAddress.Parse(address), TimeSpan.FromSeconds(10), default);
         await ExpectMsgAsync<string>();
         var sender = LastSender;
 

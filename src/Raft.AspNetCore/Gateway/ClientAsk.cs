@@ -9,16 +9,17 @@ namespace Raft.AspNetCore.Gateway;
 /// system as coming from one sender. The name of the temporary reply actor therefore includes the client's IP address, so
 /// that each address gets its own share of the in-flight limit.
 /// </summary>
-internal static class ClientAsk
+internal sealed class ClientAsk(ActorSystem system)
 {
+    private readonly RequestBatcher _batcher = new();
+
     /// <summary>Sends a request and waits for the response.</summary>
     /// <exception cref="AskTimeoutException">No response arrived in time.</exception>
-    public static Task<object> AskAsync(
-        ActorSystem system, ICanTell target, object request, IPAddress? client, TimeSpan timeout,
-        CancellationToken cancellationToken)
+    public Task<object> AskAsync(
+        ICanTell target, object request, IPAddress? client, TimeSpan timeout, CancellationToken cancellationToken)
     {
         var address = client is null ? "local" : Convert.ToHexString(client.GetAddressBytes());
         return ResponsePaths.AskAsync(
-            ((ExtendedActorSystem)system).Provider, target, request, $"~{address}", timeout, cancellationToken);
+            ((ExtendedActorSystem)system).Provider, target, request, $"~{address}", timeout, _batcher, cancellationToken);
     }
 }

@@ -20,6 +20,8 @@ internal sealed class RaftGateway(
 {
     private static readonly ShuttingDown Stopped = new(Outcome.NotDone);
 
+    private readonly ClientAsk _ask = new(system);
+
     // The actor name must be unique: the application has its own client, and may map its groups at several paths.
     private readonly Lazy<RaftClient> _client = new(() => RaftClient.Start(
         system,
@@ -158,12 +160,12 @@ internal sealed class RaftGateway(
         object reply;
         try
         {
-            reply = await ClientAsk.AskAsync(system, raft, request, client, deadline.Remaining, aborted);
+            reply = await _ask.AskAsync(raft, request, client, deadline.Remaining, aborted);
             if (FollowsRedirects && reply is NotLeader { LeaderAddress: { } address })
             {
                 // NotLeader guarantees that the request was not applied, so resending it cannot cause a duplicate.
                 var leader = system.ActorSelection(address + raft.Path.ToStringWithoutAddress());
-                reply = await ClientAsk.AskAsync(system, leader, request, client, deadline.Remaining, aborted);
+                reply = await _ask.AskAsync(leader, request, client, deadline.Remaining, aborted);
             }
         }
         catch (AskTimeoutException)
