@@ -196,7 +196,7 @@ public sealed class RaftExtension : IExtension
 
         IActorRef ResolveCoalescer(Address process) =>
             new FastPathActorRef(
-                _system.Provider.ResolveActorRef($"{process}/system/{CoalescedHeartbeatActor.Name}"),
+                _system.Provider.ResolveCurrent($"{process}/system/{CoalescedHeartbeatActor.Name}"),
                 FastPathConnections.Of(_system), _codec);
     }
 

@@ -85,7 +85,7 @@ public sealed partial class RaftClient
         var path = $"/user/{RaftSupervisor.NameOf(settings.Validate().Group)}";
         var props = RaftClientActor.Props(
             settings,
-            address => extended.Provider.ResolveActorRef(address + path),
+            address => extended.Provider.ResolveCurrent(address + path),
             RaftExtension.NewSeed(),
             CreateContactProvider(system, settings));
         var actor = system.ActorOf(

@@ -1,3 +1,5 @@
+using Raft.Actors.Dispatch;
+
 namespace Raft.Actors.Node;
 
 /// <summary>
@@ -24,5 +26,5 @@ internal sealed class RemotePeerResolver(ExtendedActorSystem system, string grou
 {
     /// <inheritdoc />
     public IActorRef Resolve(Server server) =>
-        system.Provider.ResolveActorRef($"{server.Address}/user/{RaftSupervisor.NameOf(group)}");
+        system.Provider.ResolveCurrent($"{server.Address}/user/{RaftSupervisor.NameOf(group)}");
 }

@@ -1,3 +1,5 @@
+using Raft.Actors.Dispatch;
+
 namespace Raft.Actors.Remoting.FastPath;
 
 /// <summary>
@@ -19,7 +21,7 @@ internal sealed class ActorCache(Func<string, IActorRef> resolve, Func<int> grou
     public IActorRef Find(ReadOnlySpan<byte> path)
     {
         var actors = _actors.GetAlternateLookup<ReadOnlySpan<byte>>();
-        if (actors.TryGetValue(path, out var cached) && !IsTerminated(cached))
+        if (actors.TryGetValue(path, out var cached) && !ActorResolution.IsTerminated(cached))
         {
             return cached;
         }
@@ -31,12 +33,6 @@ internal sealed class ActorCache(Func<string, IActorRef> resolve, Func<int> grou
 
         return actors[path] = resolve(System.Text.Encoding.UTF8.GetString(path));
     }
-
-    // A path without a UID can later refer to a different actor, after its group was stopped and restarted.
-    private static bool IsTerminated(IActorRef actor) =>
-#pragma warning disable CS0618 // DeathWatch needs an actor. A stale value only results in a dead letter.
-        actor is IInternalActorRef { IsLocal: true, IsTerminated: true };
-#pragma warning restore CS0618
 
     private sealed class BytesComparer : IEqualityComparer<byte[]>, IAlternateEqualityComparer<ReadOnlySpan<byte>, byte[]>
     {

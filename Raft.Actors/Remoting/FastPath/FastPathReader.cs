@@ -19,9 +19,9 @@ internal sealed class FastPathReader
     public FastPathReader(ExtendedActorSystem system, FastPathConnections connections)
     {
         _system = system;
-        _recipients = new ActorCache(system.Provider.ResolveActorRef, () => connections.GroupCount);
+        _recipients = new ActorCache(system.Provider.ResolveCurrent, () => connections.GroupCount);
         _senders = new ActorCache(
-            path => new FastPathActorRef(system.Provider.ResolveActorRef(path), connections, _serializer!.Codec),
+            path => new FastPathActorRef(system.Provider.ResolveCurrent(path), connections, _serializer!.Codec),
             () => connections.GroupCount);
     }
 

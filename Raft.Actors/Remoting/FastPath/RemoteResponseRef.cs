@@ -22,7 +22,7 @@ internal sealed class RemoteResponseRef(byte[] path, FastPathActorRef client, IA
     /// <inheritdoc />
     public override ActorPath Path => Remote.Path;
 
-    private IActorRef Remote => _remote ??= provider.ResolveActorRef(Encoding.UTF8.GetString(path));
+    private IActorRef Remote => _remote ??= provider.ResolveCurrent(Encoding.UTF8.GetString(path));
 
     /// <inheritdoc />
     protected override void TellInternal(object message, IActorRef sender)

@@ -58,7 +58,7 @@ internal sealed class StateExport(IActorRef server, long id, ExportChunk first)
             var isLocal = replica.Id == local?.Settings.ServerId;
             var actor = isLocal
                 ? local!.Actor
-                : ((ExtendedActorSystem)system).Provider.ResolveActorRef(
+                : ((ExtendedActorSystem)system).Provider.ResolveCurrent(
                     $"{replica.Address}/user/{RaftSupervisor.NameOf(group)}");
             var isRunning = isLocal
                 || await AskAsync(actor, new GetLeader(), ProbeTimeout, cancellationToken).ConfigureAwait(false) is LeaderInfo;

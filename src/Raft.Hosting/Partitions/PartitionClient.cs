@@ -167,7 +167,7 @@ public sealed partial class PartitionClient
             $"a partitioned group can be located only through {nameof(settings.Contacts)}");
         return new GroupAccess(
             settings,
-            (partition, address) => ((ExtendedActorSystem)system).Provider.ResolveActorRef(
+            (partition, address) => ((ExtendedActorSystem)system).Provider.ResolveCurrent(
                 $"{address}/user/{RaftSupervisor.NameOf(Partition.GroupOf(settings.Group, partition))}"),
             RaftExtension.NewSeed());
     }

@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Persistence;
 using Raft.Actors.Client;
+using Raft.Actors.Dispatch;
 using Raft.Actors.Node;
 using Raft.Partitions;
 using Raft.Partitions.Model;
@@ -49,7 +50,7 @@ internal sealed class EntityGroups(ImmutableArray<EntityClient> all, PartitionCl
         {
             var provider = ((ExtendedActorSystem)system).Provider;
             var path = $"/user/{RaftSupervisor.NameOf(settings.Group)}";
-            var localServer = settings.HasServer ? provider.ResolveActorRef(addresses[0] + path) : null;
+            var localServer = settings.HasServer ? provider.ResolveCurrent(addresses[0] + path) : null;
             var group = RaftClient.Start(system, client, "entity-client");
             var servers = Enumerable.Range(0, ReplicasToPoll).Select(group.ServerAt);
             return new(
