@@ -90,7 +90,8 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
     {
         if (_environment.Changes is { } feed)
         {
-            var props = ChangesActor.Props(feed, Settings.Watch).On(Settings.Dispatcher);
+            // A poll may scan the whole feed, which takes too long for a turn.
+            var props = ChangesActor.Props(feed, Settings.Watch).On(Settings.StateMachineDispatcher);
             _changes = Context.Watch(Context.ActorOf(props, ChangesActor.Name));
         }
     }

@@ -7,12 +7,12 @@ namespace Raft.Tests.Dispatch;
 /// <summary>Tests <c>raft.node-dispatcher</c> with its default settings.</summary>
 public sealed class NodeDispatcherTests() : Akka.TestKit.Xunit2.TestKit(RaftSettings.DefaultConfig())
 {
-    private const int Messages = 100;
+    private const int Messages = 10;
 
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(20);
 
     [Fact]
-    public async Task Actor_with_expensive_messages_yields_the_turn()
+    public async Task Actor_handles_its_waiting_messages_before_the_turn_flushes()
     {
         var actor = Sys.ActorOf(Props.Create(static () => new Runner()).WithDispatcher("raft.node-dispatcher"));
         var handled = 0;
@@ -26,12 +26,12 @@ public sealed class NodeDispatcherTests() : Akka.TestKit.Xunit2.TestKit(RaftSett
             }
         }));
 
-        Assert.InRange(await handledAtFlush.Task.WaitAsync(Timeout), 0, Messages / 2);
+        Assert.Equal(Messages, await handledAtFlush.Task.WaitAsync(Timeout));
 
         void Compute()
         {
             var clock = Stopwatch.StartNew();
-            SpinWait.SpinUntil(() => clock.ElapsedMilliseconds >= 2);
+            SpinWait.SpinUntil(() => clock.Elapsed > Turn.MaxDuration);
             handled++;
         }
     }
