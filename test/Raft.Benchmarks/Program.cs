@@ -79,7 +79,7 @@ static int Usage()
                     consistency checks, with latencies and memory [--size 1GiB] [--value 4KiB] [--seconds S]
           entities  persistent actors on three RaftAkka servers versus Akka.Persistence.Sql with PostgreSQL: writes by 1, 64
                     and N entities, and their recovery [--entities N] [--events EACH] [--seconds S] [--warm-up S] [--rounds N]
-                    [--beside leader|follower] [--hocon TEXT]
+                    [--beside leader|follower] [--hocon TEXT] [--against EXECUTABLE of another build]
           backup    a backup and a restore of entities versus copying the bytes, with memory and the writers' latency; needs 20 GB
                     of disk [--size 2GiB] [--event 4KiB]
           millions  ten million events of a million entities: disk, memory, restart after a kill, catch-up of an empty server;

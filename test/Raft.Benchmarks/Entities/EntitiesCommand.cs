@@ -1,19 +1,24 @@
 using System.Diagnostics;
+using Raft.Benchmarks.Compare;
 using Raft.Benchmarks.Load;
 using Raft.Benchmarks.Processes;
 
 namespace Raft.Benchmarks.Entities;
 
 /// <summary>
-/// Runs the same persistent actors alternately on three RaftAkka servers and on Akka.Persistence.Sql with PostgreSQL.
+/// Runs the same persistent actors alternately on three RaftAkka servers and on Akka.Persistence.Sql with PostgreSQL, or
+/// on another build's servers.
 /// </summary>
 internal static class EntitiesCommand
 {
+    private const string Postgres = "PostgreSQL";
+
     public static async Task<int> RunAsync(string[] arguments)
     {
         var options = new CommandOptions(
-            "entities", arguments, "directory", "seconds", "warm-up", "rounds", "entities", "events", "beside", "hocon");
-        var seconds = options.Number("seconds", 5);
+            "entities", arguments,
+            "directory", "seconds", "warm-up", "rounds", "entities", "events", "beside", "hocon", "against");
+        var seconds = options.Number("seconds", 1);
         var (maxEntities, events) = (options.Number("entities", 1000), options.Number("events", 100));
         var (directory, beside) = (options.Directory("entities"), options.Text("beside", "leader"));
         if (beside is not ("leader" or "follower"))
@@ -21,26 +26,30 @@ internal static class EntitiesCommand
             throw new UsageException($"--beside {beside}: use leader or follower");
         }
 
-        using var ours = new EntityProcesses(directory, options.Text("hocon", string.Empty));
-        using var postgres = new PostgresServer(Path.Combine(directory, "postgres"));
-        using var baseline = new EntityProcesses($"{directory}-sql", string.Empty, postgres.ConnectionString);
-        ours.StartAll();
-        var leader = await ours.LeaderAsync();
+        var (hocon, against) = (options.Text("hocon", string.Empty), options.Text("against", Postgres));
+        using var ours = new EntityProcesses(directory, hocon);
+        using var postgres = against == Postgres ? new PostgresServer(Path.Combine(directory, "postgres")) : null;
+        using var baseline = postgres is null
+            ? new EntityProcesses($"{directory}-other", hocon, executable: against)
+            : new EntityProcesses($"{directory}-sql", string.Empty, postgres.ConnectionString);
+        var leaders = new Dictionary<EntityProcesses, NodeProcess>();
         Journal[] sides =
         [
-            new(ours.Running.First(node => (node == leader) == (beside == "leader")), () => ours.ProcessorTime),
-            new(baseline.Start(0), () => baseline.ProcessorTime + postgres.ProcessorTime),
+            await StartServersAsync(ours),
+            postgres is null
+                ? await StartServersAsync(baseline)
+                : new(baseline.Start(0), () => baseline.ProcessorTime + postgres.ProcessorTime),
         ];
         foreach (var side in sides)
         {
-            await side.WriteAsync("warm", 64, int.MaxValue, options.Number("warm-up", 10));
+            await side.WriteAsync("warm", 64, int.MaxValue, options.Number("warm-up", 25));
             await side.WriteAsync("history", maxEntities, events, 600);
             await side.RecoverAsync(maxEntities, events);
         }
 
-        var rounds = options.Number("rounds", 3);
+        var rounds = options.Number("rounds", 9);
         Console.WriteLine($"Events of 256 B; our entities run in the {beside}'s process. Medians of {rounds} rounds.\n");
-        Console.WriteLine("| | ours | PostgreSQL | ours : theirs | of each round |\n|---|---|---|---|---|");
+        Console.WriteLine($"| | ours | {Path.GetFileName(against)} | ours : theirs |\n|---|---|---|---|");
         foreach (var count in new[] { 1, 64, maxEntities }.Distinct())
         {
             var pairs = await AlternateAsync((side, round) => side.WriteAsync($"w{count}-{round}", count, int.MaxValue, seconds));
@@ -54,13 +63,23 @@ internal static class EntitiesCommand
         Print(
             $"recovery of {maxEntities} with {events} events: events/s", recoveries,
             time => maxEntities * events / time.TotalSeconds, "N0");
-        if (await ours.LeaderAsync() != leader)
+        foreach (var (servers, leader) in leaders)
         {
-            Console.WriteLine("\nThe leader changed during the benchmark: run it again.");
-            return 1;
+            if (await servers.LeaderAsync() != leader)
+            {
+                Console.WriteLine("\nThe leader changed during the benchmark: run it again.");
+                return 1;
+            }
         }
 
         return 0;
+
+        async Task<Journal> StartServersAsync(EntityProcesses servers)
+        {
+            servers.StartAll();
+            var leader = leaders[servers] = await servers.LeaderAsync();
+            return new(servers.Running.First(node => (node == leader) == (beside == "leader")), () => servers.ProcessorTime);
+        }
 
         // Alternate which journal is measured first in each round, so that the order favors neither.
         async Task<List<T[]>> AlternateAsync<T>(Func<Journal, int, Task<T>> measure)
@@ -80,17 +99,10 @@ internal static class EntitiesCommand
 
     private static void Print<T>(string name, List<T[]> pairs, Func<T, double> metric, string format)
     {
-        var ratios = pairs.Select(pair => metric(pair[0]) / metric(pair[1]));
-        Console.WriteLine(
-            $"| {name} | {Of(0)} | {Of(1)} | {Median(ratios):F2} | {string.Join(", ", ratios.Select(ratio => $"{ratio:F2}"))} |");
+        var ratio = RatioEstimate.Of(pairs.Select(pair => metric(pair[0]) / metric(pair[1])));
+        Console.WriteLine($"| {name} | {Of(0)} | {Of(1)} | {ratio} |");
 
-        string Of(int side) => Median(pairs.Select(pair => metric(pair[side]))).ToString(format, null);
-    }
-
-    private static double Median(IEnumerable<double> values)
-    {
-        double[] sorted = [.. values.Order()];
-        return (sorted[(sorted.Length - 1) / 2] + sorted[sorted.Length / 2]) / 2;
+        string Of(int side) => Comparison.Median(pairs.Select(pair => metric(pair[side]))).ToString(format, null);
     }
 
     /// <summary>

@@ -10,7 +10,8 @@ namespace Raft.Benchmarks.Entities;
 /// <param name="directory">The directory for their files.</param>
 /// <param name="hocon">Additional settings for each process.</param>
 /// <param name="database">The PostgreSQL connection string, or null to use the Raft journal.</param>
-internal sealed class EntityProcesses(string directory, string hocon, string? database = null)
+/// <param name="executable">The benchmark executable that runs the processes, or null for the current one.</param>
+internal sealed class EntityProcesses(string directory, string hocon, string? database = null, string? executable = null)
     : ProcessGroup(directory, database is null ? 3 : 1)
 {
     /// <summary>Returns the total size, in bytes, of a server's files that match a pattern.</summary>
@@ -30,7 +31,7 @@ internal sealed class EntityProcesses(string directory, string hocon, string? da
                 akka.persistence.journal.plugin = "akka.persistence.journal.sql"
                 akka.persistence.journal.sql { connection-string = "{{database}}", provider-name = "PostgreSQL.15" }
                 """;
-        return [Environment.ProcessPath!, "entity-node", $$"""
+        return [executable ?? Environment.ProcessPath!, "entity-node", $$"""
             akka.loglevel = ERROR
             akka.persistence.snapshot-store.plugin = "akka.persistence.no-snapshot-store"
             {{journal}}
