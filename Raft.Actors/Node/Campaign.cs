@@ -17,6 +17,9 @@ internal sealed class Campaign(NodeState state, Outbox outbox)
     /// <summary>Whether the node has started an election or a pre-vote since it was last started.</summary>
     public bool HasStarted { get; private set; }
 
+    /// <summary>The time since the election timeout elapsed. On its tick, this indicates the process's load.</summary>
+    public TimeSpan TimerLag => -_timer.Remaining(state.Now);
+
     /// <summary>Starts a new vote tally for the given voters.</summary>
     public void Start(ImmutableArray<ServerId> voters) => (_ballot, HasStarted) = (new Ballot(voters), true);
 

@@ -12,6 +12,9 @@ namespace Raft.Actors.Node;
 /// </summary>
 internal sealed partial class RaftNode
 {
+    // A leader that was lost within this many heartbeat timeouts indicates overload, which more elections would prolong.
+    private const int StableLeaderTimeouts = 2;
+
     private void BecomeFollower(ServerId leader, string? leaderAddress = null)
     {
         EndLeadership();
@@ -76,8 +79,8 @@ internal sealed partial class RaftNode
     /// <summary>Handles an election timeout: an eligible voter starts a pre-vote or an election.</summary>
     private void OnElectionTimeout()
     {
-        var hadLeader = !_state.Leader.Id.IsNone;
-        if (hadLeader)
+        var hadStableLeader = _state.Leader.Tenure > StableLeaderTimeouts * _state.Settings.HeartbeatTimeout;
+        if (!_state.Leader.Id.IsNone)
         {
             _logger.Info("{Server} lost contact with leader {Leader}", PersistenceId, _state.Leader.Id);
             _state.Leader.Set(default);
@@ -90,7 +93,7 @@ internal sealed partial class RaftNode
         else if (!_state.Configurations.MayCampaign(_state.Self, _state.Identity.Journal)
             || !IsEligibleToLead
             || _faults.TryDeferElection()
-            || (!hadLeader && IsElectionThrottled()))
+            || (!hadStableLeader && IsElectionThrottled()))
         {
             // Becoming a follower also ends any earlier campaign, even if responses to it are still arriving.
             BecomeFollower(default);
@@ -107,11 +110,11 @@ internal sealed partial class RaftNode
 
     /// <summary>
     /// Returns whether an election must wait for the rate limit that the process's groups share, which applies at startup and
-    /// on retries. The first attempt after losing a leader is never delayed, and neither is a sole voter, whose election puts
-    /// no load on other processes.
+    /// on retries. The first attempt after losing a stable leader is never delayed, and neither is a sole voter, whose election
+    /// puts no load on other processes.
     /// </summary>
     private bool IsElectionThrottled() =>
-        _state.Configuration.Voters.Length > 1 && _environment.Elections?.TryAcquire(_state.Now) == false;
+        _state.Configuration.Voters.Length > 1 && _environment.Elections?.TryAcquire(_state.Now, _campaign.TimerLag) == false;
 
     private void OnAppendEntries(AppendEntries append)
     {

@@ -33,6 +33,23 @@ public sealed class LeaderTrackerTests
     }
 
     [Fact]
+    public void Tenure_counts_only_contact_with_the_current_leader()
+    {
+        var tracker = new LeaderTracker(startedAt: TimeSpan.Zero);
+        tracker.Set(Server1);
+        tracker.RecordContact(Second);
+        tracker.RecordContact(9 * Second);
+        Assert.Equal(8 * Second, tracker.Tenure);
+
+        tracker.Set(Server2);
+        Assert.Equal(TimeSpan.Zero, tracker.Tenure);
+
+        tracker.RecordContact(10 * Second);
+        tracker.RecordContact(11 * Second);
+        Assert.Equal(Second, tracker.Tenure);
+    }
+
+    [Fact]
     public void Second_leader_in_a_term_is_detected_after_the_first_is_cleared()
     {
         var tracker = new LeaderTracker(startedAt: TimeSpan.Zero);

@@ -6,6 +6,7 @@ internal sealed class LeaderTracker(TimeSpan startedAt)
 {
     // The leader of the latest term known to have had one. Unlike Id, it is not cleared when contact is lost.
     private (long Term, ServerId Leader) _lastTermLeader;
+    private TimeSpan? _firstContact;
 
     /// <summary>The current leader; none if it is unknown.</summary>
     public ServerId Id { get; private set; }
@@ -16,6 +17,9 @@ internal sealed class LeaderTracker(TimeSpan startedAt)
     /// <summary>The time of the last leader contact; null if there was none in this incarnation.</summary>
     public TimeSpan? LastContact { get; private set; }
 
+    /// <summary>The time from the first to the last contact with the current leader; zero if it is unknown.</summary>
+    public TimeSpan Tenure => (LastContact - _firstContact) ?? TimeSpan.Zero;
+
     /// <summary>
     /// Whether the leader is quiescent, so that its process's coalesced heartbeats replace the group's own.
     /// </summary>
@@ -25,10 +29,10 @@ internal sealed class LeaderTracker(TimeSpan startedAt)
     /// <param name="leader">The leader; none if it is unknown.</param>
     /// <param name="observedAddress">The address that its messages came from; null if it is unknown.</param>
     public void Set(ServerId leader, string? observedAddress = null) =>
-        (Id, ObservedAddress, IsQuiescent) = (leader, observedAddress, false);
+        (Id, ObservedAddress, IsQuiescent, _firstContact) = (leader, observedAddress, false, null);
 
     /// <summary>Records contact with the leader.</summary>
-    public void RecordContact(TimeSpan now) => LastContact = now;
+    public void RecordContact(TimeSpan now) => (_firstContact, LastContact) = (_firstContact ?? now, now);
 
     /// <summary>
     /// Returns the time since the last leader contact: zero while quiescent, and null if there was none in this incarnation.

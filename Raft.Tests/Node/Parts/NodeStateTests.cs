@@ -105,6 +105,15 @@ public sealed class NodeStateTests
     }
 
     [Fact]
+    public void Campaign_reports_how_late_its_election_timer_is()
+    {
+        var campaign = new Campaign(State, Outbox);
+        campaign.StartElectionTimer(TimeSpan.FromSeconds(1));
+        _fixture.Now += TimeSpan.FromSeconds(5);
+        Assert.InRange(campaign.TimerLag.TotalSeconds, 3, 4);
+    }
+
+    [Fact]
     public void Unsolicited_response_is_rejected_and_logged_once()
     {
         var (validator, vote) = (new PeerValidator(State, Outbox), new VoteResponse(_fixture.HeaderFrom(Server2), true));
