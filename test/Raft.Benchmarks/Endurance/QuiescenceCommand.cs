@@ -91,10 +91,9 @@ internal static class QuiescenceCommand
         Console.WriteLine($"  {string.Join(", ", shares.Select(static share => $"{share:0.00}"))} % of a core");
         foreach (var node in processes.Running)
         {
-            // Read the resident memory first, because measuring the heap forces a garbage collection.
-            var resident = node.WorkingSet / MiB;
-            var (quiescent, heap) = ((await NumbersAsync(node, "groups"))[1], (await NumbersAsync(node, "memory"))[0]);
-            Console.WriteLine($"  {resident:0} MiB resident, {heap:0} on the heap; {quiescent} groups quiescent");
+            // The heap is not measured: the pause of a forced garbage collection can wake every group.
+            var quiescent = (await NumbersAsync(node, "groups"))[1];
+            Console.WriteLine($"  {node.WorkingSet / MiB:0} MiB resident; {quiescent} groups quiescent");
         }
     }
 
