@@ -13,6 +13,10 @@ internal sealed class QuiescenceTokenSet
     // Whether the remote process's last coalesced heartbeat had the same digest as this token set.
     private bool _isInSync;
 
+    // Lower bounds for every entry, so that an idle process does not visit each of its groups on every heartbeat.
+    private TimeSpan? _allRenewedAt;
+    private TimeSpan _minTimeout = TimeSpan.MaxValue;
+
     /// <summary>The number of tokens.</summary>
     public int Count => _entries.Count;
 
@@ -26,6 +30,7 @@ internal sealed class QuiescenceTokenSet
         }
 
         (_digest, _isInSync) = (_digest + registration.Token, false);
+        _minTimeout = registration.Timeout < _minTimeout ? registration.Timeout : _minTimeout;
         return true;
     }
 
@@ -48,12 +53,7 @@ internal sealed class QuiescenceTokenSet
     {
         if (coalescedHeartbeat.Digest == _digest)
         {
-            _isInSync = true;
-            foreach (var entry in _entries.Values)
-            {
-                entry.RenewedAt = now;
-            }
-
+            (_allRenewedAt, _isInSync) = (now, true);
             return;
         }
 
@@ -72,13 +72,23 @@ internal sealed class QuiescenceTokenSet
     /// The time since this process last sent a coalesced heartbeat. After a pause, the heartbeats in the mailbox are stale,
     /// and the remote process may already have timed out.
     /// </param>
-    public List<(IActorRef Node, QuiescenceExpired Ended)> GetExpired(TimeSpan now, TimeSpan timeSinceLastSend) =>
-    [
-        .. _entries.Values
-            .Where(entry =>
-                now - entry.RenewedAt >= entry.Registration.Timeout || timeSinceLastSend >= entry.Registration.Timeout)
-            .Select(static entry => (entry.Node, new QuiescenceExpired(entry.Registration.Token, entry.RenewedAt))),
-    ];
+    public List<(IActorRef Node, QuiescenceExpired Ended)> GetExpired(TimeSpan now, TimeSpan timeSinceLastSend)
+    {
+        if (now - _allRenewedAt < _minTimeout && timeSinceLastSend < _minTimeout)
+        {
+            return [];
+        }
+
+        return
+        [
+            .. _entries.Values
+                .Where(entry =>
+                    now - LastRenewalOf(entry) >= entry.Registration.Timeout || timeSinceLastSend >= entry.Registration.Timeout)
+                .Select(entry => (entry.Node, new QuiescenceExpired(entry.Registration.Token, LastRenewalOf(entry)))),
+        ];
+    }
+
+    private TimeSpan LastRenewalOf(Entry entry) => _allRenewedAt > entry.RenewedAt ? _allRenewedAt.Value : entry.RenewedAt;
 
     private sealed record Entry(RegisterQuiescence Registration, IActorRef Node)
     {

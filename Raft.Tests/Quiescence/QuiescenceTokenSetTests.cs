@@ -38,6 +38,17 @@ public sealed class QuiescenceTokenSetTests
     }
 
     [Fact]
+    public void Tokens_renewed_together_expire_by_their_own_timeouts()
+    {
+        var tokenSet = With(3);
+        tokenSet.TryAdd(RegistrationOf(5) with { Timeout = 9 * Second }, ActorRefs.Nobody, TimeSpan.Zero);
+        tokenSet.Renew(With(3, 5).CreateHeartbeat(), Second);
+
+        Assert.Equal(new QuiescenceExpired(3, Second), Assert.Single(tokenSet.GetExpired(2 * Second, TimeSpan.Zero)).Ended);
+        Assert.Single(tokenSet.GetExpired(Second, timeSinceLastSend: Second));
+    }
+
+    [Fact]
     public void Tokens_are_sent_again_after_one_is_added_and_removed()
     {
         var tokenSet = With(3);

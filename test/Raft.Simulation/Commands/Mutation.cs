@@ -306,7 +306,7 @@ internal sealed record Mutation(string Name, string File, string Original, strin
         new("regression: a request waits ten minutes for the next leader", "Node/Follower/RequestForwarder.cs",
             "timeout <= TimeSpan.Zero || ", "(timeout = CheckInterval) <= TimeSpan.Zero || "),
         new("quiescence: coalesced heartbeats never time out", "Quiescence/QuiescenceTokenSet.cs",
-            "now - entry.RenewedAt >= entry.Registration.Timeout", "now - entry.RenewedAt >= TimeSpan.FromDays(1)"),
+            "now - LastRenewalOf(entry) >= entry.Registration.Timeout", "now - LastRenewalOf(entry) >= TimeSpan.FromDays(1)"),
         new("quiescence: a process stays quiescent after a pause", "Quiescence/QuiescenceTokenSet.cs",
             " || timeSinceLastSend >= entry.Registration.Timeout", string.Empty),
         new("quiescence: any coalesced heartbeat covers all groups", "Quiescence/QuiescenceTokenSet.cs",
