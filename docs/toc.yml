@@ -26,6 +26,8 @@
   items:
   - name: Deployment
     href: operations/deployment.md
+  - name: Capacity planning
+    href: operations/capacity.md
   - name: Kubernetes
     href: operations/kubernetes.md
   - name: Security

@@ -8,7 +8,7 @@ namespace Raft.Benchmarks.ColdStart;
 
 /// <summary>
 /// Starts three hosts of each build in alternating order, and measures the time to the first write, the writes that follow
-/// over HTTP, and the memory that they take (docs/reference/performance.md).
+/// over HTTP, and the memory that they take (docs/operations/capacity.md).
 /// </summary>
 internal static class ColdStartCommand
 {
