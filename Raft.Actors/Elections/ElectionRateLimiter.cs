@@ -24,8 +24,7 @@ internal sealed class ElectionRateLimiter
 
     // The time at which all elections so far would have started if they were evenly spaced.
     private long _reservedUntil;
-    private long _averageLag;
-    private long _sampledAt;
+    private volatile AverageLag _lag = new(0, TimeSpan.Zero);
 
     /// <summary>Acquires a permit to start an election. Returns false if the limit is reached.</summary>
     /// <param name="now">The current time.</param>
@@ -51,12 +50,14 @@ internal sealed class ElectionRateLimiter
 
     private long UpdateAverageLag(TimeSpan now, TimeSpan timerLag)
     {
-        var elapsed = Math.Max(0, now.Ticks - Interlocked.Exchange(ref _sampledAt, now.Ticks));
-        var previous = (long)(Volatile.Read(ref _averageLag) * Math.Pow(0.5, elapsed / LagHalfLife));
+        var (ticks, sampledAt) = _lag;
+        var previous = (long)(ticks * Math.Pow(0.5, Math.Max(0, (now - sampledAt).Ticks) / LagHalfLife));
         var average = previous + ((Math.Clamp(timerLag.Ticks, 0, TimeSpan.TicksPerSecond) - previous) / LagSamples);
 
         // A concurrent caller's sample may be overwritten, which an average tolerates.
-        Volatile.Write(ref _averageLag, average);
+        _lag = new AverageLag(average, now);
         return average;
     }
+
+    private sealed record AverageLag(long Ticks, TimeSpan SampledAt);
 }
