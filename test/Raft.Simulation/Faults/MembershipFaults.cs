@@ -76,7 +76,7 @@ internal sealed record AddressChange(ServerId Server, TimeSpan Down) : Fault
     public override void Inject(Nemesis nemesis)
     {
         var server = nemesis.Group.Server(Server);
-        if (nemesis.Group.MayMove && !nemesis.Group.HasLostDisk)
+        if (nemesis.Group.MayMove(server) && !nemesis.Group.HasLostDisk)
         {
             nemesis.Group.Crash(server, Down);
             server.Moves++;

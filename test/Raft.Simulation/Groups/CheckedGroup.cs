@@ -19,6 +19,11 @@ internal sealed class CheckedGroup
 {
     public const string Group = "g";
 
+    // Longer than the network delays a forwarded request. A request that has no response by then counts as lost.
+    private static readonly TimeSpan RequestLifetime = TimeSpan.FromSeconds(15);
+
+    // The removals and demotions to which no server has responded yet.
+    private readonly List<(MembershipRequest Request, TimeSpan SentAt)> _pendingRemovals = [];
     private readonly SimulatedWorld _world;
     private readonly Swarm _swarm;
     private readonly Configuration _configuration;
@@ -71,16 +76,6 @@ internal sealed class CheckedGroup
     public SimulatedServer? MovedMember => Servers.Find(server =>
         (Rules.Configuration.IsEmpty ? _configuration : Rules.Configuration).Find(server.Id) is { } member
             && member.Address != server.Address);
-
-    /// <summary>
-    /// Whether the group can tolerate an address change of any one server, which requires the committed configuration to be
-    /// durable on every member. A member that is down might restart with an older configuration and reach no peer.
-    /// </summary>
-    public bool MayMove => MovedMember is null && Rules.Configuration.Voters.Length > 2 && Servers.TrueForAll(server =>
-        Observe(server) is { } state
-            ? state.Configuration.IsEmpty
-                || (state.Configuration.Equals(Rules.Configuration) && state.DurableIndex >= Rules.ConfigurationIndex)
-            : !Rules.Configuration.Contains(server.Id));
 
     /// <summary>Whether every member has applied all committed entries and has no commands in flight.</summary>
     public bool IsConverged => Servers.TrueForAll(server =>
@@ -214,7 +209,16 @@ internal sealed class CheckedGroup
     /// <summary>Sends an operator's request to a server, and checks that any reported change is committed.</summary>
     public void Ask(SimulatedServer server, IRaftRequest request)
     {
-        var client = new ClientRef(_world, Network, "operator", response =>
+        if (request is MembershipRequest removal and (RemoveServer or DemoteVoter))
+        {
+            _pendingRemovals.Add((removal, _world.Elapsed));
+        }
+
+        Network.Request(server, request, new ClientRef(_world, Network, "operator", Receive, OnResponseSent), static _ => { });
+
+        void OnResponseSent() => _pendingRemovals.RemoveAll(pending => ReferenceEquals(pending.Request, request));
+
+        void Receive(object response)
         {
             if (_world.Trace.KeepsText)
             {
@@ -229,8 +233,7 @@ internal sealed class CheckedGroup
             {
                 Rules.CheckBootstrapVote(vote);
             }
-        });
-        Network.Request(server, request, client, static _ => { });
+        }
     }
 
     /// <summary>
@@ -452,8 +455,26 @@ internal sealed class CheckedGroup
             return false;
         }
 
-        return committed.IsVoter(server.Id) ? committed.Voters.Length > 2 && MayMove && !HasLostDisk : !MayBePromoted(server);
+        return committed.IsVoter(server.Id) ? MayMove(server) && !HasLostDisk : !MayBePromoted(server);
     }
+
+    /// <summary>
+    /// Returns whether the group can tolerate a server's address change, which requires the committed configuration to be
+    /// durable on every member. A member that is down might restart with an older configuration and reach no peer.
+    /// </summary>
+    public bool MayMove(SimulatedServer server) => MovedMember is null
+        && Rules.Configuration.Voters.Count(voter => voter == server.Id || !IsRemovalPending(voter)) > 2
+        && Servers.TrueForAll(other => Observe(other) is { } state
+            ? state.Configuration.IsEmpty
+                || (state.Configuration.Equals(Rules.Configuration) && state.DurableIndex >= Rules.ConfigurationIndex)
+            : !Rules.Configuration.Contains(other.Id));
+
+    /// <summary>
+    /// Returns whether a request to remove or demote a voter may still reach the leader, which would accept it before it can
+    /// detect another voter's failure (seed 1000000063941043).
+    /// </summary>
+    private bool IsRemovalPending(ServerId voter) =>
+        _pendingRemovals.Exists(pending => pending.Request.Server == voter && _world.Elapsed - pending.SentAt < RequestLifetime);
 
     /// <summary>
     /// Returns whether no other server in the initial server list has data. If this server then lost its disk, the listed
