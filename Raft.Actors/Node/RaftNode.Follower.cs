@@ -113,8 +113,25 @@ internal sealed partial class RaftNode
     /// on retries. The first attempt after losing a stable leader is never delayed, and neither is a sole voter, whose election
     /// puts no load on other processes.
     /// </summary>
-    private bool IsElectionThrottled() =>
-        _state.Configuration.Voters.Length > 1 && _environment.Elections?.TryAcquire(_state.Now, _campaign.TimerLag) == false;
+    private bool IsElectionThrottled()
+    {
+        if (_state.Configuration.Voters.Length <= 1
+            || _environment.Elections is not { } limiter
+            || limiter.TryAcquire(_state.Now, _campaign.TimerLag))
+        {
+            return false;
+        }
+
+        if (limiter.ShouldLog(_state.Now))
+        {
+            _logger.Info(
+                "{Server} postponed an election because the groups of this process reached their election rate limit; its "
+                    + "timer was {LagMilliseconds} ms late (docs/operations/troubleshooting.md, Log messages)",
+                PersistenceId, (long)_campaign.TimerLag.TotalMilliseconds);
+        }
+
+        return true;
+    }
 
     private void OnAppendEntries(AppendEntries append)
     {

@@ -23,6 +23,10 @@ public sealed class ElectionThrottlingTests(ITestOutputHelper output) : GroupTes
     public async Task Election_after_a_short_lived_leader_waits_for_the_limit() =>
         Assert.InRange(await MeasureFailoverAsync(tenure: TimeSpan.FromMilliseconds(300)), ThrottledFor / 2, WaitTimeout);
 
+    [Fact]
+    public Task Throttled_elections_are_logged_once_per_process() => ExpectLogLines<Akka.Event.Info>(
+        1, "postponed an election", () => MeasureFailoverAsync(tenure: TimeSpan.FromMilliseconds(300)));
+
     private async Task<TimeSpan> MeasureFailoverAsync(TimeSpan tenure)
     {
         StartGroup(3);
