@@ -24,7 +24,10 @@ internal sealed class LeaderQuiescence(
     private (long LastIndex, long Reads) _work;
     private TimeSpan _idleSince = state.Now;
     private TimeSpan? _wokeAt;
-    private bool _hasQuiesced;
+
+    // While Work has this value, the group is awake only because of its election or an expired token, and quiesces without
+    // delay. Both happen to a thousand groups at once, whose heartbeats would starve the elections of the others.
+    private (long LastIndex, long Reads)? _workWhileUnused = (leadership.Commitment.StartIndex, 0);
 
     /// <summary>Whether the leader is quiescent.</summary>
     public bool IsQuiescent { get; private set; }
@@ -33,12 +36,6 @@ internal sealed class LeaderQuiescence(
     public bool IsWaking => _wokeAt is not null;
 
     private (long LastIndex, long Reads) Work => (state.Log.LastIndex, reads.ReceivedCount);
-
-    /// <summary>
-    /// Whether the group has been idle since the election. Such a group quiesces immediately: when a thousand groups start
-    /// together, the heartbeats of the first would starve the elections of the others.
-    /// </summary>
-    private bool IsUnused => !_hasQuiesced && Work == (leadership.Commitment.StartIndex, 0);
 
     private bool IsIdle =>
         Work == _work && machine.LastApplied == state.Log.LastIndex && machine.HasState && state.Journal.IsEmpty
@@ -57,7 +54,7 @@ internal sealed class LeaderQuiescence(
         {
             (_work, _idleSince) = (Work, state.Now);
         }
-        else if ((IsUnused || state.Now - _idleSince >= state.Settings.QuiesceAfter)
+        else if ((Work == _workWhileUnused || state.Now - _idleSince >= state.Settings.QuiesceAfter)
             && state.Now - leadership.ConfirmedAt <= state.Settings.LeaderLeaseTimeout
             && changes.BlockedReason is null && !followers.HasLeavingServers
             && followers.Members.All(follower => IsUnresponsive(follower) || IsReadyToQuiesce(follower)))
@@ -113,6 +110,12 @@ internal sealed class LeaderQuiescence(
         if (followers.Members.FirstOrDefault(follower => follower.QuiescenceToken == ended.Token) is not { } silentFollower)
         {
             return false;
+        }
+
+        // A token that expires early suggests an unreliable link, on which an immediate retry would fail too.
+        if (ended.RenewedAt - _idleSince >= state.Settings.QuiesceAfter)
+        {
+            _workWhileUnused = _work;
         }
 
         Wake();
@@ -191,7 +194,7 @@ internal sealed class LeaderQuiescence(
             outbox.Tell(follower.Replicator, pause);
         }
 
-        (IsQuiescent, _hasQuiesced, _idleSince) = (true, true, state.Now);
+        (IsQuiescent, _workWhileUnused, _idleSince) = (true, null, state.Now);
         monitor.UpdateMetrics();
     }
 
