@@ -25,8 +25,8 @@ internal sealed class LeaderQuiescence(
     private TimeSpan _idleSince = state.Now;
     private TimeSpan? _wokeAt;
 
-    // While Work has this value, the group is awake only because of its election or an expired token, and quiesces without
-    // delay. Both happen to a thousand groups at once, whose heartbeats would starve the elections of the others.
+    // While Work has this value, the group is awake only because of its election, an expired token or a returning
+    // follower, and quiesces without delay. Each affects a thousand groups at once, whose heartbeats would starve elections.
     private (long LastIndex, long Reads)? _workWhileUnused = (leadership.Commitment.StartIndex, 0);
 
     /// <summary>Whether the leader is quiescent.</summary>
@@ -71,6 +71,7 @@ internal sealed class LeaderQuiescence(
     {
         if (IsQuiescent && (!IsIdle || followers.Members.Any(HasReturned)))
         {
+            _workWhileUnused = IsIdle ? _work : null;
             Wake();
         }
 
@@ -195,6 +196,9 @@ internal sealed class LeaderQuiescence(
         }
 
         (IsQuiescent, _workWhileUnused, _idleSince) = (true, null, state.Now);
+
+        // A follower may have become unresponsive since the monitor read the clock, and no further tick would report it.
+        monitor.OnTick();
         monitor.UpdateMetrics();
     }
 
