@@ -8,6 +8,9 @@ namespace Raft.Tests.Processes;
 [Trait("Category", ProcessGroup.Category)]
 public sealed class KillTests(ITestOutputHelper output)
 {
+    // The final checks read each server's whole log, and a slow run lasts long enough for a periodic snapshot.
+    private const string NoCompaction = "raft.snapshots { trailing-entries = 10000000, trailing-bytes = 1GiB }\n";
+
     [Theory]
     [InlineData("sql", 8)]
     [InlineData("segments", 20)]
@@ -15,7 +18,9 @@ public sealed class KillTests(ITestOutputHelper output)
     public async Task Killing_servers_under_load_neither_loses_nor_duplicates_writes(string journal, int rounds)
     {
         var random = new Random(TestSeed.Value);
-        using var group = new HostGroup(output, options => HostGroup.WithJournal(options, journal));
+        using var group = new HostGroup(
+            output,
+            options => HostGroup.WithJournal(options with { Configuration = options.Configuration + NoCompaction }, journal));
         await group.StartAsync();
         await using (var load = new WriteLoad(group.Hosts))
         {
