@@ -68,7 +68,7 @@ public sealed partial class RaftClient
                     throw new RaftRequestException(final, exception.InnerException);
                 }
 
-                await Task.Delay(Settings.MinBackoff, cancellationToken).ConfigureAwait(false);
+                await Task.Delay(Settings.MinBackoff, Time, cancellationToken).ConfigureAwait(false);
                 continue;
             }
 

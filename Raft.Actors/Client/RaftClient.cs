@@ -55,12 +55,19 @@ public sealed partial class RaftClient
     internal RaftClient(IActorRef actor, RaftClientSettings settings)
     {
         (Actor, Settings) = (actor, settings);
+        Environment = ClientEnvironment.Of(actor);
         _stopped = new(() => CreateStoppedToken(actor));
     }
 
     /// <summary>Creates a client that shares another client's actor, through a reference that wraps each request.</summary>
-    internal RaftClient(RaftClient other, IActorRef wrapper) =>
-        (Actor, Settings, _stopped, _batcher) = (wrapper, other.Settings, other._stopped, other._batcher);
+    internal RaftClient(RaftClient other, IActorRef wrapper)
+    {
+        Actor = wrapper;
+        Settings = other.Settings;
+        Environment = other.Environment;
+        _stopped = other._stopped;
+        _batcher = other._batcher;
+    }
 
     /// <summary>
     /// The actor that implements this client. It accepts Raft requests, <see cref="ClientRequest"/> and
@@ -70,6 +77,10 @@ public sealed partial class RaftClient
 
     /// <summary>The client's settings; the defaults if it was created from an actor alone.</summary>
     internal RaftClientSettings Settings { get; }
+
+    internal ClientEnvironment Environment { get; }
+
+    internal TimeProvider Time => Environment.Time;
 
     /// <summary>Starts a client in an actor system. Returns without waiting for the group to respond.</summary>
     /// <param name="system">The actor system. It does not need to host a server of the group.</param>
@@ -81,17 +92,20 @@ public sealed partial class RaftClient
     public static RaftClient Start(ActorSystem system, RaftClientSettings settings, string? name = null)
     {
         _ = RaftExtension.Get(system);
-        var extended = (ExtendedActorSystem)system;
-        var path = $"/user/{RaftSupervisor.NameOf(settings.Validate().Group)}";
+        var group = settings.Validate().Group;
         var props = RaftClientActor.Props(
             settings,
-            address => extended.Provider.ResolveCurrent(address + path),
-            RaftExtension.NewSeed(),
+            address => ResolveServer(system, address, group),
+            ClientEnvironment.Of(system).NewSeed(),
             CreateContactProvider(system, settings));
         var actor = system.ActorOf(
             props.On(system.Settings.Config.GetString("raft.dispatcher")), name ?? $"raft-client-{settings.Group}");
         return new RaftClient(actor, settings);
     }
+
+    /// <summary>Returns the server of a group in the process with an address.</summary>
+    internal static IActorRef ResolveServer(ActorSystem system, string address, string group) =>
+        ClientEnvironment.Of(system).Resolve(((ExtendedActorSystem)system).Provider, address, RaftSupervisor.NameOf(group));
 
     private static Func<ImmutableArray<string>>? CreateContactProvider(ActorSystem system, RaftClientSettings settings)
     {
@@ -260,9 +274,9 @@ public sealed partial class RaftClient
         var batcher = request.Request is ReadChanges ? new RequestBatcher() : _batcher;
         try
         {
-            var pending = new ResponseTask(Actor, static response => response is not (RaftFailure or MalformedMessage));
-            batcher.Send(Actor, request, pending, isUrgent: request.IsIdempotent);
-            response = await pending.Response.WaitAsync(request.Timeout!.Value + GracePeriod, linked?.Token ?? stopped)
+            var pending = new ResponseTask(Actor, static response => response is not (RaftFailure or MalformedMessage), Environment);
+            batcher.Send(Actor, request, pending, isUrgent: request.IsIdempotent || Environment.IsSingleThreaded);
+            response = await pending.Response.WaitAsync(request.Timeout!.Value + GracePeriod, Time, linked?.Token ?? stopped)
                 .ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (stopped.IsCancellationRequested && !cancellationToken.IsCancellationRequested)

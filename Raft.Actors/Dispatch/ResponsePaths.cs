@@ -43,7 +43,8 @@ internal static class ResponsePaths
         RequestBatcher? batcher, CancellationToken cancellationToken)
     {
         var path = Create(provider, suffix);
-        var response = new TaskCompletionSource<object>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var environment = ClientEnvironment.Of(provider);
+        var response = environment.NewResponse();
         var replyTo = new FutureActorRef<object>(response, path, provider);
         provider.RegisterTempActor(replyTo, path);
         try
@@ -57,7 +58,7 @@ internal static class ResponsePaths
                 batcher.Send(target, request, replyTo);
             }
 
-            return await response.Task.WaitAsync(timeout, cancellationToken).ConfigureAwait(false);
+            return await response.Task.WaitAsync(timeout, environment.Time, cancellationToken).ConfigureAwait(false);
         }
         catch (TimeoutException)
         {

@@ -9,9 +9,10 @@ namespace Raft.Actors.Dispatch;
 /// Returns whether a server's response to that actor is final, so that the task can complete without waiting for the actor to
 /// relay it.
 /// </param>
-internal sealed class ResponseTask(IActorRef target, Predicate<object> isFinal) : MinimalActorRef
+/// <param name="environment">Decides on which thread the caller continues.</param>
+internal sealed class ResponseTask(IActorRef target, Predicate<object> isFinal, ClientEnvironment environment) : MinimalActorRef
 {
-    private readonly TaskCompletionSource<object> _response = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource<object> _response = environment.NewResponse();
 
     /// <summary>Completes with the first message received.</summary>
     public Task<object> Response => _response.Task;

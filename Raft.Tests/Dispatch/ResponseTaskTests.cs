@@ -24,7 +24,7 @@ public sealed class ResponseTaskTests : Akka.TestKit.Xunit2.TestKit
     public async Task Task_is_completed_directly_by_a_successful_response_but_not_by_a_failure()
     {
         var requester = CreateTestProbe();
-        var task = new ResponseTask(requester, static response => response is not RaftFailure);
+        var task = new ResponseTask(requester, static response => response is not RaftFailure, new ClientEnvironment());
         var responseRef = new ResponseRef(requester, "a request", ResponseRef.GetClientPath(requester, "client"), task);
         responseRef.Tell(new ShuttingDown(Outcome.NotDone), requester);
         Assert.False(task.Response.IsCompleted);

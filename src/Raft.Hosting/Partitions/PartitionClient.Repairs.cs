@@ -109,7 +109,7 @@ public sealed partial class PartitionClient
     internal async Task<LostPartition> FindLostAsync(int partition, CancellationToken cancellationToken)
     {
         var map = await GetMapAsync(cancellationToken).ConfigureAwait(false);
-        var survey = await ClientSurvey.RunAsync(_groups, map, cancellationToken).ConfigureAwait(false);
+        var survey = await ClientSurvey.RunAsync(_groups, map, MapGroup.Time, cancellationToken).ConfigureAwait(false);
         return LostPartition.Find(map, survey, partition, out var refusal) ?? throw Refused(refusal);
     }
 

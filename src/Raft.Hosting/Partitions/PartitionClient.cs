@@ -1,7 +1,6 @@
 using Raft.Actors;
 using Raft.Actors.Client;
 using Raft.Actors.Dispatch;
-using Raft.Actors.Node;
 using Raft.Actors.Serialization;
 using Raft.Actors.Settings;
 using Raft.Partitions.Client;
@@ -75,7 +74,8 @@ public sealed partial class PartitionClient
     public async Task<PartitionReport> GetStatusAsync(CancellationToken cancellationToken = default)
     {
         var map = await GetMapAsync(cancellationToken).ConfigureAwait(false);
-        return SurveyReport.Of(map, await ClientSurvey.RunAsync(_groups, map, cancellationToken).ConfigureAwait(false));
+        var survey = await ClientSurvey.RunAsync(_groups, map, MapGroup.Time, cancellationToken).ConfigureAwait(false);
+        return SurveyReport.Of(map, survey);
     }
 
     /// <summary>
@@ -167,9 +167,8 @@ public sealed partial class PartitionClient
             $"a partitioned group can be located only through {nameof(settings.Contacts)}");
         return new GroupAccess(
             settings,
-            (partition, address) => ((ExtendedActorSystem)system).Provider.ResolveCurrent(
-                $"{address}/user/{RaftSupervisor.NameOf(Partition.GroupOf(settings.Group, partition))}"),
-            RaftExtension.NewSeed());
+            (partition, address) => RaftClient.ResolveServer(system, address, Partition.GroupOf(settings.Group, partition)),
+            ClientEnvironment.Of(system).NewSeed());
     }
 
     /// <summary>

@@ -159,7 +159,7 @@ internal sealed class EntityClient
         var bytes = EntityCodec.Encode(query);
         if (_ownServer is not null && Now.Ticks >= Volatile.Read(ref _skipLocalServerUntil))
         {
-            var pending = new ResponseTask(_ownServer, static _ => true);
+            var pending = new ResponseTask(_ownServer, static _ => true, _client.Environment);
             _ownServer.Tell(new Read(bytes, ReadConsistency.Follower) { Timeout = Settings.ResendAfter }, pending);
             await ((Task)pending.Response).WaitAsync(Settings.ResendAfter, cancellationToken)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

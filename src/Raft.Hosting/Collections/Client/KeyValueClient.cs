@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Runtime.CompilerServices;
 using Raft.Actors.Client;
 using Raft.Collections.KeyValue;
@@ -119,16 +118,17 @@ internal sealed class KeyValueClient(RaftClient client)
 
     private async Task<KeyValueCopy> CopyWithRetriesAsync(ReadOnlyMemory<byte> prefix, CancellationToken cancellationToken)
     {
-        for (var clock = Stopwatch.StartNew(); ;)
+        for (var startedAt = client.Time.GetTimestamp(); ;)
         {
             try
             {
                 return await CopyAsync(prefix, cancellationToken).ConfigureAwait(false);
             }
             catch (RaftRequestException failed) when (
-                failed.Failure is DeadlineExceeded or Overloaded && clock.Elapsed < client.Settings.WatchTimeout)
+                failed.Failure is DeadlineExceeded or Overloaded
+                && client.Time.GetElapsedTime(startedAt) < client.Settings.WatchTimeout)
             {
-                await Task.Delay(RetryDelay, cancellationToken).ConfigureAwait(false);
+                await Task.Delay(RetryDelay, client.Time, cancellationToken).ConfigureAwait(false);
             }
         }
     }
@@ -179,8 +179,8 @@ internal sealed class KeyValueClient(RaftClient client)
     private async Task<bool> TryCatchUpAsync(
         KeyValueCopy copy, ReadOnlyMemory<byte> prefix, long after, long last, CancellationToken cancellationToken)
     {
-        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        timeout.CancelAfter(CatchUpTimeout);
+        using var timer = new CancellationTokenSource(CatchUpTimeout, client.Time);
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, timer.Token);
         try
         {
             // Do not long-poll: these changes are committed, so another server has them if this one lags.
@@ -199,7 +199,7 @@ internal sealed class KeyValueClient(RaftClient client)
 
                 if (read.Changes.IsEmpty)
                 {
-                    await Task.Delay(client.Settings.MinBackoff, timeout.Token).ConfigureAwait(false);
+                    await Task.Delay(client.Settings.MinBackoff, client.Time, timeout.Token).ConfigureAwait(false);
                 }
             }
 

@@ -69,7 +69,7 @@ public sealed class CoordinationClient : IAsyncDisposable
     {
     }
 
-    private CoordinationClient(
+    internal CoordinationClient(
         IEnumerable<ICoordinationGroup> groups, CoordinationSettings settings, TimeProvider time, Func<string> newName) =>
         (_registrations, _settings, _time, _newName) =
             ([.. groups.Select(static group => new OwnerRegistration(group))], settings.Validate(), time, newName);

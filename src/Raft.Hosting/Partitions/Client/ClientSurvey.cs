@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Raft.Actors.Dispatch;
 using Raft.Partitions.Model;
 using Raft.Partitions.Planning;
@@ -13,16 +12,18 @@ internal static class ClientSurvey
 {
     private static readonly TimeSpan RoundDuration = TimeSpan.FromSeconds(1);
 
-    public static async Task<Survey> RunAsync(GroupAccess groups, PartitionMap map, CancellationToken cancellationToken)
+    public static async Task<Survey> RunAsync(
+        GroupAccess groups, PartitionMap map, TimeProvider time, CancellationToken cancellationToken)
     {
-        var (survey, clock) = (new Survey(TimeSpan.Zero), Stopwatch.StartNew());
-        await Task.WhenAll(AskAllAsync(), Task.Delay(RoundDuration, cancellationToken)).ConfigureAwait(false);
+        var survey = new Survey(TimeSpan.Zero);
+        var startedAt = time.GetTimestamp();
+        await Task.WhenAll(AskAllAsync(), Task.Delay(RoundDuration, time, cancellationToken)).ConfigureAwait(false);
         await AskAllAsync().ConfigureAwait(false);
         return survey;
 
         async Task AskAllAsync()
         {
-            var askedAt = clock.Elapsed;
+            var askedAt = time.GetElapsedTime(startedAt);
             var responses = Survey.ReplicasOf(map).Select(replica => AskAsync(replica.Partition, replica.Address));
             foreach (var (partition, response) in await Task.WhenAll(responses).ConfigureAwait(false))
             {
