@@ -69,7 +69,7 @@ internal sealed partial class StateMachineActor
             return ToQueryFailure(exception, Self);
         }
 
-        var first = new ExportChunk(_lastApplied, _version, default, 0, IsLast: false);
+        var first = new ExportChunk(_lastApplied, _version, default, 0, IsLast: false) { StateMachine = StateMachineName };
         var chunkBytes = settings.Replication.MaxBytesPerMessage;
         var props = Props.Create(() => new StateExporter(view, first, chunkBytes)).On(DiskWorkers.Dispatcher);
         _readers.Add(exporter = Context.Watch(Context.ActorOf(props, name)));

@@ -4,8 +4,6 @@ using Raft.Actors.Durable;
 using Raft.Actors.Elections;
 using Raft.Actors.Integrity;
 using Raft.Actors.Serialization;
-using Raft.Actors.Sessions;
-using Raft.Actors.Snapshots;
 using Raft.Actors.StateMachine;
 
 namespace Raft.Actors.Applying;
@@ -142,7 +140,7 @@ internal sealed partial class StateMachineActor
                     };
                     SaveMarks(_marks with { Outvoted = outvoted });
                     Isolate(outvoted);
-                    SaveToQuarantine();
+                    SaveToQuarantine(committed.Group);
                 }
                 else
                 {
@@ -365,16 +363,17 @@ internal sealed partial class StateMachineActor
     /// Saves an outvoted in-memory state to the quarantine directory. An on-disk state is moved there later, just before the
     /// leader's state is fetched.
     /// </summary>
-    private void SaveToQuarantine()
+    private void SaveToQuarantine(GroupIdentity group)
     {
         if (_disk is not null || _quarantineWriter is not null || TakeCanonicalSnapshot(out _) is not { } snapshot)
         {
             return;
         }
 
-        var head = new SnapshotFileHead(settings.Group, new(_lastApplied, _lastAppliedTerm, Configuration.Empty, 0, 0, 0));
-        var content = SnapshotFrames.Write(SessionBlocks.Write(_sessions), [], BlocksOf(snapshot));
-        _quarantineWriter = StartReader(files.QuarantineSnapshot(head, content), snapshot, bytesPerSecond: 0);
+        // A partition's snapshot is no state of the application's state machine, and must not be restored as one.
+        var name = _stateMachine is IBackupSource ? _stateMachine.GetType().Name : StateMachineName;
+        var archive = new QuarantineArchive(settings.Group, group, name, _lastApplied, _version, Context.System.Scheduler.Now);
+        _quarantineWriter = StartReader(files.QuarantineSnapshot(archive.Write(BlocksOf(snapshot))), snapshot, bytesPerSecond: 0);
 
         // This iterator defers the call to the application's Blocks method, so that it runs on the background reader's
         // thread.

@@ -53,6 +53,8 @@ internal sealed partial class StateMachineActor(
 
     private int SupportedVersion => (_stateMachine as IVersionedStateMachine)?.SupportedVersion ?? 0;
 
+    private string StateMachineName => ServerBuilds.Describe(_stateMachine, settings.StateMachineName).StateMachine;
+
     protected override void PreStart()
     {
         // Read the integrity flags first. The node takes no part in elections until it receives StateMachineCreated, so by

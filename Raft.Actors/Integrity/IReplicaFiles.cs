@@ -1,5 +1,3 @@
-using Raft.Actors.Snapshots;
-
 namespace Raft.Actors.Integrity;
 
 /// <summary>The integrity flags of a replica that must survive a process restart.</summary>
@@ -41,9 +39,8 @@ internal interface IReplicaFiles
     /// <summary>
     /// Lazily writes an in-memory state to the quarantine, yielding the number of bytes written in each step.
     /// </summary>
-    /// <param name="head">The snapshot file's header, without the content's length and checksum.</param>
-    /// <param name="content">The content of the snapshot.</param>
-    IEnumerable<long> QuarantineSnapshot(SnapshotFileHead head, IEnumerable<ReadOnlyMemory<byte>> content);
+    /// <param name="content">The bytes of a <see cref="QuarantineArchive"/>.</param>
+    IEnumerable<long> QuarantineSnapshot(IEnumerable<ReadOnlyMemory<byte>> content);
 }
 
 /// <summary>Keeps the integrity flags in memory and discards replaced states, for tests and simulations.</summary>
@@ -63,6 +60,6 @@ internal sealed class TransientReplicaFiles(Action deleteState) : IReplicaFiles
         return "nowhere";
     }
 
-    public IEnumerable<long> QuarantineSnapshot(SnapshotFileHead head, IEnumerable<ReadOnlyMemory<byte>> content) =>
+    public IEnumerable<long> QuarantineSnapshot(IEnumerable<ReadOnlyMemory<byte>> content) =>
         content.Select(static block => (long)block.Length);
 }

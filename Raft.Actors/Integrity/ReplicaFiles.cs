@@ -12,7 +12,7 @@ namespace Raft.Actors.Integrity;
 internal sealed class ReplicaFiles(string directory) : IReplicaFiles
 {
     public const string Quarantine = "quarantine";
-    public const string SnapshotName = "state.snapshot";
+    public const string SnapshotName = "state.raftbackup";
 
     private const string StateName = "state";
     private const byte Format = 1;
@@ -99,35 +99,34 @@ internal sealed class ReplicaFiles(string directory) : IReplicaFiles
         return target;
     }
 
-    public IEnumerable<long> QuarantineSnapshot(SnapshotFileHead head, IEnumerable<ReadOnlyMemory<byte>> content)
+    public IEnumerable<long> QuarantineSnapshot(IEnumerable<ReadOnlyMemory<byte>> content)
     {
         var quarantine = CreateQuarantine();
+        var path = Path.Combine(quarantine, SnapshotName);
+        var partial = $"{path}.partial";
 
-        // Buffer the content in a temporary file, because the header precedes it and includes its length and checksum.
-        using var buffer = new FileStream(
-            Path.Combine(quarantine, "content.tmp"), FileMode.Create, FileAccess.ReadWrite, FileShare.None, 4096,
-            FileOptions.DeleteOnClose);
-        var checksum = 0u;
-        foreach (var block in content)
+        // A crash may have left the file. Creating it anew also ensures that a symbolic link is not followed.
+        File.Delete(partial);
+        try
         {
-            buffer.Write(block.Span);
-            checksum = Crc32C.Continue(checksum, block.Span);
-            yield return block.Length;
-        }
+            using (var file = ArchiveRecords.CreateFile(partial))
+            {
+                foreach (var bytes in content)
+                {
+                    file.Write(bytes.Span);
+                    yield return bytes.Length;
+                }
 
-        using var file = File.Create(Path.Combine(quarantine, SnapshotName));
-        file.Write(SnapshotFile.Head(head with { Content = head.Content with { Bytes = buffer.Length, Checksum = checksum } }));
-        buffer.Position = 0;
-        var bytes = new byte[64 * 1024];
-        while (buffer.Read(bytes) is > 0 and var count)
+                DurableFile.Sync(file.SafeFileHandle, partial);
+            }
+
+            File.Move(partial, path, overwrite: true);
+            DurableDirectory.Sync(quarantine);
+        }
+        finally
         {
-            file.Write(bytes, 0, count);
-            yield return count;
+            File.Delete(partial);
         }
-
-        file.Flush();
-        DurableFile.Sync(file.SafeFileHandle, file.Name);
-        DurableDirectory.Sync(quarantine);
     }
 
     private string CreateQuarantine() => Directory.CreateDirectory(Path.Combine(directory, Quarantine)).FullName;

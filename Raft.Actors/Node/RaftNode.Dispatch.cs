@@ -167,9 +167,6 @@ internal sealed partial class RaftNode
             case StateInvalidated invalidated:
                 OnStateInvalidated(invalidated);
                 return true;
-            case ReadingEnded ended:
-                _exports.OnReaderStopped(ended);
-                return true;
             case DeleteMessagesSuccess deleted:
                 _compaction.OnDeleted(deleted);
                 return true;

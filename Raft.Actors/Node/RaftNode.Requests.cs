@@ -28,9 +28,6 @@ internal sealed partial class RaftNode
             case TakeSnapshot:
                 _snapshots.OnTakeSnapshot();
                 break;
-            case ReadSnapshot read:
-                _exports.Read(read);
-                break;
             case OpenExport when _state.Settings.Kind != GroupKind.Ordinary:
                 _outbox.Reply(new InvalidRequest("the group is partitioned; declare it with its partitions in every process"));
                 break;

@@ -42,7 +42,6 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
     private readonly SnapshotInstaller _snapshotInstaller;
     private readonly SnapshotLoader _snapshotLoader;
     private readonly LogCompactor _compaction;
-    private readonly SnapshotExporter _exports;
     private readonly SnapshotCleaner _snapshotCleaner;
     private readonly StorageRepair _storageRepair;
     private readonly DiskMonitor _disk;
@@ -91,8 +90,7 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
             state, outbox, _machine, _faults, _retainedSnapshots, _snapshots, _membership, _observations);
         _snapshotLoader = new SnapshotLoader(state, outbox, _retainedSnapshots, _machine);
         _compaction = new LogCompactor(state, outbox, _retainedSnapshots, _machine);
-        _exports = new SnapshotExporter(state, outbox, _retainedSnapshots, _machine);
-        _snapshotCleaner = new SnapshotCleaner(state, outbox, _retainedSnapshots, _snapshots, _exports);
+        _snapshotCleaner = new SnapshotCleaner(state, outbox, _retainedSnapshots, _snapshots);
         _storageRepair = new StorageRepair(state, outbox, _machine, _retainedSnapshots, _snapshots, _compaction);
         _disk = new DiskMonitor(state, outbox, _machine, _snapshots, environment.UsesDatabase);
         _bootstrapper = new GroupBootstrapper(state, outbox);

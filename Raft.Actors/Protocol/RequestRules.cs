@@ -49,7 +49,7 @@ internal readonly record struct RequestRules(
 
         // These requests act on the server that receives them. A retry may reach a different server, so they count as
         // non-idempotent.
-        TakeSnapshot or ReadSnapshot or ReloadSettings or Shutdown or Bootstrap or DiscoveryVoteRequest or DescribeServer
+        TakeSnapshot or ReloadSettings or Shutdown or Bootstrap or DiscoveryVoteRequest or DescribeServer
             or UnreadableRequest => new(ServedBy.AddressedServer, RequestEffect.NonIdempotent),
         _ => new(ServedBy.Unknown, RequestEffect.NonIdempotent),
     };

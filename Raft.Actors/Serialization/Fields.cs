@@ -90,9 +90,6 @@ internal ref struct Fields
 
     public Configuration Configuration(Configuration? value) => Field(value!, ConfigurationCodec.Write, ConfigurationCodec.Read);
 
-    public SnapshotDescriptor Snapshot(SnapshotDescriptor? value) =>
-        Field(value!, SnapshotFormat.Write, SnapshotFormat.ReadDescriptor);
-
     private T Field<T>(T value, WriteMessage<T> write, ReadField<T> read)
     {
         if (_isReading)

@@ -95,7 +95,6 @@ internal static class MessageTable
         Request<BeginRestore>("q.rb", RestoreFormat.Write, RestoreFormat.ReadBegin),
         Request<RestoreBlock>("q.rp", RestoreFormat.Write, RestoreFormat.ReadBlock),
         Request<CompleteRestore>("q.rc", RestoreFormat.Write, RestoreFormat.ReadComplete),
-        Request<ReadSnapshot>("q.rd", (ref f, m) => new(f.Index(m?.Number), f.Index(m?.Offset))),
         Request<OpenExport>("q.eo", (ref f, m) => new(
             f.Index(m?.Export), f.Group(m?.Group), new(f.Index(m?.Verified.Term), f.Index(m?.Verified.CommitIndex)),
             f.Bytes(m?.Selection))),
@@ -123,10 +122,11 @@ internal static class MessageTable
         Reply<RestoreBegun>("r.rb", (ref f, m) => new(f.Index(m?.RestoreId), f.Index(m?.Offset))),
         Reply<RestoreBlockAccepted>("r.rp", (ref f, m) => new(f.Index(m?.RestoreId), f.Index(m?.Offset))),
         Reply<SnapshotRestored>("r.rc", RestoreFormat.Write, RestoreFormat.ReadRestored),
-        Reply<SnapshotChunkRead>("r.rd", (ref f, m) =>
-            new(f.Index(m?.Number), f.Snapshot(m?.Content), f.Index(m?.Offset), f.Bytes(m?.Bytes))),
         Reply<ExportChunk>("r.e", (ref f, m) =>
-            new(f.Index(m?.Index), f.Int(m?.Version), f.Bytes(m?.Bytes), f.Checksum(m?.Checksum), f.Bool(m?.IsLast))),
+            new(f.Index(m?.Index), f.Int(m?.Version), f.Bytes(m?.Bytes), f.Checksum(m?.Checksum), f.Bool(m?.IsLast))
+            {
+                StateMachine = f.Text(m?.StateMachine),
+            }),
         Reply<ChangesRead>("r.w", WatchFormat.Write, WatchFormat.ReadChangesRead),
         Reply<EntrySkipped>("r.se", (ref f, m) => new(f.Index(m?.Index), f.Index(m?.Term), f.Index(m?.At))),
 

@@ -2,11 +2,13 @@ using System.CommandLine;
 using System.Net;
 using System.Text;
 using System.Text.Json;
+using Raft.Actors.Snapshots;
+using Raft.AspNetCore.Endpoints;
 using Raft.Backups;
 
 namespace Raft.Host.CommandLine;
 
-/// <summary>The commands <c>backup</c>, <c>backup verify</c> and <c>restore</c>, for all groups of a cluster together.</summary>
+/// <summary>The commands <c>backup</c>, <c>backup verify</c>, <c>restore</c> and <c>snapshot take</c>.</summary>
 internal static class BackupCommands
 {
     private const int MaxBackupAttempts = 4;
@@ -24,27 +26,44 @@ internal static class BackupCommands
     {
         var groups = CommandHelpers.NonEmpty<string[]>("--group", "Include only this group; may be repeated");
         var partition = CommandHelpers.Number("--partition", "Restore only this partition of the --group", 1, int.MaxValue);
+        var from = CommandHelpers.NonEmpty<string?>("--from", "Restore the --group from the archive's group of this name");
+        var stale = new Option<bool>("--stale")
+        {
+            Description = "Read groups without a leader from any replica, which may lack acknowledged writes",
+        };
         var yes = CommandHelpers.Yes();
         yield return new Command("backup", "Write everything that the cluster holds to one archive")
         {
             groups,
+            stale,
             new Command("verify", "Verify an archive and list its contents, without contacting a server").WithFile(
                 async (parsed, file) => await PrintAsync(await VerifyAsync(file, parsed), $"{file}: valid", parsed)),
         }.WithFile(async (parsed, file) =>
-            await PrintAsync(await BackUpAsync(options, parsed, file, Query(parsed)), $"{file}: written and verified", parsed));
-        yield return new Command("restore", "Replace the cluster's state with an archive's") { groups, partition, yes }
+        {
+            var query = Query(parsed.All(groups), ("stale", parsed.GetValue(stale) ? "true" : null));
+            return await PrintAsync(await BackUpAsync(options, parsed, file, query), $"{file}: written and verified", parsed);
+        });
+        yield return new Command("restore", "Replace the cluster's state with an archive's") { groups, from, partition, yes }
             .WithFile(RestoreAsync);
-
-        string Query(ParseResult parsed, params string[] more) => "?" + string.Join('&', more.Concat(
-            parsed.All(groups) is [_, ..] names ? [$"groups={string.Join(',', names.Select(Uri.EscapeDataString))}"] : []));
+        yield return new Command("snapshot", "Manage a server's snapshots")
+        {
+            options.WithRequest(
+                new("take", "Take a snapshot on the server"),
+                static _ => (HttpMethod.Post, "snapshots"),
+                SnapshotEndpoints.SnapshotTimeout),
+        };
 
         async Task<int> RestoreAsync(ParseResult parsed, string file)
         {
-            string[] only = parsed.GetValue(partition) is { } id ? [$"partition={id}"] : [];
+            var query = Query(
+                TargetsOf(options.UrlsOf(parsed), parsed.All(groups)),
+                ("from", parsed.GetValue(from)),
+                ("partition", $"{parsed.GetValue(partition)}"));
             var manifest = await VerifyAsync(file, parsed);
             using var servers = options.ServersOf(parsed);
             var url = FailoverHttpClient.Resolve(await servers.FindReachableAsync(), "/restore");
-            var plan = await SendAsync(new Uri(url, Query(parsed, [.. only, "dry-run=true"])), manifest, Stream.Null, null);
+            var plan = await SendAsync(
+                new Uri(url, query + (query.Length > 1 ? "&" : "") + "dry-run=true"), manifest, Stream.Null, null);
             if (!parsed.GetValue(yes))
             {
                 await PrintAsync(plan, $"{file} would replace these groups, and their current state would be lost", parsed);
@@ -54,7 +73,7 @@ internal static class BackupCommands
 
             await using var archive = File.OpenRead(file);
             var restored = await ProgressBar.RunAsync(
-                parsed, "restoring", report => SendAsync(new Uri(url, Query(parsed, only)), manifest, archive, report));
+                parsed, "restoring", report => SendAsync(new Uri(url, query), manifest, archive, report));
             return await PrintAsync(restored, $"{file}: restored", parsed);
         }
 
@@ -67,17 +86,49 @@ internal static class BackupCommands
         }
     }
 
+    private static string Query(string[] groups, params (string Name, string? Value)[] parameters) => "?" + string.Join(
+        '&',
+        parameters.Append((Name: "groups", Value: string.Join(',', groups)))
+            .Where(static parameter => !string.IsNullOrEmpty(parameter.Value))
+            .Select(static parameter => $"{parameter.Name}={Uri.EscapeDataString(parameter.Value!)}"));
+
+    /// <summary>Returns the groups to restore; empty for all. The URL of one group never changes another.</summary>
+    private static string[] TargetsOf(IEnumerable<Uri> urls, string[] named)
+    {
+        string[] addressed = [.. urls.Select(FailoverHttpClient.GroupOf).OfType<string>().Distinct()];
+        if (addressed.Length == 0)
+        {
+            return named;
+        }
+
+        return addressed.Union(named).ToArray() is [var first, var second, ..]
+            ? throw new UsageException($"--url addresses group '{first}', not '{second}'; remove /groups/NAME from it")
+            : addressed;
+    }
+
     private static string Describe(BackupManifest manifest, string heading) => string.Join(Environment.NewLine, [
         heading,
-        $"backup {manifest.Id}, with every write acknowledged before {manifest.StartedAt:u}",
+        manifest.Groups.Any(IsStale)
+            ? $"backup {manifest.Id} of {manifest.StartedAt:u}"
+            : $"backup {manifest.Id}, with every write acknowledged before {manifest.StartedAt:u}",
         .. manifest.Groups.Select(static group => $"  {group.Name}: {group.Bytes} bytes, " + group.Kind switch
         {
             BackupGroupKind.Unpartitioned => $"at entry {group.Parts[0].Index}",
             BackupGroupKind.Partitioned => $"{group.Parts.Length} slots",
             _ => $"{group.Parts.Sum(static part => part.Events)} events of entities, last offset "
                 + string.Join(", ", group.Parts.Select(static part => part.LastOffset)),
-        }),
+        } + string.Concat(WarningsOf(group).Select(static warning => $"; {warning}"))),
     ]);
+
+    private static bool IsStale(BackupGroup group) => group.Parts.Any(static part => part.IsStale);
+
+    private static IEnumerable<string> WarningsOf(BackupGroup group)
+    {
+        if (IsStale(group))
+        {
+            yield return "stale: it may lack acknowledged writes";
+        }
+    }
 
     private static Task<BackupManifest> VerifyAsync(string file, ParseResult parsed) =>
         ProgressBar.RunAsync(parsed, "verifying", async report =>

@@ -33,7 +33,6 @@ internal sealed class CommandSet
             .. MemberCommands.Create(_options),
             PartitionCommands.Create(_options),
             .. BackupCommands.Create(_options),
-            SnapshotCommands.Create(_options),
             VerifyCommand.Create(_options),
             .. KeyCommands.Create(_options),
             LockCommand.Create(_options),
@@ -102,7 +101,7 @@ internal sealed class CommandSet
             throw new UsageException("--version cannot be combined with other arguments");
         }
 
-        // The parser treats an unknown option as an argument, so "snapshot export --yes" would write a file of that name.
+        // The parser treats an unknown option as an argument, so "backup --yes" would write a file of that name.
         var unknown = parsed.CommandResult.Children.OfType<ArgumentResult>()
             .SelectMany(static argument => argument.Tokens.Select(static token => token.Value))
             .Intersect(arguments.TakeWhile(static argument => argument != "--"))

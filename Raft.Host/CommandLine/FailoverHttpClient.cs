@@ -89,11 +89,14 @@ internal sealed class FailoverHttpClient(ImmutableArray<Uri> urls, TimeSpan? tim
 
     public void Dispose() => _client.Dispose();
 
+    /// <summary>Returns the group that a base URL addresses; null if it addresses the process.</summary>
+    public static string? GroupOf(Uri url) => url.Segments is [.., "groups/", var group] ? group.TrimEnd('/') : null;
+
     /// <summary>
     /// Resolves a path against a base URL. A path with a leading slash addresses the process rather than a group. The result
     /// stays under the prefix at which the Raft endpoints are mapped, because the same path at the root may belong to the
     /// hosting application.
     /// </summary>
     public static Uri Resolve(Uri url, string path) =>
-        new(url, !path.StartsWith('/') ? path : (url.Segments is [.., "groups/", _] ? "../.." : ".") + path);
+        new(url, !path.StartsWith('/') ? path : (GroupOf(url) is null ? "." : "../..") + path);
 }

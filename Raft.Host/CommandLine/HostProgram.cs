@@ -28,7 +28,7 @@ internal static class HostProgram
     {
         yield return """
 
-            HTTP: PUT, GET and DELETE /kv/{key}, GET /kv?prefix=, /locks/{name}, /members, /snapshots/latest,
+            HTTP: PUT, GET and DELETE /kv/{key}, GET /kv?prefix=, /locks/{name}, /members, /backup,
                   /status, /health/live, /health/ready. With several groups (raft.groups), each group is
                   under /groups/NAME; include that prefix in --url.
 

@@ -1,7 +1,7 @@
 namespace Raft.Host.CommandLine;
 
 /// <summary>
-/// Reports how many bytes have been read from or written to a stream. Disposing it leaves the inner stream open.
+/// Reports how many bytes have been read from a stream. Disposing it leaves the inner stream open.
 /// </summary>
 /// <param name="inner">The stream to wrap.</param>
 /// <param name="totalBytes">The total number of bytes, or null if unknown.</param>
@@ -14,7 +14,7 @@ internal sealed class ProgressStream(Stream inner, long? totalBytes, Action<Prog
 
     public override bool CanSeek => false;
 
-    public override bool CanWrite => inner.CanWrite;
+    public override bool CanWrite => false;
 
     public override long Length => inner.Length;
 
@@ -37,17 +37,7 @@ internal sealed class ProgressStream(Stream inner, long? totalBytes, Action<Prog
     public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
         Count(await inner.ReadAsync(buffer, cancellationToken));
 
-    public override void Write(byte[] buffer, int offset, int count)
-    {
-        inner.Write(buffer, offset, count);
-        Count(count);
-    }
-
-    public override async ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
-    {
-        await inner.WriteAsync(buffer, cancellationToken);
-        Count(buffer.Length);
-    }
+    public override void Write(byte[] buffer, int offset, int count) => throw new NotSupportedException();
 
     public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
 

@@ -246,7 +246,7 @@ internal static class HttpApi
         context.Response.StatusCode == StatusCodes.Status405MethodNotAllowed
             ? $"{context.Request.Method} is not allowed here; allowed: {context.Response.Headers.Allow}"
             : "there is nothing here; open / in a browser, or try /metrics, /kv/{key}, /kv, /watch, /sessions, /locks/{name}, "
-                + "/members, /snapshots/latest, /status, /health/live or /health/ready, or these below /groups/{group}",
+                + "/members, /status, /health/live or /health/ready, or these below /groups/{group}",
         Outcome.NotDone);
 
     private sealed class NoopHostLifetime : IHostLifetime

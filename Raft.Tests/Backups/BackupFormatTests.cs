@@ -1,6 +1,9 @@
 using System.Security.Cryptography;
+using System.Text;
+using System.Text.RegularExpressions;
 using Raft.Actors.Client;
 using Raft.Actors.Serialization;
+using Raft.Actors.Snapshots;
 using Raft.Actors.StateMachine;
 using Raft.Backups;
 using Raft.Partitions.Messages;
@@ -12,9 +15,12 @@ namespace Raft.Tests.Backups;
 /// <summary>Tests the parts of a backup that need no cluster.</summary>
 public sealed class BackupFormatTests
 {
+    private static readonly byte[] Block = SlotImage.Head(6, new(2, 4));
+    private static readonly BlockDigest Digest = default(BlockDigest).Add(Block);
+
     private static readonly BackupManifest Manifest = new(
         Guid.Empty, DateTimeOffset.UnixEpoch, DateTimeOffset.UnixEpoch,
-        [new("g", BackupGroupKind.Partitioned, [new(1, 2, 3, 8, 5) { Slot = 6 }])]);
+        [new("g", BackupGroupKind.Entities, [new(1, 2, 3, Digest.Bytes, Digest.Checksum) { Slot = 6 }])]);
 
     [Fact]
     public async Task Every_truncation_and_every_flipped_bit_is_detected()
@@ -33,9 +39,30 @@ public sealed class BackupFormatTests
             Assert.ThrowsAsync<InvalidDataException>(() => BackupClient.VerifyAsync(new MemoryStream(bytes)));
     }
 
+    [Theory]
+    [InlineData("""groups":.*""", """groups":[]}""")]
+    [InlineData("""groups":.*""", """groups":[null]}""")]
+    [InlineData("""groups":.*""", """groups":null}""")]
+    [InlineData("""parts":[^]]*""", """parts":[""")]
+    [InlineData("""parts":[^]]*""", """parts":[null""")]
+    [InlineData("""number":1""", """number":0""")]
+    [InlineData("""number":1""", """number":2""")]
+    [InlineData("""bytes":""", """bytes":1""")]
+    [InlineData("""slot":6""", """slot":-6""")]
+    [InlineData("Entities", "Partitioned")]
+    [InlineData("Entities", "Unpartitioned")]
+    [InlineData("00000000-", "11111111-")]
+    public async Task Archive_whose_manifest_is_malformed_or_lists_missing_data_is_invalid(string pattern, string replacement)
+    {
+        var manifest = Regex.Replace(Encoding.UTF8.GetString(ArchiveFormat.Write(Manifest)), pattern, replacement);
+        var archive = new MemoryStream(await WriteAsync(Encoding.UTF8.GetBytes(manifest)));
+
+        await Assert.ThrowsAsync<InvalidDataException>(() => BackupClient.VerifyAsync(archive));
+    }
+
     [Fact]
     public async Task Archive_format_never_changes() =>
-        Assert.Equal("7123B0168010D836", Convert.ToHexString(SHA256.HashData(await WriteAsync()))[..16]);
+        Assert.Equal("A7A175BFB1757127", Convert.ToHexString(SHA256.HashData(await WriteAsync()))[..16]);
 
     [Theory]
     [InlineData(0, 0)]
@@ -110,14 +137,14 @@ public sealed class BackupFormatTests
         return partition;
     }
 
-    private static async Task<byte[]> WriteAsync()
+    private static async Task<byte[]> WriteAsync(byte[]? manifest = null)
     {
         var stream = new MemoryStream();
         var writer = new ArchiveWriter(stream);
         await writer.WriteAsync(RecordKind.Header, ArchiveFormat.Write(Manifest.Id), default);
         await writer.WriteAsync(RecordKind.Part, default, default);
-        await writer.WriteAsync(RecordKind.Block, SlotImage.Head(6, new(2, 4)), default);
-        await writer.WriteAsync(RecordKind.Manifest, ArchiveFormat.Write(Manifest), default);
+        await writer.WriteAsync(RecordKind.Block, Block, default);
+        await writer.WriteAsync(RecordKind.Manifest, manifest ?? ArchiveFormat.Write(Manifest), default);
         return stream.ToArray();
     }
 

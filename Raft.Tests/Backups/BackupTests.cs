@@ -174,6 +174,17 @@ public sealed class BackupTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Quarantined_state_is_restored_into_a_group_of_another_name()
+    {
+        var target = new Blocks();
+        var archive = new MemoryStream(Archives.Of([1], "other", nameof(Blocks)));
+
+        await Start(target).Backups.RestoreAsync(archive, new() { Groups = ["one"], SourceGroup = "other" });
+
+        Assert.Equal(1, target.Count);
+    }
+
+    [Fact]
     public async Task Failed_backup_leaves_no_file_and_no_restorable_stream()
     {
         using var directory = new TemporaryDirectory();

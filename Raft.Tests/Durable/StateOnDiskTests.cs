@@ -35,11 +35,10 @@ public sealed class StateOnDiskTests : IDisposable
     public void Dispose() => _directory.Dispose();
 
     [Fact]
-    public async Task On_disk_state_rejects_snapshot_export_and_manual_restore() => await RunAsync(async server =>
+    public async Task On_disk_state_rejects_a_manual_restore() => await RunAsync(async server =>
     {
         await VisitAsync(server, 1);
 
-        Assert.Contains("on disk", (await UntilAsync<SnapshotNotFound>(server, new ReadSnapshot(0, 0))).Reason);
         Assert.Equal(Outcome.NotDone, (await UntilAsync<RestoreRefused>(server, new BeginRestore(10, 0))).Outcome);
     });
 

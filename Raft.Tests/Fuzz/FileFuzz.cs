@@ -2,10 +2,11 @@ using System.Globalization;
 using Raft.Actors.Maintenance;
 using Raft.Actors.Serialization;
 using Raft.Actors.Settings;
-using Raft.Actors.Snapshots;
 using Raft.Actors.Storage;
 using Raft.Actors.Storage.Files;
 using Raft.Actors.Storage.Segments;
+using Raft.Backups;
+using Raft.Tests.Backups;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Maintenance;
 
@@ -42,7 +43,7 @@ internal sealed class FileFuzz(Action<string> report)
             kinds.Add(await StoredFiles.CreateAsync(journal, isStopped: false));
         }
 
-        var snapshot = await SnapshotAsync();
+        var archive = await ArchiveAsync();
         using var directory = new TemporaryDirectory();
         for (var done = 0; done < count; done++)
         {
@@ -50,7 +51,7 @@ internal sealed class FileFuzz(Action<string> report)
             var random = new Random(current);
             var kind = random.Next(10);
             var (outcome, description) = kind == 9
-                ? await SnapshotAsync(random, snapshot)
+                ? await ArchiveAsync(random, archive)
                 : Run(random, kinds[kind < 6 ? kind % 2 : 2 + (kind % 2)], directory.Path);
             _outcomes[outcome] = _outcomes.GetValueOrDefault(outcome) + 1;
             if (outcome.StartsWith("WRONG", StringComparison.Ordinal))
@@ -175,28 +176,25 @@ internal sealed class FileFuzz(Action<string> report)
             : "intact";
     }
 
-    private static async Task<byte[]> SnapshotAsync()
+    private static async Task<byte[]> ArchiveAsync()
     {
         var content = new byte[20_000];
         new Random(1).NextBytes(content);
-        var head = SnapshotFile.Head(new SnapshotFileHead(
-            StoredFiles.Group,
-            new SnapshotDescriptor(10, 2, JournalAuditTests.Configuration("n1", "n2"), 1, content.Length, Crc32C.Of(content))));
-        byte[] bytes = [.. head, .. content];
-        await SnapshotFile.VerifyAsync(new MemoryStream(bytes));
+        var bytes = Archives.Of(content);
+        await BackupClient.VerifyAsync(new MemoryStream(bytes));
         return bytes;
     }
 
-    private static async Task<(string Outcome, string Description)> SnapshotAsync(Random random, byte[] original)
+    private static async Task<(string Outcome, string Description)> ArchiveAsync(Random random, byte[] original)
     {
-        var files = ImmutableSortedDictionary<string, byte[]>.Empty.Add("snapshot", original);
+        var files = ImmutableSortedDictionary<string, byte[]>.Empty.Add("archive", original);
         var (damaged, _, description) = FileDamage.Apply(random, files);
         try
         {
-            var bytes = damaged.GetValueOrDefault("snapshot", []);
-            await SnapshotFile.VerifyAsync(new MemoryStream(bytes));
+            var bytes = damaged.GetValueOrDefault("archive", []);
+            await BackupClient.VerifyAsync(new MemoryStream(bytes));
             return (
-                bytes.AsSpan().SequenceEqual(original) ? "intact" : "WRONG: a damaged snapshot file was accepted",
+                bytes.AsSpan().SequenceEqual(original) ? "intact" : "WRONG: a damaged archive was accepted",
                 description);
         }
         catch (InvalidDataException)

@@ -6,11 +6,13 @@ using Raft.Actors.Settings;
 using Raft.Actors.Snapshots;
 using Raft.Actors.StateMachine;
 using Raft.Actors.Storage;
+using Raft.Backups;
 using Raft.Persistence;
 using Raft.Persistence.Messages;
 using Raft.Persistence.Migration;
 using Raft.Persistence.Store.Sqlite;
 using Raft.TestKit.World;
+using Raft.Tests.Backups;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Persistence.Store;
 using Raft.Tests.Processes;
@@ -73,7 +75,7 @@ public sealed class RandomDamageTests(ITestOutputHelper output)
     /// an actor system.
     /// </summary>
     private static int WeightOf(string file) =>
-        Path.GetExtension(file) is ".db" or ".db-wal" or ".seg" or ".raftsnap" && !IsSnapshot(file) ? 4 : 1;
+        Path.GetExtension(file) is ".db" or ".db-wal" or ".seg" or ".raftbackup" && !IsSnapshot(file) ? 4 : 1;
 
     private static bool IsSnapshot(string file) => file.Contains("snapshots", StringComparison.Ordinal);
 
@@ -211,7 +213,7 @@ public sealed class RandomDamageTests(ITestOutputHelper output)
 
     /// <summary>
     /// Creates the file sets to damage: segmented and SQL journals, snapshots of real hosts in both snapshot stores, and an
-    /// exported snapshot.
+    /// archive.
     /// </summary>
     private static async Task<List<FileSet>> ServerSubjectsAsync()
     {
@@ -234,11 +236,11 @@ public sealed class RandomDamageTests(ITestOutputHelper output)
             subjects.Add(host with { IsTarget = IsSnapshot });
         }
 
-        File.Copy(Path.Combine(release, "exported.raftsnap"), export["exported.raftsnap"]);
+        await File.WriteAllBytesAsync(export["exported.raftbackup"], Archives.Of([.. Enumerable.Repeat((byte)7, 20_000)]));
         subjects.Add(await ExactAsync("export", export.Path, static async directory =>
         {
-            var bytes = await File.ReadAllBytesAsync(Path.Combine(directory, "exported.raftsnap"));
-            await SnapshotFile.VerifyAsync(new MemoryStream(bytes));
+            var bytes = await File.ReadAllBytesAsync(Path.Combine(directory, "exported.raftbackup"));
+            await BackupClient.VerifyAsync(new MemoryStream(bytes));
             return Digest([bytes]);
         }));
         return subjects;

@@ -16,7 +16,6 @@ public sealed class HttpOriginTests
         { "DELETE", "/members/n2" },
         { "POST", "/leader" },
         { "POST", "/snapshots" },
-        { "PUT", "/snapshots/latest" },
         { "POST", "/entries/7/skip?term=1" },
         { "POST", "/sessions" },
         { "PUT", "/sessions/7" },
@@ -43,7 +42,6 @@ public sealed class HttpOriginTests
     [InlineData("/watch?from=1")]
     [InlineData("/status")]
     [InlineData("/members")]
-    [InlineData("/snapshots/latest")]
     public async Task Read_request_for_an_unknown_host_is_forbidden(string target)
     {
         await using var fixture = await StartAsync();

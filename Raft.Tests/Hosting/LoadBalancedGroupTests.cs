@@ -26,7 +26,7 @@ public sealed class LoadBalancedGroupTests(LoadBalancedGroupTests.Deployment dep
     private readonly TemporaryDirectory _directory = new();
 
     [Fact]
-    public async Task Export_through_the_proxy_contains_every_acknowledged_write()
+    public async Task Backup_through_the_proxy_contains_every_acknowledged_write()
     {
         var client = new RaftClient(deployment[0].GetRequiredKeyedService<RaftClient>("collections").Actor, Timeout);
         var days = new ReplicatedDictionary<string, string>(client, "days");
@@ -34,7 +34,7 @@ public sealed class LoadBalancedGroupTests(LoadBalancedGroupTests.Deployment dep
         {
             await days.SetAsync("today", day);
 
-            var (code, _, error) = await RunAsync("collections", "snapshot", "export", _directory[day]);
+            var (code, _, error) = await RunAsync("collections", "backup", _directory[day], "--group", "collections");
 
             Assert.Equal((0, string.Empty), (code, error));
             Assert.Contains(day, await File.ReadAllTextAsync(_directory[day]), StringComparison.Ordinal);
@@ -42,7 +42,7 @@ public sealed class LoadBalancedGroupTests(LoadBalancedGroupTests.Deployment dep
     }
 
     [Fact]
-    public async Task Backup_and_restore_work_through_the_proxy()
+    public async Task Restore_at_the_url_of_one_group_restores_only_that_group()
     {
         var client = new RaftClient(deployment[0].GetRequiredKeyedService<RaftClient>("collections").Actor, Timeout);
         var days = new ReplicatedDictionary<string, string>(client, "days");
@@ -50,10 +50,11 @@ public sealed class LoadBalancedGroupTests(LoadBalancedGroupTests.Deployment dep
         var backup = await RunAsync("counter", "backup", _directory["all"]);
         await days.SetAsync("holiday", "never");
 
-        var restore = await RunAsync("counter", "restore", _directory["all"], "--group", "collections", "--yes");
+        var restore = await RunAsync("collections", "restore", _directory["all"], "--yes");
 
         Assert.Equal((0, string.Empty, 0, string.Empty), (backup.Code, backup.Error, restore.Code, restore.Error));
         Assert.Contains("1024 slots", backup.Output, StringComparison.Ordinal);
+        Assert.DoesNotContain("1024 slots", restore.Output, StringComparison.Ordinal);
         Assert.Equal("friday", (await days.GetAsync("holiday"))!.Value);
     }
 
@@ -65,17 +66,6 @@ public sealed class LoadBalancedGroupTests(LoadBalancedGroupTests.Deployment dep
         Assert.Equal(1, code);
         Assert.Contains("load balancer", error, StringComparison.Ordinal);
         Assert.False(File.Exists(_directory["bundle.zip"]));
-    }
-
-    [Fact]
-    public async Task Export_of_a_partitioned_state_is_refused()
-    {
-        var (code, _, error) = await HostCommands.RunAsync(
-            "snapshot", "export", _directory["notes"], "--url", deployment.UrlOf(0, "notes"));
-
-        Assert.Equal(1, code);
-        Assert.Contains("'notes' is a partitioned state", error, StringComparison.Ordinal);
-        Assert.False(File.Exists(_directory["notes"]));
     }
 
     [Fact]
@@ -110,7 +100,7 @@ public sealed class LoadBalancedGroupTests(LoadBalancedGroupTests.Deployment dep
     }
 
     [Fact]
-    public async Task Replication_health_reports_a_partition_without_a_leader()
+    public async Task Partition_without_a_leader_is_reported_and_can_be_backed_up_as_stale()
     {
         await deployment.AwaitAsync(0, "notes", "health", static health => (string?)health["replication"] == "ok");
         await Task.WhenAll(deployment.StopAsync(1), deployment.StopAsync(2));
@@ -118,6 +108,12 @@ public sealed class LoadBalancedGroupTests(LoadBalancedGroupTests.Deployment dep
         {
             await deployment.AwaitAsync(0, "notes", "health", static health =>
                 $"{health["replication"]}".Contains("know no leader: 1", StringComparison.Ordinal));
+
+            var (code, output, error) = await HostCommands.RunAsync(
+                "backup", _directory["stale"], "--stale", "--group", "notes", "--url", deployment.UrlOf(0, "notes"));
+
+            Assert.Equal((0, string.Empty), (code, error));
+            Assert.Contains("may lack acknowledged writes", output, StringComparison.Ordinal);
         }
         finally
         {

@@ -57,7 +57,7 @@ public sealed class MapRaftTests(MapRaftTests.Shop shop) : IClassFixture<MapRaft
     [InlineData("GET", "groups/none/status", 401, 403, 404, 404, 404)]
     [InlineData("POST", "locks/a?x", 401, 403, 403, 400, 400)]
     [InlineData("POST", "leader?x", 401, 403, 403, 403, 400)]
-    [InlineData("GET", "snapshots/latest?x", 401, 403, 403, 403, 400)]
+    [InlineData("POST", "backup?x", 401, 403, 403, 403, 400)]
     [InlineData("GET", "settings", 401, 403, 403, 403, 200)]
     public async Task Each_policy_grants_its_own_role_and_all_lower_roles(string method, string path, params int[] expected)
     {

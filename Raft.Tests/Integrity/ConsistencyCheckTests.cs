@@ -1,13 +1,13 @@
 using Raft.Actors.Integrity;
-using Raft.Actors.Snapshots;
 using Raft.Actors.Watching;
+using Raft.Backups;
 
 namespace Raft.Tests.Integrity;
 
 public sealed class ConsistencyCheckTests(ITestOutputHelper output) : IntegrityTest(output)
 {
     [Fact]
-    public async Task Outvoted_follower_is_repaired_and_its_old_state_is_kept_as_a_snapshot_file()
+    public async Task Outvoted_follower_is_repaired_and_its_old_state_is_kept_as_an_archive()
     {
         var (_, follower, _) = await StartThree();
 
@@ -16,8 +16,8 @@ public sealed class ConsistencyCheckTests(ITestOutputHelper output) : IntegrityT
         await AwaitStatus(follower, static status => status.Integrity.Repairs == 1);
         await AwaitConsistent(100);
         var path = PathOf(follower.Id, ReplicaFiles.Quarantine, ReplicaFiles.SnapshotName);
-        Assert.EndsWith("balance 99", File.ReadAllText(path), StringComparison.Ordinal);
-        Assert.Equal("test", (await SnapshotFile.VerifyAsync(new MemoryStream(File.ReadAllBytes(path)))).Group);
+        Assert.Contains("balance 99", File.ReadAllText(path), StringComparison.Ordinal);
+        Assert.Equal("test", (await BackupClient.VerifyAsync(new MemoryStream(File.ReadAllBytes(path)))).Groups[0].Name);
     }
 
     [Fact]
@@ -50,7 +50,7 @@ public sealed class ConsistencyCheckTests(ITestOutputHelper output) : IntegrityT
         Assert.Contains("stays out of service", status.NotServing, StringComparison.Ordinal);
         Assert.IsType<Unavailable>(await ReadStale(follower));
         Assert.IsType<Unavailable>(await Ask<object>(follower, new ReadChanges(1, default)));
-        Assert.IsType<SnapshotNotFound>(await Ask<object>(follower, new ReadSnapshot(0, 0)));
+        Assert.IsType<Unavailable>(await Ask<object>(follower, new OpenExport(1, status.Identity, new(0, 0), default)));
         Assert.IsType<LeadershipTransferFailed>(await Ask<object>(leader, new TransferLeadership(follower.Id)));
         await StopAsync(other);
         Assert.Equal(300L, (await Apply(leader, "pay")).Result);

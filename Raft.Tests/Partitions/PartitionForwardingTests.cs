@@ -49,7 +49,6 @@ public sealed class PartitionForwardingTests : IAsyncLifetime, IDisposable
         await AssertRefusedAsync(HttpMethod.Get, "health/live", HttpStatusCode.NotFound, "this server has no replica");
         await AssertRefusedAsync(HttpMethod.Get, "health/ready", HttpStatusCode.NotFound, "this server has no replica");
         await AssertRefusedAsync(HttpMethod.Post, "snapshots", HttpStatusCode.NotFound, remedy);
-        await AssertRefusedAsync(HttpMethod.Post, "snapshots/export", HttpStatusCode.Conflict, "not a backup");
         await AssertRefusedAsync(HttpMethod.Delete, $"members/{target}", HttpStatusCode.Conflict, "placed automatically");
         await AssertRefusedAsync(HttpMethod.Get, "partitions", HttpStatusCode.NotFound, "'notes.p1' is not partitioned");
 

@@ -58,10 +58,10 @@ public sealed class RaftControlTests(ITestOutputHelper output) : IDisposable
         await AssertSucceedsAsync("nonvoter", "member", "demote", others[0].Id);
         await AssertSucceedsAsync("\"servers\"", "member", "remove", others[0].Id);
         await AssertFailsAsync(1, "n9", "member", "promote", "n9");
-        await AssertSucceedsAsync("the state of group kv", "snapshot", "export", _directory["state"]);
-        await AssertSucceedsAsync("valid; group kv", "snapshot", "verify", _directory["state"]);
-        await AssertFailsAsync(1, "add --yes", "snapshot", "import", _directory["state"]);
-        await AssertSucceedsAsync("\"index\"", "snapshot", "import", _directory["state"], "--yes");
+        await AssertSucceedsAsync("kv: ", "backup", _directory["state"]);
+        await AssertSucceedsAsync("valid", "backup", "verify", _directory["state"]);
+        await AssertFailsAsync(1, "add --yes", "restore", _directory["state"]);
+        await AssertSucceedsAsync("restored", "restore", _directory["state"], "--yes");
         await AssertSucceedsAsync("\"outcome\": \"done\"", "delete", "a/b");
         await AssertFailsAsync(1, "error", "get", "a/b");
         await AssertSucceedsAsync("token ", "lock", "l", "--", "sh", "-c", "echo token $RAFT_LOCK_TOKEN");

@@ -92,11 +92,11 @@ public sealed class StockTests(ITestOutputHelper output) : IDisposable
         await RunAsync(Operator, "raft/groups/locks", 0, "raft.server-id", "settings");
         await RunAsync(Operator, "raft", 0, "inside", "lock", "stocktaking", "--", "echo", "inside");
 
-        var (file, bolts) = (_group.Path("stock.raftsnap"), $"{_group["n1"].Options.Http}items/bolt");
-        await RunAsync(Operator, "raft", 0, "the state of group stock", "snapshot", "export", file);
+        var (file, bolts) = (_group.Path("stock.raftbackup"), $"{_group["n1"].Options.Http}items/bolt");
+        await RunAsync(Operator, "raft", 0, "stock: ", "backup", file);
         await _group.EventuallyAsync(async () =>
             (await _http.PostAsync($"{bolts}/deliveries?count=7", null)).EnsureSuccessStatusCode().Dispose());
-        await RunAsync(Operator, "raft", 0, "\"index\"", "snapshot", "import", file, "--yes");
+        await RunAsync(Operator, "raft", 0, "restored", "restore", file, "--group", "stock", "--yes");
         await _group.EventuallyAsync(async () => Assert.Equal("0", await _http.GetStringAsync(bolts)));
     }
 

@@ -34,7 +34,6 @@ public sealed class WebPageTests(ITestOutputHelper output)
             (HttpMethod.Put, "/kv/kept"),
             (HttpMethod.Delete, "/kv/kept"),
             (HttpMethod.Delete, $"/members/{others[0]}"),
-            (HttpMethod.Put, "/snapshots/latest"),
             (HttpMethod.Post, "/backup"),
             (HttpMethod.Post, "/restore"),
         ];
@@ -51,7 +50,7 @@ public sealed class WebPageTests(ITestOutputHelper output)
                 ("Host", "evil.example"), ("Origin", "http://evil.example"), ("Sec-Fetch-Site", "same-origin"));
         }
 
-        foreach (var target in new[] { "/kv/kept", "/kv", "/snapshots/latest", "/status", "/members", "/watch?from=1" })
+        foreach (var target in new[] { "/kv/kept", "/kv", "/status", "/members", "/watch?from=1" })
         {
             await AssertForbiddenAsync(leader, HttpMethod.Get, target, ("Host", "evil.example"));
         }

@@ -200,43 +200,6 @@ public sealed class RestoreTests(ITestOutputHelper output) : GroupTest(output)
         await ApplyAndAwaitState(["before", "last"], leader, "last");
     }
 
-    [Fact]
-    public async Task Snapshot_is_retained_while_it_is_exported_and_restores_its_state()
-    {
-        _snapshots = _snapshots with { Retain = 1 };
-        StartGroup(1);
-        var leader = await Leader();
-        Assert.IsType<SnapshotNotFound>(await Ask<object>(leader, new ReadSnapshot(0, 0)));
-        for (var i = 0; i < 20; i++)
-        {
-            await Apply(leader, $"command {i}");
-        }
-
-        var expected = await State(leader);
-        await Ask<SnapshotTaken>(leader, new TakeSnapshot());
-        var chunk = await Ask<SnapshotChunkRead>(leader, new ReadSnapshot(0, 0));
-        List<byte> content = [.. chunk.Bytes.Span];
-        for (var i = 0; i < 3; i++)
-        {
-            await Apply(leader, $"later {i}");
-            await Ask<SnapshotTaken>(leader, new TakeSnapshot());
-        }
-
-        // Newer snapshots exist by now, so the exported one would otherwise have been deleted.
-        while (content.Count < chunk.Content.Bytes)
-        {
-            content.AddRange((await Ask<SnapshotChunkRead>(leader, new ReadSnapshot(chunk.Number, content.Count))).Bytes.Span);
-        }
-
-        Assert.NotEqual(chunk.Number, (await Ask<SnapshotChunkRead>(leader, new ReadSnapshot(0, 0))).Number);
-        Assert.Equal(chunk.Content.Checksum, Crc32C.Of([.. content]));
-        Assert.True((await Ask<SnapshotChunkRead>(leader, new ReadSnapshot(chunk.Number, content.Count))).Bytes.IsEmpty);
-        Assert.IsType<SnapshotNotFound>(await Ask<object>(leader, new ReadSnapshot(chunk.Number, content.Count + 1)));
-        Assert.IsType<SnapshotNotFound>(await Ask<object>(leader, new ReadSnapshot(99, 0)));
-        await Restore(leader, [.. content]);
-        Assert.Equal(expected, await State(leader));
-    }
-
     private static byte[] ContentOf(params string[] commands) =>
         [.. SnapshotFrames.Write([], [], commands.Select(static command => (ReadOnlyMemory<byte>)Bytes(command))).SelectMany(
             static chunk => chunk.ToArray())];

@@ -13,7 +13,6 @@ public sealed class SnapshotComponentTests
 {
     private readonly NodeComponentFixture _fixture = new("snapshots { trailing-entries = 0, retain = 2 }");
     private readonly SnapshotInstaller _installer;
-    private readonly SnapshotExporter _exporter;
     private readonly SnapshotCleaner _cleaner;
 
     public SnapshotComponentTests()
@@ -21,8 +20,7 @@ public sealed class SnapshotComponentTests
         _installer = new SnapshotInstaller(
             State, Outbox, _fixture.Machine, _fixture.CreateFaultHandler(), _fixture.Retained, _fixture.Snapshots,
             new LocalMembership(State, Outbox), _fixture.Observations);
-        _exporter = new SnapshotExporter(State, Outbox, _fixture.Retained, _fixture.Machine);
-        _cleaner = new SnapshotCleaner(State, Outbox, _fixture.Retained, _fixture.Snapshots, _exporter);
+        _cleaner = new SnapshotCleaner(State, Outbox, _fixture.Retained, _fixture.Snapshots);
     }
 
     private NodeState State => _fixture.State;
@@ -71,19 +69,6 @@ public sealed class SnapshotComponentTests
         _installer.AbandonIfStale();
         Assert.False(_installer.IsReceiving(snapshot));
         Assert.Empty(RunCleanup()!);
-    }
-
-    [Fact]
-    public void Snapshot_is_retained_while_it_is_being_exported()
-    {
-        _fixture.TakeSnapshotAt(2);
-        _exporter.Read(new ReadSnapshot(0, 0));
-        _fixture.TakeSnapshotAt(3);
-        _fixture.TakeSnapshotAt(4);
-        Assert.Equal([3, 2, 1], RunCleanup()!);
-        Assert.Null(RunCleanup());
-        _exporter.OnReaderStopped(new ReadingEnded(1));
-        Assert.Equal([3, 2], RunCleanup()!);
     }
 
     [Fact]

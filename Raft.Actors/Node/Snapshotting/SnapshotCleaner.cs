@@ -5,11 +5,8 @@ using Raft.Actors.Snapshots;
 
 namespace Raft.Actors.Node.Snapshotting;
 
-/// <summary>
-/// Deletes, through the snapshotter, every snapshot that is not retained, in progress, being sent or being exported.
-/// </summary>
-internal sealed class SnapshotCleaner(
-    NodeState state, Outbox outbox, RetainedSnapshots retained, SnapshotCoordinator snapshots, SnapshotExporter exports)
+/// <summary>Deletes, through the snapshotter, every snapshot that is not retained, in progress or being sent.</summary>
+internal sealed class SnapshotCleaner(NodeState state, Outbox outbox, RetainedSnapshots retained, SnapshotCoordinator snapshots)
 {
     // The state at the last sweep: the highest snapshot number that it covered, and the snapshots that it kept.
     private long _highest;
@@ -65,11 +62,6 @@ internal sealed class SnapshotCleaner(
         if (snapshots.Pending is { } pending)
         {
             yield return pending.Number;
-        }
-
-        foreach (var number in exports.Numbers)
-        {
-            yield return number;
         }
     }
 }

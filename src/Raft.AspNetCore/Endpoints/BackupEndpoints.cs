@@ -1,6 +1,7 @@
 using System.Globalization;
 using Microsoft.AspNetCore.Http.Features;
 using Raft.Actors.Protocol;
+using Raft.Actors.Snapshots;
 using Raft.AspNetCore.Requests;
 using Raft.Backups;
 
@@ -34,12 +35,18 @@ internal sealed class BackupEndpoints(BackupClient client, EndpointSettings sett
         Partition = target.Parameter("partition") is not { } text ? null
             : int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var id) ? id
             : throw Refused("the parameter 'partition' must name a partition, such as 7"),
+        SourceGroup = target.Parameter("from"),
         IsDryRun = target.Parameter("dry-run") is not null,
     };
 
     private async Task WriteAsync(HttpContext context)
     {
-        var options = new BackupOptions { Groups = Allow(context, "groups").Parameter("groups")?.Split(',') ?? [] };
+        var target = Allow(context, "groups", "stale");
+        var options = new BackupOptions
+        {
+            Groups = target.Parameter("groups")?.Split(',') ?? [],
+            AllowsStale = target.Parameter("stale") == "true",
+        };
         context.Response.ContentType = "application/octet-stream";
         context.Response.Headers.CacheControl = "no-store";
         context.Features.Get<IHttpResponseBodyFeature>()?.DisableBuffering();
@@ -62,7 +69,7 @@ internal sealed class BackupEndpoints(BackupClient client, EndpointSettings sett
     /// </summary>
     private async Task RestoreAsync(HttpContext context)
     {
-        var options = RestoreOptionsOf(Allow(context, "groups", "partition", "dry-run"));
+        var options = RestoreOptionsOf(Allow(context, "groups", "from", "partition", "dry-run"));
         context.Features.Get<RequestMemory>()?.Reserve(settings.ReadAheadBytes);
         if (context.Features.Get<IHttpMaxRequestBodySizeFeature>() is { IsReadOnly: false } limit)
         {
@@ -75,7 +82,7 @@ internal sealed class BackupEndpoints(BackupClient client, EndpointSettings sett
         {
             var head = new ArchiveReader(body);
             var manifest = await head.ReadAsync(aborted) == RecordKind.Manifest
-                ? ArchiveFormat.Read<BackupManifest>(head.Payload)
+                ? ArchiveFormat.ReadManifest(head.Payload)
                 : throw new InvalidDataException("the archive must be preceded by its manifest; use 'raftctl restore'");
             response = (StatusCodes.Status200OK, await client.RestoreAsync(manifest, body, options, aborted));
         }

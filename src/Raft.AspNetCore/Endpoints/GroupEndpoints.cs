@@ -27,7 +27,7 @@ internal sealed class GroupEndpoints
         var health = new ServerHealth(system, gateway.Group, HealthLimits.Default, partitionOf);
         _gateway = gateway;
         _members = new(gateway, system, settings) { PartitionOf = partitionOf };
-        _snapshots = new(gateway, settings) { IsPartition = partitionOf is not null };
+        _snapshots = new(gateway, settings);
         _entries = new(gateway, settings);
         _verify = new(gateway, settings);
         _status = new(gateway, health, settings, process);

@@ -11,8 +11,8 @@ namespace Raft.AspNetCore.Gateway;
 
 /// <summary>
 /// Submits requests from HTTP clients to the local node without retrying them, and reports their outcome. A follower forwards
-/// them to the leader or returns the leader's address (<c>raft.apply-on-follower</c>). Only snapshot imports and exports and
-/// consistency checks use a client that tracks the leader. On a server without a replica of a partition, a
+/// them to the leader or returns the leader's address (<c>raft.apply-on-follower</c>). Only consistency checks
+/// use a client that tracks the leader. On a server without a replica of a partition, a
 /// <see cref="RemoteReplica"/> takes the role of the local node.
 /// </summary>
 internal sealed class RaftGateway(
@@ -31,7 +31,7 @@ internal sealed class RaftGateway(
             Contacts = remote?.Addresses ?? [((ExtendedActorSystem)system).Provider.DefaultAddress.ToString()],
             AttemptTimeout = settings.RequestTimeout,
         },
-        $"raft-import-{group}-{Guid.NewGuid():N}"));
+        $"raft-verify-{group}-{Guid.NewGuid():N}"));
 
     // Requests that arrive after the node has stopped, while HTTP is draining, fail immediately instead of timing out.
     private readonly Task _stopped = remote is null ? raft.WatchAsync() : new TaskCompletionSource().Task;
@@ -94,26 +94,6 @@ internal sealed class RaftGateway(
     /// <summary>Sends a request that the local node handles in any role. A timeout is reported as not done.</summary>
     public Task<GatewayResponse> AskLocalAsync(IRaftRequest request, Deadline deadline, CancellationToken aborted) =>
         AskAsync(request, deadline, Outcome.NotDone, aborted);
-
-    /// <summary>
-    /// Sends an idempotent request to the current leader, and retries it until it gets a response or the timeout expires.
-    /// </summary>
-    public async Task<GatewayResponse> AskLeaderAsync(IRaftRequest request, TimeSpan timeout, CancellationToken aborted)
-    {
-        if (_stopped.IsCompleted)
-        {
-            return new GatewayResponse.Failed(Stopped);
-        }
-
-        try
-        {
-            return new GatewayResponse.Replied(await _client.Value.RequestAsync<IRaftReply>(request, timeout, aborted));
-        }
-        catch (RaftRequestException failed)
-        {
-            return new GatewayResponse.Failed(failed.Failure);
-        }
-    }
 
     /// <summary>Runs a consistency check on the current leader.</summary>
     /// <exception cref="RaftRequestException">The check was rejected or timed out.</exception>
@@ -189,8 +169,7 @@ internal sealed class RaftGateway(
             ReadResult read => new GatewayResponse.Completed(read.Index, 0, Bytes(read.Result)) { Staleness = read.Staleness },
             RaftFailure failure => new GatewayResponse.Failed(failure),
             ConfigurationInfo or ConfigurationChanged or LeadershipTransferred or SnapshotTaken
-                or SessionRegistered or SessionKeptAlive or SessionClosed
-                or ChangesRead or RestoreBegun or RestoreBlockAccepted or SnapshotRestored or SnapshotChunkRead or EntrySkipped =>
+                or SessionRegistered or SessionKeptAlive or SessionClosed or ChangesRead or EntrySkipped =>
                 new GatewayResponse.Replied((IRaftReply)reply),
             _ => new GatewayResponse.NoResponse(
                 $"the node responded with {reply.GetType().Name}, which is not a valid response to {request.GetType().Name}",

@@ -1,42 +1,21 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using Raft.Actors.Snapshots;
+using Raft.Partitions.Model;
 
 namespace Raft.Backups;
 
-/// <summary>The kinds of record in an archive. The numeric values are part of the format.</summary>
-internal enum RecordKind : byte
-{
-    /// <summary>The first record: the backup's ID.</summary>
-    Header = 1,
-
-    /// <summary>Begins the next part. A part that the manifest does not list was interrupted, and is ignored.</summary>
-    Part = 2,
-
-    /// <summary>One block of the current part's state.</summary>
-    Block = 3,
-
-    /// <summary>A <see cref="BackupProgress"/>, which also keeps an idle connection open.</summary>
-    Progress = 4,
-
-    /// <summary>The reason why the backup failed, for a client that has already received its beginning.</summary>
-    Failure = 5,
-
-    /// <summary>The last record: the <see cref="BackupManifest"/>.</summary>
-    Manifest = 6,
-}
-
-/// <summary>
-/// The format of a backup archive: the magic, then records. Each has a kind (1 byte), a length (4 bytes, little-endian), a
-/// payload, and the CRC-32C of all records up to there, which also detects records that are missing or out of order. ZIP and tar
-/// do not fit: an archive is written and restored as a stream, and each block must be verified before it is restored.
-/// </summary>
+/// <summary>Encodes and validates the JSON payloads of a backup archive's <see cref="ArchiveRecords"/>.</summary>
 internal static class ArchiveFormat
 {
     public const string Extension = ".raftbackup";
-    public const int PrefixBytes = 1 + sizeof(int);
 
     /// <summary>The maximum size of a payload. A manifest needs about 100 KiB per partitioned group.</summary>
     public const int MaxPayloadBytes = 32 * 1024 * 1024;
+
+    // Sums of the parts' sizes must not overflow.
+    private const long MaxPartBytes = 1L << 44;
 
     private static readonly JsonSerializerOptions Options = new(JsonSerializerDefaults.Web)
     {
@@ -44,9 +23,6 @@ internal static class ArchiveFormat
         RespectNullableAnnotations = true,
         RespectRequiredConstructorParameters = true,
     };
-
-    /// <summary>The first bytes of an archive. The last one is the format version.</summary>
-    public static ReadOnlySpan<byte> Magic => "RAFTBKUP\u0001"u8;
 
     public static byte[] Write<T>(T value) => JsonSerializer.SerializeToUtf8Bytes(value, Options);
 
@@ -60,6 +36,57 @@ internal static class ArchiveFormat
         catch (JsonException malformed)
         {
             throw new InvalidDataException($"the archive has an invalid {typeof(T).Name}: {malformed.Message}", malformed);
+        }
+    }
+
+    /// <exception cref="InvalidDataException">The payload is not the manifest of a complete backup.</exception>
+    public static BackupManifest ReadManifest(ReadOnlyMemory<byte> payload)
+    {
+        var manifest = Read<BackupManifest>(payload);
+        Require(!manifest.Groups.IsDefaultOrEmpty, "it lists no groups");
+        var names = new HashSet<string>();
+        var lastNumber = 0;
+        foreach (var group in manifest.Groups)
+        {
+            Require(group is { Name.Length: > 0 } && names.Add(group.Name), "a group has no name of its own");
+            Require(Enum.IsDefined(group.Kind), $"group '{group.Name}' has the unknown kind {group.Kind}");
+            Require(!group.Parts.IsDefaultOrEmpty, $"group '{group.Name}' has no parts");
+            foreach (var part in group.Parts)
+            {
+                Require(
+                    part is { Index: >= 0, Version: >= 0, Bytes: >= 0 and <= MaxPartBytes } && part.Number > lastNumber,
+                    $"group '{group.Name}' has an invalid part after part {lastNumber}");
+                lastNumber = part.Number;
+            }
+
+            Require(HasExpectedSlots(group), $"group '{group.Name}' has missing, repeated or invalid slots");
+        }
+
+        return manifest;
+    }
+
+    private static bool HasExpectedSlots(BackupGroup group)
+    {
+        if (group.Parts is [{ Slot: null }])
+        {
+            return group.Kind != BackupGroupKind.Partitioned;
+        }
+
+        var slots = group.Parts.Where(static part => part.Bytes > 0).Select(static part => part.Slot ?? -1).Distinct()
+            .Count(Slots.Exists);
+        return slots == group.Parts.Length && group.Kind switch
+        {
+            BackupGroupKind.Partitioned => slots == Slots.Count,
+            BackupGroupKind.Entities => true,
+            _ => false,
+        };
+    }
+
+    private static void Require([DoesNotReturnIf(false)] bool condition, string problem)
+    {
+        if (!condition)
+        {
+            throw new InvalidDataException($"the archive has an invalid manifest: {problem}; use another backup");
         }
     }
 }

@@ -1,18 +1,21 @@
 using System.Buffers.Binary;
 using System.Runtime.CompilerServices;
 using Raft.Actors.Serialization;
+using Raft.Actors.Snapshots;
+using Raft.Actors.StateMachine;
 
 namespace Raft.Backups;
 
 /// <summary>
 /// Reads the records of an archive in order, and verifies each before returning it. Methods throw
-/// <see cref="InvalidDataException"/> if the archive is truncated or damaged. See <see cref="ArchiveFormat"/>.
+/// <see cref="InvalidDataException"/> if the archive is truncated or damaged. See <see cref="ArchiveRecords"/>.
 /// </summary>
 internal sealed class ArchiveReader(Stream input)
 {
+    private readonly List<BlockDigest> _parts = [];
     private byte[] _buffer = new byte[64 * 1024];
     private uint _checksum;
-    private int _part;
+    private Guid? _id;
 
     /// <summary>The number of bytes read so far.</summary>
     public long Bytes { get; private set; }
@@ -29,26 +32,45 @@ internal sealed class ArchiveReader(Stream input)
     /// <exception cref="BackupException">The archive ends with the reason why its backup failed.</exception>
     public async Task<BackupManifest> VerifyAsync(CancellationToken cancellationToken)
     {
+        var manifest = await ReadToManifestAsync(cancellationToken).ConfigureAwait(false);
+        return await input.ReadAsync(new byte[1], cancellationToken).ConfigureAwait(false) == 0
+            ? manifest
+            : throw new InvalidDataException($"the archive ends at byte {Bytes}, but is followed by other data");
+    }
+
+    /// <summary>Reads the remaining records, and returns the manifest if the archive has everything that it lists.</summary>
+    public async Task<BackupManifest> ReadToManifestAsync(CancellationToken cancellationToken)
+    {
         while (Kind != RecordKind.Manifest)
         {
             await ReadAsync(cancellationToken).ConfigureAwait(false);
         }
 
-        return await input.ReadAsync(new byte[1], cancellationToken).ConfigureAwait(false) == 0
-            ? ArchiveFormat.Read<BackupManifest>(Payload)
-            : throw new InvalidDataException($"the archive ends at byte {Bytes}, but is followed by other data");
+        var manifest = ArchiveFormat.ReadManifest(Payload);
+        foreach (var part in manifest.Groups.SelectMany(static group => group.Parts))
+        {
+            if (part.Number > _parts.Count || _parts[part.Number - 1] != part.Digest)
+            {
+                throw new InvalidDataException(
+                    $"the archive lacks the data that its manifest lists as part {part.Number}; use another backup");
+            }
+        }
+
+        return manifest.Id == _id
+            ? manifest
+            : throw new InvalidDataException($"the archive lacks the header of backup {manifest.Id}; use another backup");
     }
 
     /// <summary>Skips to a later part, and enumerates its blocks. Each is valid until the next one is requested.</summary>
     public async IAsyncEnumerable<ReadOnlyMemory<byte>> BlocksOfAsync(
         BackupPart part, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        while (_part < part.Number && Kind != RecordKind.Manifest)
+        while (_parts.Count < part.Number && Kind != RecordKind.Manifest)
         {
             await ReadAsync(cancellationToken).ConfigureAwait(false);
         }
 
-        if (_part != part.Number || Kind != RecordKind.Part)
+        if (_parts.Count != part.Number || Kind != RecordKind.Part)
         {
             throw new InvalidDataException($"the archive does not have part {part.Number} where its manifest lists it");
         }
@@ -67,11 +89,11 @@ internal sealed class ArchiveReader(Stream input)
     {
         if (Bytes == 0)
         {
-            CheckMagic((await FillAsync(ArchiveFormat.Magic.Length, cancellationToken).ConfigureAwait(false)).Span);
+            CheckMagic((await FillAsync(ArchiveRecords.Magic.Length, cancellationToken).ConfigureAwait(false)).Span);
         }
 
         var start = Bytes;
-        var prefix = await FillAsync(ArchiveFormat.PrefixBytes, cancellationToken).ConfigureAwait(false);
+        var prefix = await FillAsync(ArchiveRecords.PrefixBytes, cancellationToken).ConfigureAwait(false);
         var (kind, length) = ((RecordKind)prefix.Span[0], BinaryPrimitives.ReadInt32LittleEndian(prefix.Span[1..]));
         if (length is < 0 or > ArchiveFormat.MaxPayloadBytes)
         {
@@ -86,13 +108,9 @@ internal sealed class ArchiveReader(Stream input)
             throw Damaged(start);
         }
 
-        (Kind, Payload) = (kind, rest[..length]);
-        _part += kind == RecordKind.Part ? 1 : 0;
-        if (kind == RecordKind.Failure)
-        {
-            throw new BackupException(ArchiveFormat.Read<string>(Payload));
-        }
-
+        Kind = kind;
+        Payload = rest[..length];
+        Track(start);
         if (OnRecord is not null)
         {
             await OnRecord(this).ConfigureAwait(false);
@@ -106,13 +124,37 @@ internal sealed class ArchiveReader(Stream input)
 
     private static void CheckMagic(ReadOnlySpan<byte> start)
     {
-        if (!start.SequenceEqual(ArchiveFormat.Magic))
+        var magic = ArchiveRecords.Magic;
+        if (!start.StartsWith(magic[..^1]))
+        {
+            throw new InvalidDataException($"this is not a backup archive: it starts with {Convert.ToHexString(start)}");
+        }
+
+        if (start[^1] != magic[^1])
         {
             throw new InvalidDataException(
-                start[..^1].SequenceEqual(ArchiveFormat.Magic[..^1])
-                    ? $"the archive has format version {start[^1]}; this version of RaftAkka reads {ArchiveFormat.Magic[^1]}"
-                : start.StartsWith("RAFTSNAP"u8) ? "this is an exported snapshot, not a backup archive; use 'raftctl snapshot'"
-                : $"this is not a backup archive: it starts with {Convert.ToHexString(start)}");
+                $"the archive has format version {start[^1]}; this version of RaftAkka reads {magic[^1]}");
+        }
+    }
+
+    /// <summary>Records what the current record contributes to the archive, for comparison with the manifest.</summary>
+    private void Track(long offset)
+    {
+        switch (Kind)
+        {
+            case RecordKind.Header:
+                _id = ArchiveFormat.Read<Guid>(Payload);
+                break;
+            case RecordKind.Part:
+                _parts.Add(default);
+                break;
+            case RecordKind.Block when _parts.Count == 0 || Payload.Length > IStateMachineSnapshot.MaxBlockBytes:
+                throw Damaged(offset);
+            case RecordKind.Block:
+                _parts[^1] = _parts[^1].Add(Payload.Span);
+                break;
+            case RecordKind.Failure:
+                throw new BackupException(ArchiveFormat.Read<string>(Payload));
         }
     }
 

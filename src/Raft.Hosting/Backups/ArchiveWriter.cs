@@ -1,29 +1,19 @@
-using System.Buffers;
-using System.Buffers.Binary;
-using Raft.Actors.Serialization;
+using Raft.Actors.Snapshots;
 using Raft.Actors.Storage.Files;
 
 namespace Raft.Backups;
 
-/// <summary>Writes the records of an archive to a stream. See <see cref="ArchiveFormat"/>.</summary>
-internal sealed class ArchiveWriter
+/// <summary>Writes the records of an archive to a stream. See <see cref="ArchiveRecords"/>.</summary>
+internal sealed class ArchiveWriter(Stream output)
 {
     private const int BufferBytes = 256 * 1024;
 
     // One fsync of a whole archive would stall the journals on the same disk for seconds.
     private const long BytesPerSync = 8 * 1024 * 1024;
 
-    private readonly ArrayBufferWriter<byte> _buffer = new(2 * BufferBytes);
-    private readonly Stream _output;
-    private uint _checksum;
+    private readonly ArchiveRecords _records = new();
     private long _synced;
     private Task _syncing = Task.CompletedTask;
-
-    public ArchiveWriter(Stream output)
-    {
-        _output = output;
-        _buffer.Write(ArchiveFormat.Magic);
-    }
 
     /// <summary>The number of bytes that have been passed to the stream.</summary>
     public long Bytes { get; private set; }
@@ -40,14 +30,7 @@ internal sealed class ArchiveWriter
         }
 
         var partial = PartialPathOf(path, Path.GetRandomFileName());
-        var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write, BufferSize = 0 };
-        if (!OperatingSystem.IsWindows())
-        {
-            // An archive holds all data, including the keys of ASP.NET Core Data Protection.
-            options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead;
-        }
-
-        var file = new FileStream(partial, options);
+        var file = ArchiveRecords.CreateFile(partial);
         try
         {
             T result;
@@ -75,32 +58,20 @@ internal sealed class ArchiveWriter
     /// <summary>Appends a record. Only blocks and the beginnings of parts may remain in the buffer afterwards.</summary>
     public async ValueTask WriteAsync(RecordKind kind, ReadOnlyMemory<byte> payload, CancellationToken cancellationToken)
     {
-        Append(kind, payload.Span);
-        if (kind is RecordKind.Block or RecordKind.Part && _buffer.WrittenCount < BufferBytes)
+        _records.Append(kind, payload.Span);
+        if (kind is RecordKind.Block or RecordKind.Part && _records.BufferedBytes < BufferBytes)
         {
             return;
         }
 
-        await _output.WriteAsync(_buffer.WrittenMemory, cancellationToken).ConfigureAwait(false);
-        await _output.FlushAsync(cancellationToken).ConfigureAwait(false);
-        Bytes += _buffer.WrittenCount;
-        _buffer.ResetWrittenCount();
+        var bytes = _records.Take();
+        await output.WriteAsync(bytes, cancellationToken).ConfigureAwait(false);
+        await output.FlushAsync(cancellationToken).ConfigureAwait(false);
+        Bytes += bytes.Length;
         if (Sync is not null && Bytes - _synced >= BytesPerSync)
         {
             await _syncing.ConfigureAwait(false);
             (_synced, _syncing) = (Bytes, Task.Run(Sync, CancellationToken.None));
         }
-    }
-
-    private void Append(RecordKind kind, ReadOnlySpan<byte> payload)
-    {
-        var length = ArchiveFormat.PrefixBytes + payload.Length;
-        var record = _buffer.GetSpan(length + sizeof(uint));
-        record[0] = (byte)kind;
-        BinaryPrimitives.WriteInt32LittleEndian(record[1..], payload.Length);
-        payload.CopyTo(record[ArchiveFormat.PrefixBytes..]);
-        _checksum = Crc32C.Continue(_checksum, record[..length]);
-        BinaryPrimitives.WriteUInt32LittleEndian(record[length..], _checksum);
-        _buffer.Advance(length + sizeof(uint));
     }
 }

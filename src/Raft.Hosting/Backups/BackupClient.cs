@@ -1,4 +1,6 @@
 using Raft.Actors.Client;
+using Raft.Actors.Dispatch;
+using Raft.Actors.Snapshots;
 
 namespace Raft.Backups;
 
@@ -16,6 +18,9 @@ public sealed class BackupClient
         _groups = [.. groups.OrderBy(static group => group.Kind == BackupGroupKind.Entities)];
 
     internal ImmutableArray<GroupBackup> Groups => _groups;
+
+    private ClientEnvironment Environment =>
+        _groups is [var first, ..] ? first.Client.Environment : throw new BackupException("the cluster has no groups");
 
     /// <summary>Reads a whole archive and verifies its checksums. It needs no cluster.</summary>
     /// <param name="archive">The stream, positioned at the start of the archive.</param>
@@ -97,7 +102,7 @@ public sealed class BackupClient
     internal async Task<BackupManifest> RestoreAsync(
         BackupManifest manifest, Stream archive, RestoreOptions options, CancellationToken cancellationToken)
     {
-        var run = new RestoreRun(manifest.Id, options, cancellationToken);
+        var run = new RestoreRun(manifest.Id, options, Environment.Time, cancellationToken);
         var plans = await PlanAsync(manifest, run).ConfigureAwait(false);
         if (!options.IsDryRun)
         {
@@ -139,8 +144,8 @@ public sealed class BackupClient
         ArchiveWriter archive, BackupOptions options, CancellationToken cancellationToken)
     {
         var groups = Select(options);
-        var manifest = new BackupManifest(Guid.NewGuid(), DateTimeOffset.UtcNow, default, []);
-        var run = new BackupRun(archive, options, groups.Length, cancellationToken);
+        var manifest = new BackupManifest(Environment.NewGuid(), Environment.Time.GetUtcNow(), default, []);
+        var run = new BackupRun(archive, options, groups.Length, Environment.Time, cancellationToken);
         await archive.WriteAsync(RecordKind.Header, ArchiveFormat.Write(manifest.Id), cancellationToken).ConfigureAwait(false);
         try
         {
@@ -156,7 +161,7 @@ public sealed class BackupClient
             throw;
         }
 
-        manifest = manifest with { CompletedAt = DateTimeOffset.UtcNow };
+        manifest = manifest with { CompletedAt = Environment.Time.GetUtcNow() };
         await archive.WriteAsync(RecordKind.Manifest, ArchiveFormat.Write(manifest), cancellationToken).ConfigureAwait(false);
         return manifest;
     }
@@ -167,6 +172,23 @@ public sealed class BackupClient
             ? throw new BackupException($"the {owner} has no group '{unknown}', only {string.Join(", ", all.Select(nameOf))}")
             : all.IsEmpty ? throw new BackupException($"the {owner} has no groups")
             : all.RemoveAll(group => options.Groups.Count > 0 && !options.Groups.Contains(nameOf(group)));
+
+    /// <summary>Returns the archive's groups that are to be restored, under the names of their targets.</summary>
+    private static ImmutableArray<BackupGroup> SelectSources(BackupManifest manifest, RestoreOptions options)
+    {
+        if (options.SourceGroup is not { } source)
+        {
+            return Select(manifest.Groups, static group => group.Name, options, "backup");
+        }
+
+        if (options.Groups is not [var target])
+        {
+            throw new BackupException($"to restore from group '{source}', name the group to replace and no other");
+        }
+
+        var selected = Select(manifest.Groups, static group => group.Name, options with { Groups = [source] }, "backup");
+        return [selected[0] with { Name = target }];
+    }
 
     private static async Task RunStepAsync(BackupGroup group, Outcome outcome, Func<Task> step)
     {
@@ -194,14 +216,14 @@ public sealed class BackupClient
         }
 
         var plans = new List<(BackupGroup, RestorePlan)>();
-        foreach (var group in Select(manifest.Groups, static group => group.Name, run.Options, "backup"))
+        foreach (var group in SelectSources(manifest, run.Options))
         {
             await RunStepAsync(group, Outcome.NotDone, async () =>
             {
                 var target = _groups.FirstOrDefault(candidate => candidate.Name == group.Name) ?? throw new BackupException(
                     $"the cluster has only the groups {string.Join(", ", _groups.Select(static one => one.Name))}. Add it, for "
                     + "entities with the same number of partitions, or name the groups to restore");
-                plans.Add((group, target.Kind == group.Kind && !group.Parts.IsEmpty
+                plans.Add((group, target.Kind == group.Kind
                     ? await target.PlanRestoreAsync(group.Parts, run).ConfigureAwait(false)
                     : throw new BackupException($"its kind is {group.Kind} in the backup, but {target.Kind} in the cluster")));
             }).ConfigureAwait(false);

@@ -1,4 +1,5 @@
 using System.Text.Json.Serialization;
+using Raft.Actors.Snapshots;
 
 namespace Raft.Backups;
 
@@ -16,6 +17,12 @@ public sealed record BackupManifest(
 /// <param name="Parts">The group's state, in the order of the archive.</param>
 public sealed record BackupGroup(string Name, BackupGroupKind Kind, ImmutableArray<BackupPart> Parts)
 {
+    /// <summary>The group's identity, which distinguishes it from other clusters' groups of the same name.</summary>
+    public string Identity { get; init; } = string.Empty;
+
+    /// <summary>The state machine's name: <c>raft.state-machine.name</c>, or else the name of its class.</summary>
+    public string StateMachine { get; init; } = string.Empty;
+
     /// <summary>The size of the group's state in the archive, in bytes.</summary>
     [JsonIgnore]
     public long Bytes => Parts.Sum(static part => part.Bytes);
@@ -46,6 +53,12 @@ public sealed record BackupPart(int Number, long Index, int Version, long Bytes,
     /// <summary>The hash slot, or the first slot of a partition of entities; null in an unpartitioned group.</summary>
     public int? Slot { get; init; }
 
+    /// <summary>
+    /// Whether the part may lack acknowledged writes, because it was read without a leader, or is a quarantined state.
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsStale { get; init; }
+
     /// <summary>The number of events; null unless the part holds entities.</summary>
     public long? Events { get; init; }
 
@@ -54,4 +67,6 @@ public sealed record BackupPart(int Number, long Index, int Version, long Bytes,
     /// must be rebuilt after a restore.
     /// </summary>
     public long? LastOffset { get; init; }
+
+    internal BlockDigest Digest => new(Bytes, Checksum);
 }

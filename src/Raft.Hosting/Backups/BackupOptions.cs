@@ -9,6 +9,12 @@ public record BackupOptions
     /// <summary>How long to retry while a group has no leader or a slot is moving; 2 minutes by default.</summary>
     public TimeSpan RetryTimeout { get; init; } = TimeSpan.FromMinutes(2);
 
+    /// <summary>
+    /// Whether a backup reads a group without a leader from any replica, instead of waiting; false by default. Such parts may
+    /// lack acknowledged writes, and are marked <see cref="BackupPart.IsStale"/>. A restore ignores this option.
+    /// </summary>
+    public bool AllowsStale { get; init; }
+
     /// <summary>Receives progress reports; null by default.</summary>
     public IProgress<BackupProgress>? Progress { get; init; }
 }
@@ -21,6 +27,12 @@ public sealed record RestoreOptions : BackupOptions
     /// default, null, restores all.
     /// </summary>
     public int? Partition { get; init; }
+
+    /// <summary>
+    /// The name of the archive's group that is restored into the only group in <see cref="BackupOptions.Groups"/>. The default,
+    /// null, restores each group from the one of the same name.
+    /// </summary>
+    public string? SourceGroup { get; init; }
 
     /// <summary>Whether to only check that the restore can begin, and change nothing; false by default.</summary>
     public bool IsDryRun { get; init; }

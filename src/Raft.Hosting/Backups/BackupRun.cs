@@ -1,19 +1,21 @@
-using System.Diagnostics;
 using Raft.Actors.Client;
-using Raft.Actors.Serialization;
 using Raft.Actors.Snapshots;
+using Raft.Partitions;
+using Raft.Partitions.Model;
 
 namespace Raft.Backups;
 
 /// <summary>One backup in progress: writes its parts, reports its progress, and retries failed exports.</summary>
-internal sealed class BackupRun(ArchiveWriter archive, BackupOptions options, int groups, CancellationToken cancellationToken)
+internal sealed class BackupRun(
+    ArchiveWriter archive, BackupOptions options, int groups, TimeProvider time, CancellationToken cancellationToken)
 {
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan LeaderTimeout = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan ReportInterval = TimeSpan.FromMilliseconds(250);
 
-    private readonly byte[] _prefix = new byte[SnapshotFrames.PrefixBytes];
     private readonly List<BackupPart> _parts = [];
     private (int Position, string Name) _group = (-1, string.Empty);
+    private string _stateMachine = string.Empty;
     private int _lastNumber;
     private long _reportedAt;
 
@@ -32,27 +34,50 @@ internal sealed class BackupRun(ArchiveWriter archive, BackupOptions options, in
         _parts.Clear();
         await ReportAsync(group.Name).ConfigureAwait(false);
         await group.WriteAsync(this).ConfigureAwait(false);
-        return new BackupGroup(group.Name, group.Kind, [.. _parts]);
+        var identity = string.Empty;
+        await RetryAsync(async _ => identity = await group.GetIdentityAsync(cancellationToken).ConfigureAwait(false))
+            .ConfigureAwait(false);
+        return new BackupGroup(group.Name, group.Kind, [.. _parts]) { Identity = identity, StateMachine = _stateMachine };
+    }
+
+    /// <summary>Returns the leader's commit index; null if there is no leader, and the options allow a stale state.</summary>
+    public async Task<LeaderVerified?> VerifyLeaderAsync(RaftClient client)
+    {
+        try
+        {
+            var timeout = options.AllowsStale ? LeaderTimeout : client.Settings.Timeout;
+            return await client.RequestAsync<LeaderVerified>(new VerifyLeader(), timeout, cancellationToken)
+                .ConfigureAwait(false);
+        }
+        catch (RaftRequestException failure) when (options.AllowsStale && !failure.IsPermanent)
+        {
+            await ReportAsync($"{client.Settings.Group} has no leader").ConfigureAwait(false);
+            return null;
+        }
+    }
+
+    /// <summary>Reads a partition map; from any replica if there is no leader, and the options allow a stale state.</summary>
+    public async Task<PartitionMap> GetMapAsync(PartitionClient client)
+    {
+        var hasLeader = await VerifyLeaderAsync(client.MapGroup).ConfigureAwait(false) is not null;
+        return await client.GetMapAsync(hasLeader ? ReadConsistency.Linearizable : ReadConsistency.Stale, cancellationToken)
+            .ConfigureAwait(false);
     }
 
     /// <summary>Begins a part, and abandons the previous one unless it was completed.</summary>
     public ValueTask BeginPartAsync(StateExport export, int? slot)
     {
-        Current = new BackupPart(++_lastNumber, export.Index, export.Version, 0, 0) { Slot = slot };
+        Current = new BackupPart(++_lastNumber, export.Index, export.Version, 0, 0) { Slot = slot, IsStale = export.IsStale };
+        _stateMachine = export.StateMachine;
         return archive.WriteAsync(RecordKind.Part, default, cancellationToken);
     }
 
     public async ValueTask WriteBlockAsync(ReadOnlyMemory<byte> block)
     {
-        // A part's size and checksum are those of its blocks as a restore uploads them, which must be declared in advance.
-        SnapshotFrames.WritePrefix(_prefix, SnapshotSection.StateMachine, block.Length);
-        Current = Current with
-        {
-            Bytes = Current.Bytes + _prefix.Length + block.Length,
-            Checksum = Crc32C.Continue(Crc32C.Continue(Current.Checksum, _prefix), block.Span),
-        };
+        var digest = Current.Digest.Add(block.Span);
+        Current = Current with { Bytes = digest.Bytes, Checksum = digest.Checksum };
         await archive.WriteAsync(RecordKind.Block, block, cancellationToken).ConfigureAwait(false);
-        if (Stopwatch.GetElapsedTime(_reportedAt) >= ReportInterval)
+        if (time.GetElapsedTime(_reportedAt) >= ReportInterval)
         {
             await ReportAsync(_group.Name).ConfigureAwait(false);
         }
@@ -76,24 +101,24 @@ internal sealed class BackupRun(ArchiveWriter archive, BackupOptions options, in
             }
             catch (RaftRequestException failure)
             {
-                (failingSince, parts) = (parts == _parts.Count ? failingSince : Stopwatch.GetTimestamp(), _parts.Count);
-                if (failure.IsPermanent || Stopwatch.GetElapsedTime(failingSince) >= options.RetryTimeout)
+                (failingSince, parts) = (parts == _parts.Count ? failingSince : time.GetTimestamp(), _parts.Count);
+                if (failure.IsPermanent || time.GetElapsedTime(failingSince) >= options.RetryTimeout)
                 {
                     throw new BackupException(
-                        $"failed to back up group '{_group.Name}': {failure.Message}. To leave a group out, name the others "
-                        + "(docs/operations/backup.md)",
+                        $"failed to back up group '{_group.Name}': {failure.Message}. To leave a group out, name the others. "
+                        + "To read a group that has no leader, add --stale (docs/operations/backup.md)",
                         cause: failure);
                 }
 
                 await ReportAsync($"{_group.Name}: {failure.Message}").ConfigureAwait(false);
-                await Task.Delay(RetryDelay, cancellationToken).ConfigureAwait(false);
+                await Task.Delay(RetryDelay, time, cancellationToken).ConfigureAwait(false);
             }
         }
     }
 
     private ValueTask ReportAsync(string activity)
     {
-        _reportedAt = Stopwatch.GetTimestamp();
+        _reportedAt = time.GetTimestamp();
         var progress = new BackupProgress(activity, archive.Bytes, (_group.Position + Fraction) / groups);
         options.Progress?.Report(progress);
         return archive.WriteAsync(RecordKind.Progress, ArchiveFormat.Write(progress), cancellationToken);

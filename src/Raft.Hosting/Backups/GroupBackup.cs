@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Raft.Actors.Client;
 using Raft.Partitions;
 using Raft.Partitions.Model;
@@ -8,8 +7,9 @@ namespace Raft.Backups;
 /// <summary>A restore in progress.</summary>
 /// <param name="Backup">The backup's ID.</param>
 /// <param name="Options">The options.</param>
+/// <param name="Time">The clock.</param>
 /// <param name="CancellationToken">Interrupts the restore.</param>
-internal sealed record RestoreRun(Guid Backup, RestoreOptions Options, CancellationToken CancellationToken)
+internal sealed record RestoreRun(Guid Backup, RestoreOptions Options, TimeProvider Time, CancellationToken CancellationToken)
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
@@ -19,15 +19,15 @@ internal sealed record RestoreRun(Guid Backup, RestoreOptions Options, Cancellat
     /// <exception cref="BackupException">The condition still does not hold.</exception>
     public async Task WaitAsync(Func<Task<string?>> findObstacle, TimeSpan? timeout = null)
     {
-        var startedAt = Stopwatch.GetTimestamp();
+        var startedAt = Time.GetTimestamp();
         while (await findObstacle().ConfigureAwait(false) is { } obstacle)
         {
-            if (Stopwatch.GetElapsedTime(startedAt) >= (timeout ?? Options.RetryTimeout))
+            if (Time.GetElapsedTime(startedAt) >= (timeout ?? Options.RetryTimeout))
             {
                 throw new BackupException(obstacle);
             }
 
-            await Task.Delay(PollInterval, CancellationToken).ConfigureAwait(false);
+            await Task.Delay(PollInterval, Time, CancellationToken).ConfigureAwait(false);
         }
     }
 
@@ -48,11 +48,6 @@ internal sealed record RestoreRun(Guid Backup, RestoreOptions Options, Cancellat
                 ? "its partitions have not been bootstrapped; see 'raftctl partitions'"
                 : null;
         }).ConfigureAwait(false);
-        if (parts.Any(static part => part.Slot is not (>= 0 and < Slots.Count)))
-        {
-            throw new BackupException("the backup has a part without a valid slot");
-        }
-
         return Options.Partition is not { } partition ? (map, parts)
             : map.Owners.Contains(partition) ? (map, parts.RemoveAll(part => map.Owners[part.Slot!.Value] != partition))
             : throw new BackupException($"no partition {partition} has slots; see 'raftctl partitions'");
@@ -74,6 +69,20 @@ internal abstract class GroupBackup(string name, BackupGroupKind kind)
     public string Name => name;
 
     public BackupGroupKind Kind => kind;
+
+    /// <summary>The client of the group, or of its partition map.</summary>
+    public abstract RaftClient Client { get; }
+
+    /// <summary>Returns the group's identity, from any of its servers.</summary>
+    /// <exception cref="RaftRequestException">No server responded that knows it.</exception>
+    public async Task<string> GetIdentityAsync(CancellationToken cancellationToken)
+    {
+        var members = await Client.RequestAsync<ConfigurationInfo>(new GetConfiguration(), null, cancellationToken)
+            .ConfigureAwait(false);
+        return members.Configuration.Identity is { IsNone: false } identity
+            ? identity.ToString()
+            : throw new RaftRequestException(new Unavailable($"group '{name}' has not been bootstrapped"));
+    }
 
     /// <summary>Writes the group's parts.</summary>
     public abstract Task WriteAsync(BackupRun run);

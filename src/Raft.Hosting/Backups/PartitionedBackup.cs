@@ -20,19 +20,21 @@ internal sealed class PartitionedBackup(ActorSystem system, string name, Func<Pa
     // Replicas hold an upload in memory until it completes, so large partitions are restored in several.
     private const long MaxUploadBytes = 16 * 1024 * 1024;
 
+    public override RaftClient Client => client().MapGroup;
+
     public override Task WriteAsync(BackupRun run)
     {
         var missing = new SortedSet<int>(Enumerable.Range(0, Slots.Count));
         return run.RetryAsync(async attempt =>
         {
-            var map = await client().GetMapAsync(run.CancellationToken).ConfigureAwait(false);
+            var map = await run.GetMapAsync(client()).ConfigureAwait(false);
             foreach (var slots in missing.Where(slot => slot < map.Owners.Length).GroupBy(slot => map.Owners[slot]).ToList())
             {
                 if (map.Find(slots.Key) is { IsBootstrapped: true })
                 {
                     using var partition = client().Connect(map, slots.Key);
                     var export = await StateExport
-                        .OpenAsync(system, partition.Client, SlotImage.Select(slots), attempt, run.CancellationToken)
+                        .OpenAsync(system, partition.Client, SlotImage.Select(slots), attempt, run)
                         .ConfigureAwait(false);
                     await WriteSlotsAsync(export, run, missing).ConfigureAwait(false);
                 }

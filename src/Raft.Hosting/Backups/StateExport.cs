@@ -1,9 +1,7 @@
 using System.Runtime.CompilerServices;
-using System.Security.Cryptography;
 using Raft.Actors;
 using Raft.Actors.Client;
 using Raft.Actors.Dispatch;
-using Raft.Actors.Node;
 using Raft.Actors.Serialization;
 using Raft.Actors.Snapshots;
 
@@ -24,6 +22,15 @@ internal sealed class StateExport(IActorRef server, long id, ExportChunk first)
     // Another process is probed first, so that a dead one does not cost the whole response timeout.
     private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(3);
 
+    // A server that restarted without a leader or a snapshot has applied nothing, and its empty state is no backup.
+    private static readonly LeaderVerified AnyState = new(Term: 0, CommitIndex: 1);
+
+    /// <inheritdoc cref="BackupPart.IsStale" />
+    public bool IsStale { get; private init; }
+
+    /// <inheritdoc cref="ExportChunk.StateMachine" />
+    public string StateMachine => first.StateMachine;
+
     /// <inheritdoc cref="ExportChunk.Index" />
     public long Index => first.Index;
 
@@ -37,12 +44,12 @@ internal sealed class StateExport(IActorRef server, long id, ExportChunk first)
     /// <param name="client">The Raft group's client.</param>
     /// <param name="selection">See <see cref="OpenExport.Selection"/>.</param>
     /// <param name="attempt">The number of earlier attempts. Each begins with another replica.</param>
-    /// <param name="cancellationToken">Cancels the wait.</param>
+    /// <param name="run">The backup.</param>
     public static async Task<StateExport> OpenAsync(
-        ActorSystem system, RaftClient client, ReadOnlyMemory<byte> selection, int attempt, CancellationToken cancellationToken)
+        ActorSystem system, RaftClient client, ReadOnlyMemory<byte> selection, int attempt, BackupRun run)
     {
-        var verified = await client.RequestAsync<LeaderVerified>(new VerifyLeader(), null, cancellationToken)
-            .ConfigureAwait(false);
+        var cancellationToken = run.CancellationToken;
+        var verified = await run.VerifyLeaderAsync(client).ConfigureAwait(false);
         var leader = await client.RequestAsync<LeaderInfo>(new GetLeader(), null, cancellationToken).ConfigureAwait(false);
         var members = await client.RequestAsync<ConfigurationInfo>(new GetConfiguration(), null, cancellationToken)
             .ConfigureAwait(false);
@@ -56,10 +63,7 @@ internal sealed class StateExport(IActorRef server, long id, ExportChunk first)
         foreach (var replica in replicas.Select((_, position) => replicas[(attempt + position) % replicas.Count]))
         {
             var isLocal = replica.Id == local?.Settings.ServerId;
-            var actor = isLocal
-                ? local!.Actor
-                : ((ExtendedActorSystem)system).Provider.ResolveCurrent(
-                    $"{replica.Address}/user/{RaftSupervisor.NameOf(group)}");
+            var actor = isLocal ? local!.Actor : RaftClient.ResolveServer(system, replica.Address, group);
             var isRunning = isLocal
                 || await AskAsync(actor, new GetLeader(), ProbeTimeout, cancellationToken).ConfigureAwait(false) is LeaderInfo;
             if (!isRunning)
@@ -68,19 +72,20 @@ internal sealed class StateExport(IActorRef server, long id, ExportChunk first)
                 continue;
             }
 
-            var open = new OpenExport(NewId(), members.Configuration.Identity, verified, selection);
+            var open = new OpenExport(
+                client.Environment.NewId(), members.Configuration.Identity, verified ?? AnyState, selection);
             var response = await AskAsync(actor, open, ResponseTimeout, cancellationToken).ConfigureAwait(false);
 
             // A follower learns the commit index a moment after the leader, and reading locally spares the network.
             for (var i = 1; i < LocalAttempts && isLocal && response is Unavailable; i++)
             {
-                await Task.Delay(LocalRetryDelay, cancellationToken).ConfigureAwait(false);
+                await Task.Delay(LocalRetryDelay, client.Time, cancellationToken).ConfigureAwait(false);
                 response = await AskAsync(actor, open, ResponseTimeout, cancellationToken).ConfigureAwait(false);
             }
 
             if (response is ExportChunk opened)
             {
-                return new StateExport(actor, open.Export, opened);
+                return new StateExport(actor, open.Export, opened) { IsStale = verified is null };
             }
 
             failures.Add((replica.Id, (RaftFailure)response));
@@ -115,8 +120,6 @@ internal sealed class StateExport(IActorRef server, long id, ExportChunk first)
             }
         }
     }
-
-    private static long NewId() => BitConverter.ToInt64(RandomNumberGenerator.GetBytes(sizeof(long))) & long.MaxValue;
 
     private static async Task<IRaftReply> AskAsync(
         IActorRef actor, IRaftRequest request, TimeSpan timeout, CancellationToken cancellationToken)

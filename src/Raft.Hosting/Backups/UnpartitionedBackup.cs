@@ -7,6 +7,8 @@ namespace Raft.Backups;
 internal sealed class UnpartitionedBackup(ActorSystem system, string name, Func<RaftClient> client)
     : GroupBackup(name, BackupGroupKind.Unpartitioned)
 {
+    public override RaftClient Client => client();
+
     /// <summary>Creates the backup of a group that has a server in this process, but no client.</summary>
     public static UnpartitionedBackup Of(StartedServer server)
     {
@@ -22,7 +24,7 @@ internal sealed class UnpartitionedBackup(ActorSystem system, string name, Func<
 
     public override Task WriteAsync(BackupRun run) => run.RetryAsync(async attempt =>
     {
-        var export = await StateExport.OpenAsync(system, client(), default, attempt, run.CancellationToken).ConfigureAwait(false);
+        var export = await StateExport.OpenAsync(system, client(), default, attempt, run).ConfigureAwait(false);
         await run.BeginPartAsync(export, slot: null).ConfigureAwait(false);
         await foreach (var block in export.BlocksAsync(run.CancellationToken).ConfigureAwait(false))
         {

@@ -60,10 +60,14 @@ public sealed partial class PartitionClient
     /// </summary>
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <exception cref="RaftRequestException">The map's group did not respond.</exception>
-    public async Task<PartitionMap> GetMapAsync(CancellationToken cancellationToken = default)
+    public Task<PartitionMap> GetMapAsync(CancellationToken cancellationToken = default) =>
+        GetMapAsync(ReadConsistency.Linearizable, cancellationToken);
+
+    internal async Task<PartitionMap> GetMapAsync(ReadConsistency consistency, CancellationToken cancellationToken)
     {
         var query = PartitionJson.Write(new ReadMap(Known: -1));
-        return MapOf((await MapGroup.ReadAsync(query, cancellationToken: cancellationToken).ConfigureAwait(false)).Result);
+        var read = await MapGroup.ReadAsync(query, consistency, cancellationToken: cancellationToken).ConfigureAwait(false);
+        return MapOf(read.Result);
     }
 
     /// <summary>

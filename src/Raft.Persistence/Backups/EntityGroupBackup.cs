@@ -16,6 +16,8 @@ internal sealed class EntityGroupBackup(ActorSystem system, RaftClient client, E
     // Entities have only one kind of backup, but an empty selection would ask for an ordinary snapshot.
     private static readonly byte[] Everything = [1];
 
+    public override RaftClient Client => groups.Partitions?.MapGroup ?? client;
+
     public override async Task WriteAsync(BackupRun run)
     {
         foreach (var group in groups.All)
@@ -87,8 +89,8 @@ internal sealed class EntityGroupBackup(ActorSystem system, RaftClient client, E
 
     private async Task WritePartAsync(int? slot, int attempt, BackupRun run)
     {
-        using var partition = await ConnectAsync(slot, run.CancellationToken).ConfigureAwait(false);
-        var export = await StateExport.OpenAsync(system, partition?.Client ?? client, Everything, attempt, run.CancellationToken)
+        using var partition = await ConnectAsync(slot, run).ConfigureAwait(false);
+        var export = await StateExport.OpenAsync(system, partition?.Client ?? client, Everything, attempt, run)
             .ConfigureAwait(false);
         await run.BeginPartAsync(export, slot).ConfigureAwait(false);
         var (events, lastOffset) = (0L, 0L);
@@ -109,16 +111,16 @@ internal sealed class EntityGroupBackup(ActorSystem system, RaftClient client, E
         }
     }
 
-    private async Task<Partitions.PartitionClient.Connection?> ConnectAsync(int? slot, CancellationToken cancellationToken)
+    private async Task<Partitions.PartitionClient.Connection?> ConnectAsync(int? slot, BackupRun run)
     {
         if (slot is null)
         {
             return null;
         }
 
-        var map = await groups.Partitions!.GetMapAsync(cancellationToken).ConfigureAwait(false);
+        var map = await run.GetMapAsync(groups.Partitions!).ConfigureAwait(false);
         return !map.Owners.IsEmpty && map.Find(map.Owners[slot.Value]) is { IsBootstrapped: true } owner
-            ? groups.Partitions.Connect(map, owner.Id)
+            ? groups.Partitions!.Connect(map, owner.Id)
             : throw new RaftRequestException(new SnapshotNotFound($"the partition of slot {slot} has not been bootstrapped"));
     }
 }

@@ -21,7 +21,7 @@ internal sealed class HttpTarget(FuzzedServers servers) : IFuzzTarget
     [
         "/kv/a", "/kv/%00%ff", "/kv/..%2f..", "/kv", "/watch", "/sessions", "/sessions/1", "/members", "/members/n1",
         "/members/n1/demote",
-        "/members/n9/promote", "/leader", "/snapshots", "/snapshots/latest", "/status", "/health/live", "/health/ready",
+        "/members/n9/promote", "/leader", "/snapshots", "/status", "/health/live", "/health/ready",
         "/entries/1/skip", "/", "*",
         "http://evil.example/kv/a", "//kv/a", "/kv/" + new string('k', 3000),
     ];

@@ -394,7 +394,7 @@ internal sealed record Mutation(string Name, string File, string Original, strin
         ForIntegrity("integrity: a hash before the batch is applied", "Applying/StateMachineActor.cs",
             "(lastIndex > _lastApplied || !TryCheck(entry, committed))", "!TryCheck(entry, committed)"),
         ForIntegrity("integrity: an outvoted replica keeps serving", "Applying/StateMachineActor.Integrity.cs",
-            "                    Isolate(outvoted);\n                    SaveToQuarantine();", ""),
+            "                    Isolate(outvoted);\n                    SaveToQuarantine(committed.Group);", ""),
         ForIntegrity("integrity: a restart forgets that a state is a copy", "Applying/StateMachineActor.Integrity.cs",
             "if (_marks.IsCopy)", "if (false)"),
         ForIntegrity("integrity: an isolated leader sends its snapshot", "Node/Leader/SnapshotTransfers.cs",

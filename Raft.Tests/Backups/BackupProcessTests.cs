@@ -1,15 +1,15 @@
 using Raft.Tests.Processes;
 
-namespace Raft.Tests.Snapshots;
+namespace Raft.Tests.Backups;
 
-/// <summary>Tests exporting a snapshot from a running group, and importing it into another.</summary>
+/// <summary>Tests backing up a running group, and restoring it into another.</summary>
 [Collection(ProcessGroup.RestartCollection)]
 [Trait("Category", ProcessGroup.Category)]
-public sealed class SnapshotFileTests(ITestOutputHelper output)
+public sealed class BackupProcessTests(ITestOutputHelper output)
 {
     [Fact]
     [Trait("Category", ProcessGroup.Smoke)]
-    public async Task Snapshot_imported_through_a_follower_of_a_new_group_survives_a_leader_kill()
+    public async Task Backup_restored_through_a_follower_of_a_new_group_survives_a_leader_kill()
     {
         using var old = new HostGroup(output);
         await old.StartAsync();
@@ -19,11 +19,11 @@ public sealed class SnapshotFileTests(ITestOutputHelper output)
             Assert.Equal(KnownOutcome.Done, (await old.Hosts[0].Client.PutAsync($"k{i:D2}", $"{i} {value}")).Outcome);
         }
 
-        var file = Path.Combine(Path.GetTempPath(), $"raft-test-{Environment.ProcessId}.raftsnap");
+        var file = Path.Combine(Path.GetTempPath(), $"raft-test-{Environment.ProcessId}.raftbackup");
         try
         {
-            var exported = old.Hosts[0].Run("snapshot", "export", file, "--url", old.Hosts[0].Options.Http.ToString());
-            Assert.True(exported.ExitCode == 0, exported.Text);
+            var backup = old.Hosts[0].Run("backup", file, "--url", old.Hosts[0].Options.Http.ToString());
+            Assert.True(backup.ExitCode == 0, backup.Text);
             foreach (var host in old.Hosts)
             {
                 host.Kill();
@@ -36,16 +36,9 @@ public sealed class SnapshotFileTests(ITestOutputHelper output)
             var leader = await group.LeaderAsync();
             var follower = group.Hosts.First(host => host != leader);
 
-            // The new group has the same name but a different identity, so the import must be confirmed with --from.
-            var refused = follower.Run("snapshot", "import", file, "--yes", "--url", follower.Options.Http.ToString());
-            Assert.True(
-                refused.ExitCode == 1
-                    && refused.Text.Contains("a different group that is also named 'kv'", StringComparison.Ordinal),
-                refused.Text);
-            var imported = follower.Run(
-                "snapshot", "import", file, "--yes", "--from", "kv", "--url", follower.Options.Http.ToString());
+            var restored = follower.Run("restore", file, "--yes", "--url", follower.Options.Http.ToString());
 
-            Assert.True(imported.ExitCode == 0, imported.Text);
+            Assert.True(restored.ExitCode == 0, restored.Text);
             leader.Kill();
             leader.Start();
             var last = await WriteAsync(group);
