@@ -207,7 +207,7 @@ internal sealed partial class StateMachineActor(
             var response = _responses[index - _lastApplied - 1] ?? Complete(entry, _batch.Results[nextResult++]);
             if (nextReply < committed.Replies.Length && committed.Replies[nextReply].Index == index)
             {
-                committed.Replies[nextReply].Client.Tell(GetFilterRejection(entry) ?? _decoder.DecodeResponse(response, entry));
+                committed.Replies[nextReply].Client.Tell(_decoder.DecodeResponse(response, entry));
                 nextReply++;
             }
         }
@@ -351,14 +351,18 @@ internal sealed partial class StateMachineActor(
         _ => SessionVerdict.Reply(new Applied(entry.Index, entry.Term, null)),
     };
 
-    private InvalidRequest? GetFilterRejection(LogEntry entry) =>
-        _stateMachine is ICommandFilter filter && entry.Kind == EntryKind.Command
-            && filter.GetRejectionReason(entry.Data) is { } reason
-            ? new InvalidRequest(reason)
-            : null;
-
-    private Applied Complete(LogEntry entry, object? result)
+    private IRaftReply Complete(LogEntry entry, object? result)
     {
+        if (result is CommandRejected rejected)
+        {
+            if (entry.Session is not null)
+            {
+                _sessions.CompleteSkipped(entry);
+            }
+
+            return new InvalidRequest(rejected.Reason);
+        }
+
         if (entry.Session is not null)
         {
             _sessions.Complete(entry, result);

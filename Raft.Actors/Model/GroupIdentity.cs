@@ -4,8 +4,7 @@ namespace Raft.Actors.Model;
 
 /// <summary>The unique identity of a Raft group, which distinguishes it from other groups with the same name.</summary>
 /// <param name="Value">
-/// The 128-bit value. It is derived from the initial voters' journal identities, or random for a group that predates group
-/// identities.
+/// The 128-bit value. It is derived from the initial voters' journal identities.
 /// </param>
 /// <remarks>
 /// The server that bootstraps the group creates the identity once. It is recorded in the first configuration, in every peer

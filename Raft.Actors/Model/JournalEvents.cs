@@ -12,8 +12,8 @@ internal interface IJournalEvent;
 internal sealed record HardStateChanged(long Term, ServerId VotedFor) : IJournalEvent;
 
 /// <summary>
-/// Records the identities of the journal and its group. It is the first event of every journal created by a version that
-/// supports identities, and is written again when the server learns its group's identity.
+/// Records the identities of the journal and its group. It is the first event of every journal, and is written again
+/// when the server learns its group's identity.
 /// </summary>
 /// <param name="Journal">The journal's identity, which never changes.</param>
 /// <param name="Group">The group's identity; none until it is known, and constant afterwards.</param>
@@ -35,7 +35,7 @@ internal sealed record EntriesAppended(ImmutableArray<LogEntry> Entries) : IJour
 
 /// <summary>
 /// A journal event that records a violation of Raft's safety guarantees. The server does not participate in its group until
-/// an operator readmits it. Versions that predate this event refuse the journal, so they stay out as well.
+/// an operator readmits it.
 /// </summary>
 /// <param name="CommitIndex">The server's commit index when it detected the violation.</param>
 /// <param name="Reason">A description of the violation.</param>

@@ -44,12 +44,12 @@ internal sealed class PeerFilter(string group, ServerId self, GroupKind groupKin
             return new(PeerRefusalKind.Group, $"it belongs to group '{header.Group}', not to '{group}'");
         }
 
-        if (header.Identity is { } peer && IsDifferentGroupKind(peer, own.Group))
+        if (header.Identity.Kind != groupKind)
         {
             return new(
                 PeerRefusalKind.Group,
-                $"its sender runs '{group}' as {peer.Kind.Describe()}, but this server runs it as {groupKind.Describe()}. "
-                + "Rename one of the groups");
+                $"its sender runs '{group}' as {header.Identity.Kind.Describe()}, but this server runs it as "
+                + $"{groupKind.Describe()}. Rename one of the groups");
         }
 
         if (header.To != self)
@@ -92,16 +92,9 @@ internal sealed class PeerFilter(string group, ServerId self, GroupKind groupKin
             : new(PeerRefusalKind.Member, $"server {header.From} is not a member ({configuration})");
     }
 
-    /// <summary>
-    /// Returns whether the peer runs a different kind of group (<see cref="GroupKind"/>). A partition map server of release
-    /// 0.1.0 does not send its kind, so once the group is bootstrapped a matching group identity is enough.
-    /// </summary>
-    private bool IsDifferentGroupKind(PeerIdentity peer, GroupIdentity localGroup) =>
-        peer.Kind != groupKind && (peer.Kind != GroupKind.Ordinary || localGroup.IsNone || peer.Group != localGroup);
-
     private static string? CheckGroupIdentity(IPeerMessage message, GroupIdentity localGroup)
     {
-        var peer = message.Header.Identity?.Group ?? default;
+        var peer = message.Header.Identity.Group;
         if (peer.IsNone)
         {
             return message is IPeerResponse or RequestBootstrap

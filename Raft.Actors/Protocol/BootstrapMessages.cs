@@ -6,11 +6,7 @@ namespace Raft.Actors.Protocol;
 /// </summary>
 /// <param name="Header">The header, with term 1.</param>
 /// <param name="Configuration">The group's initial configuration.</param>
-internal sealed record RequestBootstrap(PeerHeader Header, Configuration Configuration) : IPeerMessage
-{
-    /// <inheritdoc />
-    public IPeerMessage With(PeerHeader header) => this with { Header = header };
-}
+internal sealed record RequestBootstrap(PeerHeader Header, Configuration Configuration) : IPeerMessage;
 
 /// <summary>
 /// The coordinator's request for an empty server's bootstrap vote. The vote is cast in term 1, which never has a leader; it
@@ -20,11 +16,7 @@ internal sealed record RequestBootstrap(PeerHeader Header, Configuration Configu
 /// </summary>
 /// <param name="Header">The header, with term 1.</param>
 /// <param name="Configuration">The group's initial configuration.</param>
-internal sealed record RequestBootstrapVote(PeerHeader Header, Configuration Configuration) : IPeerMessage
-{
-    /// <inheritdoc />
-    public IPeerMessage With(PeerHeader header) => this with { Header = header };
-}
+internal sealed record RequestBootstrapVote(PeerHeader Header, Configuration Configuration) : IPeerMessage;
 
 /// <summary>
 /// The response to <see cref="RequestBootstrapVote"/>. A granted vote is durable before this is sent, and the header
@@ -32,11 +24,7 @@ internal sealed record RequestBootstrapVote(PeerHeader Header, Configuration Con
 /// </summary>
 /// <param name="Header">The header, with the responding server's own term.</param>
 /// <param name="Refusal">The reason why the vote was refused; null if it was granted.</param>
-internal sealed record BootstrapVoteResponse(PeerHeader Header, string? Refusal) : IPeerResponse
-{
-    /// <inheritdoc />
-    public IPeerMessage With(PeerHeader header) => this with { Header = header };
-}
+internal sealed record BootstrapVoteResponse(PeerHeader Header, string? Refusal) : IPeerResponse;
 
 /// <summary>
 /// Announces that the coordinator has all bootstrap votes, and that the group's first entry is durable. Each voter may now
@@ -47,8 +35,4 @@ internal sealed record BootstrapVoteResponse(PeerHeader Header, string? Refusal)
 /// <param name="Configuration">
 /// The initial configuration, with the group's identity and the voters' journal identities.
 /// </param>
-internal sealed record BootstrapEntryWritten(PeerHeader Header, Configuration Configuration) : IPeerMessage
-{
-    /// <inheritdoc />
-    public IPeerMessage With(PeerHeader header) => this with { Header = header };
-}
+internal sealed record BootstrapEntryWritten(PeerHeader Header, Configuration Configuration) : IPeerMessage;

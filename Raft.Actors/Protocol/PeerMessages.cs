@@ -1,8 +1,8 @@
 namespace Raft.Actors.Protocol;
 
 /// <summary>
-/// The header of every message between the servers of a group. Its wire layout never changes, so a receiver of any version
-/// can report which sender it rejected and why.
+/// The header of every message between the servers of a group. The wire layout of its parameters never changes, so a
+/// receiver of any version can report which sender it rejected and why.
 /// </summary>
 /// <param name="Version">The protocol version; see <see cref="ProtocolVersion"/>.</param>
 /// <param name="Group">The name of the group.</param>
@@ -11,20 +11,14 @@ namespace Raft.Actors.Protocol;
 /// <param name="Term">The sender's term; in a pre-vote, the term in which it would campaign.</param>
 internal sealed record PeerHeader(byte Version, string Group, ServerId From, ServerId To, long Term)
 {
-    /// <summary>
-    /// The identities of the group and of both servers' journals. A message without them is accepted only if it is a
-    /// response.
-    /// </summary>
-    public PeerIdentity? Identity { get; init; }
+    /// <summary>The identities of the group and of both servers' journals.</summary>
+    public PeerIdentity Identity { get; init; } = PeerIdentity.None;
 
-    /// <summary>The identity of the sender's journal; none if the message carries no identities.</summary>
-    public JournalIdentity Journal => Identity?.Sender ?? default;
+    /// <summary>The identity of the sender's journal.</summary>
+    public JournalIdentity Journal => Identity.Sender;
 }
 
-/// <summary>
-/// The identities of a message's sender and receiver. They are serialized after the message's fields, where older versions
-/// ignore them.
-/// </summary>
+/// <summary>The identities of a message's sender and receiver.</summary>
 /// <param name="Group">The group's identity; none until the sender is certain of it.</param>
 /// <param name="Sender">The identity of the sender's journal.</param>
 /// <param name="Receiver">
@@ -32,24 +26,24 @@ internal sealed record PeerHeader(byte Version, string Group, ServerId From, Ser
 /// </param>
 internal sealed record PeerIdentity(GroupIdentity Group, JournalIdentity Sender, JournalIdentity Receiver)
 {
-    /// <summary>
-    /// The kind of the sender's group, such as ordinary or partitioned. Version 0.1.0 does not send the kind, so its groups
-    /// are treated as ordinary.
-    /// </summary>
+    /// <summary>The identities in a message that belongs to no single group, or whose version is unknown.</summary>
+    public static PeerIdentity None { get; } = new(default, default, default);
+
+    /// <summary>The kind of the sender's group, such as ordinary or partitioned.</summary>
     public GroupKind Kind { get; init; }
 
-    /// <summary>The hash of the sender's state machine name; 0 if it was not sent, as by version 0.1.0.</summary>
+    /// <summary>The hash of the sender's state machine name; 0 until the sender has created its state machine.</summary>
     public ulong StateMachine { get; init; }
 
-    public bool HasDifferentStateMachineThan(PeerIdentity? other) =>
-        StateMachine != 0 && other is { StateMachine: not 0 } && other.StateMachine != StateMachine;
+    public bool HasDifferentStateMachineThan(PeerIdentity other) =>
+        StateMachine != 0 && other.StateMachine != 0 && other.StateMachine != StateMachine;
 }
 
 /// <summary>Versions of the peer protocol.</summary>
 internal static class ProtocolVersion
 {
     /// <summary>The protocol version that this library sends.</summary>
-    public const byte Current = 1;
+    public const byte Current = 2;
 
     /// <summary>Returns whether this library can read messages of the given protocol version.</summary>
     public static bool IsSupported(byte version) => version == Current;
@@ -60,9 +54,6 @@ internal interface IPeerMessage
 {
     /// <summary>The sender, receiver, group, term and protocol version.</summary>
     PeerHeader Header { get; }
-
-    /// <summary>Returns a copy of this message with the given header.</summary>
-    IPeerMessage With(PeerHeader header);
 }
 
 /// <summary>
@@ -76,11 +67,7 @@ internal interface IPeerResponse : IPeerMessage;
 /// </summary>
 /// <param name="Header">The message header.</param>
 /// <param name="Manifest">The manifest that identifies the claimed message type.</param>
-internal sealed record UnknownVersionMessage(PeerHeader Header, string Manifest) : IPeerMessage
-{
-    /// <inheritdoc />
-    public IPeerMessage With(PeerHeader header) => this with { Header = header };
-}
+internal sealed record UnknownVersionMessage(PeerHeader Header, string Manifest) : IPeerMessage;
 
 /// <summary>
 /// Asks whether the sender could win an election, without incrementing any server's term (pre-vote, dissertation 9.6).
@@ -88,21 +75,13 @@ internal sealed record UnknownVersionMessage(PeerHeader Header, string Manifest)
 /// <param name="Header">The header, with the term in which the sender would campaign.</param>
 /// <param name="LastLogIndex">The index of the sender's last entry.</param>
 /// <param name="LastLogTerm">The term of the sender's last entry.</param>
-internal sealed record RequestPreVote(PeerHeader Header, long LastLogIndex, long LastLogTerm) : IPeerMessage
-{
-    /// <inheritdoc />
-    public IPeerMessage With(PeerHeader header) => this with { Header = header };
-}
+internal sealed record RequestPreVote(PeerHeader Header, long LastLogIndex, long LastLogTerm) : IPeerMessage;
 
 /// <summary>The response to <see cref="RequestPreVote"/>.</summary>
 /// <param name="Header">The header, with the responder's own term.</param>
 /// <param name="CampaignTerm">The term in the request, used to detect stale responses.</param>
 /// <param name="Granted">Whether the responder would vote for the requester.</param>
-internal sealed record PreVoteResponse(PeerHeader Header, long CampaignTerm, bool Granted) : IPeerResponse
-{
-    /// <inheritdoc />
-    public IPeerMessage With(PeerHeader header) => this with { Header = header };
-}
+internal sealed record PreVoteResponse(PeerHeader Header, long CampaignTerm, bool Granted) : IPeerResponse;
 
 /// <summary>The RequestVote RPC (dissertation, figure 3.1).</summary>
 /// <param name="Header">The header, with the candidate's term.</param>
@@ -112,20 +91,13 @@ internal sealed record PreVoteResponse(PeerHeader Header, long CampaignTerm, boo
 /// Whether the leader requested this election, so that followers may vote even though they still receive its heartbeats
 /// (dissertation 3.10).
 /// </param>
-internal sealed record RequestVote(PeerHeader Header, long LastLogIndex, long LastLogTerm, bool LeadershipTransfer) : IPeerMessage
-{
-    /// <inheritdoc />
-    public IPeerMessage With(PeerHeader header) => this with { Header = header };
-}
+internal sealed record RequestVote(PeerHeader Header, long LastLogIndex, long LastLogTerm, bool LeadershipTransfer)
+    : IPeerMessage;
 
 /// <summary>The response to <see cref="RequestVote"/>. A granted vote is durable before the response is sent.</summary>
 /// <param name="Header">The header, with the voter's term.</param>
 /// <param name="Granted">Whether the voter voted for the candidate in that term.</param>
-internal sealed record VoteResponse(PeerHeader Header, bool Granted) : IPeerResponse
-{
-    /// <inheritdoc />
-    public IPeerMessage With(PeerHeader header) => this with { Header = header };
-}
+internal sealed record VoteResponse(PeerHeader Header, bool Granted) : IPeerResponse;
 
 /// <summary>
 /// The AppendEntries RPC (dissertation, figure 3.1). Without entries, it propagates the commit index or probes the follower's
@@ -147,9 +119,6 @@ internal sealed record AppendEntries(
 {
     /// <summary>The trace context of one of the entries (<see cref="Apply.TraceParent"/>); null if none is traced.</summary>
     public string? TraceParent { get; init; }
-
-    /// <inheritdoc />
-    public IPeerMessage With(PeerHeader header) => this with { Header = header };
 }
 
 /// <summary>
@@ -175,11 +144,7 @@ internal sealed record AppendEntriesResponse(
     long MatchIndex,
     long ConflictTerm,
     long ConflictIndex,
-    bool NeedsSnapshot = false) : IPeerResponse
-{
-    /// <inheritdoc />
-    public IPeerMessage With(PeerHeader header) => this with { Header = header };
-}
+    bool NeedsSnapshot = false) : IPeerResponse;
 
 /// <summary>
 /// The leader's liveness signal. It is sent separately from AppendEntries, so it never waits for entries or disk writes.
@@ -204,9 +169,6 @@ internal sealed record Heartbeat(PeerHeader Header, long Sequence) : IPeerMessag
     /// <see cref="KnownReport"/>.
     /// </summary>
     public bool IsLeaderUntrusted { get; init; }
-
-    /// <inheritdoc />
-    public IPeerMessage With(PeerHeader header) => this with { Header = header };
 }
 
 /// <summary>The response to <see cref="Heartbeat"/>.</summary>
@@ -241,9 +203,6 @@ internal sealed record HeartbeatResponse(PeerHeader Header, long Sequence) : IPe
 
     /// <summary>The follower's disk space if it is down to its reserve; otherwise null. Sent only with a state.</summary>
     public DiskSpace? LowDisk { get; init; }
-
-    /// <inheritdoc />
-    public IPeerMessage With(PeerHeader header) => this with { Header = header };
 }
 
 /// <summary>
@@ -251,17 +210,9 @@ internal sealed record HeartbeatResponse(PeerHeader Header, long Sequence) : IPe
 /// no response.
 /// </summary>
 /// <param name="Header">The header, with the leader's term. A follower in a different term ignores the message.</param>
-internal sealed record TimeoutNow(PeerHeader Header) : IPeerMessage
-{
-    /// <inheritdoc />
-    public IPeerMessage With(PeerHeader header) => this with { Header = header };
-}
+internal sealed record TimeoutNow(PeerHeader Header) : IPeerMessage;
 
 /// <summary>A client request that a follower forwards to the leader. The leader responds to the client directly.</summary>
 /// <param name="Header">The header, with the follower's term.</param>
 /// <param name="Request">The client's request. It is never forwarded a second time.</param>
-internal sealed record ForwardedRequest(PeerHeader Header, IRaftRequest Request) : IPeerMessage
-{
-    /// <inheritdoc />
-    public IPeerMessage With(PeerHeader header) => this with { Header = header };
-}
+internal sealed record ForwardedRequest(PeerHeader Header, IRaftRequest Request) : IPeerMessage;

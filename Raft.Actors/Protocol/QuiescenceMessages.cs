@@ -9,11 +9,7 @@ namespace Raft.Actors.Protocol;
 /// <param name="Token">
 /// Identifies this quiescent period of the two servers. It is random, so no other process can renew it.
 /// </param>
-internal sealed record Quiesce(PeerHeader Header, ulong Token) : IPeerMessage
-{
-    /// <inheritdoc />
-    public IPeerMessage With(PeerHeader header) => this with { Header = header };
-}
+internal sealed record Quiesce(PeerHeader Header, ulong Token) : IPeerMessage;
 
 /// <summary>
 /// A single heartbeat from one process to another, on behalf of all quiescent groups that they share. There is no response.
@@ -28,7 +24,4 @@ internal sealed record CoalescedHeartbeat(PeerHeader Header, ulong Digest, Immut
     /// processes share more groups, the additional groups stay awake.
     /// </summary>
     public const int MaxTokens = 8000;
-
-    /// <inheritdoc />
-    public IPeerMessage With(PeerHeader header) => this with { Header = header };
 }

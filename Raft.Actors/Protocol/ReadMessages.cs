@@ -7,11 +7,7 @@ namespace Raft.Actors.Protocol;
 /// <param name="Sequence">
 /// The sequence number, echoed in the response. Each incarnation of a node starts at a random value.
 /// </param>
-internal sealed record RequestReadIndex(PeerHeader Header, long Sequence) : IPeerMessage
-{
-    /// <inheritdoc />
-    public IPeerMessage With(PeerHeader header) => this with { Header = header };
-}
+internal sealed record RequestReadIndex(PeerHeader Header, long Sequence) : IPeerMessage;
 
 /// <summary>
 /// The response to <see cref="RequestReadIndex"/>, sent once a quorum has confirmed leadership after the request arrived. A
@@ -22,11 +18,7 @@ internal sealed record RequestReadIndex(PeerHeader Header, long Sequence) : IPee
 /// <param name="Index">
 /// The leader's commit index, which covers every entry that was committed before the request was sent.
 /// </param>
-internal sealed record ReadIndexResponse(PeerHeader Header, long Sequence, long Index) : IPeerResponse
-{
-    /// <inheritdoc />
-    public IPeerMessage With(PeerHeader header) => this with { Header = header };
-}
+internal sealed record ReadIndexResponse(PeerHeader Header, long Sequence, long Index) : IPeerResponse;
 
 /// <summary>
 /// The failure returned when a read was not confirmed within its timeout (dissertation 6.4). The node may be partitioned from

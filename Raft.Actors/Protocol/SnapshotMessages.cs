@@ -43,11 +43,7 @@ public sealed record SnapshotNotTaken(string Reason) : RaftFailure(Outcome.NotDo
 /// <param name="Offset">The byte offset of the chunk within the snapshot.</param>
 /// <param name="Bytes">The chunk; empty if the message only queries the follower's progress.</param>
 internal sealed record InstallSnapshot(
-    PeerHeader Header, long Sequence, SnapshotDescriptor Content, long Offset, ReadOnlyMemory<byte> Bytes) : IPeerMessage
-{
-    /// <inheritdoc />
-    public IPeerMessage With(PeerHeader header) => this with { Header = header };
-}
+    PeerHeader Header, long Sequence, SnapshotDescriptor Content, long Offset, ReadOnlyMemory<byte> Bytes) : IPeerMessage;
 
 /// <summary>A follower's status in a snapshot transfer.</summary>
 public enum InstallStatus : byte
@@ -73,11 +69,7 @@ public enum InstallStatus : byte
 /// While receiving, the number of bytes that the follower has, which is the offset of the next chunk.
 /// </param>
 internal sealed record InstallSnapshotResponse(PeerHeader Header, long Sequence, InstallStatus Status, long Offset)
-    : IPeerResponse
-{
-    /// <inheritdoc />
-    public IPeerMessage With(PeerHeader header) => this with { Header = header };
-}
+    : IPeerResponse;
 
 /// <summary>The progress of a snapshot transfer to a follower.</summary>
 /// <param name="Index">The index of the last entry included in the snapshot.</param>

@@ -21,9 +21,6 @@ internal sealed record StateTransferRequest(
 {
     /// <summary>The maximum length of <see cref="Mark"/> in bytes.</summary>
     public const int MaxMarkBytes = 1024;
-
-    /// <inheritdoc />
-    public IPeerMessage With(PeerHeader header) => this with { Header = header };
 }
 
 /// <summary>A chunk of the leader's on-disk state. The stream's total length is unknown until it ends.</summary>
@@ -36,11 +33,7 @@ internal sealed record StateTransferRequest(
 /// </param>
 /// <param name="IsLast">Whether this is the last chunk.</param>
 internal sealed record StateChunk(
-    PeerHeader Header, long Stream, long Offset, ReadOnlyMemory<byte> Bytes, uint Checksum, bool IsLast) : IPeerMessage
-{
-    /// <inheritdoc />
-    public IPeerMessage With(PeerHeader header) => this with { Header = header };
-}
+    PeerHeader Header, long Stream, long Offset, ReadOnlyMemory<byte> Bytes, uint Checksum, bool IsLast) : IPeerMessage;
 
 /// <summary>
 /// Identifies the operator interventions (recoveries and skipped entries) that a state reflects. Each one may roll back

@@ -10,7 +10,7 @@ namespace Raft.Actors.Quiescence;
 internal sealed class CoalescedHeartbeatActor(Func<Address, IActorRef> resolve) : UntypedActor, IWithTimers
 {
     /// <summary>The actor's name under <c>/system</c>.</summary>
-    public const string Name = "raft-pulse";
+    public const string Name = "raft-heartbeats";
 
     private readonly SortedDictionary<Address, (QuiescenceTokenSet Tokens, IActorRef CoalescedHeartbeat)> _processes =
         new(Address.Comparer);

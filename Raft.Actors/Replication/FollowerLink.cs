@@ -18,7 +18,7 @@ internal sealed record FollowerLink(string Group, ServerId Leader, ServerId Foll
     public long CatchUpBytesPerSecond { get; init; }
 
     /// <summary>The identities of the group and of both servers' journals.</summary>
-    public PeerIdentity? Identity
+    public PeerIdentity Identity
     {
         get => Header.Identity;
         init => Header = Header with { Identity = value };
@@ -26,16 +26,13 @@ internal sealed record FollowerLink(string Group, ServerId Leader, ServerId Foll
 
     /// <summary>
     /// Returns whether a message is a response from this follower to this leader. A follower that is catching up may not have
-    /// the group's identity yet. Responses from a different kind of group or state machine are rejected: version 0.1.0 could
-    /// admit a partition map's server to an ordinary group, and such a server still replicates but must not be counted.
+    /// the group's identity yet. Responses from a different kind of group or state machine are rejected.
     /// </summary>
     public bool IsResponseFromFollower(PeerHeader header) =>
         ProtocolVersion.IsSupported(header.Version) && header.Group == Group && header.From == Follower && header.To == Leader
-        && (header.Identity is not { Kind: not GroupKind.Ordinary and var kind } || kind == Identity?.Kind)
-        && Identity?.HasDifferentStateMachineThan(header.Identity) != true
-        && (Identity is not { Group: { IsNone: false } localGroup }
-            || header.Identity is not { Group: { IsNone: false } remoteGroup }
-            || localGroup == remoteGroup);
+        && header.Identity.Kind == Identity.Kind
+        && !Identity.HasDifferentStateMachineThan(header.Identity)
+        && (Identity.Group.IsNone || header.Identity.Group.IsNone || Identity.Group == header.Identity.Group);
 
     /// <summary>
     /// Returns whether a response is from the leader's term. If its term is higher, notifies the leader's node so that it

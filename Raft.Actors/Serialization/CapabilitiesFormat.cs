@@ -1,8 +1,7 @@
 namespace Raft.Actors.Serialization;
 
 /// <summary>
-/// Serializes the optional capability and status fields that follow the group and journal identities in heartbeats and their
-/// responses.
+/// Serializes the optional capability and status fields of heartbeats and their responses.
 /// </summary>
 internal static class CapabilitiesFormat
 {

@@ -8,8 +8,11 @@ namespace Raft.Actors.Serialization;
 /// </summary>
 internal static class JournalFormat
 {
-    /// <summary>The version that this library writes.</summary>
-    public const byte Version = 1;
+    /// <summary>The version that this library writes. Development versions wrote 1 to 3.</summary>
+    public const byte Version = 4;
+
+    public const string EarlierFormatRemedy =
+        "Keep the data, read it with the version that wrote it, and copy it through the application into a new group";
 
     /// <summary>Rejects an unsupported format version with an error that names the remedy.</summary>
     /// <exception cref="MalformedMessageException">The version is not the supported one.</exception>
@@ -25,9 +28,8 @@ internal static class JournalFormat
         if (version != supported)
         {
             throw new MalformedMessageException(
-                $"{description} has format {version}, which no release of RaftAkka wrote; this version reads format {supported}. "
-                    + "If a build before 0.1.0 wrote it, export a snapshot with that build, "
-                    + "and import it into a new group");
+                $"{description} in format {version} was written by a development version of RaftAkka; "
+                    + $"this version reads format {supported}. {EarlierFormatRemedy}");
         }
     }
 

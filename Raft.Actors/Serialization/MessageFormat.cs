@@ -51,8 +51,7 @@ internal sealed class MessageFormat
             sizeHint);
 
     /// <summary>
-    /// Creates the format of a peer message with optional fields after the group and journal identities. Unset fields take no
-    /// space.
+    /// Creates the format of a peer message with optional fields at its end. Unset fields take no space.
     /// </summary>
     public static MessageFormat PeerWithOptionalFields<T>(
         string manifest,
@@ -94,11 +93,7 @@ internal sealed class MessageFormat
 
                 PeerFormat.Write(ref writer, peerMessage.Header);
                 write(ref writer, peerMessage, codec);
-                PeerFormat.Write(ref writer, peerMessage.Header.Identity);
-                if (peerMessage.Header.Identity is not null)
-                {
-                    writeOptional?.Invoke(ref writer, peerMessage);
-                }
+                writeOptional?.Invoke(ref writer, peerMessage);
             },
             (ref reader, codec) =>
             {
@@ -109,11 +104,6 @@ internal sealed class MessageFormat
                 }
 
                 var message = read(ref reader, header, codec);
-                if (PeerFormat.ReadIdentity(ref reader) is { } identity)
-                {
-                    message = message.With(header with { Identity = identity });
-                }
-
                 return readOptional is not null && reader.Remaining > 0 ? readOptional(ref reader, message) : message;
             },
             sizeHint is null ? null : message => sizeHint((T)message));
@@ -194,8 +184,7 @@ internal sealed class MessageFormat
 }
 
 /// <summary>
-/// Reads the optional fields that follow a peer message's group and journal identities, and returns the message with those
-/// fields set.
+/// Reads the optional fields at the end of a peer message, and returns the message with those fields set.
 /// </summary>
 internal delegate IPeerMessage ReadOptionalFields(ref WireReader reader, IPeerMessage message);
 

@@ -2,14 +2,12 @@ namespace Raft.Actors.Serialization;
 
 /// <summary>
 /// Serializes peer messages. Each starts with a header whose layout never changes: version (a byte), group, sender and
-/// receiver (strings), and term (a varint). The version-specific fields follow, and then the group and journal identities
-/// (<see cref="PeerIdentity"/>). Readers ignore trailing bytes, so a field may be appended within a version if older readers
+/// receiver (strings), and term (a varint). The version-specific <see cref="PeerIdentity"/> completes the header, and
+/// the message's fields follow. Readers ignore trailing bytes, so a field may be appended within a version if older readers
 /// can safely ignore it.
 /// </summary>
 internal static class PeerFormat
 {
-    private const int IdentitySize = 32;
-
     public static void Write(ref WireWriter writer, PeerHeader header)
     {
         writer.Byte(header.Version);
@@ -17,55 +15,27 @@ internal static class PeerFormat
         writer.Server(header.From);
         writer.Server(header.To);
         writer.Index(header.Term);
+        writer.Group(header.Identity.Group);
+        writer.Journal(header.Identity.Sender);
+        writer.Journal(header.Identity.Receiver);
+        writer.Byte((byte)header.Identity.Kind);
+        writer.Hash(header.Identity.StateMachine);
     }
 
-    public static PeerHeader ReadHeader(ref WireReader reader) =>
-        new(reader.Byte(), reader.Name(), reader.Server(), reader.Server(), reader.Index());
-
-    /// <summary>
-    /// Writes the <see cref="PeerIdentity"/> that follows a message's fields: its length, the group identity, the sender's
-    /// and receiver's journal identities, and then the group kind and state machine hash unless they have default values.
-    /// </summary>
-    public static void Write(ref WireWriter writer, PeerIdentity? identity)
+    public static PeerHeader ReadHeader(ref WireReader reader)
     {
-        if (identity is not null)
+        var version = reader.Byte();
+        return new(version, reader.Name(), reader.Server(), reader.Server(), reader.Index())
         {
-            var hasStateMachineHash = identity.StateMachine != 0;
-            var hasKind = hasStateMachineHash || identity.Kind != GroupKind.Ordinary;
-            writer.Index(IdentitySize + (hasKind ? 1 : 0) + (hasStateMachineHash ? sizeof(ulong) : 0));
-            writer.Group(identity.Group);
-            writer.Journal(identity.Sender);
-            writer.Journal(identity.Receiver);
-            if (hasKind)
-            {
-                writer.Byte((byte)identity.Kind);
-            }
-
-            if (hasStateMachineHash)
-            {
-                writer.Hash(identity.StateMachine);
-            }
-        }
-    }
-
-    /// <summary>
-    /// Reads the group and journal identities that follow a message's fields; returns null if the sender's version does not
-    /// write them.
-    /// </summary>
-    public static PeerIdentity? ReadIdentity(ref WireReader reader)
-    {
-        if (reader.Remaining == 0)
-        {
-            return null;
-        }
-
-        var identity = new WireReader(reader.Bytes());
-        return new PeerIdentity(identity.Group(), identity.Journal(), identity.Journal())
-        {
-            Kind = identity.Remaining > 0 ? (GroupKind)identity.Byte() : GroupKind.Ordinary,
-            StateMachine = identity.Remaining >= sizeof(ulong) ? identity.Hash() : 0,
+            Identity = ProtocolVersion.IsSupported(version) ? ReadIdentity(ref reader) : PeerIdentity.None,
         };
     }
+
+    private static PeerIdentity ReadIdentity(ref WireReader reader) => new(reader.Group(), reader.Journal(), reader.Journal())
+    {
+        Kind = (GroupKind)reader.Byte(),
+        StateMachine = reader.Hash(),
+    };
 
     public static void Write(ref WireWriter writer, RequestPreVote message)
     {

@@ -11,7 +11,7 @@ namespace Raft.Actors.Serialization;
 internal static class RequestFormat
 {
     /// <summary>The version that this library writes.</summary>
-    public const byte Version = 1;
+    public const byte Version = 2;
 
     private const byte WithPayload = 0;
     private const byte WithoutPayload = 1;

@@ -8,20 +8,13 @@ namespace Raft.Actors.Serialization;
 /// </summary>
 internal static class SnapshotFormat
 {
-    private const byte Version = 1;
-
-    // The format versions of the snapshot completion event. Version 3 is written only if a snapshot's configuration specifies
-    // a state machine version.
-    private const byte CompletedVersion = 2;
-    private const byte CompletedWithStateMachineVersion = 3;
-
     // One byte each for the index, term, configuration index, size, checksum, server count, snapshot number, chunk count and
     // chunk size.
     private const int MinimumSnapshotSize = 9;
 
     public static void Write(ref WireWriter writer, SnapshotChunk message)
     {
-        writer.Byte(Version);
+        writer.Byte(JournalFormat.Version);
         writer.Index(message.Number);
         writer.Index(message.Chunk);
         writer.Bytes(message.Bytes.Span);
@@ -30,7 +23,7 @@ internal static class SnapshotFormat
 
     public static SnapshotChunk ReadChunk(ref WireReader reader)
     {
-        JournalFormat.CheckVersion(reader.Byte(), Version, "a snapshot chunk");
+        JournalFormat.CheckVersion(reader.Byte(), JournalFormat.Version, "a snapshot chunk");
         var body = reader.CheckedBody();
         var chunk = new SnapshotChunk(body.Index(), body.Int(), body.Bytes());
         body.End();
@@ -55,7 +48,7 @@ internal static class SnapshotFormat
 
     public static void Write(ref WireWriter writer, SnapshotCompleted message)
     {
-        writer.Byte(VersionOf(message));
+        writer.Byte(JournalFormat.Version);
         writer.Index(message.Snapshots.Length);
         foreach (var snapshot in message.Snapshots)
         {
@@ -75,12 +68,7 @@ internal static class SnapshotFormat
 
     public static SnapshotCompleted ReadCompleted(ref WireReader reader)
     {
-        var version = reader.Byte();
-        if (version != CompletedVersion)
-        {
-            JournalFormat.CheckVersion(version, CompletedWithStateMachineVersion, "a journal event");
-        }
-
+        JournalFormat.CheckVersion(reader.Byte(), JournalFormat.Version, "a journal event");
         var body = reader.CheckedBody();
         var snapshots = new StoredSnapshot[body.Count(MinimumSnapshotSize)];
         for (var i = 0; i < snapshots.Length; i++)
@@ -99,11 +87,6 @@ internal static class SnapshotFormat
             ? throw new MalformedMessageException("the snapshot completion event lists no snapshot")
             : message;
     }
-
-    private static byte VersionOf(SnapshotCompleted message) =>
-        message.Snapshots.Any(static snapshot => snapshot.Content.Configuration.StateMachineVersion > 0)
-            ? CompletedWithStateMachineVersion
-            : CompletedVersion;
 
     public static void Write(ref WireWriter writer, InstallSnapshot message)
     {

@@ -52,12 +52,8 @@ internal static class ConfigurationKeys
     /// </summary>
     /// <param name="config">The configuration to check.</param>
     /// <param name="extensions">The default configuration of other packages, whose keys are also valid.</param>
-    /// <exception cref="RaftConfigurationException">
-    /// A setting that version 0.2 renamed is specified under its old name.
-    /// </exception>
     public static ImmutableArray<UnknownKey> FindUnknown(Config config, Config? extensions = null)
     {
-        RenamedSettings.Reject(config);
         var reference = (extensions ?? Config.Empty).WithFallback(RaftSettings.DefaultConfig());
         var defined = reference.GetValue("raft").GetObject();
         return FindUnknownInSection(config, reference, "raft", UncheckedSections)

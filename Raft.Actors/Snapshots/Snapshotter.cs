@@ -180,7 +180,10 @@ internal sealed class Snapshotter : UntypedActor
     private void Acknowledge(InstallSnapshot chunk, IActorRef sender, long offset)
     {
         var header = new PeerHeader(
-            ProtocolVersion.Current, _settings.Group, _settings.ServerId, chunk.Header.From, chunk.Header.Term);
+            ProtocolVersion.Current, _settings.Group, _settings.ServerId, chunk.Header.From, chunk.Header.Term)
+        {
+            Identity = PeerIdentity.None with { Kind = _settings.Kind },
+        };
         sender.Tell(new InstallSnapshotResponse(header, chunk.Sequence, InstallStatus.Receiving, offset), Context.Parent);
     }
 

@@ -53,11 +53,13 @@ internal sealed class DirectoryStorage : GroupStorage
         OpenChecked(settings, group, server, () =>
         {
             var directory = DurableDirectory.Create(Root(settings), group, server.Value);
+            FormatMarker.Require(directory);
             var origin = new DataOrigin(directory, JournalDirectory.DatabaseFileName);
             var storage = CreateWithLock(
                 settings, databases, group, server, directory, DirectoryLock.Acquire(directory, group, server), prepare: () =>
                 {
                     origin.Check();
+                    FormatMarker.Write(directory);
                     JournalConversion.Complete(directory);
                 });
             try
@@ -103,6 +105,7 @@ internal sealed class DirectoryStorage : GroupStorage
                     + $"(neither {Path.Combine(directory, JournalDirectory.DatabaseFileName)} nor {Segment.NameOf(1)})");
             }
 
+            FormatMarker.Require(directory);
             if (!isReadOnly)
             {
                 var createdFiles = new CreatedFileTracker(directory, JournalDirectory.OwnerIn(directory));

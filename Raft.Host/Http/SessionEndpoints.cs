@@ -25,13 +25,11 @@ internal sealed class SessionEndpoints(RaftGateway gateway, HttpApiSettings sett
     /// </summary>
     public const string LowestPendingHeader = "X-Raft-Lowest-Pending";
 
-    private const string OldLowestPendingHeader = "X-Raft-Lowest-Unanswered";
-
     public void Map(IEndpointRouteBuilder routes)
     {
         routes.MapPost("/sessions", (RequestDelegate)RegisterAsync);
         routes.MapPut("/sessions/{id}", (RequestDelegate)(context =>
-            SendAsync(context, new KeepSessionAlive(Id(context), LowestPending(context.Request.Headers) ?? 1))));
+            SendAsync(context, new KeepSessionAlive(Id(context), Number(context.Request.Headers, LowestPendingHeader) ?? 1))));
         routes.MapDelete("/sessions/{id}", (RequestDelegate)(context => SendAsync(context, new CloseSession(Id(context)))));
     }
 
@@ -40,7 +38,7 @@ internal sealed class SessionEndpoints(RaftGateway gateway, HttpApiSettings sett
     public static CommandSession? Read(IHeaderDictionary headers)
     {
         var (session, sequence) = (Number(headers, SessionHeader), Number(headers, SequenceHeader));
-        var lowest = LowestPending(headers);
+        var lowest = Number(headers, LowestPendingHeader);
         return (session, sequence) switch
         {
             ({ } id, { } number) => new CommandSession(id, number, lowest ?? number),
@@ -48,14 +46,6 @@ internal sealed class SessionEndpoints(RaftGateway gateway, HttpApiSettings sett
             _ => throw Refused($"a write in a session must have both {SessionHeader} and {SequenceHeader}"),
         };
     }
-
-    /// <summary>
-    /// Parses the lowest pending sequence number. The header's old name from version 0.1 is rejected, because ignoring it
-    /// would discard results that the client awaits.
-    /// </summary>
-    private static long? LowestPending(IHeaderDictionary headers) => headers.ContainsKey(OldLowestPendingHeader)
-        ? throw Refused($"{OldLowestPendingHeader} was renamed in version 0.2; use {LowestPendingHeader}")
-        : Number(headers, LowestPendingHeader);
 
     private static long? Number(IHeaderDictionary headers, string name) => headers[name] switch
     {

@@ -70,26 +70,6 @@ public sealed class QuotaRuleTests
     }
 
     [Fact]
-    public void Entries_of_version_0_ignore_the_quota_and_keep_the_results_and_snapshot_format_of_the_first_release()
-    {
-        for (var key = 0; key < 65; key++)
-        {
-            Assert.Equal(KeyValueResultKind.Written, Apply(KeyValueCommandCodec.Encode(Put($"{key}", MiB)), version: 0).Kind);
-        }
-
-        Assert.Equal(KeyValueResultKind.Committed, Apply(KeyValueTransaction.Encode([Put("a", 1)]), version: 0).Kind);
-        Assert.Equal(
-            new KeyValueResult(KeyValueResultKind.Malformed, false, 0, "the command's kind is 129, which is unknown"),
-            Apply(QuotaCommand(1000), version: 0));
-        Assert.Equal("524B5601" + "4200000000000000", HeaderOf(_machine));
-        Assert.Equal(64 * MiB, Apply(Put("b", 1)).Refusal?.QuotaBytes);
-
-        SetQuota(70 * MiB);
-
-        Assert.Equal(KeyValueResultKind.Written, Apply(Put("b", 1)).Kind);
-    }
-
-    [Fact]
     public void Restore_replaces_the_quota_with_that_of_the_snapshot_or_with_the_default()
     {
         Apply(Put("a", 39));
@@ -100,20 +80,20 @@ public sealed class QuotaRuleTests
         CanonicalHash.Restore(_machine.TakeSnapshot(), restored.BeginRestore());
 
         Assert.Equal(new Usage(1, 200, 258), UsageOf(restored));
-        Assert.Equal("524B5602" + "0100000000000000" + "0201000000000000", HeaderOf(restored));
+        Assert.Equal("524B5603" + "0100000000000000" + "0201000000000000", HeaderOf(restored));
         Assert.Equal(((ICanonicalSnapshot)withoutQuota).Format, ((ICanonicalSnapshot)restored.TakeSnapshot()).Format);
 
         CanonicalHash.Restore(withoutQuota, restored.BeginRestore());
 
         Assert.Equal(new Usage(1, 200, 64 * MiB), UsageOf(restored));
-        Assert.Equal("524B5601" + "0100000000000000", HeaderOf(restored));
+        Assert.Equal("524B5603" + "0100000000000000" + "0000000400000000", HeaderOf(restored));
     }
 
     [Theory]
-    [InlineData("524B5602" + "0000000000000000")]
-    [InlineData("524B5602" + "0000000000000000" + "0000000000000000")]
+    [InlineData("524B5603" + "0000000000000000")]
+    [InlineData("524B5603" + "0000000000000000" + "0000000000000000")]
     [InlineData("524B5601" + "0000000000000000" + "0100000000000000")]
-    [InlineData("524B5603" + "0000000000000000" + "0100000000000000")]
+    [InlineData("524B5604" + "0000000000000000" + "0100000000000000")]
     public void Snapshot_with_an_invalid_quota_header_is_rejected(string header) =>
         Assert.Throws<InvalidDataException>(() => _machine.BeginRestore().Add(Convert.FromHexString(header)));
 

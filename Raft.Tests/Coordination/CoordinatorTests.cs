@@ -16,7 +16,6 @@ public sealed class CoordinatorTests
     private long _index;
     private long _now = 1_000_000;
     private long _ticket;
-    private int _version;
 
     [Fact]
     public void Lock_is_granted_to_one_owner_and_then_to_the_first_waiter()
@@ -136,8 +135,9 @@ public sealed class CoordinatorTests
     public void Release_without_a_token_never_ends_a_later_grant_even_after_expiry_and_a_restore()
     {
         EnterAll("a");
-        Assert.IsType<Granted>(Send(new Acquire("door", "a", 0)));
-        Assert.Equal(new Done(), Send(new Release("door", "a", 0)));
+        var token = Token(new Acquire("door", "a", 0));
+        Assert.IsType<Refused>(Send(new Release("door", "a", 0)));
+        Assert.Equal(new Done(), Send(new Release("door", "a", 0, token)));
         EnterAll("a");
         var snapshot = StateMachineCheck.WriteSnapshot(_coordinator);
         _coordinator = new Coordinator();
@@ -425,13 +425,11 @@ public sealed class CoordinatorTests
 
     private static string[] Names => ["door", "window", "seats"];
 
-    [Theory]
-    [InlineData(0, false)]
-    [InlineData(1, true)]
-    public void Growth_beyond_the_byte_limit_is_refused_from_version_1_until_something_is_released(int version, bool isRefused)
+    [Fact]
+    public void Growth_beyond_the_byte_limit_is_refused_until_something_is_released()
     {
         // The resource takes 208 bytes, and its holder 202.
-        (_coordinator, _version) = (new Coordinator(new CoordinationLimits { Bytes = 410 }), version);
+        _coordinator = new Coordinator(new CoordinationLimits { Bytes = 410 });
         EnterAll("a", "b");
         var token = Token(new Acquire("door", "a", 1));
         CoordinationCommand[] growing =
@@ -440,7 +438,7 @@ public sealed class CoordinatorTests
             new Add("count", 1),
         ];
 
-        Assert.All(growing, command => Assert.Equal(isRefused, Send(command) is Refused));
+        Assert.All(growing, command => Assert.IsType<Refused>(Send(command)));
         Assert.IsType<KeptAlive>(Send(new KeepAlive("a")));
         Assert.Equal(token, Token(new Acquire("door", "a", 1)));
         Send(new Release("door", "a", 1));
@@ -450,7 +448,7 @@ public sealed class CoordinatorTests
     [Fact]
     public void Usage_after_random_commands_equals_that_of_a_restored_snapshot()
     {
-        (_coordinator, _version) = (new Coordinator(new CoordinationLimits { Bytes = 1500 }), 1);
+        _coordinator = new Coordinator(new CoordinationLimits { Bytes = 1500 });
         var (random, restored) = (new Random(1), new Coordinator());
         for (var step = 0; step < 2000; step++)
         {
@@ -525,7 +523,7 @@ public sealed class CoordinatorTests
     private CoordinationResult Send(CoordinationCommand command) =>
         Read(_coordinator.Apply(CommandOf(CoordinationJson.Write(command))));
 
-    private Command CommandOf(byte[] bytes) => new(++_index, 1, bytes, null, default, 0) { LogTime = _now, Version = _version };
+    private Command CommandOf(byte[] bytes) => new(++_index, 1, bytes, null, default, 0) { LogTime = _now };
 
     private ResourceInfo Inspect(string name) =>
         JsonSerializer.Deserialize((byte[])_coordinator.Query(AsQuery(name))!, CoordinationJson.Default.ResourceInfo)!;

@@ -59,7 +59,7 @@ public sealed class RaftLockProviderTests : CoordinationTest
         await using var otherCase = await there.TryAcquireLockAsync($"{name}A");
         Assert.All([longer, otherCase], Assert.NotNull);
 
-        // A name that the group accepts is used unchanged, for compatibility with CoordinationClient and release 0.1.0.
+        // A name that the group accepts is used unchanged, for compatibility with CoordinationClient.
         Assert.Equal(length == 256, (await second.InspectAsync(name)).Holders.Any());
     }
 

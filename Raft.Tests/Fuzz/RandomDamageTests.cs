@@ -127,14 +127,6 @@ public sealed class RandomDamageTests(ITestOutputHelper output)
 
         replica.Log.Dispose();
         AddState("entities, stopped");
-
-        using var backups = new TemporaryDirectory();
-        StateFiles.WriteSqliteBackup(replica.File, backups["backup.db"]);
-        subjects.Add(await ExactAsync("entities' backup", backups.Path, static directory =>
-        {
-            using var backup = new BackupFile(Path.Combine(directory, "backup.db"));
-            return Task.FromResult(Digest(backup.Commands(50_000).Select(static command => EntityCodec.Encode(command))));
-        }));
         return subjects;
 
         void Write(int from, int rounds)

@@ -87,18 +87,6 @@ public sealed class HttpSessionTests
         Assert.Equal(HttpStatusCode.BadRequest, await WriteAsync(fixture, (header, value)));
     }
 
-    [Fact]
-    public async Task Write_with_the_old_name_of_the_lowest_pending_header_is_rejected_with_400()
-    {
-        await using var fixture = await HttpApiFixture.StartAsync(
-            _ => throw new InvalidOperationException("the request must not reach the node"));
-
-        var status = await WriteAsync(
-            fixture, ("X-Raft-Session", "7"), ("X-Raft-Sequence", "3"), ("X-Raft-Lowest-Unanswered", "2"));
-
-        Assert.Equal(HttpStatusCode.BadRequest, status);
-    }
-
     private static async Task<HttpStatusCode> WriteAsync(HttpApiFixture fixture, params (string Name, string Value)[] headers)
     {
         using var request = new HttpRequestMessage(HttpMethod.Put, "/kv/a") { Content = new StringContent("1") };

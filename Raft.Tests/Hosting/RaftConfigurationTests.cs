@@ -74,10 +74,6 @@ public sealed class RaftConfigurationTests
 
     [Theory]
     [InlineData("HartbeatTimeout=1s", "Raft:HartbeatTimeout is not a known setting; the closest match is Raft:HeartbeatTimeout")]
-    [InlineData("Intake:MaxCommandBytes=1MiB", "Raft:Intake was renamed in version 0.2; use Raft:Admission")]
-    [InlineData("Groups:eu.locks:Sessions:MaxAnswers=8",
-        "Raft:Groups:eu.locks:Sessions:MaxAnswers was renamed in version 0.2; use Raft:Groups:eu.locks:Sessions:MaxResults")]
-    [InlineData("Hocon=raft.rest-after = 0s", "raft.rest-after was renamed in version 0.2; use raft.quiesce-after")]
     [InlineData("HeartbeatTimeout=5", "Raft:HeartbeatTimeout = '5': use a duration")]
     [InlineData("PreVote=maybe", "Raft:PreVote = 'maybe': use true or false")]
     [InlineData("MaxObservers=many", "Raft:MaxObservers = 'many': use a whole number")]

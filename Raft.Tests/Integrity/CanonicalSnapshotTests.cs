@@ -19,7 +19,7 @@ public sealed class CanonicalSnapshotTests
 
     [Fact]
     public void Key_value_state_hashes_equally_after_replay_and_restore() => Compare(
-        "key-value/1 03d3f43ed02869c9",
+        "key-value/3 ff0bf7eb7ed2d208",
         static () => new KeyValueStateMachine(),
         static (random, _) => BytesOf(KeyValueCommandCodec.Encode(random.Next(3) == 0
             ? KeyValueCommand.Delete(new[] { (byte)random.Next(20) })
@@ -27,7 +27,7 @@ public sealed class CanonicalSnapshotTests
 
     [Fact]
     public void Coordinator_hashes_equally_after_replay_and_restore() => Compare(
-        "coordination/1 3ed0d456612fa9e0",
+        "coordination/2 0d6c95e46d6aa950",
         static () => new Coordinator(),
         static (random, index) =>
         {
@@ -45,7 +45,7 @@ public sealed class CanonicalSnapshotTests
 
     [Fact]
     public void Partition_map_hashes_equally_after_replay_and_restore() => Compare(
-        "partition-map/1 json/1/7b167aa54381157a 3dc3a678b4d9c5c9",
+        "partition-map/1 json/1/1bcf424cf9cbc9fd 3789f7e4e4f7c697",
         static () => new MapMachine(),
         static (random, index) => BytesOf(PartitionJson.Write<MapCommand>(random.Next(7) switch
         {
@@ -68,7 +68,7 @@ public sealed class CanonicalSnapshotTests
             source.Query(PartitionJson.Write<PartitionQuery>(new ReadSlotChunk(1, 0, 1000))));
 
         Compare(
-            "partition/1 json/1/b4dce2ccf89e07e8 4a9b66bfdc2bdf98",
+            "partition/1 json/1/b4dce2ccf89e07e8 659088137bfd9a84",
             static () => NewPartition(1, 2, 3, 4, 5),
             (random, index) =>
             {
@@ -86,17 +86,13 @@ public sealed class CanonicalSnapshotTests
     }
 
     [Fact]
-    public void Partition_hash_ignores_slot_data_buffered_for_a_move_and_a_missing_LastIndex()
+    public void Partition_hash_ignores_slot_data_buffered_for_a_move()
     {
         var (partition, restored) = (NewPartition(1), NewPartition());
         Apply(partition, 2, Toggle(1, 1));
         Apply(partition, 3, Step(new FreezeSlots(1, [1])));
-        var blocks = partition.TakeSnapshot().Blocks().Select(static block => Encoding.Latin1.GetString(block.Span)).ToArray();
-        Assert.Contains(",\"LastIndex\":2", blocks[1], StringComparison.Ordinal);
-        blocks[1] = blocks[1].Replace(",\"LastIndex\":2", string.Empty, StringComparison.Ordinal);
 
-        CanonicalHash.Restore(
-            new BlockSnapshot([.. blocks.Select(static block => Encoding.Latin1.GetBytes(block))]), restored.BeginRestore());
+        CanonicalHash.Restore(partition.TakeSnapshot(), restored.BeginRestore());
         partition.Query(PartitionJson.Write<PartitionQuery>(new ReadSlotChunk(1, 0, 1000)));
 
         Assert.Equal(CanonicalHash.Of(partition.TakeSnapshot()), CanonicalHash.Of(restored.TakeSnapshot()));

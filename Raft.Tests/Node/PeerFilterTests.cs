@@ -142,14 +142,14 @@ public sealed class PeerFilterTests
     }
 
     /// <summary>
-    /// Group kinds are given by their wire values: 0 ordinary, 1 map, 2 fixed map. Release 0.1.0 also sends 0 for a map.
+    /// Group kinds are given by their wire values: 0 ordinary, 1 map, 2 fixed map.
     /// </summary>
     [Theory]
     [InlineData(0, 1, true, false)]
     [InlineData(0, 1, false, false)]
     [InlineData(1, 2, true, false)]
     [InlineData(1, 0, false, false)]
-    [InlineData(1, 0, true, true)]
+    [InlineData(1, 0, true, false)]
     [InlineData(1, 1, false, true)]
     public void Sender_with_another_group_kind_is_rejected(
         byte localKind, byte senderKind, bool hasGroupIdentity, bool isAccepted)
@@ -172,7 +172,7 @@ public sealed class PeerFilterTests
         var local = new LocalIdentity(new GroupIdentity(1), HasEntries: true);
         foreach (var header in new[]
         {
-            ValidHeader with { Identity = null },
+            ValidHeader with { Identity = PeerIdentity.None },
             ValidHeader with { Identity = new PeerIdentity(default, new JournalIdentity(22), default) },
         })
         {
@@ -197,7 +197,7 @@ public sealed class PeerFilterTests
     [Fact]
     public void Empty_server_accepts_entries_only_from_a_leader_with_a_group_identity()
     {
-        var withoutIdentity = ValidHeader with { Identity = null };
+        var withoutIdentity = ValidHeader with { Identity = PeerIdentity.None };
         Assert.NotNull(RejectionReasonFor(default, new AppendEntries(withoutIdentity, 1, 0, 0, [], 0)));
         Assert.Null(RejectionReasonFor(default, new AppendEntries(ValidHeader, 1, 0, 0, [], 0)));
         Assert.Null(RejectionReasonFor(default, new RequestBootstrap(withoutIdentity, Members)));

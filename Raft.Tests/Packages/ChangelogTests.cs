@@ -13,7 +13,7 @@ public sealed class ChangelogTests
     public void Each_release_has_recorded_data()
     {
         var headings = RepositoryFiles.Lines("CHANGELOG.md").Where(static line => line is ['#', '#', ' ', ..]).ToArray();
-        var released = headings.Where(static heading => !heading.EndsWith("(not released yet)", StringComparison.Ordinal));
+        var released = headings.Where(static heading => !heading.Contains("(not released", StringComparison.Ordinal));
 
         Assert.NotEmpty(headings);
         Assert.All(released, static heading => Assert.True(

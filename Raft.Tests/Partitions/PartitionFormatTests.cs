@@ -9,7 +9,7 @@ using Raft.Partitions.State;
 namespace Raft.Tests.Partitions;
 
 /// <summary>
-/// Tests that partition commands, queries and snapshots keep the serialized format of release 0.1.0. The format is derived
+/// Tests that partition commands, queries and snapshots keep their serialized format. The format is derived
 /// from property names, and an unreadable command is ignored, so after a property rename a replica would silently skip its
 /// own log entries.
 /// </summary>
@@ -61,7 +61,7 @@ public sealed class PartitionFormatTests
     public void Partition_commands_keep_their_serialized_format() => AssertRoundTrips<PartitionCommand>(
         """{"$type":"open","Slots":[1]}""",
         """{"$type":"freeze","Move":1,"Slots":[2]}""",
-        """{"$type":"take","Piece":{"Copy":{"Move":1,"Length":2,"Hash":"AB","Version":3},"Offset":1,"Bytes":"AQ=="}}""",
+        """{"$type":"take","Chunk":{"Copy":{"Move":1,"Length":2,"Hash":"AB","Version":3},"Offset":1,"Bytes":"AQ=="}}""",
         """{"$type":"conclude","Move":1,"IsCommitted":true}""",
         """{"$type":"timed","Slot":1,"Bytes":"AQ=="}""");
 
@@ -84,7 +84,7 @@ public sealed class PartitionFormatTests
     public void Map_snapshot_keeps_its_serialized_format() => AssertSnapshotRoundTrips(new MapMachine(), """
         {"Identity":"ab","Generation":9,"LastId":2,
         "Servers":[{"Id":"a","Address":"b","IsMember":false,"Zone":"z","Use":1,"Discards":[2],"Ordered":3}],
-        "Partitions":[{"Id":1,"Replicas":["a"],"Wanted":["a"],"IsFounded":true,"Changed":4}],"Owners":[1],
+        "Partitions":[{"Id":1,"Replicas":["a"],"Wanted":["a"],"IsBootstrapped":true,"Changed":4}],"Owners":[1],
         "Reshaping":{"From":1,"To":2,"Slots":[5]},"Move":{"Id":8,"From":1,"To":2,"Slots":[6],"IsCommitted":true}}
         """);
 

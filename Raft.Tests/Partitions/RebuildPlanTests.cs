@@ -75,7 +75,7 @@ public sealed class RebuildPlanTests
                 new PartitionServer(one.Id, "address") { Found = new("map", [4]) { Terms = [one.Term] } })],
         };
 
-        var map = MapRules.Apply(empty, new AdoptReplicas(), MapRules.CancellationVersion).Map!;
+        var map = MapRules.Apply(empty, new AdoptReplicas()).Map!;
 
         Assert.Equal(["survivor", "joining"], map.Find(4)!.Replicas.ToArray());
         Assert.Equal(["old", "older"], map.Servers.Where(static one => one.Discards is [4]).Select(static one => one.Id));
@@ -86,7 +86,7 @@ public sealed class RebuildPlanTests
     {
         var rolledBack = Map with { Owners = [1], Partitions = [Map.Partitions[0] with { IsBootstrapped = true }] };
 
-        var map = MapRules.Apply(rolledBack, new RecoverPartition(1, 0, "a"), MapRules.CancellationVersion, timestamp: 9000).Map!;
+        var map = MapRules.Apply(rolledBack, new RecoverPartition(1, 0, "a"), timestamp: 9000).Map!;
 
         Assert.Equal(9000, OpenPartition.Of(map, map.Find(1)!).Fence);
     }

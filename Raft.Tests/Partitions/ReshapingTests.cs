@@ -119,21 +119,6 @@ public sealed class ReshapingTests
         Assert.Equal((2, "next"), (Map.Owners[other], Write(other, "last")));
     }
 
-    [Theory]
-    [InlineData(1, true, false)]
-    [InlineData(2, false, false)]
-    [InlineData(2, true, true)]
-    public void Move_is_streamed_only_if_no_server_can_run_release_0_1(int version, bool isMember, bool isStreamed)
-    {
-        var map = Map with
-        {
-            Reshaping = new Reshaping(3, 1, [1023]),
-            Servers = Map.Servers.SetItem(0, Map.Servers[0] with { IsMember = isMember }),
-        };
-
-        Assert.Equal(isStreamed, MapRules.Apply(map, new BeginMove(1), version).Map!.Move!.IsStreamed);
-    }
-
     [Fact]
     public void Split_whose_copy_keeps_failing_is_given_up_with_the_reason()
     {
@@ -152,21 +137,6 @@ public sealed class ReshapingTests
     }
 
     [Fact]
-    public void Map_at_version_1_responds_like_release_0_1_0()
-    {
-        var moving = Map with { Reshaping = new Reshaping(3, 1, [1023]), Move = new SlotMove(7, 3, 1, [1023], false) };
-
-        Assert.Same(moving.Move, MapRules.Apply(moving, new CancelReshaping(), version: 1).Map!.Move);
-        Assert.All<MapCommand>(
-            [
-                new AbandonReshaping(7, "reason"), new FinishMove(3, 7), new ResetPartition(3, Map.Find(3)!.Changed),
-                new RecoverPartition(3, Map.Find(3)!.Changed, "n1"), new ReportReplicas("n1", new("ab", [1])),
-                new AdoptReplicas(), new CompleteRebuild([], []),
-            ],
-            command => Assert.Equal(MapRules.Apply(moving, null, version: 1), MapRules.Apply(moving, command, version: 1)));
-    }
-
-    [Fact]
     public void Emptied_source_of_a_cancelled_move_can_be_retired_once_the_target_has_taken_over()
     {
         var emptied = Map with
@@ -175,8 +145,8 @@ public sealed class ReshapingTests
             Move = new SlotMove(7, 3, 1, [1023], IsCommitted: true),
         };
 
-        var cancelled = MapRules.Apply(emptied, new CancelReshaping(), MapRules.CancellationVersion).Map!;
-        var takenOver = MapRules.Apply(cancelled, new FinishMove(1, 7), MapRules.CancellationVersion).Map!;
+        var cancelled = MapRules.Apply(emptied, new CancelReshaping()).Map!;
+        var takenOver = MapRules.Apply(cancelled, new FinishMove(1, 7)).Map!;
 
         Assert.Equal((false, true), (cancelled.IsUnused(3), takenOver.IsUnused(3)));
     }

@@ -91,7 +91,7 @@ public sealed class SlotMoveTests
     [InlineData("""{"$type":"freeze","Move":1}""")]
     [InlineData("""{"$type":"freeze","Move":1,"Slots":null}""")]
     [InlineData("""{"$type":"freeze","Move":1,"Slots":[1,4096]}""")]
-    [InlineData("""{"$type":"take","Piece":null}""")]
+    [InlineData("""{"$type":"take","Chunk":null}""")]
     [InlineData("""{"$type":"timed","Slot":-1,"Bytes":""}""")]
     [InlineData("""{"$type":"split","Id":0}""")]
     [InlineData("""{"$type":"use","Server":null,"Use":1}""")]

@@ -25,9 +25,6 @@ internal static class RecordedApplications
     private const string Entities = "entities.tar.gz";
     private const string BackupArchive = "backup.raftbackup";
 
-    // Release 0.1.0 recorded this file instead of an archive.
-    private const string SqliteBackup = "backup.db";
-
     // The recorded journals contain this address, so it must not change.
     private const string Address = "127.31.89.9:4053";
 
@@ -91,15 +88,7 @@ internal static class RecordedApplications
         }
 
         await using var fresh = new SingleEntityServer();
-        if (File.Exists(entities[SqliteBackup]))
-        {
-            await EntityBackup.RestoreAsync(fresh.System, entities[SqliteBackup]);
-        }
-        else
-        {
-            await fresh.System.RestoreAsync(entities[BackupArchive]);
-        }
-
+        await fresh.System.RestoreAsync(entities[BackupArchive]);
         await AssertRecordedEntitiesAsync(fresh.System);
     }
 

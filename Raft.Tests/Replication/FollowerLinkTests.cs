@@ -27,20 +27,16 @@ public sealed class FollowerLinkTests
     public void Response_with_another_group_identity_is_ignored() =>
         Assert.False(_link.IsResponseFromFollower(Header(Follower, Leader, new GroupIdentity(8))));
 
-    /// <summary>
-    /// Version 0.1.0 let a partition map server join an ordinary group. That server's snapshots contain none of the commands
-    /// that it acknowledges.
-    /// </summary>
     [Fact]
     public void Response_from_a_partition_map_server_is_ignored_in_an_ordinary_group()
     {
         var ordinary = Header(Follower, Leader, LocalGroup);
-        var fromMap = ordinary with { Identity = ordinary.Identity! with { Kind = GroupKind.Map } };
-        var mapLink = _link with { Identity = _link.Identity! with { Kind = GroupKind.Map } };
+        var fromMap = ordinary with { Identity = ordinary.Identity with { Kind = GroupKind.Map } };
+        var mapLink = _link with { Identity = _link.Identity with { Kind = GroupKind.Map } };
 
         Assert.False(_link.IsResponseFromFollower(fromMap));
         Assert.True(mapLink.IsResponseFromFollower(fromMap));
-        Assert.True(mapLink.IsResponseFromFollower(ordinary));
+        Assert.False(mapLink.IsResponseFromFollower(ordinary));
     }
 
     [Fact]

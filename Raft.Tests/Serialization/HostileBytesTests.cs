@@ -88,18 +88,18 @@ public sealed class HostileBytesTests
             // A message may validly end before its optional trailing fields.
             var validTruncations = message switch
             {
-                HeartbeatResponse { LowDisk: not null } => 7,
-                HeartbeatResponse { ReportRevision: not null } => 6,
-                Heartbeat { KnownReport: not null } or RaftStatus { Build: not null } => 3,
-                HeartbeatResponse { CanQuiesce: true } => 5,
-                RaftStatus { IsQuiescent: true } => 2,
-                HeartbeatResponse { State: not null } => 4,
-                HeartbeatResponse { Capabilities.StateMachineVersion: > 0 } or HeartbeatResponse { NotServing: not null } => 3,
+                HeartbeatResponse { LowDisk: not null } => 6,
+                HeartbeatResponse { ReportRevision: not null } => 5,
+                RaftStatus { Build: not null } => 3,
+                HeartbeatResponse { CanQuiesce: true } => 4,
+                Heartbeat { KnownReport: not null } or RaftStatus { IsQuiescent: true } => 2,
+                HeartbeatResponse { State: not null } => 3,
+                HeartbeatResponse { Capabilities.StateMachineVersion: > 0 } or HeartbeatResponse { NotServing: not null } => 2,
                 ConfigurationInfo { Members.IsEmpty: false } => 1,
                 RaftStatus { CommandTimes: not null } or Apply { TraceParent: not null } => 1,
-                AppendEntries { TraceParent: not null } => 2,
-                Heartbeat { KnownCapabilities: not null } or HeartbeatResponse { CapabilitiesDigest: not null } => 2,
-                IPeerMessage { Header.Identity: not null } or MembershipRequest { Force: true } => 1,
+                AppendEntries { TraceParent: not null } => 1,
+                Heartbeat { KnownCapabilities: not null } or HeartbeatResponse { CapabilitiesDigest: not null } => 1,
+                MembershipRequest { Force: true } => 1,
                 _ => 0,
             };
             Assert.True(
@@ -114,7 +114,7 @@ public sealed class HostileBytesTests
         Gen.Select(Gen.Byte.Array[0, 60], Gen.Bool).TryEach(static (bytes, valid) =>
         {
             var whole = ConfigurationCodec.Encode(Samples.Configuration).Bytes.ToArray();
-            var data = valid ? whole[..(bytes.Length % whole.Length)] : [1, .. bytes];
+            var data = valid ? whole[..(bytes.Length % whole.Length)] : [whole[0], .. bytes];
             try
             {
                 ConfigurationCodec.Decode(new EncodedPayload(PayloadFormat.Bytes, data));
@@ -125,11 +125,12 @@ public sealed class HostileBytesTests
         });
 
     [Theory]
-    [InlineData("j.e", "01FFFFFFFFFFFFFFFF7F01")]
-    [InlineData("j.e", "01FFFFFFFF0701")]
-    [InlineData("r.s", "0101670161FFFFFFFF07")]
-    [InlineData("f.ir", "01FFFFFFFF07")]
-    [InlineData("p.ae", "010167016101620100000000FFFFFFFF0701")]
+    [InlineData("j.e", "04FFFFFFFFFFFFFFFF7F01")]
+    [InlineData("j.e", "04FFFFFFFF0701")]
+    [InlineData("r.s", "0201670161FFFFFFFF07")]
+    [InlineData("f.ir", "02FFFFFFFF07")]
+    [InlineData("p.ae", "0201670161016201" + "0000000000000000000000000000000000000000000000000000000000000000000000000000000000"
+        + "00000000FFFFFFFF0701")]
     public void Huge_length_or_count_is_rejected_without_a_large_allocation(string manifest, string hex)
     {
         var bytes = Convert.FromHexString(hex);

@@ -19,6 +19,11 @@ public sealed class VersionTests
     }
 
     [Fact]
+    public void Peer_message_of_a_development_version_keeps_only_its_header() => Assert.Equal(
+        new UnknownVersionMessage(Header with { Version = 1 }, "p.hb"),
+        Serializer.Read(Convert.FromHexString("010167016101620701"), "p.hb"));
+
+    [Fact]
     public void Peer_message_with_an_unknown_manifest_keeps_only_its_header()
     {
         var bytes = Serializer.ToBinary(new Heartbeat(Header, 1));
@@ -56,24 +61,24 @@ public sealed class VersionTests
 
     [Fact]
     public void Peer_message_is_serialized_only_in_the_current_version() =>
-        Assert.Throws<ArgumentException>(() => Serializer.ToBinary(new Heartbeat(Header with { Version = 2 }, 1)));
+        Assert.Throws<ArgumentException>(() => Serializer.ToBinary(new Heartbeat(Header with { Version = 1 }, 1)));
 
     [Theory]
-    [InlineData("j.h", 2)]
+    [InlineData("j.h", 5)]
     [InlineData("j.e", 200)]
     public void Journal_event_of_a_later_version_is_rejected_with_both_format_numbers(string manifest, byte version)
     {
         var failure = Assert.Throws<MalformedMessageException>(() => Serializer.Read(new byte[] { version, 1, 1 }, manifest));
         Assert.Contains("written by a later version of RaftAkka", failure.Message, StringComparison.Ordinal);
         Assert.Contains($"format {version}", failure.Message, StringComparison.Ordinal);
-        Assert.Contains("reads format 1", failure.Message, StringComparison.Ordinal);
+        Assert.Contains("reads format 4", failure.Message, StringComparison.Ordinal);
     }
 
     [Fact]
     public void Prerelease_SnapshotCompleted_event_is_rejected_with_migration_advice()
     {
         var failure = Assert.Throws<MalformedMessageException>(() => Serializer.Read(new byte[] { 1, 1, 1 }, "j.sc"));
-        Assert.Contains("If a build before 0.1.0 wrote it, export a snapshot", failure.Message, StringComparison.Ordinal);
+        Assert.Contains("written by a development version", failure.Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -87,7 +92,7 @@ public sealed class VersionTests
     public void Configuration_of_a_later_version_is_rejected()
     {
         var bytes = ConfigurationCodec.Encode(Configuration.Empty).Bytes.ToArray();
-        bytes[0] = 4;
+        bytes[0] = 5;
         var failure = Assert.Throws<MalformedMessageException>(
             () => ConfigurationCodec.Decode(new EncodedPayload(PayloadFormat.Bytes, bytes)));
         Assert.Contains("later version", failure.Message, StringComparison.Ordinal);
@@ -101,27 +106,14 @@ public sealed class VersionTests
     public void MinimumVersion_is_encoded_so_that_older_versions_reject_the_command()
     {
         var bytes = Serializer.ToBinary(new Apply(new byte[] { 1 }) { MinimumVersion = 3 });
-        Assert.Equal([1, 2, 3], bytes[..3]);
+        Assert.Equal([2, 2, 3], bytes[..3]);
         Assert.Equal(3, ((Apply)Serializer.Read(bytes, "q.a")).MinimumVersion);
-        Assert.Equal(1, Serializer.ToBinary(new Apply(new byte[] { 1 }))[0]);
+        Assert.Equal(2, Serializer.ToBinary(new Apply(new byte[] { 1 }))[0]);
         Assert.InRange(Serializer.ToBinary(new Apply(new byte[] { 1 }))[1], 0, 1);
     }
 
-    [Fact]
-    public void Configuration_is_encoded_in_the_oldest_format_that_can_represent_it()
-    {
-        Server[] servers = [new(new ServerId("a"), "akka.tcp://raft@a:1")];
-        var identified = new Configuration([.. servers], new GroupIdentity(7));
-        Assert.Equal(1, ConfigurationCodec.Encode(new Configuration([.. servers])).Bytes.Span[0]);
-        Assert.Equal(2, ConfigurationCodec.Encode(identified).Bytes.Span[0]);
-        var versioned = ConfigurationCodec.Encode(identified.WithStateMachineVersion(5));
-        Assert.Equal(3, versioned.Bytes.Span[0]);
-        Assert.Equal(identified.WithStateMachineVersion(5), ConfigurationCodec.Decode(versioned));
-        Assert.NotEqual(identified, ConfigurationCodec.Decode(versioned));
-    }
-
     [Theory]
-    [InlineData("q.a", "02")]
+    [InlineData("q.a", "01")]
     [InlineData("q.b", "")]
     [InlineData("q.later", "01")]
     public void Request_of_an_unknown_version_deserializes_to_UnreadableRequest(string manifest, string hex) =>

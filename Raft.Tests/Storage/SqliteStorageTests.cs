@@ -239,6 +239,7 @@ public sealed class SqliteStorageTests : IDisposable
     public void File_that_is_not_a_database_is_rejected_and_the_lock_is_released(string name)
     {
         Directory.CreateDirectory(_directory["data", "kv", "n1"]);
+        FormatMarker.Write(_directory["data", "kv", "n1"]);
         var file = _directory["data", "kv", "n1", name];
         File.WriteAllText(file, new string('x', 8192));
         var refusal = Assert.Throws<RaftConfigurationException>(() => RaftStorage.Open(Settings, N1, "kv"));

@@ -33,11 +33,8 @@ public sealed class EntityLog : IDurableStateMachine, IRestoreObserver, IDiskRes
     internal EntityLog(IEventStore store, ChangeFeed? changes = null) => (_store, _changes) = (store, changes);
 
     /// <inheritdoc />
-    /// <exception cref="InvalidDataException">The file was written by a newer version, or by another application.</exception>
+    /// <exception cref="InvalidDataException">The file was written by another version, or by another application.</exception>
     /// <exception cref="StateDamagedException">The file is corrupt. Other members can throw this exception too.</exception>
-    /// <exception cref="IOException">
-    /// The file was written by release 0.1.0, and there is not enough disk space to upgrade it.
-    /// </exception>
     public ReadOnlyMemory<byte> Open(string directory) => _store.Open(directory);
 
     /// <inheritdoc />

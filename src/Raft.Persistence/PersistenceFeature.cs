@@ -64,13 +64,11 @@ internal sealed class PersistenceFeature(
                 $"AddPersistence does not combine with ClusterRole = '{role}'; list the entities' servers in raft.servers.");
         }
 
-        EntitySettings.ThrowIfLegacySection(settings);
         _ = SettingsOf(settings);
     }
 
     public override void Configure(AkkaConfigurationBuilder application, Config settings)
     {
-        EntitySettings.ThrowIfLegacySection(application.Configuration.Value);
         foreach (var path in new[] { RaftPersistence.JournalPlugin, RaftPersistence.SnapshotPlugin, ReadJournalSection })
         {
             application.AddHocon(ExtractSection(EntitySettings.Reference, path), HoconAddMode.Append);

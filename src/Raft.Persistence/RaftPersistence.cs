@@ -36,9 +36,6 @@ public static class RaftPersistence
     /// <summary>Returns the <see cref="EntityStore"/> that an actor system's Raft persistence plugins use.</summary>
     /// <param name="application">The application's actor system.</param>
     /// <exception cref="InvalidOperationException">The actor system has no runtime with <c>AddPersistence</c>.</exception>
-    /// <exception cref="Actors.Settings.RaftConfigurationException">
-    /// The configuration contains settings of version 0.1 that were removed.
-    /// </exception>
     public static EntityStore Get(ActorSystem application) =>
         application.WithExtension<StoreExtension, StoreExtensionProvider>().Store;
 
@@ -58,8 +55,6 @@ public static class RaftPersistence
     {
         public override StoreExtension CreateExtension(ExtendedActorSystem system)
         {
-            EntitySettings.ThrowIfLegacySection(system.Settings.Config);
-
             // Akka's scheduler starts lazily. Start it now, instead of during entity recovery.
             system.Scheduler.Advanced.ScheduleOnce(TimeSpan.Zero, static () => { });
             var store = system.Settings.Setup.Get<EntityStore.Override>() is { HasValue: true } replacement

@@ -9,7 +9,7 @@ using static Raft.Tests.Persistence.Store.Replica;
 
 namespace Raft.Tests.Persistence.Migration;
 
-/// <summary>Tests backup archives of an unpartitioned group of entities, and the restore of SQLite backup files.</summary>
+/// <summary>Tests backup archives of an unpartitioned group of entities.</summary>
 public sealed class EntityBackupTests
 {
     [Fact]
@@ -38,16 +38,12 @@ public sealed class EntityBackupTests
     }
 
     [Fact]
-    public async Task State_of_an_interrupted_restore_is_neither_backed_up_nor_accepted_as_a_backup()
+    public async Task State_of_an_interrupted_restore_is_not_backed_up()
     {
         await using SingleEntityServer interrupted = new();
         await interrupted.ApplyAsync(new RestoreItems(Guid.NewGuid(), 0, [new RestoredEntity("a", 0, 0)], [], [], -1));
 
         await AssertBackupRefusedAsync(interrupted, "a restore of the entities is unfinished");
-
-        // Opening the export has committed the state.
-        var refusal = Assert.Throws<InvalidDataException>(() => new BackupFile(interrupted.DatabaseFile));
-        Assert.Contains("its restore never finished", refusal.Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -81,28 +77,6 @@ public sealed class EntityBackupTests
             Assert.Contains(expectedMessage, refusal.Message, StringComparison.Ordinal);
             Assert.Equal(Outcome.NotDone, refusal.Outcome);
         }
-    }
-
-    [Fact]
-    public async Task SQLite_backup_restores_only_if_intact_and_only_into_a_new_group()
-    {
-        await using SingleEntityServer old = new(), fresh = new();
-        var (file, damaged) = (old.Directory["backup.db"], old.Directory["damaged.db"]);
-        await WriteEntitiesAsync(old);
-        await old.System.CommitAsync();
-        StateFiles.WriteSqliteBackup(old.DatabaseFile, file);
-        var bytes = await File.ReadAllBytesAsync(file);
-        bytes.AsSpan(^8192..).Clear();
-        await File.WriteAllBytesAsync(damaged, bytes);
-
-        await Assert.ThrowsAsync<RaftPersistenceException>(() => EntityBackup.RestoreAsync(old.System, file));
-        await Assert.ThrowsAsync<InvalidDataException>(() => EntityBackup.RestoreAsync(fresh.System, damaged));
-        Assert.Equal(new BackupReport(3, 205), await EntityBackup.RestoreAsync(fresh.System, file));
-
-        // Unlike with an archive, a second restore succeeds, but it does not roll anything back.
-        await Task.WhenAll(old.ApplyAsync(Append("gone", 5, 1)), fresh.ApplyAsync(Append("gone", 5, 1)));
-        await EntityBackup.RestoreAsync(fresh.System, file);
-        await AssertSameEntitiesAsync(old, fresh);
     }
 
     private static async Task WriteEntitiesAsync(SingleEntityServer server)

@@ -223,50 +223,6 @@ public sealed class PartitionedEntitiesTests(ThreePartitions partitions) : IClas
     }
 
     [Fact]
-    public async Task Restore_of_SQLite_backups_requires_one_per_partition_and_preserves_offsets()
-    {
-        var ids = await WriteAsync(_application, "kept");
-        using var directory = new TemporaryDirectory();
-        string[] files =
-        [
-            await BackUpAsync(_group, 3, "3.db"), await BackUpAsync(_group, 1, "1.db"), await BackUpAsync(_group, 2, "2.db"),
-        ];
-        var written = (await _group[0].Groups.ReadStatisticsAsync(CancellationToken.None)).Select(
-            static (one, index) => new BackupReport(one.Entities, one.LastPosition) { Partition = index + 1 });
-        await using var group = await StartAsync(partitions: 3);
-        await using var unpartitioned = new SingleEntityServer();
-
-        await AssertRestoreRefusedAsync(
-            group[0], files[..2], "None of the files is a backup of group 'entities-3' (partition 2)");
-        await AssertRestoreRefusedAsync(group[0], [.. files, files[0]], "is a second backup of group 'entities-3' (partition 3)");
-        await AssertRestoreRefusedAsync(unpartitioned.System, files[..1], "contains a partition with 341 of the 1,024 slots");
-        await using var used = await StartAsync(partitions: 3);
-        await (await used.Application.StartAsync("apples")).WriteAsync("in partition 3");
-        var other = await BackUpAsync(used, 2, "other.db");
-        await AssertRestoreRefusedAsync(group[0], [.. files[..2], other], "is from a different deployment");
-        await AssertRestoreRefusedAsync(used[0], files, "not of this backup");
-        await WriteAsync(used.Application, "goes-on");
-        Assert.Equal(written, await EntityBackup.RestoreAsync(group[0], files));
-
-        Assert.Equal(await _application.RecoverAsync(ids[0]), await group.Application.RecoverAsync(ids[0]));
-        Assert.Equal(await EventsAsync(_application, "kept"), await EventsAsync(group.Application, "kept"));
-
-        async Task<string> BackUpAsync(EntityGroup source, int partition, string name)
-        {
-            await source[0].CommitAsync();
-            var state = source.StateDirectoryOf(0, $"entities-3.p{partition}");
-            StateFiles.WriteSqliteBackup(Path.Combine(state, "entities.db"), directory[name]);
-            return directory[name];
-        }
-
-        static async Task AssertRestoreRefusedAsync(EntityProcess target, string[] backupFiles, string expectedMessage) =>
-            Assert.Contains(
-                expectedMessage,
-                (await Assert.ThrowsAsync<RaftPersistenceException>(() => EntityBackup.RestoreAsync(target, backupFiles)))
-                    .Message);
-    }
-
-    [Fact]
     public async Task Entities_can_be_copied_from_a_single_group_into_partitions_and_back()
     {
         await using var first = await StartAsync(partitions: 0);

@@ -49,9 +49,6 @@ internal sealed class FaultInjectingProxy : IAsyncDisposable
     /// <summary>Whether commands are applied but their responses are dropped.</summary>
     public bool LosesResponses { get; set; }
 
-    /// <summary>Whether a <see cref="ReadVersioned"/> gets the rejection that a 0.1.0 server would send.</summary>
-    public bool RefusesVersionedReads { get; init; }
-
     public ConcurrentQueue<object> LostResponses { get; } = new();
 
     public void DropCommands() => Drops = static request => request is EntityCommand;
@@ -78,12 +75,6 @@ internal sealed class FaultInjectingProxy : IAsyncDisposable
     {
         var command = request is Apply apply ? EntityCodec.DecodeCommand((byte[])apply.Command) : null;
         var query = request is Read read ? EntityCodec.DecodeQuery((byte[])read.Query) : null;
-        if (RefusesVersionedReads && query is ReadVersioned)
-        {
-            replyTo.Tell(new ReadResult(1, EntityCodec.Encode(new NotAccepted("40 is no kind of query"))), ActorRefs.NoSender);
-            return;
-        }
-
         query = (query as ReadVersioned)?.Query ?? query;
         var isDropped = Drops((object?)command ?? query!);
         if (command is null)

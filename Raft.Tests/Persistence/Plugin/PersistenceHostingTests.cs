@@ -159,10 +159,6 @@ public sealed class PersistenceHostingTests : IDisposable
         await host.StopAsync();
     }
 
-    /// <summary>
-    /// Version 0.1 ran the entity group on its own port, and that address is stored in the group's log, so an upgrade moves
-    /// every server.
-    /// </summary>
     [Fact]
     [Trait("Category", LongTest.Category)]
     public async Task Entities_survive_a_move_of_all_servers_to_another_port()
@@ -190,20 +186,9 @@ public sealed class PersistenceHostingTests : IDisposable
     [InlineData("raft.persistence.page-bytes = 1MiB", "page-bytes = '1048576'")]
     [InlineData("raft.admission.max-command-bytes = 32KiB", "entities need at least 64KiB")]
     [InlineData("raft.client-only = on", "tcp.hostname and .port: not set")]
-    [InlineData("akka.persistence.raft.contacts = []", "use Raft:Servers together with Raft:ClientOnly")]
-    [InlineData("akka.persistence.raft.partitions = 4", "use AddPersistence(partitions: …)")]
-    [InlineData("akka.persistence.raft.write-timeout = 9s", "use raft.persistence.write-timeout")]
     public void Invalid_setting_fails_startup(string setting, string expected) => Assert.Contains(
         expected,
         Assert.Throws<RaftConfigurationException>(() => EntityProcess.Start($"{Server(_addresses[0])}\n{setting}")).Message);
-
-    [Fact]
-    public async Task Removed_server_settings_in_the_application_fail_startup() => Assert.StartsWith(
-        "akka.persistence.raft.system was removed in version 0.2; use the Raft builder's own settings, such as Raft:ServerId",
-        (await Assert.ThrowsAsync<RaftConfigurationException>(() => StartAsync(
-            static raft => raft.UseTemporaryServer().AddPersistence(),
-            hocon: "akka.persistence.raft.system.raft.server-id = a"))).Message,
-        StringComparison.Ordinal);
 
     private static Application ApplicationOf(IHost host) => new(host.Services.GetRequiredService<ActorSystem>());
 

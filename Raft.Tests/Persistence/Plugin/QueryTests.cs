@@ -205,19 +205,6 @@ public sealed class QueryTests(EntityGroup group) : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Live_query_works_with_servers_that_do_not_support_versioned_reads()
-    {
-        await using var proxy = new FaultInjectingProxy(group) { RefusesVersionedReads = true };
-        await WriteAsync(1);
-        var stream = Open(proxy.Application.Queries.EventsByTag(Tag, Offset.NoOffset()));
-        await ExpectAsync(stream, 1, 1);
-
-        await WriteAsync(1);
-
-        await ExpectAsync(stream, 2, 2);
-    }
-
-    [Fact]
     public async Task Query_does_not_poll_without_demand_without_new_events_or_after_completion()
     {
         // Live queries also poll at a multiple of resend-after. The interval is long, so that a stalled machine does not

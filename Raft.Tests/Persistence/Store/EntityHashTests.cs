@@ -43,13 +43,6 @@ public sealed class EntityHashTests
                         Apply(replica, log, 3);
                         replica.Reopen();
                         break;
-                    case 1:
-                        using (var old = replica)
-                        {
-                            replicas[number] = replica = new(Limits[number], path => StateFiles.WriteFormat1(old, path));
-                        }
-
-                        break;
                     case < 6 when leader.Applied > replica.Applied:
                         var blocks = leader.Blocks(random.Chance(0.8) ? replica.Log.Mark() : default);
                         Apply(replica, log, Math.Min(random.Pick(0, 3), leader.Applied - replica.Applied));
@@ -67,30 +60,6 @@ public sealed class EntityHashTests
         {
             Array.ForEach(replicas, static replica => replica.Dispose());
         }
-    }
-
-    [Theory]
-    [InlineData("UPDATE event SET payload = x'01' WHERE position = 3")]
-    [InlineData("UPDATE event SET number = 4 WHERE position = 3")]
-    [InlineData("UPDATE event SET time = 8 WHERE position = 3")]
-    [InlineData("UPDATE event SET writer = 'x' WHERE position = 3")]
-    [InlineData("UPDATE event SET previous = 0 WHERE position = 2")]
-    [InlineData("UPDATE event SET tags = x'' WHERE position = 3")]
-    [InlineData("DELETE FROM event WHERE position = 2")]
-    [InlineData("UPDATE word SET text = 'u' WHERE text = 't'")]
-    [InlineData("UPDATE entity SET name = 'b'")]
-    [InlineData("UPDATE entity SET highest = 7")]
-    [InlineData("UPDATE entity SET deleted_to = 2")]
-    [InlineData("UPDATE entity SET revision = 3")]
-    [InlineData("UPDATE snapshot SET number = 2")]
-    [InlineData("UPDATE part SET bytes = x'01'")]
-    [InlineData("UPDATE state SET last_position = 7")]
-    public void Corruption_that_predates_the_format_upgrade_changes_the_hash(string damage)
-    {
-        using var replica = Sample();
-        using var upgraded = new Replica(prepare: directory => StateFiles.WriteFormat1(replica, directory, damage));
-
-        Assert.NotEqual(replica.Canonical(), upgraded.Canonical());
     }
 
     /// <summary>
@@ -145,8 +114,7 @@ public sealed class EntityHashTests
             using var old = new Replica(Limits[^1]);
             Apply(old, log, log.Count);
             old.Commit();
-            using var backup = new BackupFile(old.File);
-            log = [.. backup.Commands(50_000)];
+            log = [.. old.BackupCommands(50_000)];
         }
 
         Generate(250);

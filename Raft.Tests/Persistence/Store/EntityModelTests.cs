@@ -56,8 +56,7 @@ public sealed class EntityModelTests
 
         entities.CatchUp(old);
         old.Commit();
-        using var backup = new BackupFile(old.File);
-        foreach (var command in backup.Commands(random.Pick(300, 70_000)))
+        foreach (var command in old.BackupCommands(random.Pick(300, 70_000)))
         {
             var progress = (RestoreProgress)fresh.Apply(command);
             Assert.Equal(progress, fresh.Apply(command));

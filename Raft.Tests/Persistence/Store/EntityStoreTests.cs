@@ -195,9 +195,10 @@ public sealed class EntityStoreTests
     }
 
     [Theory]
-    [InlineData("user_version = 3", "has format 3")]
+    [InlineData("user_version = 2", "has format 2")]
+    [InlineData("user_version = 4", "has format 4")]
     [InlineData("application_id = 0", "is not a Raft.Persistence database")]
-    public void Database_from_a_newer_version_or_another_application_is_rejected(string pragma, string message)
+    public void Database_from_another_version_or_application_is_rejected(string pragma, string message)
     {
         using var replica = new Replica();
         using (var database = new Database(replica.File, isReadOnly: false))

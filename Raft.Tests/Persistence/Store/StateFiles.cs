@@ -3,7 +3,7 @@ using SQLitePCL;
 
 namespace Raft.Tests.Persistence.Store;
 
-/// <summary>Copies, corrupts and converts the files of an entity store.</summary>
+/// <summary>Copies and corrupts the files of an entity store.</summary>
 internal static class StateFiles
 {
     /// <summary>
@@ -42,7 +42,7 @@ internal static class StateFiles
     }
 
     /// <summary>
-    /// Runs SQL without the SQLite VFS that maintains page checksums, as release 0.1.0 and other programs do.
+    /// Runs SQL without the SQLite VFS that maintains page checksums, as other programs do.
     /// </summary>
     public static void RunPlain(string path, string sql)
     {
@@ -54,40 +54,6 @@ internal static class StateFiles
                 code == raw.SQLITE_OK && raw.sqlite3_exec(connection, sql) == raw.SQLITE_OK,
                 raw.sqlite3_errmsg(connection).utf8_to_string());
         }
-    }
-
-    /// <summary>
-    /// Writes a replica's last committed state in the format of release 0.1.0, including deleted rows that await cleanup and
-    /// entity rows that lag behind their events.
-    /// </summary>
-    public static void WriteFormat1(Replica source, string directory, string change = "")
-    {
-        var copy = string.Empty;
-        using (var database = new Database(source.File, isReadOnly: true))
-        {
-            using var table = database["SELECT name, sql FROM sqlite_schema WHERE type = 'table'"];
-            while (table.Next())
-            {
-                copy += $"{table.Text(1)}; INSERT INTO main.{table.Text(0)} SELECT * FROM source.{table.Text(0)};";
-            }
-        }
-
-        RunPlain(Path.Combine(directory, Schema.FileName), $"""
-            PRAGMA page_size = 8192; PRAGMA synchronous = OFF; PRAGMA journal_mode = WAL;
-            PRAGMA application_id = 0x52616674; PRAGMA user_version = 1;
-            ATTACH '{source.File}' AS source; BEGIN; {copy} COMMIT; DETACH source;
-            ALTER TABLE state DROP COLUMN hash; {change}
-            """);
-    }
-
-    /// <summary>
-    /// Copies a database as of its last commit with <c>VACUUM INTO</c>, as the backups of release 0.1.0 were written. Unlike
-    /// those, the copy has page checksums.
-    /// </summary>
-    public static void WriteSqliteBackup(string database, string file)
-    {
-        using var source = new Database(database, isReadOnly: true);
-        source["VACUUM INTO ?"].With(file).Run();
     }
 
     private static FileStream OpenShared(string path) =>

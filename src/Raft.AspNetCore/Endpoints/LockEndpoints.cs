@@ -112,7 +112,7 @@ internal sealed class LockEndpoints
         {
             // The queue position expires quickly, because the client may never retry.
             var enter = new Enter(owner, Math.Min(request.TimeToLive, QueuePositionTtlMs));
-            var entered = await EnterTwiceAsync(group, enter, context.RequestAborted);
+            var entered = await group.ApplyAsync(enter, _settings.RequestTimeout, context.RequestAborted);
             if (entered is Entered alive)
             {
                 incarnation = alive.Incarnation;
@@ -131,24 +131,6 @@ internal sealed class LockEndpoints
                 await RemoveOwnerAsync(context, new Leave(owner, incarnation));
             }
         }
-    }
-
-    /// <summary>
-    /// Registers an owner twice, so that only a release with the fencing token can end its hold. The coordinator requires the
-    /// token only from an owner that has registered more than once (<c>Owner.Enter</c>). That rule cannot change, because
-    /// logs of version 0.1.0 must replay unchanged, and replicas of that version must agree with newer ones. Both commands
-    /// are sent at once, so they usually share one log write.
-    /// </summary>
-    /// <returns>
-    /// A refusal if there is one, otherwise the result with the earlier incarnation. If the two incarnations differ, the
-    /// earlier one has expired and will not get the lock.
-    /// </returns>
-    private async Task<CoordinationResult> EnterTwiceAsync(ICoordinationGroup group, Enter enter, CancellationToken aborted)
-    {
-        var results = await Task.WhenAll(
-            group.ApplyAsync(enter, _settings.RequestTimeout, aborted),
-            group.ApplyAsync(enter, _settings.RequestTimeout, aborted));
-        return results.MinBy(static result => (result as Entered)?.Incarnation ?? 0)!;
     }
 
     /// <summary>Acquires the lock for a registered owner, and writes the response.</summary>

@@ -56,8 +56,6 @@ internal sealed class PartitionedBackup(ActorSystem system, string name, Func<Pa
             throw new BackupException("a split or merge is under way. Wait for its end, or run 'raftctl partitions cancel'");
         }
 
-        // A server of version 0.1.0 cannot restore slots, and holds the map's version down.
-        await PartUpload.RequireVersionAsync(client().MapGroup, MapRules.CancellationVersion, run).ConfigureAwait(false);
         foreach (var owned in parts.GroupBy(part => OwnerOf(part, map)))
         {
             using var partition = client().Connect(map, owned.Key);

@@ -170,9 +170,7 @@ public interface IReplicatedDictionary<TKey, TValue>
     /// <param name="cancellationToken">Stops waiting; the quota may still be set.</param>
     /// <returns>A task that completes when the quota is in effect.</returns>
     /// <exception cref="ArgumentOutOfRangeException">The quota is not positive.</exception>
-    /// <exception cref="RaftRequestException">
-    /// The group did not respond in time, or one of its members still runs release 0.1.0, which has no quota.
-    /// </exception>
+    /// <exception cref="RaftRequestException">The group did not respond in time.</exception>
     Task SetQuotaAsync(long quotaBytes, CancellationToken cancellationToken = default);
 }
 

@@ -8,7 +8,7 @@ public sealed record CoordinationLimits
 {
     /// <summary>
     /// The maximum total size of the held resources, their holders, waiters and values, and the counters, in bytes. Each counts
-    /// for 200 bytes plus two per character. It applies once every server runs release 0.2.0. The default is 64 MiB.
+    /// for 200 bytes plus two per character. The default is 64 MiB.
     /// </summary>
     public long Bytes { get; init; } = 64L * 1024 * 1024;
 

@@ -13,7 +13,7 @@ namespace Raft.Coordination;
 /// <para>Instances are not thread-safe. The server never calls a state machine concurrently.</para>
 /// </remarks>
 public sealed class Coordinator(CoordinationLimits? limits = null)
-    : IStateMachine, ITimedStateMachine, IVersionedStateMachine, IRestoreObserver, IDiskReserveRule, IQuotaReporter
+    : IStateMachine, ITimedStateMachine, IRestoreObserver, IDiskReserveRule, IQuotaReporter
 {
     // After an import, fencing tokens continue from the current Unix time in microseconds, which advances faster than tokens
     // are issued.
@@ -42,9 +42,6 @@ public sealed class Coordinator(CoordinationLimits? limits = null)
         ? new TimedCommand(_logTime + Math.Max(0, expiry - _now), ExpiryTick)
         : null;
 
-    /// <summary>Version 1 enforces <see cref="CoordinationLimits.Bytes"/>.</summary>
-    public int SupportedVersion => CoordinationQuota.Version;
-
     QuotaLevel IQuotaReporter.Quota => new(_usedBytes, _limits.Bytes);
 
     /// <summary>Expires overdue owners, and then applies a serialized <see cref="CoordinationCommand"/>.</summary>
@@ -61,8 +58,7 @@ public sealed class Coordinator(CoordinationLimits? limits = null)
             EndOwner(expired, command.Index);
         }
 
-        var hasQuota = command.Version >= CoordinationQuota.Version;
-        return CoordinationJson.Write(Execute(CoordinationJson.ReadCommand(command.Bytes.Span), command.Index, hasQuota));
+        return CoordinationJson.Write(Execute(CoordinationJson.ReadCommand(command.Bytes.Span), command.Index));
     }
 
     /// <summary>Runs a serialized <see cref="CoordinationQuery"/>.</summary>
@@ -124,15 +120,15 @@ public sealed class Coordinator(CoordinationLimits? limits = null)
         }
     }
 
-    private CoordinationResult Execute(CoordinationCommand? command, long index, bool hasQuota) => command switch
+    private CoordinationResult Execute(CoordinationCommand? command, long index) => command switch
     {
         Enter enter => Register(enter, index),
         KeepAlive keep => Renew(keep),
         Leave leave => Leave(leave, index),
-        Acquire acquire => TryAcquire(acquire, index, hasQuota),
+        Acquire acquire => TryAcquire(acquire, index),
         Release release => ReleaseClaim(release, index),
-        Proclaim proclaim => SetValue(proclaim, hasQuota),
-        Add add => AddToCounter(add, hasQuota),
+        Proclaim proclaim => SetValue(proclaim),
+        Add add => AddToCounter(add),
         _ => new Refused("these bytes are no command of this version: send what CoordinationClient sends"),
     };
 
@@ -198,7 +194,7 @@ public sealed class Coordinator(CoordinationLimits? limits = null)
     private bool HoldsToken(string name, Owner owner, long token) => owner.Resources.Any(
         resource => _resources[resource].Holders.Any(holder => holder.Token == token && holder.Claim.Owner == name));
 
-    private CoordinationResult TryAcquire(Acquire acquire, long index, bool hasQuota)
+    private CoordinationResult TryAcquire(Acquire acquire, long index)
     {
         if (Find(acquire.Owner, acquire.Incarnation) is not { } owner)
         {
@@ -263,7 +259,7 @@ public sealed class Coordinator(CoordinationLimits? limits = null)
         }
 
         var growth = CoordinationQuota.SizeOf(claim) + (resource.IsFree ? CoordinationQuota.SizeOfEntry(acquire.Name) : 0);
-        if (hasQuota && position < 0 && (resource.HasFreePermit || acquire.IsWaiting) && RefusalOf(growth) is { } full)
+        if (position < 0 && (resource.HasFreePermit || acquire.IsWaiting) && RefusalOf(growth) is { } full)
         {
             return full;
         }
@@ -313,9 +309,9 @@ public sealed class Coordinator(CoordinationLimits? limits = null)
 
         var ended = new Claim(release.Owner, release.Ticket);
         var resource = _resources.GetValueOrDefault(release.Name);
-        if (release is { Ticket: 0, Token: 0 } && owner.Tokens > 1 && resource?.HeldBy(ended) is not null)
+        if (release is { Ticket: 0, Token: 0 } && owner.HasReceivedToken && resource?.HeldBy(ended) is not null)
         {
-            return new Refused("this owner has asked more than once: name the token that you mean");
+            return new Refused("this owner has received a token: name the token of the grant to release");
         }
 
         _owners.Set(release.Owner, release.Ticket == 0 ? owner.Retain(_now) : owner);
@@ -345,7 +341,7 @@ public sealed class Coordinator(CoordinationLimits? limits = null)
         }
     }
 
-    private CoordinationResult SetValue(Proclaim proclaim, bool hasQuota)
+    private CoordinationResult SetValue(Proclaim proclaim)
     {
         if (!_resources.TryGetValue(proclaim.Name, out var resource)
             || !resource.Holders.Any(holder => holder.Token == proclaim.Token))
@@ -359,7 +355,7 @@ public sealed class Coordinator(CoordinationLimits? limits = null)
         }
 
         var changed = resource.Proclaim(proclaim.Token, proclaim.Value);
-        if (hasQuota && RefusalOf(GrowthOf(proclaim.Name, changed)) is { } full)
+        if (RefusalOf(GrowthOf(proclaim.Name, changed)) is { } full)
         {
             return full;
         }
@@ -368,7 +364,7 @@ public sealed class Coordinator(CoordinationLimits? limits = null)
         return new Done();
     }
 
-    private CoordinationResult AddToCounter(Add add, bool hasQuota)
+    private CoordinationResult AddToCounter(Add add)
     {
         if (ValidateName(add.Name) is { } problem)
         {
@@ -383,7 +379,7 @@ public sealed class Coordinator(CoordinationLimits? limits = null)
 
         var value = unchecked(current + add.Delta);
         var growth = ((value == 0 ? 0 : 1) - (current == 0 ? 0 : 1)) * CoordinationQuota.SizeOfEntry(add.Name);
-        if (hasQuota && RefusalOf(growth) is { } full)
+        if (RefusalOf(growth) is { } full)
         {
             return full;
         }

@@ -73,13 +73,6 @@ internal sealed partial class SectionReader(
         $"{section.Path} is not a known setting; the closest match is {ConfigurationPath.GetParentPath(section.Path)}:"
         + knownKeys.MinBy(key => ConfigurationKeys.EditDistance(section.Key.ToUpperInvariant(), key.ToUpperInvariant())));
 
-    private static RaftConfigurationException? Renamed(IConfigurationSection section, string prefix) => RenamedSettings.All
-        .Where(setting => setting.Old.StartsWith(prefix, StringComparison.Ordinal)
-            && HasKey(section, Pascal(setting.Old[prefix.Length..])))
-        .Select(setting => RenamedSettings.Error(
-            section.Path, $"{ConfigurationPath.GetParentPath(section.Path)}:{Pascal(setting.New[prefix.Length..])}"))
-        .FirstOrDefault();
-
     private static IEnumerable<IConfigurationSection> Children(IConfigurationSection section) =>
         string.IsNullOrEmpty(section.Value)
             ? section.GetChildren()
@@ -158,7 +151,7 @@ internal sealed partial class SectionReader(
         foreach (var child in Children(section))
         {
             var key = schema.Items.Keys.FirstOrDefault(candidate => HasKey(child, Pascal(candidate)))
-                ?? throw Renamed(child, prefix) ?? UnknownKey(child, schema.Items.Keys.Select(Pascal));
+                ?? throw UnknownKey(child, schema.Items.Keys.Select(Pascal));
             var path = prefix + key;
             if (isGroupSection && (ConfigurationKeys.IsShared(path) || Shorthands.Contains(path)))
             {

@@ -198,8 +198,6 @@ public sealed partial class PartitionClient
 
     private static PartitionMap MapOf(object? result) => PartitionJson.Read<MapResult>(result) switch
     {
-        { Refusal: MapRules.NotAMapCommand } =>
-            throw Refused("this needs version 2 of the map, which starts once every member has been up with release 0.2"),
         { Refusal: { } reason } => throw Refused(reason),
         var response => response.Map!,
     };

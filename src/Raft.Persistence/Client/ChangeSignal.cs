@@ -6,9 +6,9 @@ using Raft.Persistence.Messages;
 namespace Raft.Persistence.Client;
 
 /// <summary>
-/// The log index and the state version that a linearizable read observed. Servers of 0.1.0 report no version.
+/// The log index and the state version that a linearizable read observed.
 /// </summary>
-internal readonly record struct ReadPoint(long Index, StateVersion? Version);
+internal readonly record struct ReadPoint(long Index, StateVersion Version);
 
 /// <summary>
 /// Wakes a process's live persistence queries when the persistence ID or tag that they follow (their topic) changes. While
@@ -83,7 +83,8 @@ internal sealed class ChangeSignal(ImmutableArray<IActorRef> servers, Func<Task<
         lock (_lock)
         {
             _highestRead = Math.Max(_highestRead, read.Index);
-            if (read.Version is { } version && !_newestRead.Continues(version))
+            var version = read.Version;
+            if (!_newestRead.Continues(version))
             {
                 _hasDiverged |= !version.Continues(_newestRead);
                 _newestRead = version;
@@ -162,7 +163,7 @@ internal sealed class ChangeSignal(ImmutableArray<IActorRef> servers, Func<Task<
 
         lock (_lock)
         {
-            if (_hasDiverged || current.Index < newestSeen.Index || current.Version?.Continues(newestSeen.Version) == false)
+            if (_hasDiverged || current.Index < newestSeen.Index || !current.Version.Continues(newestSeen.Version))
             {
                 Reset();
                 return;

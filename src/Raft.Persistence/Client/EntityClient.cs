@@ -115,16 +115,9 @@ internal sealed class EntityClient
         where T : EntityResult
     {
         var read = await ReadAsync(new ReadVersioned(query), null, cancellationToken).ConfigureAwait(false);
-        if (Decode(read.Result) is Versioned versioned)
-        {
-            var version = versioned.Version with { Group = read.GroupIdentity };
-            return (Expect<T>(versioned.Result), new ReadPoint(read.Index, version));
-        }
-
-        // Servers of release 0.1.0 reject the versioned read, so fall back to the plain query. A rejection for any other
-        // reason recurs below and is thrown there.
-        read = await ReadAsync(query, null, cancellationToken).ConfigureAwait(false);
-        return (DecodeResult<T>(read.Result), new ReadPoint(read.Index, null));
+        var versioned = DecodeResult<Versioned>(read.Result);
+        var version = versioned.Version with { Group = read.GroupIdentity };
+        return (Expect<T>(versioned.Result), new ReadPoint(read.Index, version));
     }
 
     private static EntityResult Decode(object? result)

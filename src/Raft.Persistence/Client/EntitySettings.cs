@@ -8,8 +8,6 @@ internal sealed class EntitySettings
 {
     public const string Path = "raft.persistence";
 
-    private const string OldPath = "akka.persistence.raft";
-
     private readonly Config _section;
 
     /// <param name="config">The configuration of the servers' actor system, with all defaults.</param>
@@ -70,28 +68,6 @@ internal sealed class EntitySettings
     public int PageBytes { get; }
 
     public static string GroupOf(string name, int partitions) => partitions > 0 ? $"{name}-{partitions}" : name;
-
-    /// <summary>
-    /// Rejects the settings section of version 0.1. Ignoring it would start an empty group next to the existing data.
-    /// </summary>
-    /// <exception cref="RaftConfigurationException">The configuration has a key of that section.</exception>
-    public static void ThrowIfLegacySection(Config config)
-    {
-        if (config.HasPath(OldPath) && config.GetValue(OldPath).GetObject()?.Items.Keys.FirstOrDefault() is { } key)
-        {
-            var replacement = key switch
-            {
-                "system" => "the Raft builder's own settings, such as Raft:ServerId, Raft:Servers and Raft:Storage:Directory",
-                "contacts" => "Raft:Servers together with Raft:ClientOnly",
-                "partitions" => "AddPersistence(partitions: …)",
-                "lanes" => $"{Path}.max-batches-in-flight in the Raft builder's settings",
-                "dispatcher" => "akka.persistence.journal.raft.dispatcher",
-                _ => $"{Path}.{key} in the Raft builder's settings",
-            };
-            throw new RaftConfigurationException(
-                $"{OldPath}.{key} was removed in version 0.2; use {replacement}. CHANGELOG.md says how to keep your data.");
-        }
-    }
 
     private static int ReadMaxCommandBytes(Config group)
     {

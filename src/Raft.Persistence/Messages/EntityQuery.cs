@@ -50,7 +50,6 @@ internal sealed record ReadEntities(long After, int MaxBytes) : EntityQuery;
 internal sealed record ReadStatistics : EntityQuery;
 
 /// <summary>
-/// Wraps another query, to also return the version of the state that it read. The result is <see cref="Versioned"/>. A server
-/// of 0.1.0 responds with <see cref="NotAccepted"/>.
+/// Wraps another query, to also return the version of the state that it read. The result is <see cref="Versioned"/>.
 /// </summary>
 internal sealed record ReadVersioned(EntityQuery Query) : EntityQuery;

@@ -120,7 +120,7 @@ internal sealed class PageReader(EntityClient client, ILoggingAdapter logger, bo
             try
             {
                 (var result, _lastRead) = await client.ReadVersionedAsync<T>(query, cancellationToken).ConfigureAwait(false);
-                RequireContinuation(_lastRead.Version ?? _version);
+                RequireContinuation(_lastRead.Version);
                 return result;
             }
             catch (RaftPersistenceException failure) when (isLive && EntityClient.IsTransient(failure))

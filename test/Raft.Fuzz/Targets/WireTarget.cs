@@ -111,7 +111,7 @@ internal sealed class WireTarget(FuzzedServers servers) : IFuzzTarget
         if (golden.Manifest.StartsWith(MessageTable.PeerPrefix, StringComparison.Ordinal)
             && _serializer.FromBinary(bytes, golden.Manifest) is IPeerMessage message and not UnknownVersionMessage)
         {
-            var forged = message.With(Header(random, server));
+            var forged = WithHeader(message, Header(random, server));
             bytes = forged is ForwardedRequest ? bytes : _serializer.ToBinary(forged);
         }
 
@@ -133,7 +133,7 @@ internal sealed class WireTarget(FuzzedServers servers) : IFuzzTarget
         {
             Identity = random.Next(3) switch
             {
-                0 => null,
+                0 => PeerIdentity.None,
                 1 => new PeerIdentity(default, new JournalIdentity((ulong)random.NextInt64()), default),
                 _ => new PeerIdentity(
                     new GroupIdentity(new UInt128((ulong)random.NextInt64(), (ulong)random.NextInt64())),
@@ -214,5 +214,13 @@ internal sealed class WireTarget(FuzzedServers servers) : IFuzzTarget
         await stream.ReadExactlyAsync(length);
         await stream.ReadExactlyAsync(new byte[BinaryPrimitives.ReadInt32LittleEndian(length)]);
         return stream;
+    }
+
+    private static IPeerMessage WithHeader(IPeerMessage message, PeerHeader header)
+    {
+        var type = message.GetType();
+        var copy = (IPeerMessage)type.GetMethod("<Clone>$")!.Invoke(message, null)!;
+        type.GetProperty(nameof(IPeerMessage.Header))!.SetValue(copy, header);
+        return copy;
     }
 }

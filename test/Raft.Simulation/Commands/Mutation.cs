@@ -219,7 +219,7 @@ internal sealed record Mutation(string Name, string File, string Original, strin
         new("a skipped entry is applied", "Applying/StateMachineActor.cs",
             "if (committed.IsSkipped(entry))", "if (committed.CommitIndex < 0)"),
         new("a skipped command of a session is applied by its retry", "Applying/StateMachineActor.cs",
-            "            _sessions.CompleteSkipped(entry);\n", "            _sessions.Complete(entry, null);\n"),
+            "_sessions.CompleteSkipped(entry);\n        }", "_sessions.Complete(entry, null);\n        }"),
         new("node always stops when its state machine fails", "Node/StateMachine/StateMachineFaultHandler.cs",
             "!termination.IsStopping", "termination.IsStopping"),
         new("state that includes a skipped entry is kept", "Node/StateMachine/StateMachineFaultHandler.cs",
@@ -344,7 +344,7 @@ internal sealed record Mutation(string Name, string File, string Original, strin
             "Holders.Length < Permits", "Holders.Length < Permits + (Permits / 2)"),
         ForLocks("locks: a release ends a later hold", "Coordinator.cs",
             "            || (release.Token > 0 && !HoldsToken(release.Owner, owner, release.Token)))", "            || false)"),
-        ForLocks("locks: a release without a token ends a later hold", "Coordinator.cs", "owner.Tokens > 1", "owner.Tokens < 0"),
+        ForLocks("locks: a release without a token ends a later hold", "Coordinator.cs", "owner.HasReceivedToken", "_now < 0"),
         ForLocks("locks: an owner that has left stays in the queue", "Coordinator.cs",
             "            EndOwner(leave.Owner, index);\n", "            _ = index;\n"),
         ForLocks("locks: an import revokes held locks", "Coordinator.cs", "!_stateBeforeRestore.Owners.IsEmpty", "_now < 0"),
@@ -412,8 +412,9 @@ internal sealed record Mutation(string Name, string File, string Original, strin
         new("disk reserve refused to every command", "Node/RaftNode.Dispatch.cs",
             "_machine.DiskReserveRule = found.Rule;", "_ = found.Rule;"),
         ForKeys("transactions ignore the quota",
-            "if (hasQuota && RefusalOf(commands.Sum(", "if (!hasQuota && RefusalOf(commands.Sum("),
-        ForKeys("quota omitted from snapshots", "_entries.ToImmutable(), _quota);", "_entries.ToImmutable(), null);"),
+            "if (RefusalOf(commands.Sum(", "if (index < 0 && RefusalOf(commands.Sum("),
+        ForKeys("quota omitted from snapshots", "_entries.ToImmutable(), _quota);",
+            "_entries.ToImmutable(), KeyValueQuota.DefaultBytes);"),
     ];
 
     private static Mutation ForIntegrity(string name, string file, string original, string replacement) =>

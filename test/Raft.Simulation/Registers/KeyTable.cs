@@ -20,7 +20,7 @@ internal sealed class KeyTable(Action<string> report)
     {
         var store = _store ??= new KeyValueStateMachine();
         var before = UsageOf(store);
-        var result = store.Apply(command with { Bytes = command.Bytes[RegisterCommand.Size..], Version = KeyValueQuota.Version });
+        var result = store.Apply(command with { Bytes = command.Bytes[RegisterCommand.Size..] });
         var after = UsageOf(store);
         if (after.UsedBytes > Math.Max(before.UsedBytes, after.QuotaBytes))
         {

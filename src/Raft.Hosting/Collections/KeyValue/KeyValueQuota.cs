@@ -6,9 +6,6 @@ namespace Raft.Collections.KeyValue;
 /// </summary>
 internal static class KeyValueQuota
 {
-    /// <summary>The state machine version from which the quota is enforced and can be set.</summary>
-    public const int Version = 1;
-
     /// <summary>The quota of a store whose quota was never set (docs/guide/collections.md, Quota).</summary>
     public const long DefaultBytes = 64L * 1024 * 1024;
 
@@ -23,7 +20,7 @@ internal static class KeyValueQuota
 
     public static bool IsCommand(ReadOnlySpan<byte> bytes) => bytes is [KeyValueCommandCodec.FormatVersion, Kind, ..];
 
-    /// <summary>Creates the request that sets the quota. The leader refuses it until every member supports quotas.</summary>
+    /// <summary>Creates the request that sets the quota.</summary>
     public static Apply CreateRequest(long quotaBytes)
     {
         var bytes = new byte[2 + sizeof(long)];
@@ -31,7 +28,7 @@ internal static class KeyValueQuota
         writer.WriteByte(KeyValueCommandCodec.FormatVersion);
         writer.WriteByte(Kind);
         writer.WriteInt64(quotaBytes);
-        return new Apply(bytes) { MinimumVersion = Version };
+        return new Apply(bytes);
     }
 
     /// <summary>Decodes bytes for which <see cref="IsCommand"/> returns true.</summary>

@@ -7,15 +7,15 @@ namespace Raft.Collections.KeyValue;
 /// Rebuilds and validates the key-value store's entries from the blocks of a <see cref="KeyValueSnapshot"/>.
 /// </summary>
 /// <param name="complete">
-/// Installs the new state: the entries, the total size of their keys and values, and the quota if the snapshot has one.
+/// Installs the new state: the entries, the total size of their keys and values, and the quota.
 /// </param>
-internal sealed class KeyValueRestore(Action<ImmutableSortedSet<KeyValueEntry>.Builder, long, long?> complete)
+internal sealed class KeyValueRestore(Action<ImmutableSortedSet<KeyValueEntry>.Builder, long, long> complete)
     : IStateMachineRestore
 {
     private readonly ImmutableSortedSet<KeyValueEntry>.Builder _entries = ImmutableSortedSet.CreateBuilder(KeyOrder.Instance);
     private long _bytes;
     private long? _expected;
-    private long? _quota;
+    private long _quota;
     private KeyValueEntry? _last;
 
     /// <inheritdoc />
@@ -60,20 +60,18 @@ internal sealed class KeyValueRestore(Action<ImmutableSortedSet<KeyValueEntry>.B
         // There is nothing to release: the entries are garbage-collected.
     }
 
-    private static (long Count, long? Quota) ReadHeader(ReadOnlySpan<byte> block)
+    private static (long Count, long Quota) ReadHeader(ReadOnlySpan<byte> block)
     {
-        var hasQuota = block is [_, _, _, KeyValueSnapshot.FormatVersionWithQuota, ..];
-        if (block.Length != KeyValueSnapshot.HeaderBytes + (hasQuota ? sizeof(long) : 0)
+        if (block.Length != KeyValueSnapshot.HeaderBytes
             || !block[..3].SequenceEqual(KeyValueSnapshot.Magic)
-            || (!hasQuota && block[3] != KeyValueSnapshot.FormatVersion))
+            || block[3] != KeyValueSnapshot.FormatVersion)
         {
             throw new InvalidDataException(
                 $"these bytes begin with {Convert.ToHexString(block[..Math.Min(4, block.Length)])} "
-                + $"and are not a snapshot of the key-value store in format {KeyValueSnapshot.FormatVersion} or "
-                + $"{KeyValueSnapshot.FormatVersionWithQuota}");
+                + $"and are not a snapshot of the key-value store in format {KeyValueSnapshot.FormatVersion}");
         }
 
-        long? quota = hasQuota ? BinaryPrimitives.ReadInt64LittleEndian(block[KeyValueSnapshot.HeaderBytes..]) : null;
+        var quota = BinaryPrimitives.ReadInt64LittleEndian(block[12..]);
         return quota <= 0
             ? throw new InvalidDataException($"the key-value store's snapshot has the invalid quota {quota}")
             : (BinaryPrimitives.ReadInt64LittleEndian(block[4..]), quota);

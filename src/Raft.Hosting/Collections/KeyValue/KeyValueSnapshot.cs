@@ -6,18 +6,14 @@ namespace Raft.Collections.KeyValue;
 
 /// <summary>
 /// A point-in-time snapshot of the key-value store. The first block holds "RKV", the format version, the number of
-/// entries and, in format 2, the quota. The other blocks hold whole entries (version, key and value) in key order.
+/// entries and the quota. The other blocks hold whole entries (version, key and value) in key order.
 /// </summary>
 /// <param name="entries">The entries.</param>
-/// <param name="quota">
-/// The quota, or null if it was never set. Only a quota that was set needs format 2, and it can be set only once every member
-/// reads that format.
-/// </param>
-internal sealed class KeyValueSnapshot(ImmutableSortedSet<KeyValueEntry> entries, long? quota) : ICanonicalSnapshot
+/// <param name="quota">The quota, in bytes.</param>
+internal sealed class KeyValueSnapshot(ImmutableSortedSet<KeyValueEntry> entries, long quota) : ICanonicalSnapshot
 {
-    public const byte FormatVersion = 1;
-    public const byte FormatVersionWithQuota = 2;
-    public const int HeaderBytes = 4 + sizeof(long);
+    public const byte FormatVersion = 3;
+    public const int HeaderBytes = 4 + sizeof(long) + sizeof(long);
     public const int EntryHeaderBytes = sizeof(long) + sizeof(int) + sizeof(int);
 
     private const int BlockBytes = 64 * 1024;
@@ -25,10 +21,6 @@ internal sealed class KeyValueSnapshot(ImmutableSortedSet<KeyValueEntry> entries
     public static ReadOnlySpan<byte> Magic => "RKV"u8;
 
     /// <inheritdoc />
-    /// <remarks>
-    /// The name is the same with a quota, because each state still has one encoding in all releases. With another name, a
-    /// replica that lacks the quota would not be compared with the others.
-    /// </remarks>
     public string Format => $"key-value/{FormatVersion}";
 
     /// <inheritdoc />
@@ -73,15 +65,11 @@ internal sealed class KeyValueSnapshot(ImmutableSortedSet<KeyValueEntry> entries
 
     private void WriteHeader(ArrayBufferWriter<byte> block)
     {
-        block.Write(Magic);
-        var header = block.GetSpan(1 + sizeof(long));
-        header[0] = quota is null ? FormatVersion : FormatVersionWithQuota;
-        BinaryPrimitives.WriteInt64LittleEndian(header[1..], entries.Count);
-        block.Advance(1 + sizeof(long));
-        if (quota is { } bytes)
-        {
-            BinaryPrimitives.WriteInt64LittleEndian(block.GetSpan(sizeof(long)), bytes);
-            block.Advance(sizeof(long));
-        }
+        var header = block.GetSpan(HeaderBytes);
+        Magic.CopyTo(header);
+        header[3] = FormatVersion;
+        BinaryPrimitives.WriteInt64LittleEndian(header[4..], entries.Count);
+        BinaryPrimitives.WriteInt64LittleEndian(header[12..], quota);
+        block.Advance(HeaderBytes);
     }
 }

@@ -10,20 +10,16 @@ namespace Raft.Collections.KeyValue;
 /// <remarks>
 /// The entries form an immutable sorted set, so a change takes O(log n) time and all replicas iterate in the same order. A
 /// snapshot shares the current set; later changes copy the affected nodes instead of modifying them.
-/// <para>Once every member of the group supports version 1, a write that would increase the usage beyond the quota is refused
-/// (docs/guide/collections.md, Quota). A state machine that delegates to this one must pass a
-/// <see cref="Command.Version"/> of 0 for entries that were first applied without a quota.</para>
+/// <para>A write that would increase the usage beyond the quota is refused (docs/guide/collections.md, Quota).</para>
 /// <para>Instances are not thread-safe. The server never calls a state machine concurrently.</para>
 /// </remarks>
 public sealed class KeyValueStateMachine
-    : IStateMachine, IVersionedStateMachine, IRestoreObserver, IDiskReserveRule, IQuotaReporter, IStoresLogIndexes
+    : IStateMachine, IRestoreObserver, IDiskReserveRule, IQuotaReporter, IStoresLogIndexes
 {
     private readonly ChangeFeed? _feed;
     private ImmutableSortedSet<KeyValueEntry>.Builder _entries = ImmutableSortedSet.CreateBuilder(KeyOrder.Instance);
     private long _bytes;
-
-    // Null until a command or a snapshot sets it.
-    private long? _quota;
+    private long _quota = KeyValueQuota.DefaultBytes;
 
     /// <summary>Initializes an empty store.</summary>
     /// <param name="feed">The feed to which every change is published. Start the server with the same feed.</param>
@@ -36,14 +32,9 @@ public sealed class KeyValueStateMachine
     {
     }
 
-    /// <inheritdoc />
-    public int SupportedVersion => KeyValueQuota.Version;
-
-    QuotaLevel IQuotaReporter.Quota => new(UsedBytes, QuotaBytes);
+    QuotaLevel IQuotaReporter.Quota => new(UsedBytes, _quota);
 
     private long UsedBytes => _bytes + ((long)_entries.Count * KeyValueQuota.EntryOverhead);
-
-    private long QuotaBytes => _quota ?? KeyValueQuota.DefaultBytes;
 
     /// <inheritdoc />
     public object? Apply(in Command command)
@@ -54,9 +45,7 @@ public sealed class KeyValueStateMachine
             return Malformed("a command of the key-value store is bytes, not an object").Encode();
         }
 
-        // At version 0, do exactly what release 0.1.0 does: it has no quota, and its codec rejects the command that sets one.
-        var hasQuota = command.Version >= KeyValueQuota.Version;
-        if (hasQuota && KeyValueQuota.IsCommand(command.Bytes.Span))
+        if (KeyValueQuota.IsCommand(command.Bytes.Span))
         {
             _feed?.Applied(command.Index, null);
             return SetQuota(command.Bytes, command.Index).Encode();
@@ -65,13 +54,13 @@ public sealed class KeyValueStateMachine
         if (KeyValueTransaction.IsTransaction(command.Bytes.Span))
         {
             var changes = new List<KeyChange>();
-            var outcome = Commit(command.Bytes, command.Index, hasQuota, changes);
+            var outcome = Commit(command.Bytes, command.Index, changes);
             _feed?.AppliedTogether(command.Index, [.. changes]);
             return outcome.Encode();
         }
 
         var result = KeyValueCommandCodec.TryDecode(command.Bytes, out var change, out var error)
-            ? Apply(in change, command.Index, hasQuota)
+            ? Apply(in change, command.Index, checksQuota: true)
             : Malformed(error);
         _feed?.Applied(command.Index, ChangeOf(result, in change, command.Index));
         return result.Encode();
@@ -92,7 +81,7 @@ public sealed class KeyValueStateMachine
                 ? new KeyValueQueryResult.Value(found.Version, found.Value)
                 : new KeyValueQueryResult.Value(0, default),
             KeyValueQueryKind.Count => new KeyValueQueryResult.Count(_entries.Count, _bytes),
-            KeyValueQueryKind.Usage => new KeyValueQueryResult.Usage(_entries.Count, UsedBytes, QuotaBytes),
+            KeyValueQueryKind.Usage => new KeyValueQueryResult.Usage(_entries.Count, UsedBytes, _quota),
             KeyValueQueryKind.Page => KeyValueList.Page(_entries.ToImmutable(), decoded, _feed?.Last ?? 0),
             _ => KeyValueList.Keys(_entries.ToImmutable(), decoded),
         };
@@ -113,16 +102,12 @@ public sealed class KeyValueStateMachine
     public void OnRestored(long index) => _feed?.Restored(index);
 
     // A later write could otherwise give a key the version that it has now, and a conditional write would miss that change.
-    // At version 0, match the replicas of release 0.1.0, which keep the versions.
     void IStoresLogIndexes.CapIndexes(long index, int version)
     {
-        if (version >= KeyValueQuota.Version)
+        foreach (var entry in _entries.ToImmutable().Where(entry => entry.Version > index))
         {
-            foreach (var entry in _entries.ToImmutable().Where(entry => entry.Version > index))
-            {
-                _entries.Remove(entry);
-                _entries.Add(entry with { Version = index });
-            }
+            _entries.Remove(entry);
+            _entries.Add(entry with { Version = index });
         }
     }
 
@@ -165,8 +150,8 @@ public sealed class KeyValueStateMachine
     /// Returns the refusal of a change that grows the usage beyond the quota, or null. A store that is already above its quota
     /// accepts every change that does not grow it.
     /// </summary>
-    private KeyValueResult? RefusalOf(long growth) => growth > 0 && UsedBytes + growth > QuotaBytes
-        ? KeyValueResult.Refused(new QuotaExceeded(UsedBytes, growth, QuotaBytes))
+    private KeyValueResult? RefusalOf(long growth) => growth > 0 && UsedBytes + growth > _quota
+        ? KeyValueResult.Refused(new QuotaExceeded(UsedBytes, growth, _quota))
         : null;
 
     private KeyValueResult SetQuota(ReadOnlyMemory<byte> command, long index)
@@ -180,7 +165,7 @@ public sealed class KeyValueStateMachine
         return new KeyValueResult(KeyValueResultKind.Committed, Existed: false, index);
     }
 
-    private KeyValueResult Commit(ReadOnlyMemory<byte> transaction, long index, bool hasQuota, List<KeyChange> changes)
+    private KeyValueResult Commit(ReadOnlyMemory<byte> transaction, long index, List<KeyChange> changes)
     {
         if (!KeyValueTransaction.TryDecode(transaction, out var commands, out var error))
         {
@@ -193,7 +178,7 @@ public sealed class KeyValueStateMachine
         }
 
         // Only the net growth counts, so a transaction may remove one key to make room for another.
-        if (hasQuota && RefusalOf(commands.Sum(command => GrowthOf(in command, Find(command.Key)))) is { } refusal)
+        if (RefusalOf(commands.Sum(command => GrowthOf(in command, Find(command.Key)))) is { } refusal)
         {
             return refusal;
         }

@@ -33,13 +33,12 @@ internal sealed record Enter(string Owner, long TimeToLive, string? Address = nu
 /// <param name="Owner">The owner's name.</param>
 /// <param name="Incarnation">The incarnation number from <see cref="Entered"/>; 0 for the current incarnation.</param>
 /// <param name="Token">The token of a grant that the owner must still hold; 0 for none.</param>
-internal sealed record KeepAlive(string Owner, [property: JsonPropertyName("life")] long Incarnation = 0, long Token = 0)
-    : CoordinationCommand;
+internal sealed record KeepAlive(string Owner, long Incarnation = 0, long Token = 0) : CoordinationCommand;
 
 /// <summary>Deregisters an owner and passes its permits to the next waiters. The result is <see cref="Done"/>.</summary>
 /// <param name="Owner">The owner's name. An unknown owner is treated as having left already.</param>
 /// <param name="Incarnation">The incarnation number from <see cref="Entered"/>; 0 for the current incarnation.</param>
-internal sealed record Leave(string Owner, [property: JsonPropertyName("life")] long Incarnation = 0) : CoordinationCommand;
+internal sealed record Leave(string Owner, long Incarnation = 0) : CoordinationCommand;
 
 /// <summary>
 /// Acquires a permit of a resource. Locks, Akka leases and elections are resources with one permit. The result is
@@ -71,7 +70,7 @@ internal sealed record Acquire(
     long Ticket,
     bool IsWaiting = false,
     int Permits = 1,
-    [property: JsonPropertyName("life")] long Incarnation = 0,
+    long Incarnation = 0,
     long TimeToLive = 0) : CoordinationCommand;
 
 /// <summary>
@@ -83,7 +82,7 @@ internal sealed record Acquire(
 /// <param name="Ticket">The claim's ticket.</param>
 /// <param name="Token">
 /// The token of the grant to release, if the ticket is 0. Token 0 releases a queued claim, or the grant of an owner that has
-/// made only one request. For any other grant the result is <see cref="Refused"/>, because the command may be a delayed one.
+/// received no token yet. For any other grant the result is <see cref="Refused"/>, because the command may be a delayed one.
 /// </param>
 internal sealed record Release(string Name, string Owner, long Ticket, long Token = 0) : CoordinationCommand;
 

@@ -18,7 +18,7 @@ internal abstract record CoordinationResult;
 /// <summary>The owner is registered.</summary>
 /// <param name="TimeToLive">How long the owner stays valid at least, in milliseconds from when it sent the command.</param>
 /// <param name="Incarnation">The incarnation number, which distinguishes owners of the same name; greater than 0.</param>
-internal sealed record Entered(long TimeToLive, [property: JsonPropertyName("life")] long Incarnation) : CoordinationResult;
+internal sealed record Entered(long TimeToLive, long Incarnation) : CoordinationResult;
 
 /// <summary>The owner was renewed.</summary>
 /// <param name="TimeToLive">How long the owner stays valid at least, in milliseconds from when it sent the command.</param>

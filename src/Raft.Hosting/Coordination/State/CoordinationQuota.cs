@@ -8,9 +8,6 @@ namespace Raft.Coordination.State;
 /// </summary>
 internal static class CoordinationQuota
 {
-    /// <summary>The state machine version from which the limit is enforced.</summary>
-    public const int Version = 1;
-
     // An estimate of the tree nodes, records and string headers of one resource, counter or claim in a 64-bit process.
     private const int Overhead = 200;
 

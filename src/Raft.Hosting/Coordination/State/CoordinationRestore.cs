@@ -21,11 +21,11 @@ internal sealed class CoordinationRestore(Action<CoordinationState> complete) : 
                 Owner.Create(owner.ExpiresAt - owner.TimeToLive, owner.TimeToLive, owner.BegunAt, owner.Address) with
                 {
                     LastTicket = owner.LastTicket,
-                    Tokens = owner.Tokens,
+                    HasReceivedToken = owner.HasReceivedToken,
                     RememberedUntil = owner.RememberedUntil,
                 }))),
             _state.Resources.AddRange(saved.Resources.Select(static resource => KeyValuePair.Create(
-                resource.Name, new Resource(resource.Permits, [.. resource.Holders], [.. resource.Line])))),
+                resource.Name, new Resource(resource.Permits, [.. resource.Holders], [.. resource.Waiters])))),
             _state.Counters.AddRange(saved.Counters.Select(static counter => KeyValuePair.Create(counter.Name, counter.Value))));
     }
 

@@ -13,7 +13,7 @@ internal sealed class CoordinationSnapshot(CoordinationState state) : ICanonical
     /// The snapshot format and its version. Raise the version with any change to <see cref="SavedBlock"/> or
     /// <see cref="NamesPerBlock"/>.
     /// </summary>
-    public string Format => "coordination/1";
+    public string Format => "coordination/2";
 
     /// <inheritdoc />
     public IEnumerable<ReadOnlyMemory<byte>> Blocks()
@@ -30,7 +30,7 @@ internal sealed class CoordinationSnapshot(CoordinationState state) : ICanonical
                     owner.Value.BegunAt,
                     owner.Value.LastTicket,
                     owner.Value.Address,
-                    owner.Value.Tokens,
+                    owner.Value.HasReceivedToken,
                     owner.Value.RememberedUntil))],
             });
         }

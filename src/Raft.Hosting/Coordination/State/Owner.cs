@@ -7,8 +7,9 @@ namespace Raft.Coordination.State;
 /// <param name="Address">The owner's address; null if it gave none.</param>
 /// <param name="LastTicket">The highest ticket (claim number) that the owner has used.</param>
 /// <param name="Resources">The names of the resources that it holds or waits for, in ordinal order.</param>
-/// <param name="Tokens">
-/// The number of fencing tokens granted to its unnumbered claim (ticket 0), as used by HTTP clients.
+/// <param name="HasReceivedToken">
+/// Whether a fencing token was returned for its unnumbered claim (ticket 0), as used by HTTP clients. From then on a release
+/// needs the token, so that a delayed one cannot end a later hold.
 /// </param>
 /// <param name="RememberedUntil">
 /// The time until which the record is retained because a delayed release may still arrive; 0 if none can.
@@ -20,7 +21,7 @@ internal sealed record Owner(
     string? Address,
     long LastTicket,
     ImmutableSortedSet<string> Resources,
-    int Tokens,
+    bool HasReceivedToken,
     long RememberedUntil)
 {
     /// <summary>How long an owner's record is retained after a request, in milliseconds.</summary>
@@ -33,7 +34,7 @@ internal sealed record Owner(
         address,
         LastTicket: 0,
         ImmutableSortedSet.Create<string>(StringComparer.Ordinal),
-        Tokens: 0,
+        HasReceivedToken: false,
         RememberedUntil: 0);
 
     /// <summary>
@@ -43,12 +44,11 @@ internal sealed record Owner(
 
     /// <summary>
     /// Handles a repeated registration. An owner with permits or queued claims keeps its time to live; otherwise the new one
-    /// applies. The earlier registration counts as one grant in <see cref="Tokens"/>, so that a delayed release without a
-    /// token, meant for the earlier request, cannot end a later hold.
+    /// applies.
     /// </summary>
     public Owner Enter(long now, long timeToLive)
     {
-        var owner = (RememberedUntil > 0 ? Retain(now) : this) with { Tokens = Math.Max(Tokens, 1) };
+        var owner = RememberedUntil > 0 ? Retain(now) : this;
         return Resources.IsEmpty ? owner with { TimeToLive = timeToLive, ExpiresAt = now + timeToLive } : owner.Renew(now);
     }
 
@@ -58,7 +58,7 @@ internal sealed record Owner(
     public Owner RecordGrant(long now, long timeToLive) => (this with
     {
         TimeToLive = Math.Max(TimeToLive, timeToLive),
-        Tokens = Tokens + 1,
+        HasReceivedToken = true,
     }).Renew(now);
 
     /// <summary>

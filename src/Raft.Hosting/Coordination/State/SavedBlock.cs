@@ -26,11 +26,11 @@ internal sealed record SavedOwner(
     long BegunAt,
     long LastTicket,
     string? Address = null,
-    int Tokens = 0,
+    bool HasReceivedToken = false,
     long RememberedUntil = 0);
 
 /// <summary>A held resource in a snapshot.</summary>
-internal sealed record SavedResource(string Name, int Permits, IReadOnlyList<Holder> Holders, IReadOnlyList<Claim> Line);
+internal sealed record SavedResource(string Name, int Permits, IReadOnlyList<Holder> Holders, IReadOnlyList<Claim> Waiters);
 
 /// <summary>A nonzero counter in a snapshot.</summary>
 internal sealed record SavedCounter(string Name, long Value);

@@ -45,7 +45,7 @@ internal sealed record FreezeSlots(long Move, ImmutableArray<int> Slots) : Parti
 /// Delivers one chunk of the moving slots' serialized state to the target partition. The result is
 /// <see cref="StepResult.IsDone"/> once the target has the complete copy.
 /// </summary>
-internal sealed record InstallSlotChunk([property: JsonPropertyName("Piece")] SlotChunk Chunk) : PartitionCommand
+internal sealed record InstallSlotChunk(SlotChunk Chunk) : PartitionCommand
 {
     /// <summary>
     /// Lifts <see cref="SlotCopyId.MaxLength"/>. Release 0.1.0 ignores this property, and applies a smaller copy alike.

@@ -109,7 +109,6 @@ public sealed record Partition(int Id)
     /// Whether the partition's group has been bootstrapped. Until then it serves no requests; afterwards, a server with an
     /// empty disk never bootstraps it again.
     /// </summary>
-    [JsonPropertyName("IsFounded")]
     public bool IsBootstrapped { get; init; }
 
     /// <summary>The map generation in which the partition last changed.</summary>

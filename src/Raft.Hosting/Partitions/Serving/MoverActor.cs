@@ -20,7 +20,6 @@ internal sealed record ReshapingDue : INoSerializationVerificationNeeded;
 internal sealed class MoverActor(ServerEnvironment environment) : MapActor(environment.Groups)
 {
     private const int MaxFailedMoves = 10;
-    private const int IntervalsAfterRefusedAbandon = 60;
 
     // Larger batches are divided, so that small slots are not frozen for as long as a large one takes to copy.
     private const int MaxBatchBytes = 16 * 1024 * 1024;
@@ -56,9 +55,6 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
 
         /// <summary>A batch of slots has finished moving; wait before starting the next.</summary>
         Pause,
-
-        /// <summary>The partition map has responded to <see cref="AbandonReshaping"/>.</summary>
-        Abandoned,
     }
 
     protected override void OnReceive(object message)
@@ -100,10 +96,7 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
                 Query(probing.Target, new ReadMembers(), Step.BeginMove);
                 break;
             case (AbandonReshaping abandon, _):
-                Change(abandon, Step.Abandoned);
-                break;
-            case (Step.Abandoned, MapResult abandoned):
-                OnAbandoned(abandoned);
+                Change(abandon, Step.Continue);
                 break;
             case (Step.Pause, _):
                 Timers.StartSingleTimer(Step.Continue, Step.Continue, _pause);
@@ -335,20 +328,6 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
         _pause += 5 * environment.Settings.Interval;
         var error = $"failed to move slots from partition {move.From} to {move.To}: {LogText.Sanitize(reason)}";
         Change(new DecideMove(move.Id, Commits: false), willRetry ? Step.Continue : new AbandonReshaping(move.Id, error));
-    }
-
-    private void OnAbandoned(MapResult result)
-    {
-        if (result.Refusal == MapRules.NotAMapCommand)
-        {
-            Log.Warning(
-                "{Group} cannot give up the split or merge until all its servers are upgraded; will retry. To end it now, run "
-                    + "'raftctl partitions cancel'",
-                Name);
-            _pause += IntervalsAfterRefusedAbandon * environment.Settings.Interval;
-        }
-
-        Continue();
     }
 
     private sealed record ProbingSource(int Target);

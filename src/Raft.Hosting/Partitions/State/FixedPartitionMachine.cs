@@ -26,12 +26,6 @@ internal sealed class FixedPartitionMachine(IDurableStateMachine state, PayloadC
 
     public int SupportedVersion => (state as IVersionedStateMachine)?.SupportedVersion ?? 0;
 
-    /// <summary>
-    /// Returns the partition identity from the bookmark that a durable state machine stored with its last commit; null for an
-    /// unpartitioned group, or for a partition that has no slots yet.
-    /// </summary>
-    public static FixedPartition? PartitionOf(ReadOnlyMemory<byte> bookmark) => ReadHeader(ref bookmark)?.Partition;
-
     public ReadOnlyMemory<byte> Open(string directory)
     {
         var bookmark = state.Open(directory);

@@ -6,21 +6,12 @@ using Raft.Partitions.Model;
 namespace Raft.Partitions.State;
 
 /// <summary>The state machine that replicates the <see cref="PartitionMap"/>.</summary>
-internal sealed class MapMachine
-    : IStateMachine, IConfigurationObserver, IVersionedStateMachine, ICommandFilter, IRemovalGuard, IDiskReserveRule
+internal sealed class MapMachine : IStateMachine, IConfigurationObserver, IRemovalGuard, IDiskReserveRule
 {
-    /// <summary>
-    /// Version 1 keeps a release that runs an ordinary state machine under this group name from applying the map's entries.
-    /// </summary>
-    public int SupportedVersion => MapRules.CancellationVersion;
-
     public PartitionMap Map { get; private set; } = new();
 
     /// <summary>Admits every command, because adding servers and moving replicas is a remedy for full disks.</summary>
     public bool MayUseDiskReserve(object command, ReadOnlyMemory<byte> extensions) => true;
-
-    public string? GetRejectionReason(EncodedPayload command) =>
-        command.IsObject || PartitionJson.TryRead<MapCommand>(command.Bytes) is null ? MapRules.NotAMapCommand : null;
 
     public Func<ServerId, string?> CreateRemovalCheck()
     {
@@ -30,7 +21,13 @@ internal sealed class MapMachine
 
     public object? Apply(in Command command)
     {
-        var result = MapRules.Apply(Map, PartitionJson.TryRead<MapCommand>(command.Bytes), command.Version, command.Timestamp);
+        if (PartitionJson.TryRead<MapCommand>(command.Bytes) is not { } change)
+        {
+            return new CommandRejected(
+                "this group holds the map of a partitioned state; send commands through a PartitionClient");
+        }
+
+        var result = MapRules.Apply(Map, change, command.Timestamp);
         Map = result.Map ?? Map;
         return PartitionJson.Write(result with { Map = Map });
     }

@@ -9,21 +9,12 @@ namespace Raft.Partitions.State;
 /// </summary>
 internal static partial class MapRules
 {
-    public const string NotAMapCommand =
-        "this group holds the map of a partitioned state; send commands through a PartitionClient";
-
-    /// <summary>
-    /// The state machine version from which a cancellation also detaches the move in progress, servers may abandon a
-    /// split or merge, moves are streamed, and lost partitions and maps can be repaired.
-    /// </summary>
-    public const int CancellationVersion = 2;
-
     private static readonly MapResult Outdated = Refuse("the map has changed meanwhile");
 
     /// <summary>
     /// Applies a command to the partition map. The result holds either the new map or the reason for refusing the command.
     /// </summary>
-    public static MapResult Apply(PartitionMap before, MapCommand? command, int version, long timestamp = 0)
+    public static MapResult Apply(PartitionMap before, MapCommand command, long timestamp = 0)
     {
         // A repair's generation must exceed every move ID that the partition has seen, even if the map was rolled back.
         var isRepair = command is RecoverPartition or ResetPartition;
@@ -39,13 +30,9 @@ internal static partial class MapRules
             SplitPartition split => Split(map with { ReshapingError = null }, split.Id),
             MergePartitions merge => Merge(map with { ReshapingError = null }, merge),
 
-            // Servers that support only version 1 cannot parse these commands, and respond like this.
-            AbandonReshaping or FinishMove or RecoverPartition or ResetPartition or ReportReplicas or AdoptReplicas
-                or CompleteRebuild when version < CancellationVersion => Refuse(NotAMapCommand),
             AdoptReplicas => Adopt(map, timestamp),
             CompleteRebuild rebuild => Complete(map, rebuild),
-            CancelReshaping =>
-                new((version < CancellationVersion ? map : DetachMove(map)) with { Reshaping = null, ReshapingError = null }),
+            CancelReshaping => new(DetachMove(map) with { Reshaping = null, ReshapingError = null }),
             AbandonReshaping abandon when map is { Reshaping: not null, Move: { IsCommitted: false } move }
                 && move.Id == abandon.Move => new(map with { Reshaping = null, ReshapingError = abandon.Reason }),
             FinishMove finish when map.Find(finish.Partition)?.UnfinishedMove?.Id == finish.Move =>
@@ -58,11 +45,10 @@ internal static partial class MapRules
             BeginMove { Slots: > 0 } begin
                 when map is { Move: null, Reshaping: { } reshaping }
                     && map.CanMoveSlots(reshaping.From) && map.CanMoveSlots(reshaping.To) =>
-                new(map with { Move = NextMove(map, reshaping, begin.Slots, version) }),
+                new(map with { Move = NextMove(map, reshaping, begin.Slots) }),
             DecideMove decide when map.Move is { IsCommitted: null } move && move.Id == decide.Move =>
                 new((decide.Commits ? Commit(map, move) : map) with { Move = move with { IsCommitted = decide.Commits } }),
             EndMove end when map.Move is { IsCommitted: not null } move && move.Id == end.Move => new(map with { Move = null }),
-            null => Refuse(NotAMapCommand),
             _ => Outdated,
         };
     }
@@ -133,10 +119,10 @@ internal static partial class MapRules
         : new(map with { Reshaping = new Reshaping(merge.From, merge.Into, map.SlotsOf(merge.From)) });
 
     // The version covers only the map's members. A removed server that still hosts a replica may run release 0.1.0.
-    private static SlotMove NextMove(PartitionMap map, Reshaping reshaping, int slots, int version) =>
+    private static SlotMove NextMove(PartitionMap map, Reshaping reshaping, int slots) =>
         new(map.Generation, reshaping.From, reshaping.To, [.. reshaping.Slots.Take(slots)], null)
         {
-            IsStreamed = version >= CancellationVersion && map.Find(reshaping.From)!.Replicas
+            IsStreamed = map.Find(reshaping.From)!.Replicas
                 .Concat(map.Find(reshaping.To)!.Replicas).All(id => map.FindServer(id)!.IsMember),
         };
 

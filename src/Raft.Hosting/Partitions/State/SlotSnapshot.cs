@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.Text.Json.Serialization;
 using Raft.Actors.StateMachine;
 using Raft.Partitions.Messages;
 using Raft.Partitions.Model;
@@ -31,7 +30,7 @@ internal sealed class SlotSnapshot : IStateMachineSnapshot
                 }
                 else
                 {
-                    var filled = new Filled(number, slot.IndexOffset, slot.TimeOffset) { LastIndex = slot.LastIndex };
+                    var filled = new Filled(number, slot.IndexOffset, slot.TimeOffset, slot.LastIndex);
                     _views.Add((filled, slot.Machine.TakeSnapshot()));
                 }
             }
@@ -61,10 +60,7 @@ internal sealed class SlotSnapshot : IStateMachineSnapshot
     /// <summary>Returns the list of slots, then each slot's canonical bytes and their length.</summary>
     public IEnumerable<ReadOnlyMemory<byte>> CanonicalBlocks()
     {
-        // LastIndex is excluded from the comparison, because a replica that restored a snapshot of an earlier release lacks
-        // it until the slot's next command.
-        yield return PartitionJson.Write(
-            new Contents([.. _empty], [.. _views.Select(static view => view.Slot with { LastIndex = 0 })]));
+        yield return PartitionJson.Write(new Contents([.. _empty], [.. _views.Select(static view => view.Slot)]));
         foreach (var (_, view) in _views)
         {
             var length = 0L;
@@ -167,9 +163,5 @@ internal sealed class SlotSnapshot : IStateMachineSnapshot
 
     private sealed record Contents(ImmutableArray<int> Empty, ImmutableArray<Filled> Filled);
 
-    private sealed record Filled(int Number, long IndexOffset, long TimeOffset)
-    {
-        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
-        public long LastIndex { get; init; }
-    }
+    private sealed record Filled(int Number, long IndexOffset, long TimeOffset, long LastIndex);
 }

@@ -47,8 +47,6 @@ internal sealed class Database : IDisposable
 
     public long LastRowId => raw.sqlite3_last_insert_rowid(_handle);
 
-    public bool HasChecksums => ChecksumVfs.HasChecksums(_handle);
-
     /// <summary>The number of pages that this connection has read from its files.</summary>
     public long PagesRead
     {

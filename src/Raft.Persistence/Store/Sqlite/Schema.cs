@@ -9,13 +9,14 @@ internal static class Schema
     public const string FileName = "entities.db";
     public const int PageBytes = PageTrailer.PageBytes;
 
-    /// <summary>
-    /// The current format version. Release 0.1.0 wrote format 1. Format 2 adds page checksums and the state's hash.
-    /// </summary>
-    public const int Format = 2;
+    /// <summary>The format version. Development versions wrote formats 1 and 2.</summary>
+    public const int Format = 3;
 
     /// <summary>Pragmas with which a checkpoint fsyncs the database and the WAL, and a commit fsyncs neither.</summary>
     public const string SyncPragmas = "PRAGMA synchronous = NORMAL; PRAGMA checkpoint_fullfsync = ON;";
+
+    // "Raft" in ASCII.
+    private const int ApplicationId = 0x52616674;
 
     // The "garbage" table lists the entities whose deleted events may still have rows. Manifests and tags are stored as IDs
     // into the "word" table.
@@ -38,7 +39,7 @@ internal static class Schema
         ("snapshot", "entity, number"), ("part", "stamp"), ("garbage", "entity"),
     ];
 
-    public static bool IsEmpty(Database database) => database["SELECT count(*) FROM sqlite_schema"].Scalar() == 0;
+    private static bool IsEmpty(Database database) => database["SELECT count(*) FROM sqlite_schema"].Scalar() == 0;
 
     /// <summary>
     /// Rejects a database file that was truncated to zero length. Call it before SQLite opens the file, because SQLite would
@@ -65,7 +66,7 @@ internal static class Schema
                 PRAGMA page_size = {PageBytes};
                 PRAGMA auto_vacuum = INCREMENTAL;
                 BEGIN;
-                PRAGMA application_id = {ChecksumVfs.ApplicationId};
+                PRAGMA application_id = {ApplicationId};
                 PRAGMA user_version = {Format};
                 {RowTables}
                 CREATE TABLE word (id INTEGER PRIMARY KEY, text TEXT UNIQUE);
@@ -77,13 +78,7 @@ internal static class Schema
                 """);
         }
 
-        if (Check(database) != Format)
-        {
-            throw new InvalidDataException(
-                $"{database.Path} is a backup in the format of release 0.1.0, not a server's state. Restore it into a new "
-                    + "group with EntityBackup.RestoreAsync.");
-        }
-
+        Check(database);
         using var mode = database["PRAGMA journal_mode = WAL"];
         if (!mode.Next() || mode.Text(0) != "wal" || mode.Next())
         {
@@ -92,24 +87,21 @@ internal static class Schema
     }
 
     /// <summary>Verifies that the database belongs to Raft.Persistence and has a supported format.</summary>
-    /// <returns>The file's format version. All versions can be read; only the current one is written.</returns>
     /// <exception cref="InvalidDataException">This version of the software cannot read the file.</exception>
-    public static long Check(Database database)
+    private static void Check(Database database)
     {
-        if (database["PRAGMA application_id"].Scalar() != ChecksumVfs.ApplicationId)
+        if (database["PRAGMA application_id"].Scalar() != ApplicationId)
         {
             throw new InvalidDataException($"{database.Path} is not a Raft.Persistence database. Check the path.");
         }
 
         var format = database["PRAGMA user_version"].Scalar() ?? 0;
-        if (format is < 1 or > Format)
+        if (format != Format)
         {
             throw new InvalidDataException(
-                $"{database.Path} has format {format}, but this version reads only formats 1 to {Format}. Run the version "
+                $"{database.Path} has format {format}, but this version reads only format {Format}. Run the version "
                     + "that wrote it.");
         }
-
-        return format == 1 || database.HasChecksums ? format : throw database.Damage($"it has format {format}, but no checksums");
     }
 
     /// <summary>

@@ -41,7 +41,6 @@ internal sealed class SqliteEventStore(StoreLimits limits) : IEventStore
         directory = Path.GetFullPath(directory);
         var path = Path.Combine(directory, Schema.FileName);
         Schema.ThrowIfTruncated(path);
-        new FormatUpgrade(directory, limits).Run();
         var database = new Database(path, isReadOnly: false);
         _rows = new SqliteRows(database);
         database.Execute($"{Schema.SyncPragmas} PRAGMA cache_size = -32768; PRAGMA temp_store = MEMORY");

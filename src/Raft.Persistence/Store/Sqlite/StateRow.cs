@@ -7,18 +7,15 @@ namespace Raft.Persistence.Store.Sqlite;
 /// <param name="Backlog">The estimated cost, in bytes, of reading the events after that position at startup.</param>
 /// <param name="Hash">
 /// The sum of the <see cref="RowHash"/> of all rows, including deleted events that await cleanup. Cached entity metadata is
-/// hashed instead of its stale rows. File format 1 has no hash, and it is read as 0.
+/// hashed instead of its stale rows.
 /// </param>
 internal readonly record struct StateRow(Totals Totals, long Generation, long HeadsTo, long Backlog, ulong Hash)
 {
-    private const int HashColumn = 10;
-
     public static StateRow Read(Database database)
     {
         using var row = database["SELECT * FROM state"];
         row.Expect("its state");
-        var hash = row.Columns > HashColumn ? (ulong)row[HashColumn] : 0;
-        return new(new Totals(row[0], row[1], row[2], row.Id(3), row[4], row[5] != 0), row[6], row[7], row[8], hash);
+        return new(new Totals(row[0], row[1], row[2], row.Id(3), row[4], row[5] != 0), row[6], row[7], row[8], (ulong)row[10]);
     }
 
     public static byte[] ReadBookmark(Database database)

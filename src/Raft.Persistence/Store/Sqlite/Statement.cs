@@ -11,8 +11,6 @@ internal sealed class Statement(Database database, sqlite3_stmt handle) : IDispo
     /// <summary>Gets an integer column of the current row.</summary>
     public long this[int column] => raw.sqlite3_column_int64(handle, column);
 
-    public int Columns => raw.sqlite3_column_count(handle);
-
     public Statement With(long value) => Bound(raw.sqlite3_bind_int64(handle, ++_bound, value));
 
     public Statement With(bool value) => With(value ? 1 : 0);

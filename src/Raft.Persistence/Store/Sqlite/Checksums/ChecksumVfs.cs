@@ -9,7 +9,7 @@ namespace Raft.Persistence.Store.Sqlite.Checksums;
 
 /// <summary>
 /// A shim over SQLite's default VFS. It writes a <see cref="PageTrailer"/> into each page of a database and its WAL, verifies
-/// it on each read, and maintains the <see cref="CheckpointMark"/>. Files of format 1 pass through unverified.
+/// it on each read, and maintains the <see cref="CheckpointMark"/>.
 /// </summary>
 internal static unsafe class ChecksumVfs
 {
@@ -18,15 +18,12 @@ internal static unsafe class ChecksumVfs
     /// <summary><c>SQLITE_IOERR_DATA</c>: the result code of a read that detected corruption.</summary>
     public const int DataError = 8202;
 
-    /// <summary>The application ID in the database header: "Raft" in ASCII.</summary>
-    public const int ApplicationId = 0x52616674;
-
     private const int ShortRead = 522, WriteError = 778;
     private const int FilePointer = 7, ReserveBytes = 38, CheckpointStart = 39;
     private const int SubpageRead = 0x8000;
 
     // Offsets and sizes from sqlite.org/fileformat2.html and sqlite.org/walformat.html.
-    private const int HeaderBytes = 100, ReservedAt = 20, UserVersionAt = 60, ApplicationIdAt = 68;
+    private const int HeaderBytes = 100, ReservedAt = 20;
     private const int WalHeaderBytes = 32, FrameHeaderBytes = 24;
     private const int WalIndexBytes = 32768, FramesAt = 16, SaltAt = 32, BackfillAttemptedAt = 128;
 
@@ -57,15 +54,13 @@ internal static unsafe class ChecksumVfs
     public static string? TakeLastError() => Interlocked.Exchange(ref _lastError, null);
 
     /// <summary>
-    /// Reserves space for page trailers in the files that a connection creates, including by <c>VACUUM INTO</c>.
+    /// Reserves space for page trailers in the files that a connection creates.
     /// </summary>
     public static int ReserveTrailers(sqlite3 connection)
     {
         var bytes = Bytes;
         return sqlite3_file_control(connection, null, ReserveBytes, &bytes);
     }
-
-    public static bool HasChecksums(sqlite3 connection) => ShimOf(FileOf(connection))->HasChecksums;
 
     /// <summary>Sets the number of the first page that the connection's open transaction may add; 0 when it has ended.</summary>
     public static void SetFirstNewPage(sqlite3 connection, long page) => ShimOf(FileOf(connection))->FirstNewPage = page;
@@ -120,11 +115,7 @@ internal static unsafe class ChecksumVfs
             return code;
         }
 
-        if (shim->IsWal)
-        {
-            shim->HasChecksums = ShimOf(sqlite3_database_file_object(path))->HasChecksums;
-        }
-        else
+        if (!shim->IsWal)
         {
             var header = stackalloc byte[HeaderBytes];
             code = file->Methods->Read(file, header, HeaderBytes, 0);
@@ -134,38 +125,23 @@ internal static unsafe class ChecksumVfs
                 return code;
             }
 
-            shim->HasChecksums = code == ShortRead || DeclaresChecksums(new ReadOnlySpan<byte>(header, HeaderBytes));
-
-            // Until its first write, all pages of a file that is being created, such as a backup, are new.
+            // Until its first write, all pages of a file that is being created are new.
             shim->FirstNewPage = code == ShortRead && header[0] == 0 && (flags & raw.SQLITE_OPEN_CREATE) != 0 ? 1 : 0;
         }
 
-        if (shim->HasChecksums)
+        shim->Inner = file->Methods;
+        shim->Methods = *file->Methods with
         {
-            shim->Inner = file->Methods;
-            shim->Methods = *file->Methods with
-            {
-                Version = 2,
-                Read = &Read,
-                Write = &Write,
-                Sync = &Sync,
-                FileControl = &FileControl,
-                DeviceCharacteristics = &DeviceCharacteristics,
-            };
-            file->Methods = &shim->Methods;
-        }
-
+            Version = 2,
+            Read = &Read,
+            Write = &Write,
+            Sync = &Sync,
+            FileControl = &FileControl,
+            DeviceCharacteristics = &DeviceCharacteristics,
+        };
+        file->Methods = &shim->Methods;
         return raw.SQLITE_OK;
     }
-
-    /// <summary>
-    /// Returns whether a database header declares checksums. Either of two indicators is enough, so one flipped bit cannot
-    /// disable verification.
-    /// </summary>
-    private static bool DeclaresChecksums(ReadOnlySpan<byte> header) =>
-        header[ReservedAt] == Bytes
-        || (BinaryPrimitives.ReadInt32BigEndian(header[ApplicationIdAt..]) == ApplicationId
-            && BinaryPrimitives.ReadInt32BigEndian(header[UserVersionAt..]) > 1);
 
     [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
     private static int Read(VfsFile* file, byte* buffer, int count, long offset)
@@ -315,7 +291,6 @@ internal static unsafe class ChecksumVfs
         public IoMethods* Inner;
         public byte* Path;
         public bool IsWal;
-        public bool HasChecksums;
         public CheckpointPhase Checkpoint;
         public long NextPageOffset;
         public uint NextPage;

@@ -20,10 +20,6 @@ internal static unsafe class NativeSqlite
     [DefaultDllImportSearchPaths(SearchPath)]
     public static extern int sqlite3_file_control(SafeHandle connection, byte* schema, int operation, void* argument);
 
-    [DllImport(Library, CallingConvention = CallingConvention.Cdecl)]
-    [DefaultDllImportSearchPaths(SearchPath)]
-    public static extern VfsFile* sqlite3_database_file_object(byte* walName);
-
     /// <summary><c>sqlite3_vfs</c>, version 3.</summary>
     [StructLayout(LayoutKind.Sequential)]
     internal struct Vfs

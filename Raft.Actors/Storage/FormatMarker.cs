@@ -1,0 +1,39 @@
+using Raft.Actors.Serialization;
+using Raft.Actors.Settings;
+using Raft.Actors.Storage.Files;
+
+namespace Raft.Actors.Storage;
+
+/// <summary>
+/// An empty file whose name states the format of a server's directory. Every record has a version too, but opening a journal to
+/// read one already changes its files.
+/// </summary>
+internal static class FormatMarker
+{
+    public const string FileName = "format-4";
+
+    /// <summary>Verifies that a directory has this version's format or no journal, without changing anything.</summary>
+    /// <exception cref="RaftConfigurationException">The directory has another format.</exception>
+    public static void Require(string directory)
+    {
+        var hasJournal = JournalDirectory.Has(directory, JournalKind.Segments)
+            || JournalDirectory.Has(directory, JournalKind.Sql);
+        if (hasJournal && !File.Exists(Path.Combine(directory, FileName)))
+        {
+            throw new RaftConfigurationException(
+                $"{directory} has a journal but no file '{FileName}', so it was written by a version of RaftAkka with another "
+                + $"storage format. Nothing was changed. {JournalFormat.EarlierFormatRemedy}");
+        }
+    }
+
+    /// <summary>Durably marks a directory. Call it before the journal is created.</summary>
+    public static void Write(string directory)
+    {
+        var path = Path.Combine(directory, FileName);
+        if (!File.Exists(path))
+        {
+            File.OpenHandle(path, FileMode.CreateNew, FileAccess.Write).Dispose();
+            DurableDirectory.Sync(directory);
+        }
+    }
+}
