@@ -1,4 +1,5 @@
 using Raft.Actors.Serialization;
+using Raft.Actors.Snapshots;
 using Raft.Actors.StateMachine;
 using Raft.Partitions.Messages;
 using Raft.Partitions.State;

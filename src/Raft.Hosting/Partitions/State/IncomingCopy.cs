@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Runtime.ExceptionServices;
+using Raft.Actors.Snapshots;
 using Raft.Actors.StateMachine;
 using Raft.Partitions.Messages;
 

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using Raft.Actors.Snapshots;
 using Raft.Partitions.Messages;
 
 namespace Raft.Partitions.State;

@@ -4,7 +4,7 @@ using Microsoft.Win32.SafeHandles;
 using Raft.Actors.StateMachine;
 using Raft.Actors.Storage.Files;
 
-namespace Raft.Partitions.State;
+namespace Raft.Actors.Snapshots;
 
 /// <summary>
 /// An append-only sequence of bytes, whose head is in memory and whose tail is in a temporary file. The file is not durable:
