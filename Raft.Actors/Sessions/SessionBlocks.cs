@@ -43,6 +43,8 @@ internal static class SessionBlocks
 
         public void Add(ReadOnlyMemory<byte> block) => _buffer.Write(block.Span);
 
+        public void Check() => _ = SessionTable.Read(_buffer.WrittenSpan, codec);
+
         public void Complete() => complete(SessionTable.Read(_buffer.WrittenSpan, codec));
 
         public void Dispose()

@@ -76,7 +76,7 @@ public readonly record struct Command(
 ///         new StreamSnapshot(stream => new BinaryWriter(stream).Write(_value));
 ///
 ///     public IStateMachineRestore BeginRestore() =>
-///         new StreamRestore(stream => _value = new BinaryReader(stream).ReadInt64());
+///         StreamRestore.Of(stream => new BinaryReader(stream).ReadInt64(), value => _value = value);
 /// }
 /// </code>
 /// </example>

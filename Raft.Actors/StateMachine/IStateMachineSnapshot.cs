@@ -43,13 +43,12 @@ public interface IStateMachineRestore : IDisposable
     /// Validates that the added blocks form a valid state, without installing it. Throw an exception to reject the snapshot.
     /// </summary>
     /// <remarks>
-    /// The leader calls this method instead of <see cref="Complete"/> in a trial run before a manual restore, because
-    /// unreadable blocks would stop every replica. The default implementation does nothing; override it if <see cref="Add"/>
-    /// does not parse the blocks.
+    /// Every replica calls this method before a backup is restored, and commands may be applied between it and
+    /// <see cref="Complete"/>. <b>It must reject everything that <see cref="Complete"/> would</b>, because an exception there
+    /// stops every replica. Leave it empty if <see cref="Add"/> does all parsing. A server does not call it for its own
+    /// snapshots.
     /// </remarks>
-    void Check()
-    {
-    }
+    void Check();
 
     /// <summary>
     /// Atomically replaces the current state with the one built from the added blocks. Throw an exception to reject the

@@ -43,11 +43,8 @@ public static class JsonSnapshot
         where TState : notnull
     {
         var info = JsonContract.GetTypeInfo<TState>();
-        return new StreamRestore(stream =>
-        {
-            var state = (TState?)JsonSerializer.Deserialize(stream, info) ?? throw new JsonException("the state is null");
-            return () => install(state);
-        });
+        return StreamRestore.Of(
+            stream => (TState?)JsonSerializer.Deserialize(stream, info) ?? throw new JsonException("the state is null"), install);
     }
 
     private sealed class View<TState>(StreamSnapshot json) : ICanonicalSnapshot

@@ -67,28 +67,26 @@ public sealed class StreamSnapshot : IStateMachineSnapshot
 /// <summary>
 /// Restores a <see cref="StreamSnapshot"/> by buffering all blocks in memory and reading them as one stream. Not thread-safe.
 /// </summary>
-public sealed class StreamRestore : IStateMachineRestore
+/// <remarks>Reading and installing are separate steps, so that an unreadable backup is refused before any change.</remarks>
+/// <param name="read">
+/// A callback that reads the state, without changing the state machine, and returns an action that installs it. It must throw if
+/// the data is invalid, and the action must not.
+/// </param>
+public sealed class StreamRestore(Func<Stream, Action> read) : IStateMachineRestore
 {
-    private readonly MemoryStream _buffer = new();
-    private readonly Func<Stream, Action> _read;
-    private readonly bool _mayCheck;
+    private MemoryStream _buffer = new();
+    private Action? _install;
 
-    /// <summary>
-    /// Creates a restore that reads and installs the state in one step. <see cref="Check"/> then validates nothing.
-    /// </summary>
-    /// <param name="read">
-    /// A callback that reads the whole state and only then installs it. It must throw if the data is invalid.
-    /// </param>
-    public StreamRestore(Action<Stream> read) => _read = stream => () => read(stream);
-
-    /// <summary>
-    /// Creates a restore that reads and installs the state in separate steps, so that <see cref="Check"/> can validate the
-    /// data.
-    /// </summary>
-    /// <param name="read">
-    /// A callback that reads the state and returns an action that installs it. It must throw if the data is invalid.
-    /// </param>
-    public StreamRestore(Func<Stream, Action> read) => (_read, _mayCheck) = (read, true);
+    /// <summary>Creates a restore of a state that consists of one value.</summary>
+    /// <typeparam name="TState">The type of the state.</typeparam>
+    /// <param name="read">Reads the state, without changing the state machine. It must throw if the data is invalid.</param>
+    /// <param name="install">Installs the state in the state machine. It must not throw.</param>
+    /// <returns>The object to return from <see cref="IStateMachine.BeginRestore"/>.</returns>
+    public static StreamRestore Of<TState>(Func<Stream, TState> read, Action<TState> install) => new(stream =>
+    {
+        var state = read(stream);
+        return () => install(state);
+    });
 
     /// <inheritdoc />
     public void Add(ReadOnlyMemory<byte> block) => _buffer.Write(block.Span);
@@ -96,21 +94,20 @@ public sealed class StreamRestore : IStateMachineRestore
     /// <inheritdoc />
     public void Check()
     {
-        if (_mayCheck)
-        {
-            _ = Read();
-        }
+        _buffer.Position = 0;
+        _install ??= read(_buffer);
+
+        // The restore may now wait for other groups, and should not hold the state twice meanwhile.
+        _buffer = new MemoryStream();
     }
 
     /// <inheritdoc />
-    public void Complete() => Read()();
+    public void Complete()
+    {
+        Check();
+        _install!();
+    }
 
     /// <inheritdoc />
     public void Dispose() => _buffer.Dispose();
-
-    private Action Read()
-    {
-        _buffer.Position = 0;
-        return _read(_buffer);
-    }
 }

@@ -279,6 +279,10 @@ public sealed class BackupTests : IAsyncLifetime
 
         public void Add(ReadOnlyMemory<byte> block) => _added++;
 
+        public void Check()
+        {
+        }
+
         public void Complete() => Count = _added;
 
         public void Dispose()

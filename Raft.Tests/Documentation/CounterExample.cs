@@ -26,7 +26,7 @@ public static class CounterExample
             new StreamSnapshot(stream => new BinaryWriter(stream).Write(_value));
 
         public IStateMachineRestore BeginRestore() =>
-            new StreamRestore(stream => _value = new BinaryReader(stream).ReadInt64());
+            StreamRestore.Of(stream => new BinaryReader(stream).ReadInt64(), value => _value = value);
     }
 
     // README.md: end

@@ -127,6 +127,10 @@ public sealed class VisitsExample
             public void Add(ReadOnlyMemory<byte> block) =>
                 visits.Run("INSERT INTO visit VALUES ($1 ->> 0, $1 ->> 1)", Encoding.UTF8.GetString(block.Span));
 
+            public void Check()
+            {
+            }
+
             public void Complete() => _isComplete = true;
 
             public void Dispose()

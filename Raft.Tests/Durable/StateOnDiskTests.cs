@@ -167,6 +167,7 @@ public sealed class StateOnDiskTests : IDisposable
         public IStateMachineSnapshot TakeSnapshot() =>
             new StreamSnapshot(stream => stream.Write(Encoding.UTF8.GetBytes($"[\"/\",{_count}]")));
 
-        public IStateMachineRestore BeginRestore() => new StreamRestore(stream => _count = stream.Length > 0 ? 1 : 0);
+        public IStateMachineRestore BeginRestore() =>
+            StreamRestore.Of(stream => stream.Length > 0 ? 1 : 0, value => _count = value);
     }
 }

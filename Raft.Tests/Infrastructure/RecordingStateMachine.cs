@@ -50,6 +50,10 @@ public sealed class RecordingStateMachine(ConcurrentQueue<string> applied) : ISt
             ? throw new InvalidDataException("the test's state machine refuses it")
             : Encoding.UTF8.GetString(block.Span));
 
+        public void Check()
+        {
+        }
+
         public void Complete() => complete(_commands);
 
         public void Dispose()

@@ -50,7 +50,8 @@ internal class BalanceMachine(BalanceMachineBuild build) : IStateMachine
         : new StreamSnapshot(stream => stream.Write(Encoding.UTF8.GetBytes($"balance {Balance}")));
 
     public IStateMachineRestore BeginRestore() =>
-        new StreamRestore(stream => Balance = long.Parse(new StreamReader(stream).ReadToEnd().Split(' ')[1], provider: null));
+        StreamRestore.Of(
+            stream => long.Parse(new StreamReader(stream).ReadToEnd().Split(' ')[1], provider: null), value => Balance = value);
 
     private sealed class Snapshot(long balance, string format) : ICanonicalSnapshot
     {

@@ -166,6 +166,10 @@ public sealed class PartitionFormatTests
 
         public void Add(ReadOnlyMemory<byte> block) => _block = block;
 
+        public void Check()
+        {
+        }
+
         public void Complete()
         {
         }

@@ -208,6 +208,10 @@ public sealed class SlotStreamTests : IDisposable
             }
         }
 
+        public void Check()
+        {
+        }
+
         public void Complete()
         {
         }

@@ -180,6 +180,10 @@ public sealed class StateReplacementTests
 
             public void Add(ReadOnlyMemory<byte> block) => _state.Add(Encoding.UTF8.GetString(block.Span));
 
+            public void Check()
+            {
+            }
+
             public void Complete() => (machine.State, machine.Restores) = (_state, machine.Restores + 1);
 
             public void Dispose()

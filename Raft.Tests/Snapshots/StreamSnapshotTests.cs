@@ -17,9 +17,9 @@ public sealed class StreamSnapshotTests
         using var snapshot = new StreamSnapshot(stream => stream.Write(written));
         using var restore = new StreamRestore(stream =>
         {
-            using var copy = new MemoryStream();
+            var copy = new MemoryStream();
             stream.CopyTo(copy);
-            read = copy.ToArray();
+            return () => read = copy.ToArray();
         });
 
         foreach (var block in snapshot.Blocks())

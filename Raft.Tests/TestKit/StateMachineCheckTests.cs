@@ -148,7 +148,7 @@ public sealed class StateMachineCheckTests(ITestOutputHelper output)
 
         public IStateMachineSnapshot TakeSnapshot() => new StreamSnapshot(static _ => { });
 
-        public IStateMachineRestore BeginRestore() => new StreamRestore(static _ => { });
+        public IStateMachineRestore BeginRestore() => new StreamRestore(static _ => static () => { });
     }
 
     /// <summary>A state machine that stores every word, and writes one snapshot block per word.</summary>
@@ -196,6 +196,10 @@ public sealed class StateMachineCheckTests(ITestOutputHelper output)
 
                 var words = fault == Fault.RestoresInPlace ? list._words : _words;
                 words.Add(fault == Fault.KeepsTheLibrarysBuffer ? block : block.ToArray());
+            }
+
+            public void Check()
+            {
             }
 
             public void Complete() => list._words = fault switch

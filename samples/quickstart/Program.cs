@@ -68,7 +68,8 @@ internal sealed class Sum : IStateMachine
 
     public IStateMachineSnapshot TakeSnapshot() => new StreamSnapshot(stream => new BinaryWriter(stream).Write(_value));
 
-    public IStateMachineRestore BeginRestore() => new StreamRestore(stream => _value = new BinaryReader(stream).ReadInt64());
+    public IStateMachineRestore BeginRestore() =>
+        StreamRestore.Of(stream => new BinaryReader(stream).ReadInt64(), value => _value = value);
 }
 
 internal static class Server

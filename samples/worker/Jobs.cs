@@ -18,5 +18,5 @@ public sealed class Jobs : IStateMachine
     public IStateMachineSnapshot TakeSnapshot() => new StreamSnapshot(stream => JsonSerializer.Serialize(stream, _last));
 
     public IStateMachineRestore BeginRestore() =>
-        new StreamRestore(stream => _last = JsonSerializer.Deserialize<long>(stream));
+        StreamRestore.Of(stream => JsonSerializer.Deserialize<long>(stream), value => _last = value);
 }

@@ -198,6 +198,7 @@ public sealed class DiscoveryTests : IAsyncLifetime, IDisposable
 
         public IStateMachineSnapshot TakeSnapshot() => new StreamSnapshot(stream => new BinaryWriter(stream).Write(_sum));
 
-        public IStateMachineRestore BeginRestore() => new StreamRestore(stream => _sum = new BinaryReader(stream).ReadInt64());
+        public IStateMachineRestore BeginRestore() =>
+            StreamRestore.Of(stream => new BinaryReader(stream).ReadInt64(), value => _sum = value);
     }
 }

@@ -55,12 +55,17 @@ public sealed class Shelf : IStateMachine, IVersionedStateMachine
     public IStateMachineRestore BeginRestore() => new StreamRestore(stream =>
     {
         var json = JsonSerializer.Deserialize<JsonElement>(stream);
-        _version = json.ValueKind == JsonValueKind.Array ? 1 : 0;
-        var saved = _version == 1
+        var version = json.ValueKind == JsonValueKind.Array ? 1 : 0;
+        var saved = version == 1
             ? json[0].Deserialize<Saved>()!
             : new Saved(json.Deserialize<Dictionary<string, long>>()!, 0);
-        _items = new(saved.Items.ToDictionary(), StringComparer.Ordinal);
-        _changedAt = saved.ChangedAt;
+        var items = saved.Items.ToDictionary();
+        return () =>
+        {
+            _version = version;
+            _items = new(items, StringComparer.Ordinal);
+            _changedAt = saved.ChangedAt;
+        };
     });
 
     private long Put(string item, long count) => _items[item] = _items.GetValueOrDefault(item) + count;

@@ -15,6 +15,7 @@ public sealed class Shelf : IStateMachine
 
     public IStateMachineSnapshot TakeSnapshot() => new StreamSnapshot(stream => JsonSerializer.Serialize(stream, _items));
 
-    public IStateMachineRestore BeginRestore() => new StreamRestore(stream =>
-        _items = new(JsonSerializer.Deserialize<Dictionary<string, long>>(stream)!, StringComparer.Ordinal));
+    public IStateMachineRestore BeginRestore() => StreamRestore.Of(
+        stream => JsonSerializer.Deserialize<Dictionary<string, long>>(stream)!,
+        items => _items = new(items, StringComparer.Ordinal));
 }

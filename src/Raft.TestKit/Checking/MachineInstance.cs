@@ -120,7 +120,7 @@ internal sealed class MachineInstance(MachineUnderTest subject, IStateMachine ma
     /// <summary>Replaces the state with that of a snapshot.</summary>
     /// <param name="blocks">The snapshot's blocks.</param>
     /// <param name="index">The index of the last command included in the snapshot.</param>
-    /// <param name="isDryRun">Whether to only validate the blocks, as a leader does before a manual restore.</param>
+    /// <param name="isDryRun">Whether to only validate the blocks, as a replica does before a manual restore.</param>
     public void Restore(ImmutableArray<byte[]> blocks, int index, bool isDryRun = false)
     {
         try

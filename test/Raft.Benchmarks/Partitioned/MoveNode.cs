@@ -175,6 +175,10 @@ internal sealed class MoveNode(PartitionClient client)
 
             public void Add(ReadOnlyMemory<byte> block) => _blocks = _blocks.Add(block.ToArray());
 
+            public void Check()
+            {
+            }
+
             public void Complete() => machine._blocks = _blocks;
 
             public void Dispose()

@@ -40,10 +40,6 @@ internal sealed class CountingStateMachine : IStateMachine
         return new StreamSnapshot(stream => stream.Write(BitConverter.GetBytes(count)));
     }
 
-    public IStateMachineRestore BeginRestore() => new StreamRestore(stream =>
-    {
-        Span<byte> bytes = stackalloc byte[sizeof(long)];
-        stream.ReadExactly(bytes);
-        _count = BitConverter.ToInt64(bytes);
-    });
+    public IStateMachineRestore BeginRestore() =>
+        StreamRestore.Of(static stream => new BinaryReader(stream).ReadInt64(), count => _count = count);
 }

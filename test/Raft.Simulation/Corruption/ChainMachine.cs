@@ -54,8 +54,8 @@ internal class ChainMachine(Replica replica, CorruptionRules rules, SeededRandom
     public IStateMachineRestore BeginRestore() => new StreamRestore(stream =>
     {
         MayHitDamage(0.3);
-        State = JsonSerializer.Deserialize<Chain>(stream)!;
-        rules.OnRestored(replica, State);
+        var state = JsonSerializer.Deserialize<Chain>(stream)!;
+        return () => rules.OnRestored(replica, State = state);
     });
 
     protected void MayHitDamage(double rate)

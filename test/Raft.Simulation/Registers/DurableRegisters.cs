@@ -233,6 +233,10 @@ internal sealed class DurableRegisters(RegisterMachine machine, SimulatedState d
             }
         }
 
+        public void Check()
+        {
+        }
+
         public void Complete()
         {
             _entities.Complete();

@@ -331,6 +331,10 @@ internal sealed class RegisterMachine(
                 BinaryPrimitives.ReadInt64LittleEndian(block.Span[sizeof(int)..]));
         }
 
+        public void Check()
+        {
+        }
+
         public void Complete()
         {
             locks?.Complete();

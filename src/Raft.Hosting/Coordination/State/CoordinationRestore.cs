@@ -30,7 +30,7 @@ internal sealed class CoordinationRestore(Action<CoordinationState> complete) : 
     }
 
     /// <inheritdoc />
-    public void Complete()
+    public void Check()
     {
         var owners = _state.Owners.ToBuilder();
         foreach (var (name, resource) in _state.Resources)
@@ -41,7 +41,14 @@ internal sealed class CoordinationRestore(Action<CoordinationState> complete) : 
             }
         }
 
-        complete(_state with { Owners = owners.ToImmutable() });
+        _state = _state with { Owners = owners.ToImmutable() };
+    }
+
+    /// <inheritdoc />
+    public void Complete()
+    {
+        Check();
+        complete(_state);
     }
 
     /// <inheritdoc />
