@@ -133,6 +133,7 @@ public sealed class RaftExtension : IExtension
             AnnouncesBuild = true,
             MeasureDisk = new DiskSampler(() => Disks.Measure(directory)).Read,
             UsesDatabase = RaftStorage.UsesDatabase(_system.Settings.Config, settings.Group),
+            RestoreResources = RestoreResources.In(Path.Combine(directory, settings.ServerId.Value)),
             EarlySnapshots = EarlySnapshots,
             Files = new ReplicaFiles(Path.Combine(directory, settings.ServerId.Value)),
         };

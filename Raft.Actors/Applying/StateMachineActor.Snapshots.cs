@@ -20,7 +20,7 @@ internal sealed partial class StateMachineActor
     private readonly Random _random = new(snapshots.Seed);
     private readonly List<ApplyCommitted> _deferred = [];
     private StateRestoration? _restoration;
-    private StateReplacement _replacement = new();
+    private StateReplacement _replacement = NewReplacement(resources, settings);
 
     /// <summary>
     /// True from a restore request until a restore succeeds. No entries are applied and no queries run in that time.
@@ -32,6 +32,7 @@ internal sealed partial class StateMachineActor
         using (_disk)
         {
             _restoration?.End();
+            _replacement.Dispose();
             _fetch?.State.Dispose();
         }
     }
@@ -47,7 +48,7 @@ internal sealed partial class StateMachineActor
         if (_disk is not null)
         {
             Commit();
-            Context.Parent.Tell(new ViewTaken(take.Number, _reported.Index, _reported.Term, [], [], View: null));
+            Context.Parent.Tell(new ViewTaken(take.Number, _reported.Index, _reported.Term, [], null, View: null));
             return;
         }
 
@@ -66,15 +67,6 @@ internal sealed partial class StateMachineActor
                 ReportDamage(damage);
             }
         }
-    }
-
-    private void OnCheckReplacement(CheckReplacement check)
-    {
-        var isComplete = false;
-        var response = _disk is not null ? new RestoreRefused(StateReplacement.DurableStateUnsupported, Outcome.Unknown)
-            : _fault is not null || IsStateUnavailable ? new Unavailable("the state machine has no trusted state")
-            : _replacement.Check(check.RestoreId, _stateMachine.BeginRestore, out isComplete);
-        Context.Parent.Tell(new ReplacementChecked(check.RestoreId, response, isComplete));
     }
 
     /// <summary>
@@ -118,6 +110,7 @@ internal sealed partial class StateMachineActor
         _restoration?.End();
         (_restoration, _isWaitingForState) = (null, true);
         StopHashing();
+        _replacement.DiscardPrepared();
         if (restore.Snapshot.Index < _isolation?.Index)
         {
             FailRestore(restore.Snapshot, $"it is not trusted, because {_isolation.Reason}");
@@ -132,7 +125,8 @@ internal sealed partial class StateMachineActor
         _restoration = new StateRestoration(
             restore with { LibraryOnly = restore.LibraryOnly && _disk is null },
             SessionBlocks.BeginRestore(codec, sessions => _sessions = sessions),
-            _stateMachine.BeginRestore);
+            _stateMachine.BeginRestore,
+            NewReplacement(resources, settings));
         LoadNextChunk();
     }
 
@@ -172,6 +166,7 @@ internal sealed partial class StateMachineActor
             return;
         }
 
+        _replacement.Dispose();
         _replacement = restoration.Replacement;
         _lastApplied = restoration.Snapshot.Content.Index;
         _lastAppliedTerm = restoration.Snapshot.Content.Term;
@@ -284,6 +279,7 @@ internal sealed partial class StateMachineActor
     private enum Tick
     {
         Load,
+        Prepare,
         CommandDue,
         ReleaseSpace,
         Commit,

@@ -29,9 +29,10 @@ namespace Raft.Actors.Applying;
 /// Whether to send <see cref="StateMachineCreated"/>, which describes the state machine's software version, to the node at
 /// startup.
 /// </param>
+/// <param name="resources">The disk and the memory for manual restores.</param>
 internal sealed partial class StateMachineActor(
     Func<IStateMachine> factory, PayloadCodec codec, RaftSettings settings, SnapshotSource snapshots, Func<string> directory,
-    FailedEntries? failed, ServerMetrics metrics, IReplicaFiles files, bool reportsBuild)
+    FailedEntries? failed, ServerMetrics metrics, IReplicaFiles files, bool reportsBuild, RestoreResources resources)
     : UntypedActor, IWithTimers
 {
     private readonly PayloadDecoder _decoder = new(codec);
@@ -124,6 +125,15 @@ internal sealed partial class StateMachineActor(
                 break;
             case CheckReplacement check:
                 OnCheckReplacement(check);
+                break;
+            case RestoreCheckRequested check:
+                check.Client.Tell(CheckRestore(check));
+                break;
+            case PreparationRequested preparation:
+                preparation.Client.Tell(StartPreparing(preparation.RestoreId));
+                break;
+            case Tick.Prepare:
+                ContinuePreparing();
                 break;
             case LoadSnapshotResult loaded:
                 OnChunkLoaded(loaded);
@@ -312,6 +322,12 @@ internal sealed partial class StateMachineActor(
         _sessions.Advance(entry);
         _replacement.Advance(_sessions.Time);
         response = new CommandSkipped(entry.Index);
+        if (entry.Kind == EntryKind.CompleteRestore)
+        {
+            // The client's next attempt would otherwise complete the same upload, and stop the state machines again.
+            _replacement.Reset();
+        }
+
         if (entry is not { Kind: EntryKind.Command, Session: not null })
         {
             return true;

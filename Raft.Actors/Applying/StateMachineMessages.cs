@@ -50,6 +50,12 @@ internal sealed record RunQueries(ImmutableArray<ClientQuery> Queries)
 /// <summary>From the node: a client's <see cref="OpenExport"/> or <see cref="ReadExport"/>.</summary>
 internal sealed record ExportRequested(IRaftRequest Request, IActorRef Client);
 
+/// <summary>From the node: a client's <see cref="CheckRestore"/>, with the node's part of the response.</summary>
+internal sealed record RestoreCheckRequested(CheckRestore Request, RestoreRoom Room, IActorRef Client);
+
+/// <summary>From the node: a client's <see cref="PrepareRestore"/>.</summary>
+internal sealed record PreparationRequested(long RestoreId, IActorRef Client);
+
 /// <summary>A query and the client that is waiting for its result.</summary>
 /// <param name="Query">The query.</param>
 /// <param name="Client">The actor that receives the result.</param>

@@ -54,3 +54,6 @@ internal sealed record WatchPoll(long Number, string? GroupIdentity)
 /// is no server at that position (<see cref="KnownServers.At"/>).
 /// </summary>
 internal sealed record ServerRequest(int Position, object Request) : INoSerializationVerificationNeeded;
+
+/// <summary>Sends a request once to the server with an address, which responds to the sender.</summary>
+internal sealed record AddressedRequest(string Address, IRaftRequest Request) : INoSerializationVerificationNeeded;

@@ -4,6 +4,7 @@ using Raft.Actors.Membership.Discovery;
 using Raft.Actors.Node;
 using Raft.Actors.Serialization;
 using Raft.Actors.Settings;
+using Raft.Actors.Snapshots;
 using Raft.Actors.Telemetry;
 
 namespace Raft.Actors.Client;
@@ -164,15 +165,15 @@ public sealed partial class RaftClient
         RequestAsync<ReadResult>(new Read(query, consistency), timeout, cancellationToken);
 
     /// <summary>
-    /// Replaces the group's state with a snapshot, which is uploaded in chunks (see <see cref="RestoreRequest"/>). The upload
-    /// survives leader changes, and resumes where an earlier attempt with the same content stopped.
+    /// Replaces the group's in-memory state with a snapshot, once every reachable replica has shown that it can read and hold
+    /// it. The upload survives leader changes. To restore a backup, use <c>BackupClient</c> instead.
     /// </summary>
-    /// <param name="content">The snapshot's content, read from the stream's current position.</param>
-    /// <param name="bytes">The length of the content, in bytes.</param>
-    /// <param name="checksum">The CRC-32C of the content.</param>
+    /// <param name="blocks">
+    /// The blocks of a snapshot of the group's state machine. They are enumerated twice, and must be the same both times.
+    /// </param>
     /// <param name="timeout">
-    /// The time limit for each step. The default is <see cref="RaftClientSettings.Timeout"/>. The last step lasts as long as
-    /// the state machines need to load the snapshot.
+    /// The time limit for each step. The default is <see cref="RaftClientSettings.Timeout"/>. Steps that wait for a snapshot to
+    /// be written or read may take five times as long.
     /// </param>
     /// <param name="cancellationToken">
     /// Abandons the upload. The state is unchanged unless the last step has already been sent.
@@ -181,22 +182,29 @@ public sealed partial class RaftClient
     /// <exception cref="RaftRequestException">
     /// The state was not replaced, or the outcome is unknown; see <see cref="RaftRequestException.Outcome"/>.
     /// </exception>
-    /// <exception cref="EndOfStreamException">
-    /// The stream ended before <paramref name="bytes"/> bytes were read. The state is unchanged.
-    /// </exception>
+    /// <exception cref="InvalidDataException">The two enumerations differed in length. The state is unchanged.</exception>
     public async Task<SnapshotRestored> RestoreSnapshotAsync(
-        Stream content, long bytes, uint checksum, TimeSpan? timeout = null, CancellationToken cancellationToken = default)
+        IEnumerable<ReadOnlyMemory<byte>> blocks, TimeSpan? timeout = null, CancellationToken cancellationToken = default)
     {
-        return (SnapshotRestored)await SnapshotUpload
-            .SendAsync(content.ReadExactlyAsync, bytes, checksum, SendAsync, static reply => reply, cancellationToken)
-            .ConfigureAwait(false);
-
-        async Task<IRaftReply> SendAsync(RestoreRequest step) => step switch
+        ArgumentNullException.ThrowIfNull(blocks);
+        var limit = timeout ?? Settings.Timeout;
+        var digest = blocks.Aggregate(default(BlockDigest), static (sum, block) => sum.Add(block.Span));
+        var restore = new GroupRestore(this, digest, new RestoreChecks(limit, cancellationToken), limit, cancellationToken);
+        try
         {
-            BeginRestore => await RequestAsync<RestoreBegun>(step, timeout, cancellationToken).ConfigureAwait(false),
-            RestoreBlock => await RequestAsync<RestoreBlockAccepted>(step, timeout, cancellationToken).ConfigureAwait(false),
-            _ => await RequestAsync<SnapshotRestored>(step, timeout, cancellationToken).ConfigureAwait(false),
-        };
+            await restore.CheckAsync(stateMachine: null).ConfigureAwait(false);
+            foreach (var block in blocks)
+            {
+                await restore.WriteAsync(block).ConfigureAwait(false);
+            }
+
+            await restore.PrepareAsync().ConfigureAwait(false);
+            return await restore.CompleteAsync().ConfigureAwait(false);
+        }
+        finally
+        {
+            await restore.TryCancelAsync().ConfigureAwait(false);
+        }
     }
 
     /// <summary>

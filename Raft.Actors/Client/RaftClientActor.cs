@@ -85,6 +85,9 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
             case ServerRequest request when _servers.At(request.Position) is { } address:
                 _resolve(address).Forward(request.Request);
                 break;
+            case AddressedRequest request:
+                _resolve(request.Address).Forward(request.Request);
+                break;
             case ServerRequest:
                 break;
             case ReplyReceived { Request: Probe probe } received:

@@ -1,89 +1,67 @@
-using System.Runtime.CompilerServices;
-
 namespace Raft.Actors.Client;
 
-/// <summary>
-/// Uploads a snapshot that replaces a group's state: begins the restore, sends the chunks, and completes it. The caller
-/// provides the transport, retries and timeouts.
-/// </summary>
-internal static class SnapshotUpload
+/// <summary>Cuts the content of a restore into chunks, and sends those that the group does not have yet.</summary>
+/// <param name="begun">The restore, and the bytes that an earlier attempt has uploaded.</param>
+/// <param name="bytes">The length of the content.</param>
+/// <param name="chunkBytes">The maximum size of a chunk.</param>
+/// <param name="send">Sends a chunk, with retries.</param>
+internal sealed class SnapshotUpload(
+    RestoreBegun begun, long bytes, int chunkBytes, Func<RestoreBlock, Task<RestoreBlockAccepted>> send)
 {
-    /// <summary>The maximum size of a chunk, in bytes.</summary>
-    public const int ChunkBytes = 64 * 1024;
-
     private const int ChunksInFlight = 16;
 
-    /// <summary>Sends the steps of a restore, and stops at the first unexpected response.</summary>
-    /// <param name="readExactly">
-    /// Fills a buffer with the next bytes of the content. Bytes that an earlier attempt has uploaded are read and skipped.
-    /// </param>
-    /// <param name="bytes">The length of the content, in bytes.</param>
-    /// <param name="checksum">The CRC-32C of the content.</param>
-    /// <param name="send">Sends one step to the group and returns the response.</param>
-    /// <param name="getReply">Extracts the group's reply from a response; returns null if there is none.</param>
-    /// <param name="cancellationToken">Cancels reading the content.</param>
-    /// <returns>The response to <see cref="CompleteRestore"/>, or to the step that failed.</returns>
-    /// <exception cref="EndOfStreamException">
-    /// The content is shorter than the given length. The state is unchanged.
-    /// </exception>
-    /// <exception cref="RaftRequestException">
-    /// The group stored fewer bytes than were sent. The state is unchanged.
-    /// </exception>
-    public static async Task<TResponse> SendAsync<TResponse>(
-        Func<Memory<byte>, CancellationToken, ValueTask> readExactly,
-        long bytes,
-        uint checksum,
-        Func<RestoreRequest, Task<TResponse>> send,
-        Func<TResponse, IRaftReply?> getReply,
-        CancellationToken cancellationToken = default)
+    private readonly UploadWindow _window = new(ChunksInFlight);
+    private byte[]? _chunk;
+    private int _filled;
+    private long _offset;
+
+    public long RestoreId => begun.RestoreId;
+
+    public bool IsComplete => _offset == bytes;
+
+    /// <summary>Adds the next bytes. After the last ones, it waits until the group has the whole content.</summary>
+    /// <exception cref="RaftRequestException">The group did not store a chunk.</exception>
+    /// <exception cref="InvalidDataException">The content is longer than declared.</exception>
+    public async ValueTask WriteAsync(ReadOnlyMemory<byte> content)
     {
-        var response = await send(new BeginRestore(bytes, checksum)).ConfigureAwait(false);
-        if (getReply(response) is not RestoreBegun begun)
+        if (content.Length > bytes - _offset)
         {
-            return response;
+            throw new InvalidDataException($"the state has more than the declared {bytes} bytes");
         }
 
-        var (window, isAccepted) = (new UploadWindow(ChunksInFlight), true);
-        StrongBox<TResponse>? failure = null;
-        var shortfall = string.Empty;
-        for (var offset = 0L; offset < bytes && isAccepted;)
+        var skipped = (int)Math.Clamp(begun.Offset - _offset, 0, content.Length);
+        _offset += skipped;
+        content = content[skipped..];
+        while (!content.IsEmpty)
         {
-            // Allocate a new array for each chunk, because the group's log keeps a reference to it.
-            var chunk = new byte[Math.Min(ChunkBytes, (offset < begun.Offset ? begun.Offset : bytes) - offset)];
-            await readExactly(chunk, cancellationToken).ConfigureAwait(false);
-            var block = new RestoreBlock(begun.RestoreId, offset, chunk);
-            isAccepted = offset < begun.Offset || await window.SendAsync(() => SendBlockAsync(block)).ConfigureAwait(false);
-            offset += chunk.Length;
+            // Allocate a new array for each chunk, because the request may be resent.
+            _chunk ??= new byte[Math.Min(chunkBytes, bytes - _offset)];
+            var count = Math.Min(content.Length, _chunk.Length - _filled);
+            content[..count].CopyTo(_chunk.AsMemory(_filled));
+            content = content[count..];
+            _filled += count;
+            _offset += count;
+            if (_filled == _chunk.Length)
+            {
+                await SendChunkAsync().ConfigureAwait(false);
+            }
         }
+    }
 
-        return isAccepted && await window.DrainAsync().ConfigureAwait(false)
-            ? await send(new CompleteRestore(begun.RestoreId)).ConfigureAwait(false)
-            : failure is not null
-                ? failure.Value!
-                : throw new RaftRequestException(new RestoreRefused(shortfall, Outcome.NotDone));
+    private async Task SendChunkAsync()
+    {
+        var block = new RestoreBlock(RestoreId, _offset - _filled, _chunk);
+        var end = _offset;
+        _chunk = null;
+        _filled = 0;
 
-        async Task<bool> SendBlockAsync(RestoreBlock block)
+        // The accepted offset may be beyond this chunk if another client is uploading the same snapshot.
+        var isAccepted = await _window.SendAsync(async () => (await send(block).ConfigureAwait(false)).Offset >= end)
+            .ConfigureAwait(false);
+        if (!isAccepted || (IsComplete && !await _window.DrainAsync().ConfigureAwait(false)))
         {
-            if (failure is not null)
-            {
-                return false;
-            }
-
-            var blockResponse = await send(block).ConfigureAwait(false);
-            if (getReply(blockResponse) is RestoreBlockAccepted accepted)
-            {
-                // The accepted offset may be beyond this chunk if another client is uploading the same snapshot.
-                var end = block.Offset + block.Bytes.Length;
-                if (accepted.Offset < end)
-                {
-                    shortfall = $"the group has the snapshot only up to byte {accepted.Offset}, not up to {end}";
-                }
-
-                return accepted.Offset >= end;
-            }
-
-            failure = new(blockResponse);
-            return false;
+            throw new RaftRequestException(
+                new RestoreRefused($"the group did not store a chunk before byte {end}; try again", Outcome.NotDone));
         }
     }
 }

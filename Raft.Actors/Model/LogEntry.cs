@@ -28,7 +28,7 @@ public enum EntryKind : byte
     /// <summary>Closes a client session.</summary>
     CloseSession = 6,
 
-    /// <summary>Begins a manual snapshot restore, whose id is the entry's index.</summary>
+    /// <summary>Begins a manual snapshot restore, whose id is the entry's index, or cancels one.</summary>
     BeginRestore = 7,
 
     /// <summary>A chunk of the snapshot that is being restored.</summary>

@@ -53,6 +53,9 @@ internal sealed record RaftEnvironment(
     /// </summary>
     public bool UsesDatabase { get; init; }
 
+    /// <summary>The disk and the memory for manual restores.</summary>
+    public RestoreResources RestoreResources { get; init; } = RestoreResources.Unlimited;
+
     /// <summary>The limiter of early snapshots shared by the process's groups; null if this group is not limited.</summary>
     public EarlySnapshotLimiter? EarlySnapshots { get; init; }
 

@@ -37,6 +37,12 @@ internal sealed partial class RaftNode
             case OpenExport or ReadExport:
                 _machine.Tell(new ExportRequested(request, Sender));
                 break;
+            case CheckRestore check:
+                _restores.OnCheck(check, _environment.MeasureDisk?.Invoke());
+                break;
+            case PrepareRestore prepare:
+                _machine.Tell(new PreparationRequested(prepare.RestoreId, Sender));
+                break;
             case GetLeader:
                 _outbox.Reply(new LeaderInfo(_state.Term, _state.Leader.Id, _state.LeaderAddress));
                 break;

@@ -81,11 +81,11 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
         _machine = new StateMachineProxy(state, outbox, version, integrity, environment.Codec);
         _faults = new StateMachineFaultHandler(state, outbox, _machine, _termination, environment.PreviousFailure);
         _leadershipTransfer = new LeadershipTransferTracker(state, outbox);
-        _restores = new RestoreRequests(state, outbox, _machine, _leadershipTransfer);
         _membership = new LocalMembership(state, outbox);
         _retainedSnapshots = new RetainedSnapshots(state, outbox);
         _snapshots = new SnapshotCoordinator(
             state, outbox, _machine, _retainedSnapshots, _observations, environment.EarlySnapshots);
+        _restores = new RestoreRequests(state, outbox, _machine, _snapshots, _leadershipTransfer);
         _snapshotInstaller = new SnapshotInstaller(
             state, outbox, _machine, _faults, _retainedSnapshots, _snapshots, _membership, _observations);
         _snapshotLoader = new SnapshotLoader(state, outbox, _retainedSnapshots, _machine);
@@ -146,8 +146,9 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
         var (directory, previousFailure, metrics) =
             (_environment.StateDirectory, _environment.PreviousFailure, _environment.Metrics);
         var (files, reportsBuild) = (_environment.Files, _environment.AnnouncesBuild);
+        var resources = _environment.RestoreResources;
         var props = Akka.Actor.Props.Create(() => new StateMachineActor(
-            createStateMachine, codec, settings, source, directory, previousFailure, metrics, files, reportsBuild));
+            createStateMachine, codec, settings, source, directory, previousFailure, metrics, files, reportsBuild, resources));
         _machine.Start(Context.Watch(Context.ActorOf(props.On(_state.Settings.StateMachineDispatcher), "state-machine")));
         base.PreStart();
     }

@@ -33,7 +33,7 @@ internal readonly record struct RequestRules(
 
         // The client sends a restore directly to the leader, so the snapshot is not transmitted twice. Only the last step
         // changes the state.
-        BeginRestore => new(ServedBy.Log, RequestEffect.None),
+        BeginRestore or CancelRestore => new(ServedBy.Log, RequestEffect.None),
         RestoreBlock block => new(ServedBy.Log, RequestEffect.None, Bytes: block.Bytes.Length),
         CompleteRestore => new(ServedBy.Log, RequestEffect.Idempotent),
 
@@ -42,7 +42,7 @@ internal readonly record struct RequestRules(
         TransferLeadership => new(ServedBy.Leader, RequestEffect.NonIdempotent, ForwardingMode.Untracked),
 
         GetLeader or GetStatus or ReadChanges => new(ServedBy.AnyServer, RequestEffect.None),
-        GetConfiguration => new(ServedBy.AddressedServer, RequestEffect.None),
+        GetConfiguration or CheckRestore or PrepareRestore => new(ServedBy.AddressedServer, RequestEffect.None),
 
         OpenExport open => new(ServedBy.AddressedServer, RequestEffect.None, Bytes: open.Selection.Length),
         ReadExport => new(ServedBy.AddressedServer, RequestEffect.None),

@@ -20,7 +20,7 @@ public abstract record RestoreRequest : IRaftRequest;
 /// <remarks>
 /// The response is <see cref="RestoreBegun"/> on success, <see cref="RestoreRefused"/> if a different restore is in progress,
 /// or <see cref="TooLarge"/> if the snapshot exceeds <c>raft.snapshots.max-restore-bytes</c>. A restore that no client
-/// continues is abandoned after one minute, measured by log timestamps.
+/// continues gives way to another after one minute, and is abandoned after 30, measured by log timestamps.
 /// </remarks>
 public sealed record BeginRestore(long Bytes, uint Checksum) : RestoreRequest;
 
@@ -49,6 +49,40 @@ public sealed record CompleteRestore(long RestoreId) : RestoreRequest
     /// </summary>
     internal bool IsChecked { get; init; }
 }
+
+/// <summary>Discards an upload, unless it has been completed. The request is idempotent.</summary>
+internal sealed record CancelRestore(long RestoreId) : RestoreRequest;
+
+/// <summary>The response to <see cref="CancelRestore"/>.</summary>
+internal sealed record RestoreCancelled : IRaftReply;
+
+/// <summary>
+/// Asks one replica, before the upload, whether it could hold a restored state. The response is <see cref="RestoreRoom"/> or
+/// <see cref="RestoreRefused"/>.
+/// </summary>
+/// <param name="Bytes">The size of the state in the backup.</param>
+/// <param name="StateMachine">The name of the state machine that wrote it; null if it is unknown.</param>
+internal sealed record CheckRestore(long Bytes, string? StateMachine) : IRaftRequest;
+
+/// <summary>A replica's room for a restore. The client adds up the needs of the groups that share a disk.</summary>
+/// <param name="NeededBytes">The estimated disk space that the restore needs.</param>
+/// <param name="AvailableBytes">The free disk space beyond the reserve; null if it is unknown.</param>
+/// <param name="DiskBytes">The size of the disk, by which a server's disks are distinguished.</param>
+/// <param name="MaxCommandBytes">The value of <c>raft.admission.max-command-bytes</c>.</param>
+internal sealed record RestoreRoom(long NeededBytes, long? AvailableBytes, long DiskBytes, int MaxCommandBytes) : IRaftReply;
+
+/// <summary>
+/// Asks one replica to build the state of a complete upload beside its current state. Repeat it while the response is
+/// <see cref="RestorePreparing"/>; the last one is <see cref="RestorePrepared"/> or a failure.
+/// </summary>
+internal sealed record PrepareRestore(long RestoreId) : IRaftRequest;
+
+/// <summary>The replica is still receiving or reading the upload.</summary>
+/// <param name="Progress">A number that changes whenever the replica has advanced.</param>
+internal sealed record RestorePreparing(long Progress) : IRaftReply;
+
+/// <summary>The replica's state machine has accepted the new state, and holds it in memory.</summary>
+internal sealed record RestorePrepared : IRaftReply;
 
 /// <summary>The response to a successful <see cref="BeginRestore"/>.</summary>
 /// <param name="RestoreId">The ID of the restore, which is the index of its first log entry.</param>

@@ -92,7 +92,7 @@ public sealed record SnapshotStatus(long Index, long Term, long Size)
 }
 
 /// <summary>
-/// The progress of a manual snapshot restore. Every server buffers the applied chunks in memory until the restore completes
+/// The progress of a manual snapshot restore. Every server stages the applied chunks on disk until the restore completes
 /// or is abandoned.
 /// </summary>
 /// <param name="RestoreId">The ID of the restore, which is the index of its first log entry.</param>

@@ -93,6 +93,9 @@ internal static class MessageTable
         Request<DiscoveryVoteRequest>("q.pb", (ref f, m) => new(f.Server(m?.Coordinator), f.Configuration(m?.Configuration))),
         Request<ReloadSettings>("q.rs", SettingsFormat.Reload),
         Request<BeginRestore>("q.rb", RestoreFormat.Write, RestoreFormat.ReadBegin),
+        Request<CancelRestore>("q.rx", (ref f, m) => new(f.Index(m?.RestoreId))),
+        Request<CheckRestore>("q.rk", (ref f, m) => new(f.Index(m?.Bytes), f.OptionalText(m?.StateMachine))),
+        Request<PrepareRestore>("q.ry", (ref f, m) => new(f.Index(m?.RestoreId))),
         Request<RestoreBlock>("q.rp", RestoreFormat.Write, RestoreFormat.ReadBlock),
         Request<CompleteRestore>("q.rc", RestoreFormat.Write, RestoreFormat.ReadComplete),
         Request<OpenExport>("q.eo", (ref f, m) => new(
@@ -120,6 +123,11 @@ internal static class MessageTable
         Reply<DiscoveryVoteGranted>("r.pb", (ref f, m) => new(f.Server(m?.ServerId), f.Server(m?.Coordinator))),
         Reply<SettingsReloaded>("r.rs", (ref f, m) => new(SettingsFormat.Reload(ref f, m?.InForce))),
         Reply<RestoreBegun>("r.rb", (ref f, m) => new(f.Index(m?.RestoreId), f.Index(m?.Offset))),
+        Reply<RestoreCancelled>("r.rx"),
+        Reply<RestoreRoom>("r.rk", (ref f, m) =>
+            new(f.Index(m?.NeededBytes), f.OptionalSigned(m?.AvailableBytes), f.Index(m?.DiskBytes), f.Int(m?.MaxCommandBytes))),
+        Reply<RestorePreparing>("r.rg", (ref f, m) => new(f.Index(m?.Progress))),
+        Reply<RestorePrepared>("r.ry"),
         Reply<RestoreBlockAccepted>("r.rp", (ref f, m) => new(f.Index(m?.RestoreId), f.Index(m?.Offset))),
         Reply<SnapshotRestored>("r.rc", RestoreFormat.Write, RestoreFormat.ReadRestored),
         Reply<ExportChunk>("r.e", (ref f, m) =>

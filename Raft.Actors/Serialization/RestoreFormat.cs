@@ -3,7 +3,7 @@ namespace Raft.Actors.Serialization;
 /// <summary>Serializes the steps of a manual snapshot restore: requests, log entry data and replies.</summary>
 internal static class RestoreFormat
 {
-    private const byte EntryVersion = 1;
+    private const byte EntryVersion = 2;
 
     public static void Write(ref WireWriter writer, BeginRestore message)
     {
@@ -35,7 +35,7 @@ internal static class RestoreFormat
 
     public static SnapshotRestored ReadRestored(ref WireReader reader) => new(reader.Index(), reader.Index(), reader.Index());
 
-    /// <summary>Encodes a restore step as log entry data. The entry's kind identifies the step.</summary>
+    /// <summary>Encodes a restore step as log entry data. A flag distinguishes a cancellation from a beginning.</summary>
     public static EncodedPayload Encode(RestoreRequest step)
     {
         var writer = new WireWriter(step is RestoreBlock { Bytes.Length: var length } ? length + 32 : 32);
@@ -43,7 +43,12 @@ internal static class RestoreFormat
         switch (step)
         {
             case BeginRestore begin:
+                writer.Bool(false);
                 Write(ref writer, begin);
+                break;
+            case CancelRestore cancel:
+                writer.Bool(true);
+                writer.Index(cancel.RestoreId);
                 break;
             case RestoreBlock block:
                 Write(ref writer, block);
@@ -70,7 +75,7 @@ internal static class RestoreFormat
         JournalFormat.CheckVersion(reader.Byte(), EntryVersion, "a restore step");
         RestoreRequest step = kind switch
         {
-            Model.EntryKind.BeginRestore => ReadBegin(ref reader),
+            Model.EntryKind.BeginRestore => reader.Bool() ? new CancelRestore(reader.Index()) : ReadBegin(ref reader),
             Model.EntryKind.RestoreBlock => ReadBlock(ref reader),
             _ => ReadComplete(ref reader) with { IsChecked = reader.Bool() },
         };

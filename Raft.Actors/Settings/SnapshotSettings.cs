@@ -96,7 +96,7 @@ public sealed record SnapshotSettings
 
     /// <summary>
     /// The maximum size of a snapshot for a manual restore, in bytes (<c>max-restore-bytes</c>). During the upload, every
-    /// server holds the snapshot in memory in addition to its current state. Must be positive. The default is 4 GiB.
+    /// server needs three times its size on disk. Must be positive. The default is 4 GiB.
     /// </summary>
     public long MaxRestoreBytes { get; init; } = 4L * 1024 * 1024 * 1024;
 

@@ -40,7 +40,7 @@ internal sealed class LocalSnapshotInput : SnapshotInput
     {
         _write = write;
         var buffers = write.View.View is { } view
-            ? SnapshotFrames.Write(write.View.Library, write.View.Replacement, Blocks(view))
+            ? SnapshotFrames.Write(write.View.Library, write.View.Replacement?.Blocks() ?? [], Blocks(view))
             : [Checkpoint.Content];
         _buffers = buffers.GetEnumerator();
     }
@@ -71,6 +71,7 @@ internal sealed class LocalSnapshotInput : SnapshotInput
     public override void Dispose()
     {
         _buffers.Dispose();
+        _write.View.Replacement?.Dispose();
         _write.View.View?.Dispose();
         base.Dispose();
     }

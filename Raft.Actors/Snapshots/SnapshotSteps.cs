@@ -18,7 +18,7 @@ internal sealed record ViewTaken(
     long Index,
     long Term,
     ImmutableArray<ReadOnlyMemory<byte>> Library,
-    ImmutableArray<ReadOnlyMemory<byte>> Replacement,
+    IStateMachineSnapshot? Replacement,
     IStateMachineSnapshot? View)
 {
     /// <summary>Disposes a view that will not be written. It is the application's code, so it never runs in a turn.</summary>
@@ -32,6 +32,7 @@ internal sealed record ViewTaken(
 
         try
         {
+            Replacement?.Dispose();
             View?.Dispose();
         }
         catch (Exception exception)

@@ -76,7 +76,7 @@ internal sealed class Spool(string? directory) : IDisposable
     // Unlink the file at once, so that a crash leaves nothing to clean up.
     private static SafeFileHandle CreateFile(string directory)
     {
-        var path = Path.Combine(directory, $"slot-copy-{Path.GetRandomFileName()}");
+        var path = Path.Combine(Directory.CreateDirectory(directory).FullName, $"spool-{Path.GetRandomFileName()}");
         var file = File.OpenHandle(path, FileMode.CreateNew, FileAccess.ReadWrite, FileShare.Delete);
         File.Delete(path);
         return file;
@@ -90,7 +90,7 @@ internal sealed class Spool(string? directory) : IDisposable
         while (done < destination.Length)
         {
             var count = RandomAccess.Read(_tail!, destination[done..], offset + done - HeadBytes);
-            done += count > 0 ? count : throw new EndOfStreamException($"the copy of the slots ends at byte {offset + done}");
+            done += count > 0 ? count : throw new EndOfStreamException($"the temporary file ends at byte {offset + done}");
         }
     }
 

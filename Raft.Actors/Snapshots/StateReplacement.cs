@@ -9,50 +9,58 @@ namespace Raft.Actors.Snapshots;
 /// size.
 /// </summary>
 /// <remarks>
-/// The chunks are buffered and passed to the state machine only on completion, because a half-restored state could not be
-/// snapshotted. They are held in memory in addition to the current state, as the new state is during any restore.
+/// A replica can prepare the new state before the completion entry, which shows that it is readable and fits. The prepared state
+/// is not replicated: a replica without one reads the upload when it applies that entry, with the same result.
 /// </remarks>
-internal sealed class StateReplacement
+/// <param name="resources">The disk and the memory to use.</param>
+/// <param name="onWriteFailed">Reports that an upload cannot be written to disk.</param>
+internal sealed class StateReplacement(RestoreResources resources, Action<Exception> onWriteFailed) : IDisposable
 {
     /// <summary>The reason given when a manual restore is refused for a durable state machine.</summary>
     public const string DurableStateUnsupported =
-        "a durable state machine does not support a manual restore, which buffers the state in memory; import the data with "
+        "a durable state machine does not support a manual restore, which builds a second state; import the data with "
             + "commands instead";
 
-    /// <summary>The log time, in milliseconds, after which a restore without progress is abandoned.</summary>
+    /// <summary>The log time, in milliseconds, after which a restore without progress gives way to another.</summary>
     public const long IdleTimeoutMilliseconds = 60_000;
+
+    /// <summary>
+    /// The log time, in milliseconds, after which a restore without progress is abandoned. It is long, because a complete upload
+    /// waits until all other groups of its archive are prepared.
+    /// </summary>
+    public const long ExpiryMilliseconds = 30 * 60_000;
 
     private const byte Version = 1;
 
-    private readonly List<ReadOnlyMemory<byte>> _chunks = [];
     private BeginRestore? _target;
+    private StagedUpload? _upload;
+    private PreparedState? _prepared;
+    private RestoreRefused? _refusal;
     private long _id;
-    private long _length;
-    private uint _checksum;
     private long _touchedAt;
 
     // The last completed restore, retained so that a retry receives the same response.
     private long _completedId;
     private SnapshotRestored? _completed;
 
-    /// <summary>The number of buffered bytes.</summary>
-    public long Bytes => _length;
+    /// <summary>The number of bytes received.</summary>
+    public long Bytes => _upload?.Length ?? 0;
 
     /// <summary>The status of the restore in progress, or null if there is none.</summary>
-    public RestoreStatus? Status => _target is { } target ? new RestoreStatus(_id, _length, target.Bytes) : null;
+    public RestoreStatus? Status => _target is { } target ? new RestoreStatus(_id, Bytes, target.Bytes) : null;
 
     /// <summary>Abandons the restore if it has been idle for too long. Call it for every entry.</summary>
     /// <param name="time">The current log time, in milliseconds.</param>
     public void Advance(long time)
     {
-        if (_target is not null && time - _touchedAt > IdleTimeoutMilliseconds)
+        if (_target is not null && time - _touchedAt > ExpiryMilliseconds)
         {
             Reset();
         }
     }
 
     /// <summary>
-    /// Applies an entry that starts a restore or adds a chunk to it. Neither step affects the state machine.
+    /// Applies an entry that starts a restore, adds a chunk to it, or cancels it. None of them affects the state.
     /// </summary>
     /// <param name="entry">The committed entry.</param>
     /// <param name="time">The current log time, in milliseconds.</param>
@@ -60,47 +68,82 @@ internal sealed class StateReplacement
     {
         BeginRestore begin => Begin(entry.Index, begin, time),
         RestoreBlock block => Add(block, time),
+        CancelRestore cancel => Cancel(cancel.RestoreId),
         var step => throw new InvalidOperationException($"unexpected restore step {step}"),
     };
 
-    /// <summary>
-    /// Checks that the local state machine can read a restore's content. The leader calls this before it proposes completion,
-    /// because unreadable content would stop every replica. All other decisions are left to the log, because a deposed leader
-    /// may have a stale view of the restore.
-    /// </summary>
-    /// <param name="id">The id of the restore.</param>
-    /// <param name="begin">Starts a trial restore in the state machine, which is then discarded.</param>
-    /// <param name="isValidated">
-    /// Whether the content was complete and passed validation. If not, the log entry determines the response.
-    /// </param>
-    /// <returns>The failure to send to the client, or null if the completion step must be proposed.</returns>
-    public RaftFailure? Check(long id, Func<IStateMachineRestore> begin, out bool isValidated)
+    /// <summary>Returns how far this replica is from being able to complete a restore, or why it never will be.</summary>
+    public IRaftReply GetReadiness(long id)
     {
-        isValidated = false;
-        if (_target is not null && id == _id && _length < _target.Bytes)
+        if (IsReceiving(id))
         {
-            return new Unavailable("this server is missing chunks of the snapshot; they may still be in flight");
+            return new RestorePreparing(id + Bytes);
         }
 
-        if (GetEarlyResponse(id) is not null)
+        if ((GetEarlyResponse(id) ?? _refusal) is { } response)
         {
-            return null;
+            return response as RestoreRefused ?? new RestoreRefused($"another client completed restore {id}", Outcome.Unknown);
         }
 
-        try
-        {
-            using var restore = begin();
-            Read(restore.Add);
-            restore.Check();
-            isValidated = true;
-            return null;
-        }
-        catch (Exception exception)
-        {
-            // Any exception is safe to catch: the trial restore has not changed the state.
-            return new RestoreRefused($"the state machine cannot read the snapshot: {exception.Message}", Outcome.NotDone);
-        }
+        return _prepared is { IsReady: true }
+            ? new RestorePrepared()
+            : new RestorePreparing(id + Bytes + (_prepared?.BytesRead ?? 0));
     }
+
+    /// <summary>Performs the next step of preparing a complete upload's state. It never changes the current state.</summary>
+    /// <param name="id">The id of the restore.</param>
+    /// <param name="begin">Starts a restore in the state machine.</param>
+    /// <returns>Whether more steps remain.</returns>
+    public bool Prepare(long id, Func<IStateMachineRestore> begin)
+    {
+        if (IsReceiving(id) || GetReadiness(id) is not RestorePreparing)
+        {
+            return false;
+        }
+
+        if (TryStep(begin) is { } problem)
+        {
+            DiscardPrepared();
+            _refusal = new RestoreRefused(problem, Outcome.NotDone);
+        }
+
+        return _prepared is { IsReady: false };
+    }
+
+    /// <summary>
+    /// Decides, after <see cref="Prepare"/>, whether the leader proposes completion. Only this replica's own findings prevent it.
+    /// All other decisions are left to the log, because a deposed leader may have a stale view of the restore.
+    /// </summary>
+    public ReplacementChecked Check(long id)
+    {
+        if (IsReceiving(id))
+        {
+            var missing = new Unavailable("this server is missing chunks of the snapshot; they may still be in flight");
+            return new ReplacementChecked(id, missing, IsValidated: false);
+        }
+
+        return new ReplacementChecked(id, id == _id ? _refusal : null, GetReadiness(id) is RestorePrepared);
+    }
+
+    /// <summary>Releases the prepared state, and keeps the upload.</summary>
+    public void DiscardPrepared()
+    {
+        using var prepared = _prepared;
+        _prepared = null;
+        _refusal = null;
+    }
+
+    /// <summary>Ends the restore in progress, and releases its disk space and memory.</summary>
+    public void Reset()
+    {
+        using var upload = _upload;
+        _upload = null;
+        _target = null;
+        _id = 0;
+        DiscardPrepared();
+    }
+
+    public void Dispose() => Reset();
 
     /// <summary>
     /// Completes a restore by replacing the state machine's state. An exception from the state machine propagates, and the
@@ -122,26 +165,28 @@ internal sealed class StateReplacement
                 "the upload was incomplete when completion was requested; retry the request", Outcome.NotDone);
         }
 
-        using (var restore = begin())
+        if (_prepared is { IsOutdated: true })
         {
-            Read(restore.Add, releaseChunks: true);
-            restore.Complete();
+            DiscardPrepared();
         }
 
-        (_completedId, _completed) = (_id, new SnapshotRestored(entry.Index, entry.Term, _length));
+        _prepared ??= new PreparedState(_upload!, begin());
+        _prepared.Install();
+        _completedId = _id;
+        _completed = new SnapshotRestored(entry.Index, entry.Term, Bytes);
         Reset();
         return _completed;
     }
 
     /// <summary>
-    /// Serializes the progress of the manual restore as snapshot blocks, which later log entries do not modify. Returns no
-    /// blocks if no restore is in progress and none has completed.
+    /// Serializes the progress of the manual restore as snapshot blocks, which later log entries do not modify. Returns
+    /// null if no restore is in progress and none has completed.
     /// </summary>
-    public ImmutableArray<ReadOnlyMemory<byte>> Write()
+    public IStateMachineSnapshot? Write()
     {
         if (_target is null && _completed is null)
         {
-            return [];
+            return null;
         }
 
         var writer = new WireWriter(64);
@@ -151,7 +196,7 @@ internal sealed class StateReplacement
         writer.Index(_id);
         RestoreFormat.Write(ref writer, _target ?? new BeginRestore(0, 0));
         writer.Index(_touchedAt);
-        return [writer.ToArray(), .. _chunks];
+        return new View(writer.ToArray(), _upload?.TakeSnapshot());
     }
 
     /// <summary>Reads the next block produced by <see cref="Write"/>. The caller may reuse the buffer afterwards.</summary>
@@ -160,7 +205,7 @@ internal sealed class StateReplacement
     {
         if (_target is not null)
         {
-            Append(block.ToArray());
+            Append(block);
             return;
         }
 
@@ -181,18 +226,22 @@ internal sealed class StateReplacement
         if (_target == begin)
         {
             _touchedAt = time;
-            return new RestoreBegun(_id, _length);
+            _refusal = null;
+            return new RestoreBegun(_id, Bytes);
         }
 
-        if (_target is not null)
+        if (_target is not null && time - _touchedAt <= IdleTimeoutMilliseconds)
         {
             return new RestoreRefused(
                 $"restore {_id} is already in progress; "
-                    + $"it is abandoned after {IdleTimeoutMilliseconds / 1000} s without progress",
+                    + $"it gives way after {IdleTimeoutMilliseconds / 1000} s without progress",
                 Outcome.NotDone);
         }
 
-        (_id, _target, _touchedAt) = (id, begin, time);
+        Reset();
+        _id = id;
+        _target = begin;
+        _touchedAt = time;
         return new RestoreBegun(id, 0);
     }
 
@@ -204,19 +253,54 @@ internal sealed class StateReplacement
         }
 
         _touchedAt = time;
-        if (block.Offset == _length && block.Bytes.Length <= target.Bytes - _length)
+        if (block.Offset == Bytes && block.Bytes.Length <= target.Bytes - Bytes)
         {
             Append(block.Bytes);
         }
 
-        return new RestoreBlockAccepted(_id, _length);
+        return new RestoreBlockAccepted(_id, Bytes);
+    }
+
+    private RestoreCancelled Cancel(long id)
+    {
+        if (id == _id)
+        {
+            Reset();
+        }
+
+        return new RestoreCancelled();
     }
 
     private void Append(ReadOnlyMemory<byte> chunk)
     {
-        _chunks.Add(chunk);
-        _length += chunk.Length;
-        _checksum = Crc32C.Continue(_checksum, chunk.Span);
+        _upload ??= new StagedUpload(resources.Directory, onWriteFailed);
+        _upload.Append(chunk.Span);
+    }
+
+    private bool IsReceiving(long id) => id == _id && Bytes < _target?.Bytes;
+
+    /// <summary>Reads more of the upload, and returns why its state cannot be used, or null.</summary>
+    private string? TryStep(Func<IStateMachineRestore> begin)
+    {
+        try
+        {
+            _prepared ??= new PreparedState(_upload!, begin());
+            _prepared.Step();
+            return resources.FindHeapShortage(0);
+        }
+        catch (MalformedMessageException exception)
+        {
+            return $"the data is not a valid snapshot: {exception.Message}";
+        }
+        catch (OutOfMemoryException)
+        {
+            return "the restored state does not fit into memory beside the current one; raise the heap limit";
+        }
+        catch (Exception exception)
+        {
+            // Any exception is safe to catch, because only Complete changes the state.
+            return $"the state machine cannot read the snapshot: {exception.Message}";
+        }
     }
 
     /// <summary>
@@ -235,65 +319,24 @@ internal sealed class StateReplacement
             return NotInProgress(id);
         }
 
-        if (_length < target.Bytes)
+        if (Bytes < target.Bytes)
         {
-            return new RestoreRefused($"only {_length} of {target.Bytes} bytes were received", Outcome.NotDone);
+            return new RestoreRefused($"only {Bytes} of {target.Bytes} bytes were received", Outcome.NotDone);
         }
 
-        if (_checksum != target.Checksum)
-        {
-            return new RestoreRefused(
-                $"the snapshot's checksum is {_checksum:X8}, expected {target.Checksum:X8}", Outcome.NotDone);
-        }
-
-        try
-        {
-            Read(static _ => { });
-            return null;
-        }
-        catch (MalformedMessageException exception)
-        {
-            return new RestoreRefused($"the data is not a valid snapshot: {exception.Message}", Outcome.NotDone);
-        }
+        return _upload?.Checksum == target.Checksum
+            ? null
+            : new RestoreRefused(
+                $"the snapshot's checksum is {_upload?.Checksum:X8}, expected {target.Checksum:X8}", Outcome.NotDone);
     }
 
     private RestoreRefused NotInProgress(long id) =>
         new($"restore {id} is not in progress", id < _completedId ? Outcome.Unknown : Outcome.NotDone);
 
-    /// <summary>
-    /// Passes the state machine's blocks of the uploaded snapshot to a callback. The library's blocks, such as the session
-    /// table, are skipped, because they belong to the group that took the snapshot.
-    /// </summary>
-    private void Read(Action<ReadOnlyMemory<byte>> add, bool releaseChunks = false)
+    private sealed class View(byte[] header, IStateMachineSnapshot? upload) : IStateMachineSnapshot
     {
-        var frames = new FrameReader();
-        for (var i = 0; i < _chunks.Count; i++)
-        {
-            var bytes = _chunks[i];
-            while (frames.TryRead(ref bytes, out var block))
-            {
-                if (frames.Section == SnapshotSection.StateMachine)
-                {
-                    add(block);
-                }
-            }
+        public IEnumerable<ReadOnlyMemory<byte>> Blocks() => (upload?.Blocks() ?? []).Prepend(header);
 
-            if (releaseChunks)
-            {
-                _chunks[i] = default;
-            }
-        }
-
-        if (!frames.IsComplete)
-        {
-            throw new MalformedMessageException("the snapshot ends in the middle of a block");
-        }
-    }
-
-    private void Reset()
-    {
-        _chunks.Clear();
-        _chunks.TrimExcess();
-        (_target, _id, _length, _checksum) = (null, 0, 0, 0);
+        public void Dispose() => upload?.Dispose();
     }
 }

@@ -11,13 +11,15 @@ namespace Raft.Actors.Snapshots;
 /// <param name="request">The request that names the snapshot.</param>
 /// <param name="library">Receives the library's own blocks.</param>
 /// <param name="stateMachine">Starts a restore in the application's state machine.</param>
+/// <param name="replacement">Receives the progress of a manual restore, as recorded in the snapshot.</param>
 internal sealed class StateRestoration(
-    RestoreState request, IStateMachineRestore library, Func<IStateMachineRestore> stateMachine)
+    RestoreState request, IStateMachineRestore library, Func<IStateMachineRestore> stateMachine, StateReplacement replacement)
 {
     private readonly ChunkReader _chunks = new(request.Snapshot);
     private readonly FrameReader _frames = new();
     private IStateMachineRestore? _restore;
     private bool _isLibraryComplete;
+    private bool _isComplete;
 
     public StoredSnapshot Snapshot => request.Snapshot;
 
@@ -27,8 +29,8 @@ internal sealed class StateRestoration(
     /// </summary>
     public bool IsLibraryOnly => request.LibraryOnly;
 
-    /// <summary>The progress of a manual restore, as recorded in the snapshot.</summary>
-    public StateReplacement Replacement { get; } = new();
+    /// <summary>The progress of a manual restore. The caller disposes it once the snapshot is complete.</summary>
+    public StateReplacement Replacement => replacement;
 
     /// <summary>The number of the next chunk to load from the store.</summary>
     public int NextChunk => _chunks.Next;
@@ -50,7 +52,7 @@ internal sealed class StateRestoration(
             }
             else if (_frames.Section == SnapshotSection.Replacement)
             {
-                Replacement.Read(block);
+                replacement.Read(block);
             }
             else if (request.LibraryOnly)
             {
@@ -78,6 +80,7 @@ internal sealed class StateRestoration(
         }
 
         library.Complete();
+        _isComplete = true;
         return true;
     }
 
@@ -86,5 +89,9 @@ internal sealed class StateRestoration(
     {
         _restore?.Dispose();
         library.Dispose();
+        if (!_isComplete)
+        {
+            replacement.Dispose();
+        }
     }
 }

@@ -55,26 +55,28 @@ internal static class BackupCommands
 
         async Task<int> RestoreAsync(ParseResult parsed, string file)
         {
+            var isDryRun = !parsed.GetValue(yes);
             var query = Query(
                 TargetsOf(options.UrlsOf(parsed), parsed.All(groups)),
+                ("dry-run", isDryRun ? "true" : null),
                 ("from", parsed.GetValue(from)),
                 ("partition", $"{parsed.GetValue(partition)}"));
             var manifest = await VerifyAsync(file, parsed);
             using var servers = options.ServersOf(parsed);
             var url = FailoverHttpClient.Resolve(await servers.FindReachableAsync(), "/restore");
-            var plan = await SendAsync(
-                new Uri(url, query + (query.Length > 1 ? "&" : "") + "dry-run=true"), manifest, Stream.Null, null);
-            if (!parsed.GetValue(yes))
+            await using var archive = File.OpenRead(file);
+            var result = await ProgressBar.RunAsync(
+                parsed,
+                isDryRun ? "checking" : "restoring",
+                report => SendAsync(new Uri(url, query), manifest, archive, isDryRun, report));
+            if (!isDryRun)
             {
-                await PrintAsync(plan, $"{file} would replace these groups, and their current state would be lost", parsed);
-                await parsed.Error().WriteLineAsync("nothing was changed; add --yes to proceed");
-                return ExitCode.Failure;
+                return await PrintAsync(result, $"{file}: restored", parsed);
             }
 
-            await using var archive = File.OpenRead(file);
-            var restored = await ProgressBar.RunAsync(
-                parsed, "restoring", report => SendAsync(new Uri(url, query), manifest, archive, report));
-            return await PrintAsync(restored, $"{file}: restored", parsed);
+            await PrintAsync(result, $"{file} would replace these groups, and their current state would be lost", parsed);
+            await parsed.Error().WriteLineAsync("nothing was changed; add --yes to proceed");
+            return ExitCode.Failure;
         }
 
         async Task<int> PrintAsync(BackupManifest manifest, string heading, ParseResult parsed)
@@ -124,6 +126,11 @@ internal static class BackupCommands
 
     private static IEnumerable<string> WarningsOf(BackupGroup group)
     {
+        if (group.IsForeign)
+        {
+            yield return $"from another cluster or group (identity {group.Identity})";
+        }
+
         if (IsStale(group))
         {
             yield return "stale: it may lack acknowledged writes";
@@ -198,21 +205,25 @@ internal static class BackupCommands
 
     /// <summary>Sends the manifest and then the archive, and returns what the server restored.</summary>
     private static async Task<BackupManifest> SendAsync(
-        Uri url, BackupManifest manifest, Stream archive, Action<ProgressReport>? report)
+        Uri url, BackupManifest manifest, Stream archive, bool isDryRun, Action<ProgressReport> report)
     {
         using var client = ServerClient.Create(Timeout.InfiniteTimeSpan);
         using var idle = new CancellationTokenSource(RestoreIdleTimeout);
-        using var content = new RestoreContent(manifest, ProgressStream.Of(archive, progress =>
+
+        // A server that refuses the credentials or the URL does not read the archive, and its response would be lost.
+        client.DefaultRequestHeaders.ExpectContinue = true;
+        var passes = !isDryRun && BackupClient.NeedsSecondPass(manifest) ? 2 : 1;
+        using var content = new RestoreContent(manifest, archive, passes, progress =>
         {
             idle.CancelAfter(RestoreIdleTimeout);
-            report?.Invoke(progress);
-        }));
+            report(progress);
+        });
         HttpResponseMessage response;
         try
         {
             response = await client.PostAsync(url, content, idle.Token);
         }
-        catch (Exception failure) when (report is not null && failure is (HttpRequestException or OperationCanceledException))
+        catch (Exception failure) when (!isDryRun && failure is (HttpRequestException or OperationCanceledException))
         {
             throw new HttpRequestException(
                 $"{url}: {failure.GetBaseException().Message} The restore may be incomplete: keep clients away, and run it again",
@@ -245,13 +256,19 @@ internal static class BackupCommands
 
     private sealed class BrokenDownloadException(string message, Exception cause) : HttpRequestException(message, cause);
 
-    private sealed class RestoreContent(BackupManifest manifest, Stream archive) : HttpContent
+    private sealed class RestoreContent(BackupManifest manifest, Stream archive, int passes, Action<ProgressReport> report)
+        : HttpContent
     {
         protected override async Task SerializeToStreamAsync(
             Stream stream, TransportContext? context, CancellationToken cancellationToken)
         {
             await new ArchiveWriter(stream).WriteAsync(RecordKind.Manifest, ArchiveFormat.Write(manifest), cancellationToken);
-            await archive.CopyToAsync(stream, cancellationToken);
+            await using var counted = new ProgressStream(archive, passes * archive.Length, report);
+            for (var pass = 0; pass < passes; pass++)
+            {
+                archive.Position = 0;
+                await counted.CopyToAsync(stream, cancellationToken);
+            }
         }
 
         protected override Task SerializeToStreamAsync(Stream stream, TransportContext? context) =>

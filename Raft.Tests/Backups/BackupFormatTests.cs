@@ -130,6 +130,21 @@ public sealed class BackupFormatTests
         Assert.Equal([(5001, 7001), (4, 12)], clocks);
     }
 
+    [Fact]
+    public void Prepared_slot_is_outdated_once_a_command_creates_its_state()
+    {
+        var target = new PartitionMachine(static () => new ClockRecorder([]), new PayloadCodec([]));
+        target.Apply(new Command(1, 1, PartitionJson.Write<PartitionCommand>(new OpenPartition([1])), null, default, 0));
+        using var backup = target.TakeBackup(SlotImage.Select([1]), index: 1, logTime: 0);
+        using var restore = (IPartialRestore)target.BeginRestore();
+        backup.Blocks().ToList().ForEach(restore.Add);
+        Assert.False(restore.IsOutdated);
+
+        target.Apply(new Command(2, 1, default, null, SlotEnvelope.Wrap(1, []), 0));
+
+        Assert.True(restore.IsOutdated);
+    }
+
     private static PartitionMachine Open(params ImmutableArray<int> slots)
     {
         var partition = new PartitionMachine(static () => new Notebook(), new PayloadCodec([]));

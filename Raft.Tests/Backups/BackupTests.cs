@@ -99,8 +99,11 @@ public sealed class BackupTests : IAsyncLifetime
 
         var archive = await FillAndBackUpAsync(old);
         using var interruption = new CancellationTokenSource();
-        var options =
-            new RestoreOptions { Progress = new Callback(progress => (progress.Fraction > 0.6 ? interruption : null)?.Cancel()) };
+        var options = new RestoreOptions
+        {
+            Progress = new Callback(
+                progress => (progress is { Activity: "restoring entities", Fraction: > 0.6 } ? interruption : null)?.Cancel()),
+        };
         await Assert.ThrowsAnyAsync<OperationCanceledException>(
             () => fresh.Runtime.Backups.RestoreAsync(archive, options, interruption.Token));
         await Assert.ThrowsAsync<RaftPersistenceException>(

@@ -1,6 +1,4 @@
 using Raft.Actors.Client;
-using Raft.Actors.Serialization;
-using Raft.Actors.Snapshots;
 using Raft.Tests.Infrastructure;
 
 namespace Raft.Tests.Client;
@@ -48,19 +46,15 @@ public sealed class ClientGroupTests(ITestOutputHelper output) : GroupTest(outpu
     }
 
     [Fact]
-    public async Task Client_restores_a_multi_chunk_snapshot_from_a_stream()
+    public async Task Client_restores_a_multi_chunk_snapshot()
     {
         StartGroup(3);
         await Leader();
         var lines = Enumerable.Range(0, 3000).Select(static i => $"one of many lines that are cut into pieces: {i}").ToArray();
-        var content = SnapshotFrames.Write([], [], lines.Select(static line => (ReadOnlyMemory<byte>)Bytes(line)))
-            .SelectMany(static chunk => chunk.ToArray())
-            .ToArray();
-        Assert.InRange(content.Length, 2 * 64 * 1024, 4 * 64 * 1024);
 
-        var restored = await StartClient().RestoreSnapshotAsync(new MemoryStream(content), content.Length, Crc32C.Of(content));
+        var restored = await StartClient().RestoreSnapshotAsync(lines.Select(static line => (ReadOnlyMemory<byte>)Bytes(line)));
 
-        Assert.Equal(content.Length, restored.Size);
+        Assert.InRange(restored.Size, 2 * 64 * 1024, 4 * 64 * 1024);
         await Eventually(async () =>
         {
             foreach (var server in Servers)

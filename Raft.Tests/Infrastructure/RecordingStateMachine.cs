@@ -54,7 +54,8 @@ public sealed class RecordingStateMachine(ConcurrentQueue<string> applied) : ISt
         {
         }
 
-        public void Complete() => complete(_commands);
+        public void Complete() =>
+            complete(_commands is ["throw late"] ? throw new InvalidDataException("Check has missed it") : _commands);
 
         public void Dispose()
         {

@@ -200,6 +200,43 @@ public sealed class RestoreTests(ITestOutputHelper output) : GroupTest(output)
         await ApplyAndAwaitState(["before", "last"], leader, "last");
     }
 
+    [Fact]
+    public async Task Restore_that_throws_despite_its_check_can_be_skipped()
+    {
+        StartGroup(1);
+        var leader = await Leader();
+        await Apply(leader, "before");
+        var content = ContentOf("throw late");
+        var begun = await Ask<RestoreBegun>(leader, new BeginRestore(content.Length, Crc32C.Of(content)));
+        await Ask<RestoreBlockAccepted>(leader, new RestoreBlock(begun.RestoreId, 0, content));
+        var term = (await StatusOf(leader)).Term;
+        var failed = await Ask<StateMachineFailed>(leader, new CompleteRestore(begun.RestoreId));
+
+        await Eventually(async () => Assert.IsType<EntrySkipped>(await Ask<object>(leader, new SkipEntry(failed.Index, term))));
+
+        await Eventually(
+            async () => Assert.IsType<RestoreRefused>(await Ask<object>(leader, new CompleteRestore(begun.RestoreId))));
+        await ApplyAndAwaitState(["before", "last"], leader, "last");
+    }
+
+    [Fact]
+    public async Task Upload_that_outruns_snapshots_leaves_room_in_the_log_for_commands()
+    {
+        _snapshots = _snapshots with { ThresholdBytes = 4000, TrailingBytes = 0, MaxLogBytes = 20_000 };
+        StartGroup(1);
+        var leader = await Leader();
+        TestSnapshotStore.Control.Of(Sys, "n1").OnSave = static _ => new TaskCompletionSource().Task;
+        var id = (await Ask<RestoreBegun>(leader, new BeginRestore(100_000, 0))).RestoreId;
+
+        var offset = 0L;
+        while (await Ask<object>(leader, new RestoreBlock(id, offset, new byte[1000])) is RestoreBlockAccepted accepted)
+        {
+            offset = accepted.Offset;
+        }
+
+        await Apply(leader, "meanwhile");
+    }
+
     private static byte[] ContentOf(params string[] commands) =>
         [.. SnapshotFrames.Write([], [], commands.Select(static command => (ReadOnlyMemory<byte>)Bytes(command))).SelectMany(
             static chunk => chunk.ToArray())];

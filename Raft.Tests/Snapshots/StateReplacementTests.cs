@@ -8,7 +8,7 @@ using Raft.Tests.Infrastructure;
 namespace Raft.Tests.Snapshots;
 
 /// <summary>Tests how the log entries of a manual snapshot restore (begin, blocks, complete) are applied.</summary>
-public sealed class StateReplacementTests
+public sealed class StateReplacementTests : IDisposable
 {
     private static readonly byte[] Content =
         [.. SnapshotFrames.Write([Bytes("library")], [], [Bytes("one"), Bytes("two")]).SelectMany(
@@ -17,7 +17,7 @@ public sealed class StateReplacementTests
     private static readonly BeginRestore Begin = new(Content.Length, Crc32C.Of(Content));
 
     private readonly Machine _machine = new();
-    private StateReplacement _replacement = new();
+    private StateReplacement _replacement = NewReplacement();
     private long _index;
 
     [Fact]
@@ -112,21 +112,63 @@ public sealed class StateReplacementTests
     public void Restore_validation_reports_errors_without_changing_the_state()
     {
         var begun = (RestoreBegun)ApplyStep(Begin);
-        Assert.IsType<Unavailable>(_replacement.Check(begun.RestoreId, _machine.BeginRestore, out _));
+        Assert.IsType<Unavailable>(Check(begun.RestoreId, _machine.BeginRestore).Response);
         ApplyStep(new RestoreBlock(begun.RestoreId, 0, Content));
 
-        Assert.Null(_replacement.Check(begun.RestoreId, _machine.BeginRestore, out var isComplete));
-        Assert.True(isComplete);
-        var refused = _replacement.Check(
-            begun.RestoreId,
-            static () => new StreamRestore(static Action (_) => throw new InvalidDataException("bad")),
-            out isComplete);
+        Assert.Equal(new(begun.RestoreId, null, IsValidated: true), Check(begun.RestoreId, _machine.BeginRestore));
+        _replacement.DiscardPrepared();
+        var refused = Check(begun.RestoreId, static () => new StreamRestore(static _ => throw new InvalidDataException("bad")));
 
-        Assert.Contains("bad", Assert.IsType<RestoreRefused>(refused).Reason, StringComparison.Ordinal);
-        Assert.False(isComplete);
+        Assert.Contains("bad", Assert.IsType<RestoreRefused>(refused.Response).Reason, StringComparison.Ordinal);
+        Assert.False(refused.IsValidated);
         Assert.Equal(0, _machine.Restores);
-        Assert.Null(_replacement.Check(99, _machine.BeginRestore, out isComplete));
-        Assert.False(isComplete);
+        Assert.Equal(new(99, null, IsValidated: false), Check(99, _machine.BeginRestore));
+    }
+
+    [Fact]
+    public void Upload_ends_when_it_is_cancelled_or_expires()
+    {
+        var begun = (RestoreBegun)ApplyStep(Begin);
+        ApplyStep(new CancelRestore(begun.RestoreId + 1), time: StateReplacement.ExpiryMilliseconds);
+        Assert.NotNull(_replacement.Status);
+        _replacement.Advance(StateReplacement.ExpiryMilliseconds + 1);
+        Assert.Null(_replacement.Status);
+
+        ApplyStep(new CancelRestore(((RestoreBegun)ApplyStep(Begin)).RestoreId));
+
+        Assert.Null(_replacement.Status);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Upload_stays_in_memory_only_if_its_directory_cannot_be_written(bool isWritable)
+    {
+        using var directory = new TemporaryDirectory();
+        File.WriteAllText(directory["file"], "no directory");
+        var failures = 0;
+        var content = new byte[16 * Spool.HeadBytes];
+        new Random(1).NextBytes(content);
+        var chunks = content.Chunk(60_000).ToList();
+        using var upload = new StagedUpload(directory[isWritable ? "new" : "file"], _ => failures++);
+
+        var before = GC.GetAllocatedBytesForCurrentThread();
+        chunks.ForEach(chunk => upload.Append(chunk));
+
+        Assert.Equal(isWritable, GC.GetAllocatedBytesForCurrentThread() - before < content.Length / 2);
+        Assert.Equal(isWritable ? 0 : 1, failures);
+        using var view = upload.TakeSnapshot();
+        Assert.Equal(Crc32C.Of(content), view.Blocks().Aggregate(0u, static (sum, block) => Crc32C.Continue(sum, block.Span)));
+    }
+
+    public void Dispose() => _replacement.Dispose();
+
+    private static StateReplacement NewReplacement() => new(RestoreResources.Unlimited, static failure => throw failure);
+
+    private ReplacementChecked Check(long id, Func<IStateMachineRestore> begin)
+    {
+        Assert.False(_replacement.Prepare(id, begin));
+        return _replacement.Check(id);
     }
 
     private static byte[] Bytes(string text) => Encoding.UTF8.GetBytes(text);
@@ -136,7 +178,7 @@ public sealed class StateReplacementTests
         1,
         step switch
         {
-            BeginRestore => EntryKind.BeginRestore,
+            BeginRestore or CancelRestore => EntryKind.BeginRestore,
             RestoreBlock => EntryKind.RestoreBlock,
             _ => EntryKind.CompleteRestore,
         },
@@ -155,8 +197,9 @@ public sealed class StateReplacementTests
 
     private void SnapshotAndReload()
     {
-        var read = new StateReplacement();
-        foreach (var block in _replacement.Write())
+        var read = NewReplacement();
+        using var view = _replacement.Write()!;
+        foreach (var block in view.Blocks())
         {
             var bytes = block.ToArray();
             read.Read(bytes);

@@ -10,9 +10,14 @@ namespace Raft.Actors.Node.Leader;
 /// </summary>
 internal sealed class DiskReserveGate(NodeState state, StateMachineProxy machine, LeaderState leadership, Followers followers)
 {
-    /// <summary>Returns the refusal of a client's command, or null if it may be appended.</summary>
+    /// <summary>Returns the refusal of a client's command or upload, or null if it may be appended.</summary>
     public RaftFailure? GetRejection(Proposal proposal)
     {
+        if (proposal.Kind == EntryKind.RestoreBlock)
+        {
+            return FindShortage();
+        }
+
         if (proposal.Kind != EntryKind.Command || proposal.IsTimed || FindShortage() is not { } full)
         {
             return null;

@@ -1,4 +1,6 @@
+using Raft.Actors.Applying;
 using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.Snapshotting;
 using Raft.Actors.Node.State;
 using Raft.Actors.Node.StateMachine;
 using Raft.Actors.Serialization;
@@ -15,9 +17,29 @@ namespace Raft.Actors.Node.Leader;
 /// down.
 /// </remarks>
 internal sealed class RestoreRequests(
-    NodeState state, Outbox outbox, StateMachineProxy machine, LeadershipTransferTracker leadershipTransfer)
+    NodeState state, Outbox outbox, StateMachineProxy machine, SnapshotCoordinator snapshots,
+    LeadershipTransferTracker leadershipTransfer)
 {
+    // No disk is this large, and multiples of it cannot overflow.
+    private const long MaxCheckedBytes = 1L << 56;
+
+    private static readonly TimeSpan CompactionRetryDelay = TimeSpan.FromMilliseconds(200);
+
     private readonly List<(long RestoreId, IActorRef Client)> _awaitingCheck = [];
+
+    // An upload arrives faster than snapshots of a large state compact it. It may fill only half of the log, because a full log
+    // would refuse the application's commands too.
+    private bool IsCompactionBehind => (snapshots.Pending is not null || snapshots.IsBackingOff)
+        && state.Log.Bytes >= state.Settings.Snapshots.EffectiveMaxLogBytes / 2;
+
+    /// <summary>Passes a check to the state machine, with this server's limits. Any role does so.</summary>
+    public void OnCheck(CheckRestore check, (long Free, long Total)? disk)
+    {
+        var available = disk?.Free - (state.Disk.Space?.ReserveBytes ?? 0);
+        var room = new RestoreRoom(NeededBytes: 0, available, disk?.Total ?? 0, state.Settings.Admission.MaxCommandBytes);
+        var bounded = check with { Bytes = Math.Min(check.Bytes, MaxCheckedBytes) };
+        machine.Tell(new RestoreCheckRequested(bounded, room, outbox.Sender));
+    }
 
     /// <summary>Validates and proposes one step of a restore.</summary>
     public void Propose(RestoreRequest request, AdmissionController admission, bool hasCommittedInTerm)
@@ -34,11 +56,14 @@ internal sealed class RestoreRequests(
             case BeginRestore begin when begin.Bytes > settings.Snapshots.MaxRestoreBytes:
                 outbox.Tell(sender, new TooLarge(begin.Bytes, settings.Snapshots.MaxRestoreBytes));
                 break;
-            case BeginRestore:
+            case BeginRestore or CancelRestore:
                 ProposeStep(admission, EntryKind.BeginRestore, request, sender);
                 break;
             case RestoreBlock block when block.Bytes.Length > settings.Admission.MaxCommandBytes:
                 outbox.Tell(sender, new TooLarge(block.Bytes.Length, settings.Admission.MaxCommandBytes));
+                break;
+            case RestoreBlock when IsCompactionBehind:
+                outbox.Tell(sender, new Overloaded(0, CompactionRetryDelay));
                 break;
             case RestoreBlock:
                 ProposeStep(admission, EntryKind.RestoreBlock, request, sender);

@@ -61,7 +61,7 @@ internal sealed class SkipRequests(
                     + $"entries up to {machine.LastApplied}"
             : (fault.Index, fault.LastIndex) != (request.Index, request.Index)
                 ? $"the state machine of leader {state.Self} throws at {fault.Location}"
-            : log[request.Index].Kind is var kind && kind != EntryKind.Command
+            : log[request.Index].Kind is var kind && kind is not (EntryKind.Command or EntryKind.CompleteRestore)
                 ? $"entry {request.Index} is a {kind}, not a command"
             : log.Skips.Find(request.Index, request.Term) is { } pending
                 ? $"entry {pending.At} already skips it, but is not committed yet"

@@ -23,7 +23,7 @@ public sealed class LeaderComponentTests
     {
         State.Role = RaftRole.Leader;
         _transfer = new LeadershipTransferTracker(State, Outbox);
-        _restores = new RestoreRequests(State, Outbox, _fixture.Machine, _transfer);
+        _restores = new RestoreRequests(State, Outbox, _fixture.Machine, _fixture.Snapshots, _transfer);
         _leader = new LeaderRole(
             State, Outbox, _proposals, _transfer, _restores, _fixture.Machine, _fixture.Retained, _fixture.Snapshots,
             _fixture.Compactor, _fixture.Observations, DateTimeOffset.UnixEpoch);

@@ -49,7 +49,7 @@ public sealed class DeadLetterResponderTests : Akka.TestKit.Xunit2.TestKit
     {
         using var view = new DisposalCountingSnapshot();
 
-        HandleDeadLetter(new ViewTaken(1, 1, 1, [], [], view), _node);
+        HandleDeadLetter(new ViewTaken(1, 1, 1, [], null, view), _node);
 
         Assert.Equal(1, view.Disposals);
     }
@@ -61,7 +61,7 @@ public sealed class DeadLetterResponderTests : Akka.TestKit.Xunit2.TestKit
 
         using (Turn.Begin())
         {
-            HandleDeadLetter(new ViewTaken(1, 1, 1, [], [], view), _node);
+            HandleDeadLetter(new ViewTaken(1, 1, 1, [], null, view), _node);
         }
 
         Assert.Null(await view.DisposedIn.Task.WaitAsync(TimeSpan.FromSeconds(20)));
@@ -75,7 +75,7 @@ public sealed class DeadLetterResponderTests : Akka.TestKit.Xunit2.TestKit
 
         HandleDeadLetter(new Read("query"), elsewhere);
         HandleDeadLetter(RunQueries.One("query", TestActor), elsewhere);
-        HandleDeadLetter(new ViewTaken(1, 1, 1, [], [], view), elsewhere);
+        HandleDeadLetter(new ViewTaken(1, 1, 1, [], null, view), elsewhere);
         HandleDeadLetter(new Shutdown(), _node);
 
         // A response to any of these messages would have arrived before this marker.

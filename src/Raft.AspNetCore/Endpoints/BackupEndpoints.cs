@@ -65,7 +65,7 @@ internal sealed class BackupEndpoints(BackupClient client, EndpointSettings sett
 
     /// <summary>
     /// Restores the archive in the body. It is preceded by an archive that has only its manifest, which the client can know only
-    /// by having verified the whole file.
+    /// by having verified the whole file. If entities are restored, the body has the archive twice: to check, and to restore.
     /// </summary>
     private async Task RestoreAsync(HttpContext context)
     {
@@ -84,7 +84,7 @@ internal sealed class BackupEndpoints(BackupClient client, EndpointSettings sett
             var manifest = await head.ReadAsync(aborted) == RecordKind.Manifest
                 ? ArchiveFormat.ReadManifest(head.Payload)
                 : throw new InvalidDataException("the archive must be preceded by its manifest; use 'raftctl restore'");
-            response = (StatusCodes.Status200OK, await client.RestoreAsync(manifest, body, options, aborted));
+            response = (StatusCodes.Status200OK, await client.RestoreAsync(manifest, () => body, options, aborted));
         }
         catch (InvalidDataException invalid)
         {

@@ -74,9 +74,10 @@ public sealed class BackupClient
 
     /// <summary>
     /// Verifies an archive, then replaces the state of the groups of the same names with it. <b>Their current state is lost.</b>
+    /// No group changes until the servers have shown that they can read and hold the states of all.
     /// Entities must be empty. Keep clients away until the call returns, and repeat it after an interruption.
     /// </summary>
-    /// <param name="archive">A seekable stream, positioned at the start of the archive. It is read twice.</param>
+    /// <param name="archive">A seekable stream, positioned at the start of the archive. It is read up to three times.</param>
     /// <param name="options">The options; null for the defaults.</param>
     /// <param name="cancellationToken">Interrupts the restore.</param>
     /// <returns>The groups and parts that were restored, or that a dry run would restore.</returns>
@@ -94,45 +95,52 @@ public sealed class BackupClient
             : throw new ArgumentException(
                 "The archive is verified first, so it must be seekable; copy it to a file.", nameof(archive));
         var manifest = await VerifyAsync(archive, cancellationToken).ConfigureAwait(false);
-        archive.Position = start;
-        return await RestoreAsync(manifest, archive, options ?? new(), cancellationToken).ConfigureAwait(false);
+        return await RestoreAsync(manifest, Rewind, options ?? new(), cancellationToken).ConfigureAwait(false);
+
+        Stream Rewind()
+        {
+            archive.Position = start;
+            return archive;
+        }
     }
 
-    /// <summary>Restores an archive that the caller has verified, in one pass. A dry run does not read it.</summary>
+    /// <summary>Returns whether a restore may read the archive a second time, because entities are not staged.</summary>
+    internal static bool NeedsSecondPass(BackupManifest manifest) =>
+        manifest.Groups.Any(static group => group.Kind == BackupGroupKind.Entities);
+
+    /// <summary>Restores an archive. No group changes until the states of all groups are known to work and to fit.</summary>
+    /// <param name="manifest">The archive's manifest.</param>
+    /// <param name="open">Returns a stream at the start of the archive. It is called again after the whole first pass.</param>
+    /// <param name="options">The options.</param>
+    /// <param name="cancellationToken">Interrupts the restore.</param>
     internal async Task<BackupManifest> RestoreAsync(
-        BackupManifest manifest, Stream archive, RestoreOptions options, CancellationToken cancellationToken)
+        BackupManifest manifest, Func<Stream> open, RestoreOptions options, CancellationToken cancellationToken)
     {
-        var run = new RestoreRun(manifest.Id, options, Environment.Time, cancellationToken);
+        var run = new RestoreRun(manifest, options, Environment.Time, cancellationToken);
+        await using var disposal = run.ConfigureAwait(false);
         var plans = await PlanAsync(manifest, run).ConfigureAwait(false);
+        var archive = run.Read(open());
+        await ForEachAsync(Outcome.NotDone, plan => plan.PrepareAsync(archive)).ConfigureAwait(false);
+        await RunStepAsync(plans[^1].Group, Outcome.NotDone, () => archive.ReadToManifestAsync(cancellationToken))
+            .ConfigureAwait(false);
+        await ForEachAsync(Outcome.NotDone, static plan => plan.ConfirmAsync()).ConfigureAwait(false);
         if (!options.IsDryRun)
         {
-            var (current, total) = (string.Empty, (double)manifest.Groups.Sum(static group => group.Bytes));
-            var reader = new ArchiveReader(archive) { OnRecord = ReportAsync };
-            if (await reader.ReadAsync(cancellationToken).ConfigureAwait(false) != RecordKind.Header
-                || ArchiveFormat.Read<Guid>(reader.Payload) != manifest.Id)
-            {
-                throw new InvalidDataException($"the archive is not that of backup {manifest.Id}");
-            }
-
-            foreach (var (group, plan) in plans)
-            {
-                await RunStepAsync(group, Outcome.Unknown, plan.BeginAsync).ConfigureAwait(false);
-            }
-
-            foreach (var (group, plan) in plans)
-            {
-                current = group.Name;
-                await RunStepAsync(group, Outcome.Unknown, () => plan.RunAsync(reader)).ConfigureAwait(false);
-            }
-
-            ValueTask ReportAsync(ArchiveReader read)
-            {
-                options.Progress?.Report(new BackupProgress(current, read.Bytes, Math.Min(1, read.Bytes / total)));
-                return ValueTask.CompletedTask;
-            }
+            archive = run.Read(open());
+            await ForEachAsync(Outcome.Unknown, static plan => plan.BeginAsync()).ConfigureAwait(false);
+            await ForEachAsync(Outcome.Unknown, plan => plan.CompleteAsync(archive)).ConfigureAwait(false);
         }
 
         return manifest with { Groups = [.. plans.Select(static one => one.Group with { Parts = one.Plan.Parts })] };
+
+        async Task ForEachAsync(Outcome outcome, Func<RestorePlan, Task> step)
+        {
+            foreach (var (group, plan) in plans)
+            {
+                run.Activity = outcome == Outcome.NotDone ? $"preparing {group.Name}" : $"restoring {group.Name}";
+                await RunStepAsync(group, outcome, () => step(plan)).ConfigureAwait(false);
+            }
+        }
     }
 
     /// <summary>Returns the groups that a backup with these options includes.</summary>
@@ -203,8 +211,9 @@ public sealed class BackupClient
                 : failure is RaftRequestException { IsPermanent: true } or RaftRequestException { Failure: RestoreRefused }
                 ? "The restore is incomplete: keep clients away, remove that cause, and run it again"
                 : "The restore is incomplete: keep clients away, and run it again";
+            var reason = failure is RaftRequestException { Failure: RestoreRefused refused } ? refused.Reason : failure.Message;
             throw new BackupException(
-                $"failed to restore group '{group.Name}': {failure.Message.TrimEnd('.')}. {consequence}", outcome, failure);
+                $"failed to restore group '{group.Name}': {reason.TrimEnd('.')}. {consequence}", outcome, failure);
         }
     }
 
@@ -223,9 +232,14 @@ public sealed class BackupClient
                 var target = _groups.FirstOrDefault(candidate => candidate.Name == group.Name) ?? throw new BackupException(
                     $"the cluster has only the groups {string.Join(", ", _groups.Select(static one => one.Name))}. Add it, for "
                     + "entities with the same number of partitions, or name the groups to restore");
-                plans.Add((group, target.Kind == group.Kind
-                    ? await target.PlanRestoreAsync(group.Parts, run).ConfigureAwait(false)
-                    : throw new BackupException($"its kind is {group.Kind} in the backup, but {target.Kind} in the cluster")));
+                if (target.Kind != group.Kind)
+                {
+                    throw new BackupException($"its kind is {group.Kind} in the backup, but {target.Kind} in the cluster");
+                }
+
+                var plan = await target.PlanRestoreAsync(group, run).ConfigureAwait(false);
+                var identity = await target.GetIdentityAsync(run.CancellationToken).ConfigureAwait(false);
+                plans.Add((group with { IsForeign = identity != group.Identity }, plan));
             }).ConfigureAwait(false);
         }
 

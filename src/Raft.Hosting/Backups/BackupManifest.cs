@@ -20,6 +20,13 @@ public sealed record BackupGroup(string Name, BackupGroupKind Kind, ImmutableArr
     /// <summary>The group's identity, which distinguishes it from other clusters' groups of the same name.</summary>
     public string Identity { get; init; } = string.Empty;
 
+    /// <summary>
+    /// In the result of a restore or a dry run, whether the target has another <see cref="Identity"/>: the state comes from
+    /// another cluster or group, or from a lost predecessor.
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsForeign { get; init; }
+
     /// <summary>The state machine's name: <c>raft.state-machine.name</c>, or else the name of its class.</summary>
     public string StateMachine { get; init; } = string.Empty;
 

@@ -34,7 +34,7 @@ public sealed record RestoreOptions : BackupOptions
     /// </summary>
     public string? SourceGroup { get; init; }
 
-    /// <summary>Whether to only check that the restore can begin, and change nothing; false by default.</summary>
+    /// <summary>Whether to upload and check everything, and then discard it; false by default.</summary>
     public bool IsDryRun { get; init; }
 }
 
@@ -42,7 +42,8 @@ public sealed record RestoreOptions : BackupOptions
 /// <param name="Activity">The current group, and what it is waiting for, if anything.</param>
 /// <param name="Bytes">The number of bytes of the archive that have been written or read.</param>
 /// <param name="Fraction">
-/// The completed share, from 0 to 1. A backup does not know its size in advance, and counts groups and partitions.
+/// The completed share, from 0 to 1. A backup does not know its size in advance, and counts groups and partitions. A restore
+/// of entities counts twice: while it prepares, and while it restores.
 /// </param>
 public sealed record BackupProgress(string Activity, long Bytes, double Fraction);
 

@@ -1,65 +1,18 @@
 using Raft.Actors.Client;
-using Raft.Partitions;
-using Raft.Partitions.Model;
 
 namespace Raft.Backups;
 
-/// <summary>A restore in progress.</summary>
-/// <param name="Backup">The backup's ID.</param>
-/// <param name="Options">The options.</param>
-/// <param name="Time">The clock.</param>
-/// <param name="CancellationToken">Interrupts the restore.</param>
-internal sealed record RestoreRun(Guid Backup, RestoreOptions Options, TimeProvider Time, CancellationToken CancellationToken)
-{
-    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
-
-    /// <summary>Polls until a condition holds, such as one that a newly started cluster meets after a few seconds.</summary>
-    /// <param name="findObstacle">Returns why the condition does not hold, or null.</param>
-    /// <param name="timeout">The time limit; null for the retry timeout.</param>
-    /// <exception cref="BackupException">The condition still does not hold.</exception>
-    public async Task WaitAsync(Func<Task<string?>> findObstacle, TimeSpan? timeout = null)
-    {
-        var startedAt = Time.GetTimestamp();
-        while (await findObstacle().ConfigureAwait(false) is { } obstacle)
-        {
-            if (Time.GetElapsedTime(startedAt) >= (timeout ?? Options.RetryTimeout))
-            {
-                throw new BackupException(obstacle);
-            }
-
-            await Task.Delay(PollInterval, Time, CancellationToken).ConfigureAwait(false);
-        }
-    }
-
-    public Task<T> RequestAsync<T>(RaftClient client, IRaftRequest request) =>
-        client.RequestAsync<T>(request, Options.RetryTimeout, CancellationToken);
-
-    /// <summary>Waits until all partitions serve, and returns the map with the parts that are to be restored.</summary>
-    /// <exception cref="BackupException">The map is not ready, or does not have the selected partition.</exception>
-    public async Task<(PartitionMap Map, ImmutableArray<BackupPart> Parts)> SelectAsync(
-        PartitionClient client, ImmutableArray<BackupPart> parts)
-    {
-        await RequestAsync<LeaderVerified>(client.MapGroup, new VerifyLeader()).ConfigureAwait(false);
-        var map = new PartitionMap();
-        await WaitAsync(async () =>
-        {
-            map = await client.GetMapAsync(CancellationToken).ConfigureAwait(false);
-            return map.Owners.IsEmpty || !map.Owners.Distinct().All(owner => map.Find(owner)!.IsBootstrapped)
-                ? "its partitions have not been bootstrapped; see 'raftctl partitions'"
-                : null;
-        }).ConfigureAwait(false);
-        return Options.Partition is not { } partition ? (map, parts)
-            : map.Owners.Contains(partition) ? (map, parts.RemoveAll(part => map.Owners[part.Slot!.Value] != partition))
-            : throw new BackupException($"no partition {partition} has slots; see 'raftctl partitions'");
-    }
-}
-
-/// <summary>The steps that restore one group.</summary>
+/// <summary>The steps that restore one group. Each runs for all groups before the next one does.</summary>
 /// <param name="Parts">The parts that will be restored.</param>
-/// <param name="RunAsync">Restores the parts, which follow the reader's position.</param>
-internal sealed record RestorePlan(ImmutableArray<BackupPart> Parts, Func<ArchiveReader, Task> RunAsync)
+/// <param name="PrepareAsync">Shows that the parts, which follow the reader's position, work and fit. It changes nothing.</param>
+/// <param name="CompleteAsync">Replaces the state. It may read the parts again, from a second reader.</param>
+internal sealed record RestorePlan(
+    ImmutableArray<BackupPart> Parts, Func<ArchiveReader, Task> PrepareAsync, Func<ArchiveReader, Task> CompleteAsync)
 {
-    /// <summary>Runs before any group is restored.</summary>
+    /// <summary>Checks that the preparation is still valid, just before the first change.</summary>
+    public required Func<Task> ConfirmAsync { get; init; }
+
+    /// <summary>Keeps the application away from the group, before any group is replaced.</summary>
     public Func<Task> BeginAsync { get; init; } = static () => Task.CompletedTask;
 }
 
@@ -87,10 +40,10 @@ internal abstract class GroupBackup(string name, BackupGroupKind kind)
     /// <summary>Writes the group's parts.</summary>
     public abstract Task WriteAsync(BackupRun run);
 
-    /// <summary>Checks that the parts can be restored, without changing the group.</summary>
-    /// <exception cref="BackupException">They cannot.</exception>
+    /// <summary>Checks what the manifest alone can show, without changing the group.</summary>
+    /// <exception cref="BackupException">The backup does not fit the group.</exception>
     /// <exception cref="RaftRequestException">The group did not respond.</exception>
-    public abstract Task<RestorePlan> PlanRestoreAsync(ImmutableArray<BackupPart> parts, RestoreRun run);
+    public abstract Task<RestorePlan> PlanRestoreAsync(BackupGroup source, RestoreRun run);
 
     protected static void RequireNoPartition(RestoreRun run)
     {

@@ -2,7 +2,6 @@ using Raft.Actors.Client;
 using Raft.Partitions;
 using Raft.Partitions.Messages;
 using Raft.Partitions.Model;
-using Raft.Partitions.State;
 
 namespace Raft.Backups;
 
@@ -17,9 +16,6 @@ namespace Raft.Backups;
 internal sealed class PartitionedBackup(ActorSystem system, string name, Func<PartitionClient> client)
     : GroupBackup(name, BackupGroupKind.Partitioned)
 {
-    // Replicas hold an upload in memory until it completes, so large partitions are restored in several.
-    private const long MaxUploadBytes = 16 * 1024 * 1024;
-
     public override RaftClient Client => client().MapGroup;
 
     public override Task WriteAsync(BackupRun run)
@@ -48,22 +44,23 @@ internal sealed class PartitionedBackup(ActorSystem system, string name, Func<Pa
         });
     }
 
-    public override async Task<RestorePlan> PlanRestoreAsync(ImmutableArray<BackupPart> parts, RestoreRun run)
+    public override async Task<RestorePlan> PlanRestoreAsync(BackupGroup source, RestoreRun run)
     {
-        (var map, parts) = await run.SelectAsync(client(), parts).ConfigureAwait(false);
+        var (map, parts) = await run.SelectAsync(client(), source.Parts).ConfigureAwait(false);
         if (IsMoving(map))
         {
             throw new BackupException("a split or merge is under way. Wait for its end, or run 'raftctl partitions cancel'");
         }
 
-        foreach (var owned in parts.GroupBy(part => OwnerOf(part, map)))
+        var owners = parts.Select(part => OwnerOf(part, map)).Distinct()
+            .ToDictionary(static owner => owner, owner => run.Connect(client(), map, owner));
+        var plan = await run.PlanUploadsAsync(source with { Parts = parts }, part => owners[OwnerOf(part, map)])
+            .ConfigureAwait(false);
+        return plan with
         {
-            using var partition = client().Connect(map, owned.Key);
-            await PartUpload.RequireVersionAsync(partition.Client, owned.Max(static part => part.Version), run)
-                .ConfigureAwait(false);
-        }
-
-        return new(parts, archive => RestoreAsync(map, parts, archive, run));
+            ConfirmAsync = () => RequireNoMoveAfterAsync(plan.ConfirmAsync(), map, run),
+            CompleteAsync = archive => RequireNoMoveAfterAsync(plan.CompleteAsync(archive), map, run),
+        };
     }
 
     private static int OwnerOf(BackupPart part, PartitionMap map) => map.Owners[part.Slot!.Value];
@@ -100,25 +97,15 @@ internal sealed class PartitionedBackup(ActorSystem system, string name, Func<Pa
         }
     }
 
-    private async Task RestoreAsync(PartitionMap map, ImmutableArray<BackupPart> parts, ArchiveReader archive, RestoreRun run)
+    private async Task RequireNoMoveAfterAsync(Task step, PartitionMap map, RestoreRun run)
     {
-        for (var next = 0; next < parts.Length;)
-        {
-            var (first, owner, bytes) = (next, OwnerOf(parts[next], map), parts[next].Bytes);
-            while (++next < parts.Length && OwnerOf(parts[next], map) == owner && bytes + parts[next].Bytes <= MaxUploadBytes)
-            {
-                bytes += parts[next].Bytes;
-            }
-
-            using var partition = client().Connect(map, owner);
-            await PartUpload.SendAsync(partition.Client, parts[first..next], archive, run).ConfigureAwait(false);
-        }
+        await step.ConfigureAwait(false);
 
         // A partition ignores slots that it no longer holds. No slot can move away and back without a new partition ID.
         var after = await client().GetMapAsync(run.CancellationToken).ConfigureAwait(false);
         if (IsMoving(after) || after.LastId != map.LastId || !after.Owners.SequenceEqual(map.Owners))
         {
-            throw new BackupException("slots moved during the restore, and may have kept their earlier state");
+            throw new BackupException("slots moved during the restore");
         }
     }
 }

@@ -34,10 +34,10 @@ internal sealed class UnpartitionedBackup(ActorSystem system, string name, Func<
         run.Complete(run.Current);
     });
 
-    public override async Task<RestorePlan> PlanRestoreAsync(ImmutableArray<BackupPart> parts, RestoreRun run)
+    public override Task<RestorePlan> PlanRestoreAsync(BackupGroup source, RestoreRun run)
     {
         RequireNoPartition(run);
-        await PartUpload.RequireVersionAsync(client(), parts.Max(static part => part.Version), run).ConfigureAwait(false);
-        return new(parts, archive => PartUpload.SendAsync(client(), parts, archive, run));
+        var target = client();
+        return run.PlanUploadsAsync(source, _ => target);
     }
 }

@@ -1,3 +1,4 @@
+using Raft.Actors.Serialization;
 using Raft.Actors.StateMachine;
 using Raft.Persistence.Messages;
 using Raft.Persistence.Store;
@@ -58,7 +59,7 @@ internal sealed class BackupItems(EventView view) : IStateMachineSnapshot
             command = [.. command, .. block.Span];
             if (block.Length < IStateMachineSnapshot.MaxBlockBytes)
             {
-                yield return (RestoreItems)EntityCodec.DecodeCommand(command);
+                yield return Decode(command);
                 command = [];
             }
         }
@@ -85,6 +86,19 @@ internal sealed class BackupItems(EventView view) : IStateMachineSnapshot
     }
 
     public void Dispose() => view.Dispose();
+
+    private static RestoreItems Decode(byte[] command)
+    {
+        try
+        {
+            return EntityCodec.DecodeCommand(command) as RestoreItems
+                ?? throw new MalformedMessageException("it is another command");
+        }
+        catch (MalformedMessageException malformed)
+        {
+            throw new InvalidDataException($"a block of the entities is unreadable: {malformed.Message}", malformed);
+        }
+    }
 
     private static int SizeOf(SaveSnapshotPart part) =>
         128 + EntityLimits.SizeOf(part.Entity) + EntityLimits.SizeOf(part.Header.Manifest) + part.Bytes.Length;

@@ -3,6 +3,7 @@ using Raft.Actors.Client;
 using Raft.Actors.Protocol;
 using Raft.Backups;
 using Raft.Persistence.Client;
+using Raft.Persistence.Messages;
 
 namespace Raft.Persistence.Backups;
 
@@ -27,8 +28,10 @@ internal sealed class EntityGroupBackup(ActorSystem system, RaftClient client, E
         }
     }
 
-    public override async Task<RestorePlan> PlanRestoreAsync(ImmutableArray<BackupPart> parts, RestoreRun run)
+    public override async Task<RestorePlan> PlanRestoreAsync(BackupGroup source, RestoreRun run)
     {
+        var parts = source.Parts;
+        RaftClient[] clients = [client];
         if (!parts.Select(static part => part.Slot).SequenceEqual(groups.All.Select(static group => group.Slots?.First)))
         {
             throw new BackupException($"the backup has {parts.Length} parts, which do not match the group's partitions");
@@ -36,7 +39,8 @@ internal sealed class EntityGroupBackup(ActorSystem system, RaftClient client, E
 
         if (groups.Partitions is { } partitions)
         {
-            (_, parts) = await run.SelectAsync(partitions, parts).ConfigureAwait(false);
+            (var map, parts) = await run.SelectAsync(partitions, parts).ConfigureAwait(false);
+            clients = [.. parts.Select(part => run.Connect(partitions, map, map.Owners[part.Slot!.Value]))];
         }
         else
         {
@@ -47,9 +51,12 @@ internal sealed class EntityGroupBackup(ActorSystem system, RaftClient client, E
             .Select(part => groups.All.First(group => group.Slots?.First == part.Slot))
             .Select(group => new EntityRestore(group, run.Backup, run.CancellationToken) { Timeout = run.Options.RetryTimeout })
             .ToList();
+        RestoreProgress[] progress = [];
         await TranslateAsync(CheckAsync()).ConfigureAwait(false);
-        return new RestorePlan(parts, archive => TranslateAsync(RestoreAsync(archive)))
+        var commandLimits = await Task.WhenAll(parts.Select(RequireRoomAsync)).ConfigureAwait(false);
+        return new RestorePlan(parts, ValidateAsync, archive => TranslateAsync(RestoreAsync(archive)))
         {
+            ConfirmAsync = () => TranslateAsync(CheckAsync()),
             BeginAsync = () => TranslateAsync(Task.WhenAll(restores.Select(static restore => restore.BeginAsync()))),
         };
 
@@ -57,11 +64,27 @@ internal sealed class EntityGroupBackup(ActorSystem system, RaftClient client, E
         {
             // Entities are restored last, so the application may be running again. Rolling the other groups back once more would
             // lose its writes.
-            if ((await Task.WhenAll(restores.Select(static restore => restore.CheckAsync())).ConfigureAwait(false))
-                .All(static progress => progress.IsComplete))
+            progress = await Task.WhenAll(restores.Select(static restore => restore.CheckAsync())).ConfigureAwait(false);
+            if (progress.All(static part => part.IsComplete))
             {
                 throw new BackupException(
                     "it has already been restored completely from this backup. To restore other groups again, name them");
+            }
+        }
+
+        Task<int> RequireRoomAsync(BackupPart part, int position)
+        {
+            // An interrupted restore has passed this check, and has used some of that room since.
+            var bytes = progress[position].Items > 0 ? 0 : part.Bytes;
+            return run.Checks.RequireRoomAsync(clients[position], new CheckRestore(bytes, StateMachine: null));
+        }
+
+        async Task ValidateAsync(ArchiveReader archive)
+        {
+            foreach (var (part, restore, limit) in parts.Zip(restores, commandLimits))
+            {
+                await restore.ValidateAsync(BackupItems.ReadAsync(archive.BlocksOfAsync(part, run.CancellationToken)), limit)
+                    .ConfigureAwait(false);
             }
         }
 

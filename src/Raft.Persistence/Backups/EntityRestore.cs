@@ -12,6 +12,8 @@ internal sealed class EntityRestore(EntityClient group, Guid backup, Cancellatio
     /// <summary>The time limit for each command; null for <c>write-timeout</c>.</summary>
     public TimeSpan? Timeout { get; init; }
 
+    private int EnvelopeBytes => group.Slots is null ? 0 : Partitions.Messages.SlotEnvelope.Length;
+
     /// <summary>
     /// Throws unless the group is empty or holds this backup. A command with a wrong item count changes nothing.
     /// </summary>
@@ -19,6 +21,37 @@ internal sealed class EntityRestore(EntityClient group, Guid backup, Cancellatio
 
     /// <summary>Begins the restore, or returns its progress. From then on, the group serves no entity until it ends.</summary>
     public Task<RestoreProgress> BeginAsync() => SendAsync(new RestoreItems(backup, 0, [], [], [], -1));
+
+    /// <summary>Checks, without sending them, that the commands are complete and that the group accepts their size.</summary>
+    /// <exception cref="InvalidDataException">The restore would stop halfway.</exception>
+    public async Task ValidateAsync(IAsyncEnumerable<RestoreItems> commands, int maxCommandBytes)
+    {
+        var count = 0L;
+        var hasEnded = false;
+        await foreach (var whole in commands.ConfigureAwait(false))
+        {
+            if (whole.After != count || hasEnded)
+            {
+                throw new InvalidDataException($"the entities in the backup are out of order after item {count}");
+            }
+
+            var bytes = Split(whole).Max(static command => EntityCodec.Encode(command).Length) + EnvelopeBytes;
+            if (bytes > maxCommandBytes)
+            {
+                throw new InvalidDataException(
+                    $"an event or snapshot needs a command of {bytes} bytes; raise the group's admission.max-command-bytes "
+                    + $"from {maxCommandBytes}");
+            }
+
+            count += whole.Count;
+            hasEnded = whole.EndPosition >= 0;
+        }
+
+        if (!hasEnded)
+        {
+            throw new InvalidDataException($"the entities in the backup are incomplete after item {count}");
+        }
+    }
 
     /// <summary>Sends the items that the group does not have yet.</summary>
     public async Task RunAsync(IAsyncEnumerable<RestoreItems> commands)

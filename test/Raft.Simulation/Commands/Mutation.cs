@@ -176,7 +176,7 @@ internal sealed record Mutation(string Name, string File, string Original, strin
             "if (entry.Kind == EntryKind.CompleteRestore && lastIndex > _lastApplied)",
             "if (entry.Kind == EntryKind.CompleteRestore && lastIndex < 0)"),
         new("in-progress manual restore missing from snapshots", "Applying/StateMachineActor.Snapshots.cs",
-            "SessionBlocks.Write(_sessions), _replacement.Write(), view", "SessionBlocks.Write(_sessions), [], view"),
+            "SessionBlocks.Write(_sessions), _replacement.Write(), view", "SessionBlocks.Write(_sessions), null, view"),
         new("completed manual restore not remembered", "Snapshots/StateReplacement.cs",
             "if (_completed is not null && id == _completedId)", "if (_completed is not null && id < 0)"),
         new("reads on a follower never time out", "Node/Follower/FollowerReadHandler.cs",

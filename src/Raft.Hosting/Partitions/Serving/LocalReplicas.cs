@@ -3,6 +3,7 @@ using Raft.Actors.Maintenance;
 using Raft.Actors.Node;
 using Raft.Actors.Serialization;
 using Raft.Actors.Settings;
+using Raft.Actors.Snapshots;
 using Raft.Actors.StateMachine;
 using Raft.Actors.Storage;
 using Raft.Actors.Watching;
@@ -100,6 +101,7 @@ internal sealed class LocalReplicas : IReplicas, IReplicaRepairs
                 HasGauges = true,
                 AnnouncesBuild = true,
                 Files = _directories.FilesOf(partition),
+                RestoreResources = RestoreResources.In(_directories.DirectoryOf(partition)),
                 MeasureDisk = _directories.Disk.Read,
                 EarlySnapshots = RaftExtension.Get(_system).EarlySnapshots,
             };

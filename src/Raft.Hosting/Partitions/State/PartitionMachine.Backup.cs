@@ -86,9 +86,11 @@ internal sealed partial class PartitionMachine : IBackupSource
     }
 
     /// <summary>Distinguishes the partition's own snapshot, which begins with JSON, from slots of a backup.</summary>
-    private sealed class RestoreOrImport(PartitionMachine machine) : IStateMachineRestore
+    private sealed class RestoreOrImport(PartitionMachine machine) : IPartialRestore
     {
         private IStateMachineRestore? _restore;
+
+        public bool IsOutdated => _restore is IPartialRestore { IsOutdated: true };
 
         private IStateMachineRestore Begun => _restore ?? throw new InvalidDataException("the snapshot is empty");
 
@@ -107,10 +109,13 @@ internal sealed partial class PartitionMachine : IBackupSource
     /// preserve something across the import, as locks do their holders. Slots that have moved away meanwhile are ignored; the
     /// client detects the move in the map.
     /// </summary>
-    private sealed class Import(PartitionMachine machine) : IStateMachineRestore
+    private sealed class Import(PartitionMachine machine) : IPartialRestore
     {
         private readonly List<(int Number, SlotClock Clock, IStateMachine Machine, IStateMachineRestore Restore)> _images = [];
+        private readonly List<(int Number, IStateMachine? Machine)> _replaced = [];
         private bool _followsMarker;
+
+        public bool IsOutdated => _replaced.Exists(slot => machine._slots[slot.Number]?.Machine != slot.Machine);
 
         public void Add(ReadOnlyMemory<byte> block)
         {
@@ -131,6 +136,7 @@ internal sealed partial class PartitionMachine : IBackupSource
             _followsMarker = clock is null;
             if (clock is not null)
             {
+                _replaced.Add((number, machine._slots[number]?.Machine));
                 var target = machine._slots[number]?.Machine ?? machine._factory();
                 _images.Add((number, clock, target, target.BeginRestore()));
             }

@@ -1,0 +1,135 @@
+using Raft.Actors.Dispatch;
+
+namespace Raft.Actors.Client;
+
+/// <summary>
+/// Asks the replicas whether a restored state works and fits. Servers differ in their builds, heaps and disks, so one refusal
+/// stops the restore. A server that is down does not, as long as a majority of the voters agrees.
+/// </summary>
+/// <param name="timeout">How long to wait without progress.</param>
+/// <param name="cancellationToken">Cancels the waits.</param>
+internal sealed class RestoreChecks(TimeSpan timeout, CancellationToken cancellationToken)
+{
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan AttemptTimeout = TimeSpan.FromSeconds(15);
+
+    // A state machine may be busy for long, so its node is probed first. A dead server then does not cost the whole timeout.
+    private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(3);
+
+    private ImmutableDictionary<(string Address, long DiskBytes), long> _neededBytes = [];
+
+    /// <summary>Requires room for a group's state, in addition to the groups that were checked before.</summary>
+    /// <returns>The size of the largest command that all replicas accept.</returns>
+    /// <exception cref="RaftRequestException">A replica refused, or no majority responded.</exception>
+    public async Task<int> RequireRoomAsync(RaftClient client, CheckRestore check)
+    {
+        var rooms = await AskAllAsync<RestoreRoom>(client, check).ConfigureAwait(false);
+        foreach (var (server, room) in rooms)
+        {
+            var needed = ImmutableInterlocked.AddOrUpdate(
+                ref _neededBytes, (server.Address, room.DiskBytes), room.NeededBytes, (_, sum) => sum + room.NeededBytes);
+            if (room.AvailableBytes is { } available && needed > available)
+            {
+                throw Refused(
+                    $"server {server.Id} needs about {needed} bytes of disk space, but has {Math.Max(0, available)} beyond its "
+                    + "reserve. Enlarge the disk, or restore fewer groups or partitions at a time");
+            }
+        }
+
+        return rooms.Min(static replica => replica.Response.MaxCommandBytes);
+    }
+
+    /// <summary>Waits until the replicas have built the state of a complete upload.</summary>
+    /// <exception cref="RaftRequestException">A replica refused, or no majority responded.</exception>
+    public Task PrepareAsync(RaftClient client, long restoreId) =>
+        AskAllAsync<RestorePrepared>(client, new PrepareRestore(restoreId));
+
+    private static RaftRequestException Refused(string reason) => new(new RestoreRefused(reason, Outcome.NotDone));
+
+    private async Task<List<(Server Server, T Response)>> AskAllAsync<T>(RaftClient client, IRaftRequest request)
+    {
+        var startedAt = client.Time.GetTimestamp();
+        while (true)
+        {
+            await client.RequestAsync<LeaderVerified>(new VerifyLeader(), timeout, cancellationToken).ConfigureAwait(false);
+            var members = (await client.RequestAsync<ConfigurationInfo>(new GetConfiguration(), timeout, cancellationToken)
+                .ConfigureAwait(false)).Configuration;
+            var responses = await Task.WhenAll(members.Servers.Select(server => PollAsync(client, server, request)))
+                .ConfigureAwait(false);
+            var agreed = new List<(Server Server, T Response)>();
+            var failures = new List<string>();
+            foreach (var (server, response) in members.Servers.Zip(responses))
+            {
+                switch (response)
+                {
+                    case RestoreRefused refused:
+                        throw new RaftRequestException(refused with { Reason = $"on server {server.Id}, {refused.Reason}" });
+                    case T expected:
+                        agreed.Add((server, expected));
+                        break;
+                    default:
+                        failures.Add($"{server.Id}: {(response as RaftFailure)?.Message ?? response.ToString()}");
+                        break;
+                }
+            }
+
+            if (Quorum.IsReached(agreed.Count(replica => members.IsVoter(replica.Server.Id)), members.Voters.Length))
+            {
+                return agreed;
+            }
+
+            if (client.Time.GetElapsedTime(startedAt) >= timeout)
+            {
+                throw Refused($"no majority of the voters could check it ({string.Join("; ", failures)})");
+            }
+
+            await Task.Delay(PollInterval, client.Time, cancellationToken).ConfigureAwait(false);
+        }
+    }
+
+    private async Task<object> PollAsync(RaftClient client, Server server, IRaftRequest request)
+    {
+        object? response = null;
+        RestorePreparing? progress = null;
+        var advancedAt = client.Time.GetTimestamp();
+        do
+        {
+            if (response is null
+                && await AskAsync(client, server, new GetLeader(), ProbeTimeout).ConfigureAwait(false) is not LeaderInfo)
+            {
+                return new Unavailable("it is not running, or cannot be reached");
+            }
+
+            response = await AskAsync(client, server, request, AttemptTimeout).ConfigureAwait(false);
+            if (response is not (null or RestorePreparing))
+            {
+                return response;
+            }
+
+            if (response is RestorePreparing current && current != progress)
+            {
+                progress = current;
+                advancedAt = client.Time.GetTimestamp();
+            }
+
+            await Task.Delay(PollInterval, client.Time, cancellationToken).ConfigureAwait(false);
+        }
+        while (client.Time.GetElapsedTime(advancedAt) < timeout);
+
+        return new Unavailable($"it made no progress for {timeout.TotalSeconds:0} s");
+    }
+
+    /// <summary>Sends a request once, and returns null if there is no response in time.</summary>
+    private async Task<object?> AskAsync(RaftClient client, Server server, IRaftRequest request, TimeSpan limit)
+    {
+        try
+        {
+            return await client.Actor.AskRemoteAsync(new AddressedRequest(server.Address, request), limit, cancellationToken)
+                .ConfigureAwait(false);
+        }
+        catch (AskTimeoutException)
+        {
+            return null;
+        }
+    }
+}
