@@ -122,6 +122,7 @@ internal sealed partial class StateMachineActor
         (_group, _lastApplied, _lastAppliedTerm, _version, _lastSkip) = bookmark;
         if (!bytes.IsEmpty)
         {
+            PublishDispute();
             (_stateMachine as IRestoreObserver)?.OnRestored(_lastApplied);
             ScheduleTimedCommand();
         }

@@ -21,8 +21,8 @@ internal sealed partial class StateMachineActor
         var exporter = Context.Child(name);
         var failure = (request, exporter.IsNobody()) switch
         {
-            (OpenExport open, true) => FindExportObstacle(open) ?? TryStartExporter(open, name, out exporter),
-            (OpenExport, false) => new SnapshotNotFound("an export with this ID is already open"),
+            (OpenExport open, true) =>
+                FindExportObstacle(open) ?? TryStartExporter(open.Selection, _lastApplied, name, out exporter),
             (_, true) => new SnapshotNotFound("the export has ended: it was idle for a minute, or the server restarted"),
             _ => null,
         };
@@ -38,7 +38,7 @@ internal sealed partial class StateMachineActor
 
     private RaftFailure? FindExportObstacle(OpenExport open)
     {
-        if (open.Selection.IsEmpty ? _disk is not null : _stateMachine is not IBackupSource)
+        if (!CanExport(open.Selection))
         {
             return new InvalidRequest(open.Selection.IsEmpty
                 ? "the state machine keeps its state on disk; back it up with its database's own tools"
@@ -53,15 +53,27 @@ internal sealed partial class StateMachineActor
             : null;
     }
 
-    private RaftFailure? TryStartExporter(OpenExport open, string name, out IActorRef exporter)
+    private bool CanExport(ReadOnlyMemory<byte> selection) => selection.IsEmpty ? _disk is null : _stateMachine is IBackupSource;
+
+    private IStateMachineSnapshot TakeView(ReadOnlyMemory<byte> selection) => selection.IsEmpty
+        ? _stateMachine.TakeSnapshot()
+        : ((IBackupSource)_stateMachine).TakeBackup(selection, _lastApplied, _sessions.Time);
+
+    /// <summary>Opens an export at a witness entry. If that fails, the client's <see cref="OpenExport"/> learns why.</summary>
+    private bool TryExportAt(long index, WitnessState request)
+    {
+        var name = $"{ExporterPrefix}{request.Export}";
+        return Context.Child(name).IsNobody() && Exporters.Count() < MaxExports
+            && TryStartExporter(request.Selection, index, name, out _) is null;
+    }
+
+    private RaftFailure? TryStartExporter(ReadOnlyMemory<byte> selection, long index, string name, out IActorRef exporter)
     {
         Commit();
         IStateMachineSnapshot view;
         try
         {
-            view = open.Selection.IsEmpty
-                ? _stateMachine.TakeSnapshot()
-                : ((IBackupSource)_stateMachine).TakeBackup(open.Selection, _lastApplied, _sessions.Time);
+            view = TakeView(selection);
         }
         catch (Exception exception)
         {
@@ -69,7 +81,7 @@ internal sealed partial class StateMachineActor
             return ToQueryFailure(exception, Self);
         }
 
-        var first = new ExportChunk(_lastApplied, _version, default, 0, IsLast: false) { StateMachine = StateMachineName };
+        var first = new ExportChunk(index, _version, default, 0, IsLast: false) { StateMachine = StateMachineName };
         var chunkBytes = settings.Replication.MaxBytesPerMessage;
         var props = Props.Create(() => new StateExporter(view, first, chunkBytes)).On(DiskWorkers.Dispatcher);
         _readers.Add(exporter = Context.Watch(Context.ActorOf(props, name)));

@@ -54,7 +54,11 @@ internal sealed partial class StateMachineActor
             case ReadEnded ended:
                 OnReadEnded(ended.Failure);
                 return true;
+            case WitnessRequested witness:
+                OnWitnessRequest(witness);
+                return true;
             case Terminated ended when _readers.Remove(ended.ActorRef):
+                _witnesses.RemoveAll(witness => witness.Actor.Equals(ended.ActorRef));
                 return true;
             case Tick.Scrub:
                 StartScrub();
@@ -120,9 +124,9 @@ internal sealed partial class StateMachineActor
 
         switch (IntegrityFormat.Decode(entry))
         {
-            case VerifyReplicas start when settings.AreChecksEnabled && !IsSuperseded(entry.Index, committed):
+            case CheckStart start when settings.AreChecksEnabled && !IsSuperseded(entry.Index, committed):
                 StopHashing();
-                StartHashing(entry.Index, start.Source);
+                StartHashing(entry.Index, start);
                 break;
             case ConsistencyCheck check:
                 if (_hashing?.Index <= check.Index)
@@ -130,6 +134,7 @@ internal sealed partial class StateMachineActor
                     StopHashing();
                 }
 
+                _sessions.Dispute = check.Outcome == CheckOutcome.NoMajority ? new Dispute(entry.Term, check) : null;
                 Context.Parent.Tell(new CheckConcluded(check));
                 if (check.Find(settings.ServerId, committed.Journal) is { Outcome: ReplicaOutcome.Outvoted })
                 {
@@ -173,19 +178,34 @@ internal sealed partial class StateMachineActor
         return false;
     }
 
+    // Recovering a group from one server is the operator's choice of a state.
+    private void EndDisputeIfRecovered(LogEntry entry)
+    {
+        if (_sessions.Dispute is { } dispute && TermLimits.IsRecoveryBetween(dispute.Term, entry.Term))
+        {
+            _sessions.Dispute = null;
+            PublishDispute();
+        }
+    }
+
+    private void PublishDispute() => Context.Parent.Tell(new DisputeChanged(_sessions.Dispute?.Check));
+
     private bool? IsHashable()
     {
         using var snapshot = TakeCanonicalSnapshot(out var isHashable);
         return isHashable;
     }
 
-    private void StartHashing(long index, ServerId source)
+    private void StartHashing(long index, CheckStart start)
     {
-        Context.Parent.Tell(new HashStarted(index, source));
+        Context.Parent.Tell(new HashStarted(index, start.Source));
         if (TakeCanonicalSnapshot(out var isHashable) is { } snapshot)
         {
             var hasher = new StateHasher(_sessions.CanonicalBytes(), snapshot);
-            _hashing = (StartReader(hasher.Steps(), snapshot, settings.Integrity.HashBytesPerSecond), index, hasher);
+
+            // An on-disk state may store its hash, which says nothing about the data that it was computed from.
+            var steps = start.Scrubs && _disk is not null ? BeginScrub().Concat(hasher.Steps()) : hasher.Steps();
+            _hashing = (StartReader(steps, snapshot, settings.Integrity.HashBytesPerSecond), index, hasher);
         }
         else
         {
@@ -195,7 +215,8 @@ internal sealed partial class StateMachineActor
 
     /// <summary>Takes a canonical snapshot for hashing. Returns null if the state machine provides none.</summary>
     /// <param name="isHashable">Whether the state has a canonical snapshot; null if taking a snapshot failed.</param>
-    private ICanonicalSnapshot? TakeCanonicalSnapshot(out bool? isHashable)
+    /// <param name="selection">See <see cref="OpenExport.Selection"/>.</param>
+    private ICanonicalSnapshot? TakeCanonicalSnapshot(out bool? isHashable, ReadOnlyMemory<byte> selection = default)
     {
         isHashable = false;
         if (!IsAtAppliedIndex)
@@ -206,7 +227,7 @@ internal sealed partial class StateMachineActor
         Commit();
         try
         {
-            var snapshot = _stateMachine.TakeSnapshot();
+            var snapshot = TakeView(selection);
             isHashable = snapshot is ICanonicalSnapshot;
             if (snapshot is not ICanonicalSnapshot)
             {
@@ -250,13 +271,19 @@ internal sealed partial class StateMachineActor
             return;
         }
 
+        _scrubber = StartReader(BeginScrub(), null, settings.Integrity.ScrubBytesPerSecond);
+    }
+
+    /// <summary>Returns the steps of a scrub. If it cannot begin, the first step fails like any other.</summary>
+    private IEnumerable<long> BeginScrub()
+    {
         try
         {
-            _scrubber = StartReader(_disk!.Scrub(), null, settings.Integrity.ScrubBytesPerSecond);
+            return _disk!.Scrub();
         }
         catch (Exception exception)
         {
-            OnScrubEnded(exception);
+            return Enumerable.Repeat(exception, 1).Select<Exception, long>(static failure => throw failure);
         }
     }
 
@@ -311,6 +338,7 @@ internal sealed partial class StateMachineActor
     {
         StopHashing();
         Exporters.ToList().ForEach(Context.Stop);
+        _witnesses.ForEach(static witness => Context.Stop(witness.Actor));
         if (_scrubber is { } scrubber)
         {
             Context.Stop(scrubber);

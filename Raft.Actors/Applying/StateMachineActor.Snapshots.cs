@@ -191,6 +191,7 @@ internal sealed partial class StateMachineActor
         SaveMarks(_marks with { Outvoted = null, IsQuarantined = false });
         _reported = snapshot.Index > _reported.Index ? (snapshot.Index, snapshot.Content.Term) : _reported;
         PublishQuota();
+        PublishDispute();
         Context.Parent.Tell(new StateRestored(snapshot));
         ScheduleTimedCommand();
         ApplyDeferred();

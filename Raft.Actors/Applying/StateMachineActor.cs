@@ -155,6 +155,7 @@ internal sealed partial class StateMachineActor(
 
     private void OnCommitted(ApplyCommitted committed)
     {
+        _replayEnd ??= committed.Log.LastIndex;
         if (_disk is not null && _fault is null && !TryMatchLog(committed))
         {
             Defer(committed);
@@ -272,9 +273,9 @@ internal sealed partial class StateMachineActor(
                 }
             }
 
-            if (entry.Kind == EntryKind.CompleteRestore && lastIndex > _lastApplied)
+            if (entry.Kind is EntryKind.CompleteRestore or EntryKind.Witness && lastIndex > _lastApplied)
             {
-                // End the batch here, so that earlier entries are applied before the state is replaced.
+                // End the batch here, so that earlier entries are applied before the state is replaced or viewed.
                 break;
             }
 
@@ -286,7 +287,11 @@ internal sealed partial class StateMachineActor(
             if (entry.Kind == EntryKind.Configuration)
             {
                 _version = ConfigurationCodec.Decode(entry.Data).StateMachineVersion;
+                EndDisputeIfRecovered(entry);
             }
+
+            // Take the views before the entry advances the log time, because that commits an on-disk state.
+            var witnessed = entry.Kind == EntryKind.Witness ? Witness(entry, committed.Journal) : null;
 
             _sessions.Advance(entry);
             _replacement.Advance(_sessions.Time);
@@ -307,7 +312,7 @@ internal sealed partial class StateMachineActor(
                 break;
             }
 
-            _responses[lastIndex - _lastApplied] = verdict.Response;
+            _responses[lastIndex - _lastApplied] = witnessed ?? verdict.Response;
         }
 
         return lastIndex;

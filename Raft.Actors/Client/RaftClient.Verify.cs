@@ -23,15 +23,15 @@ public sealed partial class RaftClient
     {
         var request = new VerifyReplicas { Source = source };
         var started = await RequestAsync<Applied>(request, null, cancellationToken).ConfigureAwait(false);
-        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        deadline.CancelAfter(timeout ?? DefaultVerifyTimeout);
+        using var timer = new CancellationTokenSource(timeout ?? DefaultVerifyTimeout, Time);
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, timer.Token);
         try
         {
             while (true)
             {
                 // Status requests rotate through the servers, so one server that never learns the result cannot stall this
                 // loop.
-                await Task.Delay(VerifyPollInterval, deadline.Token).ConfigureAwait(false);
+                await Task.Delay(VerifyPollInterval, Time, cancellationToken).ConfigureAwait(false);
                 var status = await RequestAsync<RaftStatus>(new GetStatus(), null, deadline.Token).ConfigureAwait(false);
                 if (status.Integrity.LastCheck is { } check && check.Index >= started.Index)
                 {

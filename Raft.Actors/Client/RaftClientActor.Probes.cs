@@ -92,7 +92,7 @@ internal sealed partial class RaftClientActor
     {
         foreach (var address in addresses.Where(address => _probedInRound.Add(address) && !_probes.ContainsKey(address)))
         {
-            var probe = _probes[address] = new Probe(address);
+            var probe = _probes[address] = new Probe(address, Now);
             probe.ReplyTo = new ResponseRef(Self, probe, _clientPath);
             Timers.StartSingleTimer(probe, probe, _settings.AttemptTimeout);
             _resolve(address).Tell(new GetStatus(), probe.ReplyTo);
@@ -168,18 +168,31 @@ internal sealed partial class RaftClientActor
     private void ResendTo(string leader)
     {
         var now = Now;
-        var stuck = _calls.All.Where(call => call.IsForLeader && !call.IsQueued && call.Address != leader
-            && (call.IsBackingOff || (call.IsSafeToResend && IsLate(call, now))));
+        var stuck = _calls.All.Where(call => !call.IsQueued && call.Address != leader && IsStuck(call, now));
         foreach (var call in stuck.Order(ArrivalOrder).ToArray())
         {
             Send(call);
         }
     }
 
+    private bool IsStuck(ClientCall call, TimeSpan now)
+    {
+        var mayResend = call.IsSafeToResend && IsLate(call, now);
+        if (call.IsForLeader)
+        {
+            return call.IsBackingOff || mayResend;
+        }
+
+        // Any server can respond to this call, and the one that has it does not even respond to a probe.
+        return mayResend && _probes.TryGetValue(call.Address, out var probe) && now - probe.SentAt >= CheckInterval;
+    }
+
     /// <summary>A status request to one server. The instance also serves as its own timeout message.</summary>
-    private sealed class Probe(string address) : INoSerializationVerificationNeeded
+    private sealed class Probe(string address, TimeSpan sentAt) : INoSerializationVerificationNeeded
     {
         public string Address => address;
+
+        public TimeSpan SentAt => sentAt;
 
         public ResponseRef? ReplyTo { get; set; }
     }

@@ -8,7 +8,14 @@ namespace Raft.Actors.Integrity;
 /// <param name="IsIsolated">
 /// Whether the member has taken its state out of service, because it is damaged or has diverged.
 /// </param>
-internal sealed record CheckedMember(ReplicaCheck Check, bool IsVoter, bool IsIsolated);
+internal sealed record CheckedMember(ReplicaCheck Check, bool IsVoter, bool IsIsolated)
+{
+    /// <summary>Whether the member has found damage in its stored state.</summary>
+    public bool IsDamaged { get; init; }
+
+    /// <summary>Whether the member responds, but can catch up only by installing another replica's state.</summary>
+    public bool IsBehindLog { get; init; }
+}
 
 /// <summary>
 /// Decides from the members' hashes which replicas are correct (docs/internals/architecture.md, Consistency checks).
@@ -20,56 +27,121 @@ internal static class CheckRules
     /// <param name="members">All members of the configuration.</param>
     /// <param name="voters">The number of voters in the configuration.</param>
     /// <param name="source">The server that the operator chose to trust; none in an automatic check.</param>
-    public static ConsistencyCheck Decide(long index, IReadOnlyList<CheckedMember> members, int voters, ServerId source)
+    /// <param name="dispute">The previous check if it found no majority. Only a majority or a source resolves it.</param>
+    public static ConsistencyCheck Decide(
+        long index, IReadOnlyList<CheckedMember> members, int voters, ServerId source, ConsistencyCheck? dispute = null)
     {
         var quorum = Quorum.SizeOf(voters);
+        var states = StatesOf(members);
+        var majority = FindConfirmed(members, voters, isDisputed: dispute is not null);
+        var chosen = majority is null && (states.Count > 1 || dispute is not null) ? FindChosen(members, voters, source) : null;
+        var confirmed = majority ?? chosen;
+        var unresolved = confirmed is null ? dispute : null;
+        ImmutableArray<ReplicaCheck> replicas = [.. members.Select(Judge)];
+        return new ConsistencyCheck(index, Summarize(), replicas) { Source = chosen is null ? default : source };
 
-        // Trust the operator's chosen server only if all voters took part. Otherwise an absent voter with yet another state
-        // could be elected, and would repair the others with that state.
-        var mayUseSource = members.Count(static member => member.IsVoter && (member.Check.Hash is not null || member.IsIsolated))
-            == voters;
-        var results = members.ToDictionary(static member => member.Check.ServerId, static member => member.Check);
-        var (hasQuorum, usedSource) = (false, false);
-        var formats = members.Where(static member => member.Check.Hash is not null).GroupBy(FormatOf).ToList();
-        foreach (var format in formats)
+        ReplicaCheck Judge(CheckedMember member)
         {
-            var states = format.GroupBy(static member => member.Check.Hash).ToList();
-            var majority = states.Find(state => CountWitnesses(state) >= quorum && 2 * state.Count() > format.Count());
-            var chosen = majority is null && states.Count > 1 && mayUseSource
-                ? states.Find(state => state.Any(member => member.IsVoter && member.Check.ServerId == source))
-                : null;
-            var reference = states.Count == 1 ? states[0] : majority ?? chosen;
-            var agreeing = reference?.Count(static member => member.IsVoter) ?? 0;
-            var isConfirmed = majority is not null || chosen is not null || agreeing == voters;
-            var isIncomparable = states.Count == 1
-                && (formats.Count > 1 ? agreeing < quorum : format.Count() == 1 && members.Count > 1);
-            (hasQuorum, usedSource) = (hasQuorum || agreeing >= quorum, usedSource || chosen is not null);
-            foreach (var check in format.Select(static member => member.Check))
+            var check = member.Check;
+            if (check.Hash is not { } hash)
             {
-                results[check.ServerId] =
-                    reference is null ? check with { Outcome = ReplicaOutcome.Differs }
-                    : check.Hash != reference.Key ? check with { Outcome = ReplicaOutcome.Outvoted, IsCopy = true }
-                    : isIncomparable ? check with { Outcome = ReplicaOutcome.NotCompared }
-                    : check with
-                    {
-                        Outcome = ReplicaOutcome.Agrees,
-                        LastAgreedIndex = index,
-                        IsCopy = check.IsCopy && !isConfirmed,
-                    };
+                // A replica does not lose its side of a dispute by being down.
+                if (unresolved?.Find(check.ServerId, check.Journal) is { Outcome: ReplicaOutcome.Differs })
+                {
+                    return check with { Outcome = ReplicaOutcome.Differs };
+                }
+
+                return member.IsDamaged ? check with { Outcome = ReplicaOutcome.Damaged } : check;
+            }
+
+            if (hash != confirmed && hash.Format == confirmed?.Format)
+            {
+                return check with { Outcome = ReplicaOutcome.Outvoted, IsCopy = true };
+            }
+
+            if (hash != confirmed && (unresolved is not null || states.Count(state => state.Key.Format == hash.Format) > 1))
+            {
+                return check with { Outcome = ReplicaOutcome.Differs };
+            }
+
+            if (hash != chosen && IsIncomparable(states.Single(state => state.Key == hash)))
+            {
+                return check with { Outcome = ReplicaOutcome.NotCompared };
+            }
+
+            return check with
+            {
+                Outcome = ReplicaOutcome.Agrees,
+                LastAgreedIndex = index,
+                IsCopy = check.IsCopy && hash != confirmed,
+            };
+        }
+
+        bool IsIncomparable(IGrouping<StateHash, CheckedMember> state) =>
+            states.Count > 1 ? CountVoters(state) < quorum : state.Count() == 1 && members.Count > 1;
+
+        CheckOutcome Summarize()
+        {
+            if (Has(ReplicaOutcome.Outvoted))
+            {
+                return CheckOutcome.Outvoted;
+            }
+
+            if (Has(ReplicaOutcome.Differs) || unresolved is not null)
+            {
+                return CheckOutcome.NoMajority;
+            }
+
+            if (Has(ReplicaOutcome.Damaged))
+            {
+                return CheckOutcome.Damaged;
+            }
+
+            var hasQuorum = Has(ReplicaOutcome.Agrees) && states.Exists(state => CountVoters(state) >= quorum);
+            return hasQuorum ? CheckOutcome.Consistent : CheckOutcome.Inconclusive;
+        }
+
+        bool Has(ReplicaOutcome outcome) => replicas.Any(replica => replica.Outcome == outcome);
+    }
+
+    /// <summary>
+    /// Returns the state that a majority confirms, or null. This one rule decides repairs, backups and slot moves.
+    /// </summary>
+    /// <param name="members">The members that have reported.</param>
+    /// <param name="voters">The number of voters in the configuration.</param>
+    /// <param name="isDisputed">
+    /// Whether an earlier check found no majority. Agreement among copies then proves only that the other side is gone.
+    /// </param>
+    public static StateHash? FindConfirmed(IReadOnlyList<CheckedMember> members, int voters, bool isDisputed)
+    {
+        foreach (var state in StatesOf(members))
+        {
+            var compared = members.Count(member => member.Check.Hash?.Format == state.Key.Format);
+            var hasMajority = CountWitnesses(state) >= Quorum.SizeOf(voters) && 2 * state.Count() > compared;
+            var isUnanimous = CountVoters(state) == voters && state.Count() == compared;
+            if (hasMajority || (isUnanimous && !isDisputed))
+            {
+                return state.Key;
             }
         }
 
-        ImmutableArray<ReplicaCheck> replicas = [.. members.Select(member => results[member.Check.ServerId])];
-        var outcome = Has(ReplicaOutcome.Outvoted) ? CheckOutcome.Outvoted
-            : Has(ReplicaOutcome.Differs) ? CheckOutcome.NoMajority
-            : hasQuorum && Has(ReplicaOutcome.Agrees) ? CheckOutcome.Consistent
-            : CheckOutcome.Inconclusive;
-        return new ConsistencyCheck(index, outcome, replicas) { Source = usedSource ? source : default };
-
-        bool Has(ReplicaOutcome replicaOutcome) => replicas.Any(replica => replica.Outcome == replicaOutcome);
+        return null;
     }
 
-    private static ulong FormatOf(CheckedMember member) => member.Check.Hash!.Value.Format;
+    // Trust the operator's chosen server only if all voters took part. Otherwise an absent voter with yet another state could be
+    // elected, and would repair the others with that state.
+    private static StateHash? FindChosen(IReadOnlyList<CheckedMember> members, int voters, ServerId source)
+    {
+        var present = members.Where(static member => member.Check.Hash is not null || member.IsIsolated || member.IsBehindLog);
+        return CountVoters(present) == voters
+            ? members.FirstOrDefault(member => member.IsVoter && member.Check.ServerId == source)?.Check.Hash
+            : null;
+    }
+
+    private static List<IGrouping<StateHash, CheckedMember>> StatesOf(IEnumerable<CheckedMember> members) =>
+        [.. members.Where(static member => member.Check.Hash is not null).GroupBy(static member => member.Check.Hash!.Value)];
+
+    private static int CountVoters(IEnumerable<CheckedMember> members) => members.Count(static member => member.IsVoter);
 
     /// <summary>
     /// Counts the voters that independently support a state: they computed it from the log, or copied it from another replica

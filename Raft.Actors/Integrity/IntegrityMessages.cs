@@ -87,3 +87,9 @@ internal sealed record IntegrityHistory(bool IsCopy, int Repairs, ImmutableArray
 /// From the node to its supervisor: the integrity history, or the reason why the state is out of service, has changed.
 /// </summary>
 internal sealed record IntegrityChanged(IntegrityHistory History, string? Isolation);
+
+/// <summary>From the node to the state machine's actor: a client asks for the hash of a view.</summary>
+internal sealed record WitnessRequested(ReadWitness Request, IActorRef Client);
+
+/// <summary>To the node: a restored state or a forced recovery has changed the unresolved check, which may be none.</summary>
+internal sealed record DisputeChanged(ConsistencyCheck? Check);

@@ -39,6 +39,15 @@ public enum EntryKind : byte
 
     /// <summary>Excludes an earlier command from being applied, because it makes the state machine throw.</summary>
     SkipEntry = 10,
+
+    /// <summary>Starts a consistency check: each replica hashes its state at this entry.</summary>
+    StartCheck = 11,
+
+    /// <summary>The result of a consistency check.</summary>
+    CheckResult = 12,
+
+    /// <summary>Each replica keeps a view of its state at this entry, to confirm a backup or a slot move.</summary>
+    Witness = 13,
 }
 
 /// <summary>

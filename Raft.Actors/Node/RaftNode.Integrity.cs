@@ -38,6 +38,9 @@ internal sealed partial class RaftNode
             case HashCancelled cancelled:
                 integrity.OnHashCancelled(cancelled);
                 break;
+            case DisputeChanged changed:
+                integrity.OnDisputeChanged(changed.Check);
+                break;
             case CheckConcluded concluded:
                 OnCheckConcluded(concluded.Check);
                 break;

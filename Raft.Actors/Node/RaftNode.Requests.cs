@@ -1,6 +1,7 @@
 using Akka.Event;
 using Raft.Actors.Applying;
 using Raft.Actors.Durable;
+using Raft.Actors.Integrity;
 using Raft.Actors.Node.StateMachine;
 using Raft.Actors.Replication;
 
@@ -42,6 +43,9 @@ internal sealed partial class RaftNode
                 break;
             case PrepareRestore prepare:
                 _machine.Tell(new PreparationRequested(prepare.RestoreId, Sender));
+                break;
+            case ReadWitness witness:
+                _machine.Tell(new WitnessRequested(witness, Sender));
                 break;
             case GetLeader:
                 _outbox.Reply(new LeaderInfo(_state.Term, _state.Leader.Id, _state.LeaderAddress));

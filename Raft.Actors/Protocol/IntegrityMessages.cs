@@ -5,7 +5,8 @@ namespace Raft.Actors.Protocol;
 /// <summary>
 /// Starts a consistency check, which compares the hashes of all replicas' states (docs/operations/troubleshooting.md). The
 /// response is <see cref="Applied"/> with the log index at which the states are hashed. The result follows in
-/// <see cref="IntegrityStatus.LastCheck"/> once the replicas have reported their hashes.
+/// <see cref="IntegrityStatus.LastCheck"/> once the replicas have reported their hashes. A replica with its
+/// state on disk first reads all of it, to find damage.
 /// </summary>
 public sealed record VerifyReplicas : IRaftRequest
 {
@@ -16,6 +17,11 @@ public sealed record VerifyReplicas : IRaftRequest
     /// </summary>
     public ServerId Source { get; init; }
 }
+
+/// <summary>The data of an <see cref="EntryKind.StartCheck"/> entry.</summary>
+/// <param name="Scrubs">Whether each replica first reads all of its on-disk state, as it does for an operator's check.</param>
+/// <param name="Source">See <see cref="VerifyReplicas.Source"/>.</param>
+internal sealed record CheckStart(bool Scrubs, ServerId Source);
 
 /// <summary>The hash of a replica's state and client sessions at a log index.</summary>
 /// <param name="Format">
@@ -50,6 +56,9 @@ public enum CheckOutcome : byte
     /// source (<see cref="VerifyReplicas.Source"/>).
     /// </summary>
     NoMajority = 3,
+
+    /// <summary>No difference between replicas was found, but the stored state of at least one is damaged.</summary>
+    Damaged = 4,
 }
 
 /// <summary>
@@ -82,6 +91,9 @@ public enum ReplicaOutcome : byte
 
     /// <summary>The replica's state differs from another replica's, and no state has a majority.</summary>
     Differs = 5,
+
+    /// <summary>The replica has found damage in its stored state, and has not been repaired yet.</summary>
+    Damaged = 6,
 }
 
 /// <summary>The result of a consistency check for one replica.</summary>
@@ -131,6 +143,7 @@ public sealed record ConsistencyCheck(long Index, CheckOutcome Outcome, Immutabl
             $"the states of {Names(ReplicaOutcome.Differs)} differed {Range(ReplicaOutcome.Differs)}. No state has a majority, "
             + "so none is repaired: fix the cause, then run raftctl verify --source SERVER "
             + "(docs/operations/troubleshooting.md, Damaged or diverged state)",
+        CheckOutcome.Damaged => $"the state of {Names(ReplicaOutcome.Damaged)} was damaged at index {Index}",
         _ => $"too few replicas could be compared at index {Index}",
     };
 
@@ -146,6 +159,9 @@ public sealed record ConsistencyCheck(long Index, CheckOutcome Outcome, Immutabl
             ? $"at index {Index}, and last agreed at index {agreed}; results in between may have been wrong"
             : $"at index {Index}, and no earlier agreement is known; earlier results may have been wrong";
 }
+
+/// <summary>A consistency check that found no majority and is still unresolved, with the term of its result's entry.</summary>
+internal sealed record Dispute(long Term, ConsistencyCheck Check);
 
 /// <summary>The software that a server runs.</summary>
 /// <param name="StateMachine">The name of the state machine: <c>raft.state-machine.name</c>, or that of its class.</param>

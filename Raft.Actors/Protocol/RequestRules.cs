@@ -28,6 +28,7 @@ internal readonly record struct RequestRules(
         ApplyBarrier => new(ServedBy.Log, RequestEffect.None, ForwardingMode.Tracked),
         RegisterSession or KeepSessionAlive or CloseSession =>
             new(ServedBy.Log, RequestEffect.Idempotent, ForwardingMode.Tracked),
+        WitnessState witness => new(ServedBy.Log, RequestEffect.None, Bytes: witness.Selection.Length),
         VerifyReplicas => new(ServedBy.Log, RequestEffect.Idempotent, ForwardingMode.Tracked),
         SkipEntry => new(ServedBy.Log, RequestEffect.NonIdempotent, ForwardingMode.Tracked),
 
@@ -45,7 +46,7 @@ internal readonly record struct RequestRules(
         GetConfiguration or CheckRestore or PrepareRestore => new(ServedBy.AddressedServer, RequestEffect.None),
 
         OpenExport open => new(ServedBy.AddressedServer, RequestEffect.None, Bytes: open.Selection.Length),
-        ReadExport => new(ServedBy.AddressedServer, RequestEffect.None),
+        ReadExport or ReadWitness => new(ServedBy.AddressedServer, RequestEffect.None),
 
         // These requests act on the server that receives them. A retry may reach a different server, so they count as
         // non-idempotent.

@@ -56,7 +56,8 @@ internal static class EntryRules
     /// <summary>Decodes an entry whose data the library itself interprets, and returns the error or null.</summary>
     private static string? GetDecodeError(LogEntry entry)
     {
-        if (entry.Kind is not (EntryKind.Configuration or EntryKind.SkipEntry) && !IntegrityFormat.IsCheckEntry(entry))
+        if (entry.Kind is not (EntryKind.Configuration or EntryKind.SkipEntry or EntryKind.Witness)
+            && !IntegrityFormat.IsCheckEntry(entry))
         {
             return null;
         }

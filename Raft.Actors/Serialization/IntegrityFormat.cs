@@ -2,22 +2,16 @@ using System.Runtime.InteropServices;
 
 namespace Raft.Actors.Serialization;
 
-/// <summary>
-/// Encodes consistency checks for the log, the status and heartbeats. In the log they are the data of barrier entries, which
-/// release 0.1.0 stores and ignores, so they need no new entry kind and an upgrade can be rolled back.
-/// </summary>
+/// <summary>Encodes consistency checks and confirmations for the log, the status and heartbeats.</summary>
 internal static class IntegrityFormat
 {
-    private const byte StartEntry = 1;
-    private const byte ResultEntry = 2;
-
     // The smallest encoded replica result, in bytes: a server ID, a journal identity, an outcome, two flags and an index.
     private const int MinimumReplicaSize = 13;
 
-    public static EncodedPayload Encode(VerifyReplicas start)
+    public static EncodedPayload Encode(CheckStart start)
     {
         var writer = new WireWriter(64);
-        writer.Byte(StartEntry);
+        writer.Bool(start.Scrubs);
         writer.Server(start.Source);
         return new EncodedPayload(PayloadFormat.Bytes, writer.ToArray());
     }
@@ -25,24 +19,57 @@ internal static class IntegrityFormat
     public static EncodedPayload Encode(ConsistencyCheck result)
     {
         var writer = new WireWriter(256);
-        writer.Byte(ResultEntry);
         Write(ref writer, result);
         return new EncodedPayload(PayloadFormat.Bytes, writer.ToArray());
     }
 
+    public static EncodedPayload Encode(WitnessEntry witness)
+    {
+        var writer = new WireWriter(256);
+        Write(ref writer, witness.Request);
+        ConfigurationCodec.Write(ref writer, witness.Configuration);
+        return new EncodedPayload(PayloadFormat.Bytes, writer.ToArray());
+    }
+
     /// <summary>Returns whether an entry belongs to a consistency check.</summary>
-    public static bool IsCheckEntry(LogEntry entry) =>
-        entry.Kind == EntryKind.Barrier && entry.Data.Bytes.Span is [StartEntry or ResultEntry, ..];
+    public static bool IsCheckEntry(LogEntry entry) => entry.Kind is EntryKind.StartCheck or EntryKind.CheckResult;
 
     /// <summary>
-    /// Decodes a consistency check entry into a <see cref="VerifyReplicas"/> or a <see cref="ConsistencyCheck"/>.
+    /// Decodes an entry into a <see cref="CheckStart"/>, a <see cref="ConsistencyCheck"/> or a <see cref="WitnessEntry"/>.
     /// </summary>
     /// <exception cref="MalformedMessageException">The data is malformed.</exception>
     public static object Decode(LogEntry entry)
     {
         var reader = new WireReader(entry.Data.Bytes);
-        return reader.Byte() == StartEntry ? new VerifyReplicas { Source = reader.Server() } : ReadCheck(ref reader);
+        return entry.Kind switch
+        {
+            EntryKind.StartCheck => new CheckStart(reader.Bool(), reader.Server()),
+            EntryKind.Witness => new WitnessEntry(ReadWitnessState(ref reader), ConfigurationCodec.Read(ref reader)),
+            _ => ReadCheck(ref reader),
+        };
     }
+
+    public static void Write(ref WireWriter writer, WitnessState request)
+    {
+        writer.Bytes(request.Selection.Span);
+        writer.Server(request.Exporter);
+        writer.Index(request.Export);
+    }
+
+    public static WitnessState ReadWitnessState(ref WireReader reader) =>
+        new(reader.Bytes()) { Exporter = reader.Server(), Export = reader.Index() };
+
+    public static void Write(ref WireWriter writer, WitnessReport report)
+    {
+        writer.Journal(report.Journal);
+        writer.Bool(report.IsCopy);
+        writer.Bool(report.IsDisputed);
+        writer.Bool(report.IsHashing);
+        Write(ref writer, report.Hash);
+    }
+
+    public static WitnessReport ReadWitnessReport(ref WireReader reader) =>
+        new(reader.Journal(), reader.Bool(), reader.Bool()) { IsHashing = reader.Bool(), Hash = ReadHash(ref reader) };
 
     public static void Write(ref WireWriter writer, ReplicaReport report)
     {
@@ -130,7 +157,7 @@ internal static class IntegrityFormat
         };
     }
 
-    private static void Write(ref WireWriter writer, ConsistencyCheck check)
+    public static void Write(ref WireWriter writer, ConsistencyCheck check)
     {
         writer.Index(check.Index);
         writer.Byte((byte)check.Outcome);
@@ -148,15 +175,15 @@ internal static class IntegrityFormat
         writer.Server(check.Source);
     }
 
-    private static ConsistencyCheck ReadCheck(ref WireReader reader)
+    public static ConsistencyCheck ReadCheck(ref WireReader reader)
     {
-        var (index, outcome) = (reader.Index(), (CheckOutcome)reader.Choice((byte)CheckOutcome.NoMajority, "check outcome"));
+        var (index, outcome) = (reader.Index(), (CheckOutcome)reader.Choice((byte)CheckOutcome.Damaged, "check outcome"));
         var replicas = new ReplicaCheck[reader.Count(MinimumReplicaSize)];
         for (var i = 0; i < replicas.Length; i++)
         {
             replicas[i] = new ReplicaCheck(
                 reader.Server(),
-                (ReplicaOutcome)reader.Choice((byte)ReplicaOutcome.Differs, "replica outcome"),
+                (ReplicaOutcome)reader.Choice((byte)ReplicaOutcome.Damaged, "replica outcome"),
                 ReadHash(ref reader))
             {
                 Journal = reader.Journal(),

@@ -104,6 +104,8 @@ internal static class MessageTable
         Request<ReadExport>("q.er", (ref f, m) => new(f.Index(m?.Export), f.Index(m?.Offset))),
         Request<ReadChanges>("q.w", (ref f, m) => new(f.Index(m?.From), f.Bytes(m?.Prefix)) { Wait = f.Time(m?.Wait) }),
         Request<SkipEntry>("q.se", (ref f, m) => new(f.Index(m?.Index), f.Index(m?.Term))),
+        Request<WitnessState>("q.ws", IntegrityFormat.Write, IntegrityFormat.ReadWitnessState),
+        Request<ReadWitness>("q.wr", (ref f, m) => new(f.Index(m?.Index))),
         Request<VerifyReplicas>("q.vr", (ref f, m) => new() { Source = f.Server(m?.Source) }),
 
         Reply<Applied>("r.a", ReplyFormat.Write, ReplyFormat.ReadApplied),
@@ -136,6 +138,8 @@ internal static class MessageTable
                 StateMachine = f.Text(m?.StateMachine),
             }),
         Reply<ChangesRead>("r.w", WatchFormat.Write, WatchFormat.ReadChangesRead),
+        Reply<StateWitnessed>("r.ws", (ref f, m) => new(f.Index(m?.Index), f.Index(m?.Term), f.Configuration(m?.Configuration))),
+        Reply<WitnessReport>("r.wr", IntegrityFormat.Write, IntegrityFormat.ReadWitnessReport),
         Reply<EntrySkipped>("r.se", (ref f, m) => new(f.Index(m?.Index), f.Index(m?.Term), f.Index(m?.At))),
 
         Reply<NotLeader>("f.nl", (ref f, m) => new(f.Server(m?.LeaderId), f.OptionalText(m?.LeaderAddress))),

@@ -46,7 +46,7 @@ internal sealed class SessionTable(PayloadCodec codec)
     // Keeps session ids below 2^53, the largest exact integer in JavaScript, until the year 2039.
     private const long IdsPerMillisecond = 4096;
 
-    private const byte Version = 1;
+    private const byte Version = 2;
 
     // One byte each for the id, timeout, expiry time, lowest pending sequence number and result count.
     private const int MinimumSessionSize = 5;
@@ -64,6 +64,12 @@ internal sealed class SessionTable(PayloadCodec codec)
 
     /// <summary>The total size of all retained results, in bytes.</summary>
     public long RetainedBytes { get; private set; }
+
+    /// <summary>
+    /// The unresolved consistency check; null if there is none. Like the log time, it is kept here because the table is stored
+    /// and transferred with every state, so neither a restart nor a compaction ends the alarm.
+    /// </summary>
+    public Dispute? Dispute { get; set; }
 
     /// <summary>
     /// The current log time in milliseconds: a replicated clock that is derived from the timestamps of log entries.
@@ -137,6 +143,13 @@ internal sealed class SessionTable(PayloadCodec codec)
         writer.Signed(_timestamp);
         writer.Index(_time);
         _limits.Write(ref writer);
+        writer.Bool(Dispute is not null);
+        if (Dispute is not null)
+        {
+            writer.Index(Dispute.Term);
+            IntegrityFormat.Write(ref writer, Dispute.Check);
+        }
+
         writer.Index(_sessions.Count);
         foreach (var session in _sessions.Values.OrderBy(static session => session.Id))
         {
@@ -182,6 +195,7 @@ internal sealed class SessionTable(PayloadCodec codec)
             _timestamp = reader.Signed(),
             _time = reader.Index(),
             _limits = SessionLimits.Read(ref reader),
+            Dispute = reader.Bool() ? new Dispute(reader.Index(), IntegrityFormat.ReadCheck(ref reader)) : null,
         };
         for (var count = reader.Count(MinimumSessionSize); count > 0; count--)
         {

@@ -30,6 +30,10 @@ internal sealed class StateExporter(IStateMachineSnapshot view, ExportChunk firs
         {
             Context.Stop(Self);
         }
+        else if (message is OpenExport && _frames is not null)
+        {
+            Sender.Tell(new SnapshotNotFound("an export with this ID is already open"));
+        }
         else if (message is ReadExport read && read.Offset != _offset)
         {
             Sender.Tell(new SnapshotNotFound($"the export is at offset {_offset}, not at {read.Offset}"));

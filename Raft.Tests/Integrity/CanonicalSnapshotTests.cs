@@ -45,7 +45,7 @@ public sealed class CanonicalSnapshotTests
 
     [Fact]
     public void Partition_map_hashes_equally_after_replay_and_restore() => Compare(
-        "partition-map/1 json/1/1bcf424cf9cbc9fd 3789f7e4e4f7c697",
+        "partition-map/1 json/1/54b355cd4c2ee2d4 1da81ef66a56be24",
         static () => new MapMachine(),
         static (random, index) => BytesOf(PartitionJson.Write<MapCommand>(random.Next(7) switch
         {
@@ -68,7 +68,7 @@ public sealed class CanonicalSnapshotTests
             source.Query(PartitionJson.Write<PartitionQuery>(new ReadSlotChunk(1, 0, 1000))));
 
         Compare(
-            "partition/1 json/1/b4dce2ccf89e07e8 659088137bfd9a84",
+            "partition/1 json/1/b4dce2ccf89e07e8 5275b589ef049015",
             static () => NewPartition(1, 2, 3, 4, 5),
             (random, index) =>
             {

@@ -72,7 +72,7 @@ public sealed class PartitionFormatTests
             """{"$type":"piece","Move":1,"Offset":2,"MaxBytes":3}""",
             """{"$type":"members"}""",
             """{"$type":"changes","Slot":1,"From":2,"Prefix":"AQ=="}""",
-            """{"$type":"check","Move":1}""",
+            """{"$type":"check","Copy":{"Move":1,"Length":2,"Hash":"AB","Version":3,"State":{"Format":4,"Value":5}}}""",
             """{"$type":"owned"}""");
         AssertRoundTrips<StepResult>("""{"IsDone":true,"Taken":1}""");
         AssertRoundTrips<ReadMap>("""{"Known":1}""");

@@ -79,7 +79,9 @@ public sealed class SlotMoveTests
         _source.IsRebuilt = false;
         _source.Step(new FreezeSlots(7, [1]));
 
-        Assert.Throws<FormatException>(() => Copy(7));
+        Assert.True(Copy(7));
+        var check = PartitionJson.Write<PartitionQuery>(new CheckSlotCopy(ReadChunk(7, 0).Copy));
+        Assert.Throws<FormatException>(() => _target.Machine.Query(check));
         _source.Step(new ConcludeMove(7, false));
         Assert.Equal("unreadable", _source.Write(1, "goes on"));
     }
@@ -131,8 +133,7 @@ public sealed class SlotMoveTests
     {
         for (var offset = 0L; ;)
         {
-            var read = PartitionJson.Write<PartitionQuery>(new ReadSlotChunk(move, offset, 20));
-            var install = new InstallSlotChunk(PartitionJson.Read<SlotChunk>(_source.Machine.Query(read)));
+            var install = new InstallSlotChunk(ReadChunk(move, offset));
             var response = _target.Step(install);
             Assert.Equal(response, _target.Step(install));
             if (response.IsDone || response.Taken == offset)
@@ -142,6 +143,13 @@ public sealed class SlotMoveTests
 
             offset = response.Taken;
         }
+    }
+
+    private SlotChunk ReadChunk(long move, long offset)
+    {
+        var read = PartitionJson.Write<PartitionQuery>(new ReadSlotChunk(move, offset, 20));
+        var chunk = PartitionJson.Read<SlotChunk>(_source.Machine.Query(read));
+        return chunk.Copy.IsPartial ? ReadChunk(move, offset) : chunk;
     }
 
     /// <summary>A partition replica whose log time equals its log index.</summary>

@@ -93,7 +93,7 @@ public sealed class SlotStreamTests : IDisposable
 
         CopyUpTo(long.MaxValue);
 
-        Assert.Throws<FormatException>(() => Query<StepResult>(_target, new CheckSlotCopy(Move)));
+        Assert.Throws<FormatException>(() => Query<StepResult>(_target, new CheckSlotCopy(CopyId())));
         Assert.True(Step(_target, new ConcludeMove(Move, IsCommitted: false)).IsDone);
     }
 
@@ -109,15 +109,6 @@ public sealed class SlotStreamTests : IDisposable
         CopyUpTo(long.MaxValue);
 
         Assert.Equal(50, ConcludeAndQuery());
-    }
-
-    [Fact]
-    public void Entry_of_release_0_1_0_for_a_copy_beyond_256_MiB_is_still_rejected()
-    {
-        var install = new InstallSlotChunk(new(new(Move, SlotCopyId.MaxLength + 1, "hash", 0), 0, new byte[2]));
-
-        Assert.Equal(0, Step(_target, install).Taken);
-        Assert.Equal(2, Step(_target, install with { IsStreamed = true }).Taken);
     }
 
     public void Dispose() => _directory.Dispose();
@@ -140,15 +131,17 @@ public sealed class SlotStreamTests : IDisposable
         Step(_source, new FreezeSlots(Move, [1]));
     }
 
+    private SlotCopyId CopyId() => Query<SlotChunk>(_source, new ReadSlotChunk(Move, 0, ChunkBytes)).Copy;
+
     private StepResult CopyChunk(long offset)
     {
-        var chunk = Query<SlotChunk>(_source, new ReadSlotChunk(Move, offset, ChunkBytes) { IsStreamed = true });
+        var chunk = Query<SlotChunk>(_source, new ReadSlotChunk(Move, offset, ChunkBytes));
         if (chunk.Copy.IsPartial)
         {
             return new StepResult(false, offset);
         }
 
-        var result = Step(_target, new InstallSlotChunk(chunk) { IsStreamed = true });
+        var result = Step(_target, new InstallSlotChunk(chunk));
         Assert.True(result.Taken > offset);
         return result;
     }
@@ -166,7 +159,7 @@ public sealed class SlotStreamTests : IDisposable
 
     private object? ConcludeAndQuery()
     {
-        Assert.True(Query<StepResult>(_target, new CheckSlotCopy(Move)).IsDone);
+        Assert.True(Query<StepResult>(_target, new CheckSlotCopy(CopyId())).IsDone);
         Assert.True(Step(_target, new ConcludeMove(Move, IsCommitted: true)).IsDone);
         return SetBlocks(_target, 0);
     }

@@ -365,6 +365,10 @@ internal static class Samples
         {
             IsQuiescent = true,
         }),
+        ("WitnessState", new WitnessState(Bytes("slots")) { Exporter = new ServerId("n2"), Export = 7 }),
+        ("StateWitnessed", new StateWitnessed(131, 3, new Configuration([new Server(new ServerId("n2"), "akka.tcp://r@b:1")]))),
+        ("ReadWitness", new ReadWitness(131)),
+        ("WitnessReport", new WitnessReport(new JournalIdentity(9), true, false) { Hash = new StateHash(1, 2) }),
         ("VerifyReplicas", new VerifyReplicas { Source = new ServerId("n2") }),
         ("Heartbeat/report", new Heartbeat(
             Identified with { Identity = Identified.Identity! with { StateMachine = 0x0102_0304_0506_0708 } }, 300)
@@ -403,8 +407,8 @@ internal static class Samples
         }),
         ("EntriesAppended/check", new EntriesAppended(
         [
-            new LogEntry(130, 300, EntryKind.Barrier, IntegrityFormat.Encode(new VerifyReplicas()), default, 1),
-            new LogEntry(131, 300, EntryKind.Barrier, IntegrityFormat.Encode(Check), default, 2),
+            new LogEntry(130, 300, EntryKind.StartCheck, IntegrityFormat.Encode(new CheckStart(true, default)), default, 1),
+            new LogEntry(131, 300, EntryKind.CheckResult, IntegrityFormat.Encode(Check), default, 2),
         ])),
         ("Apply/traced", new Apply(new ReadOnlyMemory<byte>(Bytes("set x"))) { TraceParent = Cause }),
         ("AppendEntries/traced", new AppendEntries(Identified, 17, 126, 4, Entries, 125) { TraceParent = Cause }),

@@ -79,7 +79,15 @@ internal sealed class ConsistencyChecks(
             return;
         }
 
-        admission.Propose(new Proposal(EntryKind.Barrier, IntegrityFormat.Encode(request), default, outbox.Sender), null);
+        var start = IntegrityFormat.Encode(new CheckStart(Scrubs: true, request.Source));
+        admission.Propose(new Proposal(EntryKind.StartCheck, start, default, outbox.Sender), null);
+    }
+
+    /// <summary>Proposes the entry at which the replicas witness a copy of the state.</summary>
+    public void OnRequest(WitnessState request)
+    {
+        var witness = IntegrityFormat.Encode(new WitnessEntry(request, state.Configuration));
+        admission.Propose(new Proposal(EntryKind.Witness, witness, default, outbox.Sender), null);
     }
 
     /// <summary>
@@ -191,7 +199,7 @@ internal sealed class ConsistencyChecks(
 
     private void Start()
     {
-        state.Append(admission.NewEntry(EntryKind.Barrier, IntegrityFormat.Encode(new VerifyReplicas())));
+        state.Append(admission.NewEntry(EntryKind.StartCheck, IntegrityFormat.Encode(new CheckStart(Scrubs: false, default))));
         _startedIndex = state.Log.LastIndex;
         _incarnationsAtStart =
         [
@@ -224,8 +232,9 @@ internal sealed class ConsistencyChecks(
             check.Index,
             [.. members.OrderBy(static member => member.Check.ServerId.Value, StringComparer.Ordinal)],
             state.Configuration.Voters.Length,
-            CanLeadRepair(check.Source) ? check.Source : default);
-        state.Append(admission.NewEntry(EntryKind.Barrier, IntegrityFormat.Encode(result)));
+            CanLeadRepair(check.Source) ? check.Source : default,
+            _local.Dispute);
+        state.Append(admission.NewEntry(EntryKind.CheckResult, IntegrityFormat.Encode(result)));
         (_startedIndex, _concludedIndex) = (state.Log.LastIndex, check.Index);
         _comparedIncarnations =
             [.. Reports.Where(report => HasReported(report, check.Index)).Select(static report => report.Incarnation)];
@@ -259,14 +268,19 @@ internal sealed class ConsistencyChecks(
         // failed to store its own marker.
         var previousResult = _local.LastCheck?.Replicas.FirstOrDefault(replica => replica.ServerId == server);
         var hasReported = HasReported(report, index);
-        var check = new ReplicaCheck(
-            server, hasReported ? ReplicaOutcome.NotHashable : ReplicaOutcome.NoHash, hasReported ? report!.Hash : null)
+        var outcome = hasReported ? ReplicaOutcome.NotHashable : ReplicaOutcome.NoHash;
+        var hash = hasReported ? report!.Hash : null;
+        var check = new ReplicaCheck(server, outcome, hash)
         {
             Journal = journal,
             LastAgreedIndex = previousResult?.LastAgreedIndex ?? 0,
             IsCopy = report?.IsCopy == true || previousResult?.IsCopy == true,
         };
-        return new CheckedMember(check, state.Configuration.IsVoter(server, journal), report?.IsolatedAt is not null);
+        return new CheckedMember(check, state.Configuration.IsVoter(server, journal), report?.IsolatedAt is not null)
+        {
+            IsDamaged = report?.IsDamaged == true,
+            IsBehindLog = server != state.Self && followers.HasRecentContact(server) && !CanLeadRepair(server),
+        };
     }
 
     private static bool HasReported(ReplicaReport? report, long index) =>

@@ -61,6 +61,9 @@ internal sealed class LeaderRequestRouter(
             case SkipEntry skip:
                 skips.OnRequest(skip);
                 break;
+            case WitnessState witness:
+                checks.OnRequest(witness);
+                break;
             case VerifyReplicas verify:
                 checks.OnRequest(verify);
                 break;

@@ -31,7 +31,7 @@ internal sealed class SnapshotTransfers(
         // A leader whose state is damaged verifies what it sends, so it may still catch up a lagging follower. It does not
         // try to repair another replica, because that transfer would probably fail halfway.
         var maySend = !machine.Integrity.IsIsolated && (machine.Integrity.IsTrusted || isolatedAt is null);
-        if (isTooOld || !maySend || state.Now < follower.NoTransferBefore)
+        if (isTooOld || !maySend || IsWithheld(follower) || state.Now < follower.NoTransferBefore)
         {
             if (isTooOld)
             {
@@ -120,6 +120,23 @@ internal sealed class SnapshotTransfers(
         {
             follower.CatchUpFrom = replicatedIndex >= compaction.CompactableIndex ? null : replicatedIndex;
         }
+    }
+
+    private bool IsWithheld(FollowerActors follower)
+    {
+        // A follower that still replicates the log asks for a snapshot only if it has no usable state.
+        var isWithheld = !(follower.Progress?.MatchIndex >= state.Log.BaseIndex)
+            && machine.Integrity.IsDisputedBy(follower.Server.Id, follower.Journal);
+        if (isWithheld && outbox.ShouldLog(follower.Server.Id, nameof(IsWithheld)))
+        {
+            outbox.Logger.Warning(
+                "{Server} withheld its snapshot from {Follower}, whose state may be the only correct one: {Dispute}",
+                state.Name,
+                follower.Server.Id,
+                machine.Integrity.Dispute!.Summary);
+        }
+
+        return isWithheld;
     }
 
     private void Begin(FollowerActors follower, StoredSnapshot snapshot)

@@ -49,6 +49,10 @@ internal sealed class ReplicaIntegrity(NodeState state, Outbox outbox, Integrity
 
     public ConsistencyCheck? LastCheck { get; private set; }
 
+    /// <summary>The last check if it found no majority; otherwise null. Only another check can resolve it.</summary>
+    public ConsistencyCheck? Dispute =>
+        state.Settings.AreChecksEnabled && LastCheck is { Outcome: CheckOutcome.NoMajority } ? LastCheck : null;
+
     /// <summary>When the result of <see cref="LastCheck"/> was applied.</summary>
     public TimeSpan? LastCheckAt { get; private set; }
 
@@ -131,6 +135,26 @@ internal sealed class ReplicaIntegrity(NodeState state, Outbox outbox, Integrity
             History = History with { IsCopy = listed.IsCopy };
         }
     }
+
+    public void OnDisputeChanged(ConsistencyCheck? dispute)
+    {
+        if (state.Settings.AreChecksEnabled && (dispute is not null || Dispute is not null))
+        {
+            LastCheck = dispute;
+            LastCheckAt = null;
+        }
+    }
+
+    /// <summary>
+    /// Returns whether a follower's state may be the only correct one, so that this replica's state must not replace it.
+    /// </summary>
+    /// <remarks>
+    /// n3 diverges and leads, and n2 is rebuilt from it. Only n1 is right, and no state has a majority. If n1 then falls behind
+    /// the log, n3's snapshot would leave three equal, wrong states.
+    /// </remarks>
+    public bool IsDisputedBy(ServerId follower, JournalIdentity journal) =>
+        Dispute?.Find(follower, journal) is { Outcome: ReplicaOutcome.Differs } theirs
+        && (theirs.Hash is null || theirs.Hash != Dispute.Find(state.Self, state.Identity.Journal)?.Hash);
 
     public void OnDamaged(string reason) => (Damage, _report) = (Damage ?? reason, null);
 

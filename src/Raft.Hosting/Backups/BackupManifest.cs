@@ -30,6 +30,12 @@ public sealed record BackupGroup(string Name, BackupGroupKind Kind, ImmutableArr
     /// <summary>The state machine's name: <c>raft.state-machine.name</c>, or else the name of its class.</summary>
     public string StateMachine { get; init; } = string.Empty;
 
+    /// <summary>
+    /// The reason why no majority of the replicas confirmed the group's state, which may therefore be that of a diverged replica;
+    /// null if it is confirmed.
+    /// </summary>
+    public string? Unconfirmed { get; init; }
+
     /// <summary>The size of the group's state in the archive, in bytes.</summary>
     [JsonIgnore]
     public long Bytes => Parts.Sum(static part => part.Bytes);

@@ -1,4 +1,5 @@
 using Raft.Actors.Client;
+using Raft.Actors.Integrity;
 using Raft.Actors.Snapshots;
 using Raft.Partitions;
 using Raft.Partitions.Model;
@@ -16,6 +17,8 @@ internal sealed class BackupRun(
     private readonly List<BackupPart> _parts = [];
     private (int Position, string Name) _group = (-1, string.Empty);
     private string _stateMachine = string.Empty;
+    private string? _unconfirmed;
+    private bool _hasRetriedConfirmation;
     private int _lastNumber;
     private long _reportedAt;
 
@@ -32,12 +35,18 @@ internal sealed class BackupRun(
     {
         (_group, Fraction) = ((_group.Position + 1, group.Name), 0);
         _parts.Clear();
+        _unconfirmed = null;
         await ReportAsync(group.Name).ConfigureAwait(false);
         await group.WriteAsync(this).ConfigureAwait(false);
         var identity = string.Empty;
         await RetryAsync(async _ => identity = await group.GetIdentityAsync(cancellationToken).ConfigureAwait(false))
             .ConfigureAwait(false);
-        return new BackupGroup(group.Name, group.Kind, [.. _parts]) { Identity = identity, StateMachine = _stateMachine };
+        return new BackupGroup(group.Name, group.Kind, [.. _parts])
+        {
+            Identity = identity,
+            StateMachine = _stateMachine,
+            Unconfirmed = _unconfirmed,
+        };
     }
 
     /// <summary>Returns the leader's commit index; null if there is no leader, and the options allow a stale state.</summary>
@@ -83,8 +92,28 @@ internal sealed class BackupRun(
         }
     }
 
-    /// <summary>Adds a part to the manifest.</summary>
-    public void Complete(BackupPart part) => _parts.Add(part);
+    /// <summary>Waits for the replicas' verdict on an export, and adds its parts to the manifest.</summary>
+    /// <exception cref="RaftRequestException">The export must be repeated on another replica.</exception>
+    public async Task CompleteAsync(StateExport export, params IEnumerable<BackupPart> parts)
+    {
+        var (verdict, reason) = await export.Confirmation.WaitAsync(cancellationToken).ConfigureAwait(false);
+
+        // A replica that has just restarted reports no hash, so a second attempt often finds a majority.
+        var mayFindMajority = verdict == CopyVerdict.NoMajority && !export.IsStale && !_hasRetriedConfirmation;
+        if (verdict == CopyVerdict.Outvoted || mayFindMajority)
+        {
+            _hasRetriedConfirmation = verdict == CopyVerdict.NoMajority;
+            throw new RaftRequestException(new SnapshotNotFound(reason));
+        }
+
+        _hasRetriedConfirmation = false;
+        if (verdict != CopyVerdict.Confirmed)
+        {
+            _unconfirmed ??= reason;
+        }
+
+        _parts.AddRange(parts);
+    }
 
     /// <summary>Repeats an attempt until it succeeds, or has failed for the retry timeout without completing a part.</summary>
     /// <param name="attempt">Receives the number of earlier attempts, and throws <see cref="RaftRequestException"/>.</param>

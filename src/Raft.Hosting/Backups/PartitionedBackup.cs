@@ -70,6 +70,7 @@ internal sealed class PartitionedBackup(ActorSystem system, string name, Func<Pa
 
     private static async Task WriteSlotsAsync(StateExport export, BackupRun run, SortedSet<int> missing)
     {
+        var parts = new List<BackupPart>();
         var (hasSlot, followsMarker) = (false, false);
         await foreach (var block in export.BlocksAsync(run.CancellationToken).ConfigureAwait(false))
         {
@@ -86,13 +87,15 @@ internal sealed class PartitionedBackup(ActorSystem system, string name, Func<Pa
         }
 
         CompleteSlot();
+        await run.CompleteAsync(export, parts).ConfigureAwait(false);
+        missing.ExceptWith(parts.Select(static part => part.Slot!.Value));
 
         void CompleteSlot()
         {
-            if (hasSlot && missing.Remove(run.Current.Slot!.Value))
+            if (hasSlot && missing.Contains(run.Current.Slot!.Value))
             {
-                run.Complete(run.Current);
-                run.Fraction = 1 - ((double)missing.Count / Slots.Count);
+                parts.Add(run.Current);
+                run.Fraction = 1 - ((double)(missing.Count - parts.Count) / Slots.Count);
             }
         }
     }

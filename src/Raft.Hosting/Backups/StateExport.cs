@@ -2,6 +2,7 @@ using System.Runtime.CompilerServices;
 using Raft.Actors;
 using Raft.Actors.Client;
 using Raft.Actors.Dispatch;
+using Raft.Actors.Integrity;
 using Raft.Actors.Serialization;
 using Raft.Actors.Snapshots;
 
@@ -13,8 +14,8 @@ namespace Raft.Backups;
 /// </summary>
 internal sealed class StateExport(IActorRef server, long id, ExportChunk first)
 {
-    private const int LocalAttempts = 10;
-    private static readonly TimeSpan LocalRetryDelay = TimeSpan.FromMilliseconds(20);
+    private const int OpenAttempts = 100;
+    private static readonly TimeSpan OpenRetryDelay = TimeSpan.FromMilliseconds(10);
 
     // A state machine may serialize its whole state when the view is taken, or for the first block.
     private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(45);
@@ -36,6 +37,9 @@ internal sealed class StateExport(IActorRef server, long id, ExportChunk first)
 
     /// <inheritdoc cref="ExportChunk.Version" />
     public int Version => first.Version;
+
+    /// <summary>Whether a majority confirms the exported state, and otherwise the reason. It never fails.</summary>
+    public required Task<(CopyVerdict Verdict, string Reason)> Confirmation { get; init; }
 
     /// <summary>
     /// Opens an export on the first replica that can serve it: this process's own, the leader, then the others.
@@ -72,20 +76,28 @@ internal sealed class StateExport(IActorRef server, long id, ExportChunk first)
                 continue;
             }
 
-            var open = new OpenExport(
-                client.Environment.NewId(), members.Configuration.Identity, verified ?? AnyState, selection);
+            var witness = new WitnessState(selection) { Exporter = replica.Id, Export = client.Environment.NewId() };
+            var witnessed = verified is null
+                ? new SnapshotNotFound("the group had no leader")
+                : await WitnessAsync(client, witness, cancellationToken).ConfigureAwait(false);
+            var required = witnessed is StateWitnessed entry ? new LeaderVerified(entry.Term, entry.Index) : verified;
+            var open = new OpenExport(witness.Export, members.Configuration.Identity, required ?? AnyState, selection);
             var response = await AskAsync(actor, open, ResponseTimeout, cancellationToken).ConfigureAwait(false);
 
-            // A follower learns the commit index a moment after the leader, and reading locally spares the network.
-            for (var i = 1; i < LocalAttempts && isLocal && response is Unavailable; i++)
+            // A follower learns the commit index a moment after the leader.
+            for (var i = 1; i < OpenAttempts && response is Unavailable; i++)
             {
-                await Task.Delay(LocalRetryDelay, client.Time, cancellationToken).ConfigureAwait(false);
+                await Task.Delay(OpenRetryDelay, client.Time, cancellationToken).ConfigureAwait(false);
                 response = await AskAsync(actor, open, ResponseTimeout, cancellationToken).ConfigureAwait(false);
             }
 
             if (response is ExportChunk opened)
             {
-                return new StateExport(actor, open.Export, opened) { IsStale = verified is null };
+                return new StateExport(actor, open.Export, opened)
+                {
+                    IsStale = verified is null,
+                    Confirmation = ConfirmAsync(system, client, witnessed, opened.Index, replica.Id),
+                };
             }
 
             failures.Add((replica.Id, (RaftFailure)response));
@@ -119,6 +131,38 @@ internal sealed class StateExport(IActorRef server, long id, ExportChunk first)
                 yield return block;
             }
         }
+    }
+
+    // A group whose log is full cannot append the entry, and needs its backup all the more.
+    private static async Task<IRaftReply> WitnessAsync(RaftClient client, WitnessState request, CancellationToken cancellation)
+    {
+        try
+        {
+            return await client.RequestAsync<StateWitnessed>(request, ResponseTimeout, cancellation).ConfigureAwait(false);
+        }
+        catch (RaftRequestException failed)
+        {
+            return failed.Failure;
+        }
+    }
+
+    private static async Task<(CopyVerdict, string)> ConfirmAsync(
+        ActorSystem system, RaftClient client, IRaftReply witnessed, long index, ServerId exporter)
+    {
+        if (witnessed is RaftFailure failure)
+        {
+            return (CopyVerdict.NoMajority, $"the replicas were not compared: {failure.Message}");
+        }
+
+        // A request that was resent has several entries, and the export belongs to the first.
+        var entry = (StateWitnessed)witnessed with { Index = index };
+        Func<string, IActorRef> resolve = address => RaftClient.ResolveServer(system, address, client.Settings.Group);
+        var result = new ResponseTask(client.Actor, static _ => true, client.Environment);
+        var props = Props.Create(() => new ConfirmationActor(entry, exporter, resolve, result));
+        system.ActorOf(props, $"confirmation-{client.Environment.NewId()}");
+        var confirmation = (Confirmation)await result.Response.ConfigureAwait(false);
+        var verdict = confirmation.Judge(confirmation.HashOf(exporter));
+        return (verdict, confirmation.Explain(verdict));
     }
 
     private static async Task<IRaftReply> AskAsync(

@@ -31,7 +31,7 @@ internal sealed class UnpartitionedBackup(ActorSystem system, string name, Func<
             await run.WriteBlockAsync(block).ConfigureAwait(false);
         }
 
-        run.Complete(run.Current);
+        await run.CompleteAsync(export, run.Current).ConfigureAwait(false);
     });
 
     public override Task<RestorePlan> PlanRestoreAsync(BackupGroup source, RestoreRun run)

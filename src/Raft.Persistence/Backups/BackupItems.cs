@@ -2,6 +2,7 @@ using Raft.Actors.Serialization;
 using Raft.Actors.StateMachine;
 using Raft.Persistence.Messages;
 using Raft.Persistence.Store;
+using Raft.Persistence.Transfer;
 
 namespace Raft.Persistence.Backups;
 
@@ -9,11 +10,15 @@ namespace Raft.Persistence.Backups;
 /// A backup of the entities: the encoded commands that restore them. A command continues in the next block if its block has the
 /// maximum size.
 /// </summary>
-internal sealed class BackupItems(EventView view) : IStateMachineSnapshot
+internal sealed class BackupItems(EventView view) : ICanonicalSnapshot
 {
     public const int CommandBytes = 256 * 1024;
 
     private const int HeadsPerSearch = 4096;
+
+    private readonly OutgoingState _state = new(view, default);
+
+    public string Format => _state.Format;
 
     /// <summary>Returns the commands that restore the rows, without a backup ID. They depend only on the rows.</summary>
     public static IEnumerable<RestoreItems> CommandsOf(IEventRows rows, int maxBytes)
@@ -85,7 +90,10 @@ internal sealed class BackupItems(EventView view) : IStateMachineSnapshot
         }
     }
 
-    public void Dispose() => view.Dispose();
+    // The replicas compare their stored hashes. The exporting replica also verifies each page that it reads.
+    public IEnumerable<ReadOnlyMemory<byte>> CanonicalBlocks() => _state.CanonicalBlocks();
+
+    public void Dispose() => _state.Dispose();
 
     private static RestoreItems Decode(byte[] command)
     {

@@ -122,7 +122,7 @@ internal sealed class EntityGroupBackup(ActorSystem system, RaftClient client, E
             (events, lastOffset) = (events + items.Events.Length, items.EndPosition);
         }
 
-        run.Complete(run.Current with { Events = events, LastOffset = lastOffset });
+        await run.CompleteAsync(export, run.Current with { Events = events, LastOffset = lastOffset }).ConfigureAwait(false);
 
         async IAsyncEnumerable<ReadOnlyMemory<byte>> WriteBlocksAsync()
         {

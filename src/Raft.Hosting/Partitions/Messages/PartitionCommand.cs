@@ -1,4 +1,5 @@
 using System.Text.Json.Serialization;
+using Raft.Actors.Protocol;
 using Raft.Partitions.Model;
 
 namespace Raft.Partitions.Messages;
@@ -45,14 +46,7 @@ internal sealed record FreezeSlots(long Move, ImmutableArray<int> Slots) : Parti
 /// Delivers one chunk of the moving slots' serialized state to the target partition. The result is
 /// <see cref="StepResult.IsDone"/> once the target has the complete copy.
 /// </summary>
-internal sealed record InstallSlotChunk(SlotChunk Chunk) : PartitionCommand
-{
-    /// <summary>
-    /// Lifts <see cref="SlotCopyId.MaxLength"/>. Release 0.1.0 ignores this property, and applies a smaller copy alike.
-    /// </summary>
-    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
-    public bool IsStreamed { get; init; }
-}
+internal sealed record InstallSlotChunk(SlotChunk Chunk) : PartitionCommand;
 
 /// <summary>
 /// Delivers the decision to commit or abort a slot move, as recorded in the partition map, to the source or the target
@@ -86,21 +80,17 @@ internal sealed record ReadSlotChanges(int Slot, long From, ReadOnlyMemory<byte>
 /// Reads a chunk of the serialized state of the slots that the source partition has frozen for a move. The result is a
 /// <see cref="SlotChunk"/>.
 /// </summary>
-internal sealed record ReadSlotChunk(long Move, long Offset, int MaxBytes) : PartitionQuery
-{
-    /// <summary>
-    /// Whether the source serializes the slots over several reads, whose results have no bytes and a
-    /// <see cref="SlotCopyId.IsPartial">partial</see> ID.
-    /// </summary>
-    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
-    public bool IsStreamed { get; init; }
-}
+/// <remarks>
+/// The source first serializes the slots over several reads, whose results have no bytes and a
+/// <see cref="SlotCopyId.IsPartial">partial</see> ID.
+/// </remarks>
+internal sealed record ReadSlotChunk(long Move, long Offset, int MaxBytes) : PartitionQuery;
 
 /// <summary>
-/// Asks the target partition whether it has restored the slots of a move. The result is a <see cref="StepResult"/>; the query
+/// Asks the target partition whether it has restored exactly this copy. The result is a <see cref="StepResult"/>; the query
 /// fails if the application's restore threw.
 /// </summary>
-internal sealed record CheckSlotCopy(long Move) : PartitionQuery;
+internal sealed record CheckSlotCopy(SlotCopyId Copy) : PartitionQuery;
 
 /// <summary>Reads a partition's <see cref="Members"/>. Unlike a server's status, this read is linearizable.</summary>
 internal sealed record ReadMembers : PartitionQuery;
@@ -127,12 +117,9 @@ internal sealed record Ownership(
 /// <param name="Version">The state machine version that is required to read the copy.</param>
 internal sealed record SlotCopyId(long Move, long Length, string Hash, int Version)
 {
-    /// <summary>The maximum length of a copy, in bytes, unless its move is streamed.</summary>
-    public const int MaxLength = 256 * 1024 * 1024;
-
-    /// <summary>Whether the slots exceed <see cref="MaxLength"/>.</summary>
-    [JsonIgnore]
-    public bool IsTooLarge => Length > MaxLength;
+    /// <summary>The canonical hash of the state that was copied; null if it has none, or while the copy is partial.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public StateHash? State { get; init; }
 
     /// <summary>Whether the source has serialized only the first <see cref="Length"/> bytes.</summary>
     [JsonIgnore]

@@ -14,6 +14,9 @@ internal sealed record SlotClock(long Index, long LogTime);
 /// </summary>
 internal static class SlotImage
 {
+    /// <summary>The selection of the slots that are frozen for a move, which no bitmap equals.</summary>
+    public static ReadOnlyMemory<byte> FrozenSlots { get; } = "frozen"u8.ToArray();
+
     /// <summary>Creates the first block of a slot.</summary>
     public static byte[] Head(int slot, SlotClock clock)
     {

@@ -209,11 +209,4 @@ public sealed record Reshaping(int From, int To, ImmutableArray<int> Slots);
 /// <param name="IsCommitted">
 /// True if the move was committed, false if it was aborted; null while the slots are being copied.
 /// </param>
-public sealed record SlotMove(long Id, int From, int To, ImmutableArray<int> Slots, bool? IsCommitted)
-{
-    /// <summary>
-    /// Whether the slots may have any size. False while a server of release 0.1 may take part, which limits them to 256 MiB.
-    /// </summary>
-    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
-    public bool IsStreamed { get; init; }
-}
+public sealed record SlotMove(long Id, int From, int To, ImmutableArray<int> Slots, bool? IsCommitted);

@@ -1,6 +1,8 @@
 using System.Buffers.Text;
 using Akka.Event;
 using Raft.Actors.Client;
+using Raft.Actors.Dispatch;
+using Raft.Actors.Integrity;
 using Raft.Actors.Logging;
 using Raft.Partitions.Client;
 using Raft.Partitions.Messages;
@@ -30,6 +32,7 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
 
     // The windows of a large copy that the target's snapshot does not cover yet, and that its log therefore holds in memory.
     private readonly Queue<(long Index, int Bytes)> _uncompacted = [];
+    private Confirming? _confirming;
     private bool _isBusy;
 
     // The split or merge that the two fields below refer to.
@@ -73,6 +76,9 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
             case Step.Continue:
                 Continue();
                 break;
+            case ReplyReceived { Request: Confirming confirming } reply:
+                OnResult(confirming, reply.Response);
+                break;
             case Pacing pacing:
                 Copy(pacing.Move, pacing.Offset, pacing.Length);
                 break;
@@ -107,6 +113,7 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
                 break;
             case (Freezing freezing, _):
                 _uncompacted.Clear();
+                _confirming = null;
                 Copy(freezing.Move, 0, length: 0);
                 break;
             case (InWindow request, _):
@@ -120,7 +127,18 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
                 Pace(pacing, result as RaftStatus);
                 break;
             case (Checking checking, StepResult { IsDone: true }):
-                Commit(checking.Move);
+                _confirming!.Copy = checking.Copy;
+                DecideIfConfirmed(_confirming);
+                break;
+            case (Confirming confirming, StateWitnessed entry):
+                CollectHashes(confirming, entry);
+                break;
+            case (Confirming confirming, _):
+                confirming.Result = result;
+                DecideIfConfirmed(confirming);
+                break;
+            case (Outvoted outvoted, _):
+                Abort(outvoted.Move, outvoted.Reason);
                 break;
             case (Checking checking, _):
                 Abort(checking.Move, "the target no longer has the copy");
@@ -214,7 +232,7 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
         var window = new RequestWindow(new Reading(move), count);
         for (var position = 0; position < count; position++)
         {
-            var read = new ReadSlotChunk(move.Id, offset + (position * chunkBytes), chunkBytes) { IsStreamed = move.IsStreamed };
+            var read = new ReadSlotChunk(move.Id, offset + (position * chunkBytes), chunkBytes);
             Query(move.From, read, new InWindow(window, position));
         }
     }
@@ -226,13 +244,6 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
         {
             _slotsPerMove = move.Slots.Length / 2;
             Change(new DecideMove(move.Id, false), Step.Continue);
-        }
-        else if (chunk.Copy.IsTooLarge && !move.IsStreamed)
-        {
-            Abort(
-                move,
-                $"slot {move.Slots[0]} exceeds {SlotCopyId.MaxLength >> 20} MiB, the limit while a server may run release 0.1",
-                canRetry: false);
         }
         else if (chunk.Copy.IsPartial)
         {
@@ -247,36 +258,39 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
 
     private void Install(SlotMove move, SlotChunk[] chunks)
     {
-        var writing = new Writing(move, chunks[0].Offset, chunks.Sum(static chunk => chunk.Bytes.Length), chunks[0].Copy.Length);
+        // Only now is it certain that the batch will not be divided.
+        if (_confirming is null)
+        {
+            _confirming = new Confirming(move);
+            Ask(move.From, new ClientRequest(new WitnessState(SlotImage.FrozenSlots)), _confirming);
+        }
+
+        var writing = new Writing(move, chunks[0].Offset, chunks.Sum(static chunk => chunk.Bytes.Length), chunks[0].Copy);
         var window = new RequestWindow(writing, chunks.Length);
         foreach (var (position, chunk) in chunks.Index())
         {
-            Command(move.To, new InstallSlotChunk(chunk) { IsStreamed = move.IsStreamed }, new InWindow(window, position));
+            Command(move.To, new InstallSlotChunk(chunk), new InWindow(window, position));
         }
     }
 
     // Retries can reorder a window. The target ignores a chunk that arrives early, so resume at the length that it reports.
     private void OnChunksInstalled(Writing writing, StepResult[] results)
     {
-        var (move, isLarge) = (writing.Move, writing.Length > MaxBatchBytes);
+        var (move, isLarge) = (writing.Move, writing.Copy.Length > MaxBatchBytes);
         var (isDone, taken) = (results.Any(static result => result.IsDone), results.Max(static result => result.Taken));
         _pause += isLarge ? TimeSpan.Zero : TimeToSend(writing.Bytes);
-        if (isDone && move.IsStreamed)
+        if (isDone)
         {
             // Slots that the application cannot restore would stop the target when it concludes the move.
-            Query(move.To, new CheckSlotCopy(move.Id), new Checking(move));
-        }
-        else if (isDone)
-        {
-            Commit(move);
+            Query(move.To, new CheckSlotCopy(writing.Copy), new Checking(move, writing.Copy));
         }
         else if (taken > writing.Offset && isLarge)
         {
-            Ask(move.To, new ClientRequest(new GetStatus()), new Pacing(move, taken, writing.Length, writing.Bytes));
+            Ask(move.To, new ClientRequest(new GetStatus()), new Pacing(move, taken, writing.Copy.Length, writing.Bytes));
         }
         else if (taken > writing.Offset)
         {
-            Copy(move, taken, writing.Length);
+            Copy(move, taken, writing.Copy.Length);
         }
         else
         {
@@ -312,15 +326,51 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
 
     private TimeSpan TimeToSend(int bytes) => TimeSpan.FromSeconds((double)bytes / environment.Settings.MaxBytesPerSecond);
 
+    private void CollectHashes(Confirming confirming, StateWitnessed entry)
+    {
+        Func<string, IActorRef> resolve = address => Groups.Resolve(confirming.Move.From, address);
+        var replyTo = new ResponseRef(Self, confirming, ReplyPath);
+        Context.ActorOf(Props.Create(() => new ConfirmationActor(entry, default, resolve, replyTo)));
+    }
+
+    // A committed move drops the slots on every replica of the source, so the copy must be the majority's state.
+    private void DecideIfConfirmed(Confirming confirming)
+    {
+        if (confirming != _confirming || confirming is not { Copy: { } copy, Result: { } result, Move: var move })
+        {
+            return;
+        }
+
+        if (result is not Confirmation confirmation)
+        {
+            Abort(move, $"the source failed to confirm the copy: {(result as RaftFailure)?.Message}");
+            return;
+        }
+
+        var verdict = confirmation.Judge(copy.State);
+        if (verdict is CopyVerdict.Confirmed or CopyVerdict.NotHashable)
+        {
+            Commit(move);
+        }
+        else if (verdict == CopyVerdict.Outvoted)
+        {
+            Ask(move.From, new ClientRequest(new VerifyReplicas()), new Outvoted(move, confirmation.Explain(verdict)));
+        }
+        else
+        {
+            Abort(move, confirmation.Explain(verdict));
+        }
+    }
+
     private void Commit(SlotMove move)
     {
         (_failedMoves, _slotsPerMove) = (0, Math.Min(2 * _slotsPerMove, environment.Settings.SlotsPerMove));
         Change(new DecideMove(move.Id, Commits: true), Step.Continue);
     }
 
-    private void Abort(SlotMove move, string reason, bool canRetry = true)
+    private void Abort(SlotMove move, string reason)
     {
-        var willRetry = canRetry && _failedMoves + 1 < MaxFailedMoves;
+        var willRetry = _failedMoves + 1 < MaxFailedMoves;
         _failedMoves = willRetry ? _failedMoves + 1 : 0;
         Log.Warning(
             "{Group} failed to copy slots from partition {Source} to {Target}; {Consequence}: {Reason}",
@@ -329,6 +379,9 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
         var error = $"failed to move slots from partition {move.From} to {move.To}: {LogText.Sanitize(reason)}";
         Change(new DecideMove(move.Id, Commits: false), willRetry ? Step.Continue : new AbandonReshaping(move.Id, error));
     }
+
+    /// <summary>Starts the consistency check that repairs the source's diverged leader.</summary>
+    private sealed record Outvoted(SlotMove Move, string Reason);
 
     private sealed record ProbingSource(int Target);
 
@@ -346,10 +399,22 @@ internal sealed class MoverActor(ServerEnvironment environment) : MapActor(envir
 
     private sealed record Reading(SlotMove Move) : Undecided(Move);
 
-    /// <summary>Installs a window of bytes at an offset of a copy with the given length.</summary>
-    private sealed record Writing(SlotMove Move, long Offset, int Bytes, long Length) : Undecided(Move);
+    /// <summary>Installs a window of bytes at an offset of a copy.</summary>
+    private sealed record Writing(SlotMove Move, long Offset, int Bytes, SlotCopyId Copy) : Undecided(Move);
 
-    private sealed record Checking(SlotMove Move) : Undecided(Move);
+    private sealed record Checking(SlotMove Move, SlotCopyId Copy) : Undecided(Move);
+
+    /// <summary>Collects the hashes of the frozen slots from the source's replicas, while the slots are copied.</summary>
+    private sealed class Confirming(SlotMove move)
+    {
+        public SlotMove Move => move;
+
+        /// <summary>A <see cref="Confirmation"/> or a <see cref="RaftFailure"/>; null until it has arrived.</summary>
+        public object? Result { get; set; }
+
+        /// <summary>The copy that the target has restored; null until it has.</summary>
+        public SlotCopyId? Copy { get; set; }
+    }
 
     /// <summary>Delivers a slot move's commit or abort decision to one partition, and then to the next one, if any.</summary>
     private sealed record Concluding(SlotMove Move, ConcludeMove Command, int Partition, int? Next);

@@ -118,13 +118,8 @@ internal static partial class MapRules
         : (CheckServing(map, merge.From) ?? CheckServing(map, merge.Into)) is { } refusal ? Refuse(refusal)
         : new(map with { Reshaping = new Reshaping(merge.From, merge.Into, map.SlotsOf(merge.From)) });
 
-    // The version covers only the map's members. A removed server that still hosts a replica may run release 0.1.0.
     private static SlotMove NextMove(PartitionMap map, Reshaping reshaping, int slots) =>
-        new(map.Generation, reshaping.From, reshaping.To, [.. reshaping.Slots.Take(slots)], null)
-        {
-            IsStreamed = map.Find(reshaping.From)!.Replicas
-                .Concat(map.Find(reshaping.To)!.Replicas).All(id => map.FindServer(id)!.IsMember),
-        };
+        new(map.Generation, reshaping.From, reshaping.To, [.. reshaping.Slots.Take(slots)], null);
 
     private static string? CheckServing(PartitionMap map, int id) =>
         !map.Owners.Contains(id) ? $"no partition {id} has slots"

@@ -1,5 +1,7 @@
 using System.Buffers.Binary;
+using Raft.Actors.Integrity;
 using Raft.Actors.Snapshots;
+using Raft.Actors.StateMachine;
 using Raft.Partitions.Messages;
 
 namespace Raft.Partitions.State;
@@ -8,32 +10,22 @@ namespace Raft.Partitions.State;
 /// The serialized copy of the slots that a source partition has frozen: the blocks of their snapshot, each prefixed with its
 /// length. It is written in steps, so that the partition serves its other slots in between.
 /// </summary>
-internal sealed class OutgoingCopy(SlotSnapshot snapshot, long move, int version, string? directory) : IDisposable
+internal sealed class OutgoingCopy(Func<IStateMachineSnapshot> takeView, long move, int version, string? directory) : IDisposable
 {
     private readonly Spool _bytes = new(directory);
-    private IEnumerator<ReadOnlyMemory<byte>>? _blocks = snapshot.Blocks().GetEnumerator();
-    private string _hash = string.Empty;
+    private IEnumerator<long>? _steps;
+    private SlotCopyId? _completeId;
 
     /// <summary>The copy's ID. Until the copy is complete, it has the length so far and no hash.</summary>
-    public SlotCopyId Id => new(move, _bytes.Length, _hash, version);
+    public SlotCopyId Id => _completeId ?? new(move, _bytes.Length, string.Empty, version);
 
-    /// <summary>Serializes further blocks, until the copy is complete or exceeds the given length.</summary>
-    public void WriteUpTo(long length)
+    /// <summary>Serializes or hashes about this many further bytes, unless the copy is complete.</summary>
+    public void Advance(long bytes)
     {
-        Span<byte> prefix = stackalloc byte[sizeof(int)];
-        while (_blocks is not null && _bytes.Length <= length)
+        _steps ??= Steps().GetEnumerator();
+        while (bytes >= 0 && _steps.MoveNext())
         {
-            if (_blocks.MoveNext())
-            {
-                BinaryPrimitives.WriteInt32LittleEndian(prefix, _blocks.Current.Length);
-                _bytes.Append(prefix);
-                _bytes.Append(_blocks.Current.Span);
-            }
-            else
-            {
-                _hash = _bytes.GetHash();
-                CloseSnapshot();
-            }
+            bytes -= _steps.Current;
         }
     }
 
@@ -50,16 +42,29 @@ internal sealed class OutgoingCopy(SlotSnapshot snapshot, long move, int version
     public void Dispose()
     {
         _bytes.Dispose();
-        CloseSnapshot();
+        _steps?.Dispose();
     }
 
-    private void CloseSnapshot()
+    private IEnumerable<long> Steps()
     {
-        if (_blocks is { } blocks)
+        // A view can be read only once. Both are taken at the same moment, so that the hash is that of the copied state.
+        using var copied = takeView();
+        using var hashed = copied is ICanonicalSnapshot ? takeView() : null;
+        var prefix = new byte[sizeof(int)];
+        foreach (var block in copied.Blocks())
         {
-            _blocks = null;
-            blocks.Dispose();
-            snapshot.Dispose();
+            BinaryPrimitives.WriteInt32LittleEndian(prefix, block.Length);
+            _bytes.Append(prefix);
+            _bytes.Append(block.Span);
+            yield return prefix.Length + block.Length;
         }
+
+        var hasher = hashed is ICanonicalSnapshot canonical ? new StateHasher([], canonical) : null;
+        foreach (var length in hasher?.Steps() ?? [])
+        {
+            yield return length;
+        }
+
+        _completeId = new SlotCopyId(move, _bytes.Length, _bytes.GetHash(), version) { State = hasher?.Hash };
     }
 }

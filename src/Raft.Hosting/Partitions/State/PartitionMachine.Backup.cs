@@ -13,6 +13,12 @@ internal sealed partial class PartitionMachine : IBackupSource
     // is included, because restoring it must erase later writes, and raise its fencing tokens.
     public IStateMachineSnapshot TakeBackup(ReadOnlyMemory<byte> selection, long index, long logTime)
     {
+        if (selection.Span.SequenceEqual(SlotImage.FrozenSlots.Span))
+        {
+            // The move was concluded before its witness entry, and a view of no slots confirms no copy.
+            return SnapshotOf(_frozen ?? new Frozen(0, [], 0, 0, 0));
+        }
+
         var backup = new Backup();
         try
         {
@@ -23,7 +29,9 @@ internal sealed partial class PartitionMachine : IBackupSource
                 backup.Views.Add((number, clock, (slot.Machine ?? _blank).TakeSnapshot()));
             }
 
-            return backup;
+            return backup.Views.TrueForAll(static slot => slot.View is ICanonicalSnapshot)
+                ? new BlockSnapshot([], backup).AsCanonical(backup.GetFormat, backup.CanonicalBlocks)
+                : backup;
         }
         catch
         {
@@ -81,6 +89,11 @@ internal sealed partial class PartitionMachine : IBackupSource
                 }
             }
         }
+
+        public string GetFormat() => SlotSnapshot.FormatOf(Views.Select(static slot => slot.View));
+
+        public IEnumerable<ReadOnlyMemory<byte>> CanonicalBlocks() => Views.SelectMany(
+            static slot => ((ICanonicalSnapshot)slot.View).CanonicalBlocks().Prepend(SlotImage.Head(slot.Number, slot.Clock)));
 
         public void Dispose() => Views.ForEach(static slot => slot.View.Dispose());
     }

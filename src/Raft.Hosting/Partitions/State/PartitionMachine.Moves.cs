@@ -47,16 +47,9 @@ internal sealed partial class PartitionMachine
 
         try
         {
-            var copy = _outgoing ??= new OutgoingCopy(SnapshotOf(frozen), frozen.Move, frozen.Version, SpoolDirectory);
-            if (read.IsStreamed)
-            {
-                copy.WriteUpTo(copy.Id.Length + ((long)ChunksPerSerializationStep * read.MaxBytes));
-                copy.SyncIfDue();
-            }
-            else if (copy.Id.IsPartial)
-            {
-                WriteAndVerify(copy, read.MaxBytes);
-            }
+            var copy = _outgoing ??= new OutgoingCopy(() => SnapshotOf(frozen), frozen.Move, frozen.Version, SpoolDirectory);
+            copy.Advance((long)ChunksPerSerializationStep * read.MaxBytes);
+            copy.SyncIfDue();
 
             return new SlotChunk(copy.Id, read.Offset, copy.Id.IsPartial ? default : copy.Read(read.Offset, read.MaxBytes));
         }
@@ -69,33 +62,19 @@ internal sealed partial class PartitionMachine
         }
     }
 
-    // Serves a move that release 0.1.0 may take part in. Its mover expects the whole copy at once, and its target cannot be
-    // asked whether the application can restore the slots. A failure here only fails this query, whereas later it would stop
-    // the target's whole group.
-    private void WriteAndVerify(OutgoingCopy copy, int chunkBytes)
+    private IStateMachineSnapshot SnapshotOf(Frozen frozen)
     {
-        copy.WriteUpTo(SlotCopyId.MaxLength);
-        if (!copy.Id.IsPartial)
-        {
-            using var trial = CreateIncoming(copy.Id);
-            while (copy.Read(trial.Length, chunkBytes) is [_, ..] chunk)
-            {
-                trial.Add(chunk);
-            }
-
-            _ = trial.GetSlots();
-        }
+        var frozenSlots = frozen.Slots.Select(number => (number, _slots[number]!.Shift(frozen.Index, frozen.LogTime)));
+        var slots = new SlotSnapshot(frozenSlots);
+        return slots.IsCanonical ? new BlockSnapshot([], slots).AsCanonical(() => slots.Format, slots.CanonicalBlocks) : slots;
     }
-
-    private SlotSnapshot SnapshotOf(Frozen frozen) =>
-        new(frozen.Slots.Select(number => (number, _slots[number]!.Shift(frozen.Index, frozen.LogTime))));
 
     private IncomingCopy CreateIncoming(SlotCopyId id) => new(id, _factory, SpoolDirectory);
 
     private StepResult InstallChunk(InstallSlotChunk install, int version)
     {
         var (chunk, copyId) = (install.Chunk, install.Chunk.Copy);
-        if (copyId.Move <= _lastConcludedMove || copyId.Version > version || (copyId.IsTooLarge && !install.IsStreamed))
+        if (copyId.Move <= _lastConcludedMove || copyId.Version > version)
         {
             return new StepResult(false);
         }
@@ -116,7 +95,8 @@ internal sealed partial class PartitionMachine
         return new StepResult(HasCopyOf(copyId.Move), _incoming?.Id == copyId ? _incoming.Length : 0);
     }
 
-    private StepResult CheckCopy(long move) => new(HasCopyOf(move) && _incoming!.GetSlots() is not null);
+    private StepResult CheckCopy(SlotCopyId copy) =>
+        new(HasCopyOf(copy.Move) && _incoming!.Id == copy && _incoming.GetSlots() is not null);
 
     private bool HasCopyOf(long move) => _incoming?.Id.Move == move && _incoming.IsComplete;
 

@@ -100,7 +100,7 @@ internal sealed partial class PartitionMachine
         {
             ReadSlotChunk read => PartitionJson.Write(ReadChunk(read)),
             ReadOwnership => PartitionJson.Write(GetOwnership()),
-            CheckSlotCopy check => PartitionJson.Write(CheckCopy(check.Move)),
+            CheckSlotCopy check => PartitionJson.Write(CheckCopy(check.Copy)),
             ReadSlotChanges read when !Serves(read.Slot) => SlotEnvelope.Refusal,
             ReadSlotChanges read => SlotEnvelope.WrapResult(SlotChanges.Write(
                 Feeds?.Read(_slots[read.Slot]!.Machine ?? _blank, read)

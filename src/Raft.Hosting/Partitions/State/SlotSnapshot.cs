@@ -51,11 +51,13 @@ internal sealed class SlotSnapshot : IStateMachineSnapshot
     public bool IsCanonical => AllViews.All(static view => view is ICanonicalSnapshot);
 
     /// <summary>The distinct formats of the application's snapshots. Requires <see cref="IsCanonical"/>.</summary>
-    public string Format => string.Join(
-        ' ', AllViews.Cast<ICanonicalSnapshot>().Select(static view => view.Format).Distinct().Order(StringComparer.Ordinal));
+    public string Format => FormatOf(AllViews);
 
     private IEnumerable<IStateMachineSnapshot> AllViews =>
         _blankView is null ? _views.Select(static view => view.View) : [_blankView];
+
+    public static string FormatOf(IEnumerable<IStateMachineSnapshot> views) => string.Join(
+        ' ', views.Cast<ICanonicalSnapshot>().Select(static view => view.Format).Distinct().Order(StringComparer.Ordinal));
 
     /// <summary>Returns the list of slots, then each slot's canonical bytes and their length.</summary>
     public IEnumerable<ReadOnlyMemory<byte>> CanonicalBlocks()
