@@ -123,7 +123,7 @@ internal sealed partial class StateMachineActor
         if (!bytes.IsEmpty)
         {
             PublishDispute();
-            (_stateMachine as IRestoreObserver)?.OnRestored(_lastApplied);
+            (_stateMachine as IRestoreObserver)?.OnRestored(Revision);
             ScheduleTimedCommand();
         }
     }

@@ -80,6 +80,9 @@ internal sealed partial class StateMachineActor
         _queryResponses.Clear();
     }
 
+    private ReadResult ResponseTo(ClientQuery request, object? result) =>
+        new(_lastApplied, result) { Staleness = request.Staleness, RevisionOffset = _sessions.RevisionOffset };
+
     private IRaftReply? RunOrStartQuery(ClientQuery request)
     {
         if (IsStateUnavailable)
@@ -92,16 +95,20 @@ internal sealed partial class StateMachineActor
             return ToQueryFailure(_fault.Cause, Self);
         }
 
+        if (request.Query is null)
+        {
+            return new ChangesRead(Revision + 1, []);
+        }
+
         try
         {
             var query = _decoder.DecodeQuery(request.Query);
             if (_disk?.BeginQuery(query) is not { } work)
             {
-                return new ReadResult(_lastApplied, _stateMachine.Query(query)) { Staleness = request.Staleness };
+                return ResponseTo(request, _stateMachine.Query(query));
             }
 
-            _startedQueries.Add(
-                CreateQueryWork(work, new ReadResult(_lastApplied, null) { Staleness = request.Staleness }, request.Client));
+            _startedQueries.Add(CreateQueryWork(work, ResponseTo(request, null), request.Client));
             return null;
         }
         catch (Exception exception)

@@ -82,13 +82,9 @@ internal sealed partial class StateMachineActor
             response = _disk is null
                 ? _replacement.Complete(entry, _stateMachine.BeginRestore)
                 : throw new NotSupportedException(StateReplacement.DurableStateUnsupported);
-            if (response is SnapshotRestored restored && restored.Index == entry.Index
-                && _stateMachine is IRestoreObserver observer)
+            if (response is SnapshotRestored restored && restored.Index == entry.Index)
             {
-                (_stateMachine as IBackupSource)?.OnImportedAt(_sessions.Time);
-                (_stateMachine as IStoresLogIndexes)?.CapIndexes(entry.Index, _version);
-                observer.OnImported(entry.Timestamp);
-                observer.OnRestored(entry.Index);
+                _sessions.StartEpoch(entry, EpochCause.Restore).StartIn(_stateMachine);
             }
 
             return true;
@@ -210,7 +206,7 @@ internal sealed partial class StateMachineActor
         {
             if (!restoration.IsLibraryOnly)
             {
-                (_stateMachine as IRestoreObserver)?.OnRestored(restoration.Snapshot.Content.Index);
+                (_stateMachine as IRestoreObserver)?.OnRestored(Revision);
             }
         }
         catch (Exception exception)

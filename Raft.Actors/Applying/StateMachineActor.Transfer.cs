@@ -22,6 +22,8 @@ internal sealed partial class StateMachineActor
     private bool _isReopened;
     private Fetch? _fetch;
 
+    private Lineage Lineage => new(_sessions.RevisionOffset, _lastSkip);
+
     /// <summary>Whether the state is being restored or fetched, so that no entries are applied and no queries run.</summary>
     private bool IsStateUnavailable => _isWaitingForState || _fetch is not null;
 
@@ -44,7 +46,7 @@ internal sealed partial class StateMachineActor
         IStateMachineSnapshot view;
         try
         {
-            var canSendChanges = !wanted.Mark.IsEmpty && wanted.Lineage == Bookmark.Lineage;
+            var canSendChanges = !wanted.Mark.IsEmpty && wanted.Lineage == Lineage;
             view = canSendChanges ? _disk!.TakeChanges(wanted.Mark) : _disk!.TakeSnapshot();
         }
         catch (StateDamagedException damage)
@@ -130,7 +132,7 @@ internal sealed partial class StateMachineActor
             return;
         }
 
-        var wanted = new StateTransferRequest(request.Header, _random.NextInt64(), 0, IsRepeated: false, Bookmark.Lineage, mark);
+        var wanted = new StateTransferRequest(request.Header, _random.NextInt64(), 0, IsRepeated: false, Lineage, mark);
         _fetch = new Fetch(
             request, wanted, new IncomingState(bookmark => BeginRestore(ReadBookmark(bookmark).Bookmark, content)));
         RequestChunks(_fetch);

@@ -1,5 +1,6 @@
 using Akka.Persistence;
 using Raft.Actors.Dispatch;
+using Raft.Actors.Elections;
 using Raft.Actors.Integrity;
 using Raft.Actors.Serialization;
 using Raft.Actors.Sessions;
@@ -51,6 +52,8 @@ internal sealed partial class StateMachineActor(
 
     /// <inheritdoc />
     public ITimerScheduler Timers { get; set; } = null!;
+
+    private long Revision => _lastApplied + _sessions.RevisionOffset;
 
     private int SupportedVersion => (_stateMachine as IVersionedStateMachine)?.SupportedVersion ?? 0;
 
@@ -259,6 +262,13 @@ internal sealed partial class StateMachineActor(
                 continue;
             }
 
+            // An epoch starts between two batches, so that all earlier commands have been applied.
+            var previousTerm = lastIndex > _lastApplied ? committed.Log[lastIndex].Term : _lastAppliedTerm;
+            if (IsForcedRecovery(entry, previousTerm) && (lastIndex > _lastApplied || !TryStartRecoveryEpoch(entry)))
+            {
+                break;
+            }
+
             if (entry.Kind == EntryKind.Configuration && _stateMachine is IConfigurationObserver observer)
             {
                 if (lastIndex > _lastApplied)
@@ -348,6 +358,27 @@ internal sealed partial class StateMachineActor(
         return verdict.Kind != SessionVerdictKind.Wait;
     }
 
+    /// <summary>
+    /// Returns whether <c>RecoveryPlan</c> wrote an entry. An elected leader starts its term with a no-op, never with a
+    /// configuration.
+    /// </summary>
+    private static bool IsForcedRecovery(LogEntry entry, long previousTerm) =>
+        entry.Kind == EntryKind.Configuration && TermLimits.IsRecoveryBetween(previousTerm, entry.Term);
+
+    private bool TryStartRecoveryEpoch(LogEntry entry)
+    {
+        try
+        {
+            _sessions.StartEpoch(entry, EpochCause.Recovery).StartIn(_stateMachine);
+            return true;
+        }
+        catch (Exception exception)
+        {
+            Fault(entry.Index, entry.Term, entry.Index, exception);
+            return false;
+        }
+    }
+
     private bool TryNotifyConfiguration(IConfigurationObserver observer, LogEntry entry)
     {
         try
@@ -396,7 +427,11 @@ internal sealed partial class StateMachineActor(
     {
         try
         {
-            _batch.Add(_decoder.DecodeCommand(entry, _version, decoded) with { LogTime = _sessions.Time });
+            _batch.Add(_decoder.DecodeCommand(entry, _version, decoded) with
+            {
+                LogTime = _sessions.Time,
+                RevisionOffset = _sessions.RevisionOffset,
+            });
             return true;
         }
         catch (PayloadException exception)

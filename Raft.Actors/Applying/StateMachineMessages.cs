@@ -57,10 +57,10 @@ internal sealed record RestoreCheckRequested(CheckRestore Request, RestoreRoom R
 internal sealed record PreparationRequested(long RestoreId, IActorRef Client);
 
 /// <summary>A query and the client that is waiting for its result.</summary>
-/// <param name="Query">The query.</param>
+/// <param name="Query">The query; null to request the revision at which a new watch starts.</param>
 /// <param name="Client">The actor that receives the result.</param>
 /// <param name="Staleness">The upper bound on the result's age that is reported to the client.</param>
-internal readonly record struct ClientQuery(object Query, IActorRef Client, TimeSpan? Staleness = null);
+internal readonly record struct ClientQuery(object? Query, IActorRef Client, TimeSpan? Staleness = null);
 
 /// <summary>To the node: the state machine has applied all entries up to an index.</summary>
 /// <param name="Index">The index of the last applied entry.</param>

@@ -12,7 +12,7 @@ public sealed partial class RaftClient
     /// A local actor. It receives <see cref="KeysChanged"/> messages and must acknowledge each with
     /// <see cref="ContinueWatch"/>.
     /// </param>
-    /// <param name="from">The first log index to report, or 0 for changes from now on.</param>
+    /// <param name="from">The first revision to report, or 0 for changes from now on.</param>
     /// <param name="prefix">The key prefix to watch. The default, an empty prefix, matches all keys.</param>
     /// <remarks>
     /// The watch runs until the subscriber stops or receives <see cref="WatchEnded"/>. Calling this method is equivalent to
@@ -22,7 +22,7 @@ public sealed partial class RaftClient
         Actor.Tell(new Watch(subscriber, from, prefix));
 
     /// <summary>Streams committed key changes in log order and without gaps, even if servers fail.</summary>
-    /// <param name="from">The first log index to report, or 0 for changes from now on.</param>
+    /// <param name="from">The first revision to report, or 0 for changes from now on.</param>
     /// <param name="prefix">The key prefix to watch. The default, an empty prefix, matches all keys.</param>
     /// <param name="cancellationToken">Ends the stream.</param>
     /// <returns>A stream that ends only by cancellation or with an exception.</returns>

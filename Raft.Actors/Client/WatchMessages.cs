@@ -8,7 +8,7 @@ namespace Raft.Actors.Client;
 /// The actor that receives the changes. It must be local; other processes need their own client. The watch ends when the
 /// subscriber stops.
 /// </param>
-/// <param name="From">The first log index to report, or 0 for changes from now on.</param>
+/// <param name="From">The first revision to report, or 0 for changes from now on.</param>
 /// <param name="Prefix">The key prefix to watch. The default, an empty prefix, matches all keys.</param>
 /// <remarks>
 /// The subscriber receives <see cref="WatchStarted"/>, any number of <see cref="KeysChanged"/>, and finally
@@ -47,7 +47,7 @@ public sealed record WatchEnded(long Next, WatchEnd End, string Reason)
 {
     /// <summary>
     /// For <see cref="WatchEnd.Compacted"/>, the index up to which the changes are no longer available on any server that was
-    /// tried. Read the current state, and watch again from the index after that read.
+    /// tried. Read the current state, and watch again from the revision after that read.
     /// </summary>
     public long CompactedIndex { get; init; }
 }

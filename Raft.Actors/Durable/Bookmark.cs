@@ -1,4 +1,3 @@
-using Raft.Actors.Elections;
 using Raft.Actors.Log;
 using Raft.Actors.Serialization;
 
@@ -16,9 +15,6 @@ namespace Raft.Actors.Durable;
 internal sealed record Bookmark(GroupIdentity Group, long Index, long Term, int Version, long LastSkip)
 {
     private const byte Format = 1;
-
-    /// <inheritdoc cref="Protocol.Lineage" />
-    public Lineage Lineage => new(Term >> TermLimits.ElectionBits, LastSkip);
 
     /// <summary>
     /// Deserializes the metadata of an on-disk state, and returns the bytes of its session table separately.

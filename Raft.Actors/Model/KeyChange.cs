@@ -1,7 +1,7 @@
 namespace Raft.Actors.Model;
 
 /// <summary>A committed change to one key. The bytes are shared by all watchers and must not be modified.</summary>
-/// <param name="Index">The log index of the command that made the change.</param>
+/// <param name="Index">The <see cref="StateMachine.Command.Revision"/> of the command that made the change.</param>
 /// <param name="Key">The key that changed.</param>
 /// <param name="Value">The new value, or <see langword="null"/> if the key was removed.</param>
 public sealed record KeyChange(long Index, ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte>? Value)

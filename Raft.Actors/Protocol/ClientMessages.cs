@@ -185,6 +185,13 @@ public sealed record ReadResult(long Index, object? Result) : IRaftReply
     /// <summary>Returns a description with the result's type but not its content.</summary>
     public override string ToString() => $"{nameof(ReadResult)} at {Index}: {PayloadName.Of(Result)}";
 
+    /// <summary>
+    /// The state's <see cref="StateMachine.Command.Revision"/>. To watch the changes after this read, start at the next one.
+    /// </summary>
+    public long Revision => Index + RevisionOffset;
+
+    internal long RevisionOffset { get; init; }
+
     /// <inheritdoc cref="ChangesRead.GroupIdentity"/>
     internal string? GroupIdentity { get; init; }
 

@@ -39,6 +39,6 @@ internal sealed record StateChunk(
 /// Identifies the operator interventions (recoveries and skipped entries) that a state reflects. Each one may roll back
 /// applied entries, so an earlier state can be updated incrementally to a later one only if both have the same lineage.
 /// </summary>
-/// <param name="Recovery">Increases each time the group is recovered from a single server.</param>
+/// <param name="Epoch">The revision offset that identifies the state's epoch.</param>
 /// <param name="LastSkip">The index of the last skip entry; 0 if there is none.</param>
-internal readonly record struct Lineage(long Recovery, long LastSkip);
+internal readonly record struct Lineage(long Epoch, long LastSkip);

@@ -1,7 +1,7 @@
 namespace Raft.Actors.Protocol;
 
 /// <summary>
-/// Reads committed key changes, starting at a log index. Any server responds from the entries that it has applied.
+/// Reads committed key changes, starting at a revision. Any server responds from the entries that it has applied.
 /// </summary>
 /// <param name="From">
 /// The first index to return, or 0 to watch from now on. With 0, the response holds no changes and its
@@ -41,7 +41,7 @@ public sealed record ChangesRead(long Next, ImmutableArray<KeyChange> Changes) :
 /// exceed the server's change history. Another server may still have them.
 /// </summary>
 /// <param name="CompactedIndex">
-/// The highest index whose changes this server no longer has. Read the current state, then resume watching after the index
+/// The highest index whose changes this server no longer has. Read the current state, then resume watching after the revision
 /// that the read returns.
 /// </param>
 public sealed record ChangesCompacted(long CompactedIndex) : RaftFailure(Outcome.NotDone)
@@ -52,5 +52,5 @@ public sealed record ChangesCompacted(long CompactedIndex) : RaftFailure(Outcome
     /// <inheritdoc />
     public override string Message =>
         $"changes up to index {CompactedIndex} have been compacted; read the current state, "
-            + "then watch from the index after that read";
+            + "then watch from the revision after that read";
 }

@@ -43,6 +43,7 @@ internal static class ReplyFormat
         writer.Index(message.Index);
         WriteResult(ref writer, message.Result, codec);
         writer.Duration(message.Staleness);
+        writer.Index(message.RevisionOffset);
     }
 
     public static object ReadReadResult(ref WireReader reader, PayloadCodec codec)
@@ -50,7 +51,7 @@ internal static class ReplyFormat
         var index = reader.Index();
         return ReadResult(ref reader, codec, out var result) is { } reason
             ? new StateMachineFailed(0, reason, Outcome.NotDone)
-            : new ReadResult(index, result) { Staleness = reader.Duration() };
+            : new ReadResult(index, result) { Staleness = reader.Duration(), RevisionOffset = reader.Index() };
     }
 
     public static void Write(ref WireWriter writer, RaftStatus message)

@@ -118,7 +118,7 @@ internal static class SnapshotFormat
         writer.Index(message.Stream);
         writer.Index(message.Offset);
         writer.Bool(message.IsRepeated);
-        writer.Index(message.Lineage.Recovery);
+        writer.Index(message.Lineage.Epoch);
         writer.Index(message.Lineage.LastSkip);
         writer.Bytes(message.Mark.Span);
     }

@@ -1,4 +1,5 @@
 using Raft.Actors.Serialization;
+using Raft.Actors.StateMachine;
 
 namespace Raft.Actors.Sessions;
 
@@ -76,6 +77,27 @@ internal sealed class SessionTable(PayloadCodec codec)
     /// </summary>
     public long Time => _time;
 
+    /// <summary>The revision of an entry minus its index. It differs in each epoch, and is 0 in the first.</summary>
+    public long RevisionOffset { get; private set; }
+
+    /// <summary>Starts an epoch at an entry. No command may be pending.</summary>
+    public Epoch StartEpoch(LogEntry entry, EpochCause cause)
+    {
+        // A recovery rewinds this table too, so it could apply a command again whose result a client already has. A restore
+        // leaves the table intact.
+        if (cause == EpochCause.Recovery)
+        {
+            _sessions.Clear();
+            _expiry.Clear();
+            RetainedBytes = 0;
+        }
+
+        var epoch = new Epoch(cause, 0, entry.Timestamp, _time) { Index = entry.Index };
+        var revision = epoch.ContinueAfter(entry.Index + RevisionOffset);
+        RevisionOffset = revision - entry.Index;
+        return epoch with { Revision = revision };
+    }
+
     /// <summary>
     /// Advances log time to an entry's timestamp and removes expired sessions. Call it for every entry, in log order.
     /// Idempotent.
@@ -142,6 +164,7 @@ internal sealed class SessionTable(PayloadCodec codec)
         writer.Index(_term);
         writer.Signed(_timestamp);
         writer.Index(_time);
+        writer.Index(RevisionOffset);
         _limits.Write(ref writer);
         writer.Bool(Dispute is not null);
         if (Dispute is not null)
@@ -165,6 +188,7 @@ internal sealed class SessionTable(PayloadCodec codec)
     {
         var writer = new WireWriter(1024);
         writer.Index(_time);
+        writer.Index(RevisionOffset);
         writer.Index(_sessions.Count);
         foreach (var session in _sessions.Values.OrderBy(static session => session.Id))
         {
@@ -194,6 +218,7 @@ internal sealed class SessionTable(PayloadCodec codec)
             _term = reader.Index(),
             _timestamp = reader.Signed(),
             _time = reader.Index(),
+            RevisionOffset = reader.Index(),
             _limits = SessionLimits.Read(ref reader),
             Dispute = reader.Bool() ? new Dispute(reader.Index(), IntegrityFormat.ReadCheck(ref reader)) : null,
         };

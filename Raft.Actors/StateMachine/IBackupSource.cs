@@ -8,9 +8,4 @@ internal interface IBackupSource
     /// <param name="index">The index of the last applied entry.</param>
     /// <param name="logTime">The log time of that entry.</param>
     IStateMachineSnapshot TakeBackup(ReadOnlyMemory<byte> selection, long index, long logTime);
-
-    /// <summary>Called first after a manual restore, with the log time of its entry.</summary>
-    void OnImportedAt(long logTime)
-    {
-    }
 }

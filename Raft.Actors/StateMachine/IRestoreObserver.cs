@@ -1,31 +1,30 @@
 namespace Raft.Actors.StateMachine;
 
 /// <summary>
-/// An optional interface for a state machine that needs to know the log index of a restored state, for example because it
-/// publishes its changes to watchers.
+/// An optional interface for a state machine that needs to know when its state was replaced or rewound, for example because it
+/// publishes its changes to watchers, or issues numbers that must never repeat.
 /// </summary>
 public interface IRestoreObserver
 {
     /// <summary>
-    /// Called after the state was replaced by a snapshot or a manual restore: after
-    /// <see cref="IStateMachineRestore.Complete"/> and before the next command.
+    /// Called before the next command, after <see cref="IStateMachineRestore.Complete"/> has replaced the state, and after
+    /// <see cref="OnEpochStarted"/>.
     /// </summary>
-    /// <param name="index">
-    /// The index of the last entry that the restored state includes. The state machine may not have seen the commands up to
-    /// this index.
+    /// <param name="revision">
+    /// The state's <see cref="Command.Revision"/>. The state machine may not have seen the commands up to this revision.
     /// </param>
-    void OnRestored(long index);
+    void OnRestored(long revision);
 
     /// <summary>
-    /// Called when the restored state was imported by a manual restore, and so comes from an earlier time or another group.
-    /// Called before <see cref="OnRestored"/>, at the same log index on every server.
+    /// Called when history was rewound by a restore or a forced recovery. Like a command, it is called at the same log index on
+    /// every server and in every replay, and may change the state deterministically.
     /// </summary>
-    /// <param name="timestamp">The time of the import by the leader's clock, in milliseconds since the Unix epoch.</param>
+    /// <param name="epoch">The new epoch.</param>
     /// <remarks>
-    /// Numbers issued since the snapshot was taken, such as fencing tokens, may be higher than those in the imported state.
-    /// If they must never repeat, continue from a value derived from <paramref name="timestamp"/>.
+    /// Numbers taken from <see cref="Command.Revision"/> need no action. Advance your own counters with
+    /// <see cref="Epoch.ContinueAfter"/>, and revoke whatever a client may since have given up.
     /// </remarks>
-    void OnImported(long timestamp)
+    void OnEpochStarted(Epoch epoch)
     {
     }
 }

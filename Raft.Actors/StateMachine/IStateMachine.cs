@@ -42,6 +42,14 @@ public readonly record struct Command(
     /// <para>Each group has its own log time, which matters if the state may be imported into another group.</para>
     /// </remarks>
     public long LogTime { get; init; }
+
+    /// <summary>
+    /// A number that increases with every command and is never used again. Use it for versions and fencing tokens. It equals
+    /// <see cref="Index"/> until history is rewound: indexes are then reused, whereas the revision jumps (<see cref="Epoch"/>).
+    /// </summary>
+    public long Revision => Index + RevisionOffset;
+
+    internal long RevisionOffset { get; init; }
 }
 
 /// <summary>

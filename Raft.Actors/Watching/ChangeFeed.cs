@@ -1,3 +1,5 @@
+using Raft.Actors.StateMachine;
+
 namespace Raft.Actors.Watching;
 
 /// <summary>The outcome of a read from a <see cref="ChangeFeed"/>.</summary>
@@ -17,9 +19,9 @@ public enum FeedState
 /// <remarks>
 /// All watchers share the history. A watcher holds only its position, so a slow watcher uses no extra memory. If it falls
 /// behind the history, it is notified that its changes were compacted.
-/// <para>The state machine reports each command by calling <see cref="Applied"/> and, as an
-/// <see cref="StateMachine.IRestoreObserver"/>, each restore by calling <see cref="Restored"/>. The class is thread-safe for
-/// one writer, the state machine, and any number of readers.</para>
+/// <para>The state machine reports each command by calling <see cref="Applied(in Command, ReadOnlySpan{KeyChange})"/>
+/// and, as an <see cref="IRestoreObserver"/>, each restore by calling <see cref="Restored"/>.
+/// The class is thread-safe for one writer, the state machine, and any number of readers.</para>
 /// <para>Create one feed per server, outside the state machine factory. The feed outlives node restarts and ignores replayed
 /// commands. Pass it to <see cref="RaftExtension.Start"/>, which uses it to serve <see cref="Protocol.ReadChanges"/>.</para>
 /// </remarks>
@@ -37,7 +39,7 @@ public sealed class ChangeFeed(long maxBytes)
     private TaskCompletionSource _more = CreateCompletionSource();
     private Action? _onMore;
 
-    /// <summary>The highest log index whose changes are no longer available. All later changes are retained.</summary>
+    /// <summary>The highest revision whose changes are no longer available. All later changes are retained.</summary>
     public long CompactedIndex
     {
         get
@@ -61,23 +63,16 @@ public sealed class ChangeFeed(long maxBytes)
         }
     }
 
-    /// <summary>
-    /// Records an applied command that changed at most one key. A call for an index at or below <see cref="Last"/> is
-    /// ignored.
-    /// </summary>
-    /// <param name="index">The command's log index.</param>
-    /// <param name="change">The change, or <see langword="null"/> if the command changed no key.</param>
-    public void Applied(long index, KeyChange? change) => AppliedTogether(index, change is null ? [] : [change]);
-
-    /// <summary>
-    /// Records an applied command that changed any number of keys. A call for an index at or below <see cref="Last"/> is
-    /// ignored.
-    /// </summary>
-    /// <param name="index">The command's log index.</param>
+    /// <summary>Records an applied command. A command at or below <see cref="Last"/> is a replay, and is ignored.</summary>
+    /// <param name="command">The command. Its changes get its <see cref="Command.Revision"/> as their index.</param>
     /// <param name="changes">
-    /// The changes. A watcher receives them in one response, so together they must fit into an Akka.Remote frame.
+    /// The changes, if any. A watcher receives them in one response, so together they must fit into an Akka.Remote frame.
     /// </param>
-    public void AppliedTogether(long index, ReadOnlySpan<KeyChange> changes)
+    public void Applied(in Command command, params ReadOnlySpan<KeyChange> changes) => AppliedTogether(command.Revision, changes);
+
+    internal void Applied(long index, KeyChange? change) => AppliedTogether(index, change is null ? [] : [change]);
+
+    internal void AppliedTogether(long index, ReadOnlySpan<KeyChange> changes)
     {
         lock (_lock)
         {
@@ -95,7 +90,7 @@ public sealed class ChangeFeed(long maxBytes)
 
             foreach (var change in changes)
             {
-                _changes.Add(change);
+                _changes.Add(change.Index == index ? change : change with { Index = index });
                 _bytes += change.Size;
             }
 
@@ -112,7 +107,7 @@ public sealed class ChangeFeed(long maxBytes)
     /// Records that the state was replaced by a snapshot. If the index is above <see cref="Last"/>, the feed has missed
     /// changes and discards its history.
     /// </summary>
-    /// <param name="index">The log index of the restored state.</param>
+    /// <param name="index">The revision of the restored state.</param>
     public void Restored(long index)
     {
         lock (_lock)
@@ -131,7 +126,7 @@ public sealed class ChangeFeed(long maxBytes)
     /// <summary>
     /// Reads a bounded batch of changes, starting at an index. The changes of one command are never split across batches.
     /// </summary>
-    /// <param name="from">The lowest log index to read.</param>
+    /// <param name="from">The lowest revision to read.</param>
     /// <param name="prefix">The prefix of the keys to include.</param>
     /// <param name="maxBytes">
     /// The size limit of the batch, in bytes. A command whose changes exceed it is returned in a batch of its own.

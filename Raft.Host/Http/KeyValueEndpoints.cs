@@ -242,14 +242,14 @@ internal sealed class KeyValueEndpoints(RaftGateway gateway, HttpApiSettings set
         {
             case KeyValueResultKind.Written:
                 context.Response.Headers.ETag = $"\"{result.Version}\"";
-                context.Response.Headers[IndexHeader] = Text(completed.Index);
+                context.Response.Headers[IndexHeader] = Text(result.Version);
                 await JsonResponse.WriteAsync(
                     context,
                     StatusCodes.Status200OK,
                     new { Outcome = JsonResponse.Text(Outcome.Done), result.Version, completed.Term, Replaced = result.Existed });
                 break;
             case KeyValueResultKind.Deleted:
-                context.Response.Headers[IndexHeader] = Text(completed.Index);
+                context.Response.Headers[IndexHeader] = Text(result.Version);
                 await JsonResponse.WriteAsync(
                     context,
                     StatusCodes.Status200OK,

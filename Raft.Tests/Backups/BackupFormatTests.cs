@@ -121,13 +121,11 @@ public sealed class BackupFormatTests
             restore.Complete();
         }
 
-        target.OnImportedAt(logTime: 10);
-        target.OnImported(timestamp: 0);
-        target.OnRestored(index: 2);
+        new Epoch(EpochCause.Restore, Revision: 2, Timestamp: 5, LogTime: 10) { Index = 2 }.StartIn(target);
         target.Apply(new Command(3, 1, default, null, SlotEnvelope.Wrap(1, []), 0) { LogTime = 11 });
         target.Apply(new Command(4, 1, default, null, SlotEnvelope.Wrap(2, []), 0) { LogTime = 12 });
 
-        Assert.Equal([(5001, 7001), (4, 12)], clocks);
+        Assert.Equal([(5002, 7001), (4, 12)], clocks);
     }
 
     [Fact]

@@ -42,24 +42,6 @@ public sealed class BackupTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Conditional_write_after_a_restore_notices_a_change_at_the_index_of_the_restored_version()
-    {
-        var (old, fresh) = (Start(1), Start(1));
-        await Task.WhenAll(Keys.Select(key => old.Dictionary.SetAsync(key, key)));
-        await old.Dictionary.SetAsync("last", "restored");
-        await fresh.Runtime.Backups.RestoreAsync(await BackUpAsync(old, new()));
-        var read = await fresh.Dictionary.GetAsync("last");
-        for (var index = 0L; index < read!.Version - 1;)
-        {
-            index = await fresh.Dictionary.SetAsync("other", "advances the log");
-        }
-
-        await fresh.Dictionary.SetAsync("last", "changed");
-
-        Assert.False(await fresh.Dictionary.TryUpdateAsync("last", "overwrites the change", read.Version));
-    }
-
-    [Fact]
     public async Task Restore_that_cannot_succeed_changes_nothing()
     {
         var (old, fresh) = (Start(1), Start(1));

@@ -47,6 +47,7 @@ public sealed class CoordinatorTests
 
         (_coordinator, _index) = (new Coordinator(), 5);
         Import(backup);
+        EnterAll("a");
         var next = Token(new Acquire("door", "a", 1));
         Assert.True(next > lost);
         Assert.True(Token(new Acquire("window", "a", 2)) > next);
@@ -426,6 +427,40 @@ public sealed class CoordinatorTests
     private static string[] Names => ["door", "window", "seats"];
 
     [Fact]
+    public void Owner_from_before_a_rewind_cannot_renew_and_its_lock_is_free_after_one_time_to_live()
+    {
+        var incarnation = Enter("a");
+        var token = Token(new Acquire("door", "a", 1));
+        _now += TimeToLive / 2;
+        EnterAll("waiter");
+        Send(new Acquire("door", "waiter", 1, IsWaiting: true));
+
+        new Epoch(EpochCause.Recovery, _index, _now, _now).StartIn(_coordinator);
+        Restore(StateMachineCheck.WriteSnapshot(_coordinator));
+
+        Assert.Equal(new Expired(), Send(new KeepAlive("a", incarnation)));
+        Assert.Equal(new Expired(), Send(new KeepAlive("a", Token: token)));
+        Assert.Equal(new Expired(), Send(new Acquire("window", "a", 2, Incarnation: incarnation)));
+        Assert.Equal(new Expired(), Send(new Proclaim("door", token, "leader")));
+        Assert.Empty(Inspect("door").Waiting);
+        _now += TimeToLive - 1;
+        EnterAll("b");
+        Assert.Equal(new Held("a"), Send(new Acquire("door", "b", 1)));
+        _now++;
+        Assert.True(Token(new Acquire("door", "b", 2)) > token);
+    }
+
+    [Fact]
+    public void Delayed_registration_does_not_revive_an_incarnation_from_before_a_rewind()
+    {
+        var incarnation = Enter("a");
+        new Epoch(EpochCause.Recovery, _index, _now, _now).StartIn(_coordinator);
+
+        Assert.NotEqual(incarnation, Enter("a"));
+        Assert.Equal(new Expired(), Send(new KeepAlive("a", incarnation)));
+    }
+
+    [Fact]
     public void Growth_beyond_the_byte_limit_is_refused_until_something_is_released()
     {
         // The resource takes 208 bytes, and its holder 202.
@@ -508,8 +543,7 @@ public sealed class CoordinatorTests
     private void Import(byte[] backup)
     {
         Restore(backup);
-        _coordinator.OnImported(_now);
-        _coordinator.OnRestored(_index);
+        new Epoch(EpochCause.Restore, _index, _now, _now).StartIn(_coordinator);
     }
 
     private void EnterAll(params string[] owners) =>

@@ -210,7 +210,7 @@ public sealed class KeyValueStateMachineTests
         if (command.Kind == KeyValueCommandKind.Delete)
         {
             model.Remove(key);
-            return new KeyValueResult(KeyValueResultKind.Deleted, existed, 0);
+            return new KeyValueResult(KeyValueResultKind.Deleted, existed, index);
         }
 
         model[key] = (command.Value.ToArray(), index);

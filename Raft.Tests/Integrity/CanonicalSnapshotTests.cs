@@ -27,7 +27,7 @@ public sealed class CanonicalSnapshotTests
 
     [Fact]
     public void Coordinator_hashes_equally_after_replay_and_restore() => Compare(
-        "coordination/2 0d6c95e46d6aa950",
+        "coordination/2 b92410290adf5d7f",
         static () => new Coordinator(),
         static (random, index) =>
         {

@@ -5,6 +5,7 @@ using Raft.Actors.StateMachine;
 using Raft.Partitions.Messages;
 using Raft.Partitions.Model;
 using Raft.Partitions.State;
+using Raft.Tests.Integrity;
 
 namespace Raft.Tests.Partitions;
 
@@ -45,6 +46,19 @@ public sealed class SlotMoveTests
         Assert.Equal(_target.Index + 99, _target.Machine.Next!.LogTime);
         _target.Apply(_target.Machine.Next.Bytes);
         Assert.Equal("moves, expired", _target.Write(1, "goes on"));
+    }
+
+    [Fact]
+    public void Timer_keeps_its_remaining_time_after_a_reset_and_a_restore()
+    {
+        _source.Write(1, "backed up");
+        using var backup = _source.Machine.TakeBackup(SlotImage.Select([1]), _source.Index, logTime: _source.Index);
+        _target.Step(new OpenPartition([1]) { Fence = 20 });
+
+        CanonicalHash.Restore(backup, _target.Machine.BeginRestore());
+        new Epoch(EpochCause.Restore, 3, Timestamp: 0, LogTime: 3) { Index = 3 }.StartIn(_target.Machine);
+
+        Assert.Equal(3 + 100, _target.Machine.Next!.LogTime);
     }
 
     [Fact]

@@ -42,9 +42,9 @@ public sealed class EntityLog : IDurableStateMachine, IRestoreObserver, IDiskRes
     {
         var before = _store.Totals;
         var request = Decode(command.Bytes, EntityCodec.DecodeCommand, out var problem);
-        var result = request is null ? new NotAccepted(problem) : Execute(request);
+        var result = request is null ? new NotAccepted(problem) : Execute(request, command.Timestamp);
         var hasChanged = _store.Totals.LastPosition != before.LastPosition || _store.Totals.Entities != before.Entities;
-        _changes?.Applied(command.Index, hasChanged ? new KeyChange(command.Index, Topics.KeyOf(request), null) : null);
+        _changes?.Applied(command.Revision, hasChanged ? new KeyChange(command.Revision, Topics.KeyOf(request), null) : null);
         return EntityCodec.Encode(result);
     }
 
@@ -108,7 +108,10 @@ public sealed class EntityLog : IDurableStateMachine, IRestoreObserver, IDiskRes
     public IStateMachineRestore BeginRestore() => new IncomingState(_store);
 
     /// <inheritdoc />
-    public void OnRestored(long index) => _changes?.Restored(index);
+    public void OnRestored(long revision) => _changes?.Restored(revision);
+
+    /// <inheritdoc />
+    public void OnEpochStarted(Epoch epoch) => RestoreRules.StartEpoch(_store, epoch);
 
     /// <summary>Closes the file and discards uncommitted changes.</summary>
     public void Dispose() => _store.Dispose();
@@ -130,9 +133,9 @@ public sealed class EntityLog : IDurableStateMachine, IRestoreObserver, IDiskRes
         }
     }
 
-    private EntityResult Execute(EntityCommand command) => command switch
+    private EntityResult Execute(EntityCommand command, long timestamp) => command switch
     {
-        RestoreItems items => RestoreRules.Restore(_store, items),
+        RestoreItems items => RestoreRules.Restore(_store, items, timestamp),
         _ when _store.Totals.IsRestoring => RestoreRules.Unfinished,
         AppendEvents append => EventRules.Append(_store, append),
         DeleteEvents delete => EventRules.Delete(_store, delete),

@@ -154,7 +154,7 @@ internal sealed class StateMachineProxy(
                         new ReadIndexResponse(state.HeaderTo(request.Header.From), request.Sequence, state.CommitIndex));
                     break;
                 case { IsWatchStart: true }:
-                    outbox.Tell(read.Client, new ChangesRead(state.CommitIndex + 1, []));
+                    queries.Add(new ClientQuery(null, read.Client));
                     break;
                 case { Query: null }:
                     outbox.Tell(read.Client, new LeaderVerified(state.Term, state.CommitIndex));

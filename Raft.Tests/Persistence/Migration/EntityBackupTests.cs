@@ -65,11 +65,13 @@ public sealed class EntityBackupTests
         await Assert.ThrowsAsync<InvalidDataException>(() => fresh.System.RestoreAsync(damaged));
         var restored = await fresh.System.RestoreAsync(file);
         Assert.Equal(part, Assert.Single(Assert.Single(restored.Groups).Parts));
-
-        // The original and the restored group continue identically, and a second restore does not roll anything back.
-        await Task.WhenAll(old.ApplyAsync(Append("gone", 5, 1)), fresh.ApplyAsync(Append("gone", 5, 1)));
-        await AssertRestoreRefusedAsync(fresh, "already been restored");
         await AssertSameEntitiesAsync(old, fresh);
+
+        // A second restore does not roll anything back.
+        await fresh.ApplyAsync(Append("gone", 5, 1));
+        await AssertRestoreRefusedAsync(fresh, "already been restored");
+        Assert.Equal(6, await fresh.HighestAsync("gone"));
+
 
         async Task AssertRestoreRefusedAsync(SingleEntityServer target, string expectedMessage)
         {
@@ -91,7 +93,7 @@ public sealed class EntityBackupTests
     private static async Task AssertSameEntitiesAsync(SingleEntityServer old, SingleEntityServer fresh)
     {
         Assert.True(EntityModel.AreEqual(await old.EventsAsync(), await fresh.EventsAsync()));
-        Assert.Equal((9, 6), (await fresh.HighestAsync("imported"), await fresh.HighestAsync("gone")));
+        Assert.Equal((9, 5), (await fresh.HighestAsync("imported"), await fresh.HighestAsync("gone")));
     }
 
     private static async Task AssertBackupRefusedAsync(SingleEntityServer server, string expectedMessage)

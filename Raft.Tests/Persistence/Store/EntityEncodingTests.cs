@@ -25,9 +25,9 @@ public sealed class EntityEncodingTests
         (new DeleteSnapshotRange("a", Id, 0, new SnapshotRange(1, 2, 3, 4)), $"0104 0161 {IdBytes} 00 02040608"),
         (new ImportEvents("a", 0, [Stored], 2), $"0105 0161 00 01 04 0161 0177 {EventBytes} 02"),
         (new ImportSnapshotPart(Save), $"0106 {SaveBytes}"),
-        (new RestoreItems(Id, 1, [new("b", 2, 3)], [], [], -1), $"0107 {IdBytes} 01 01 0162 02 03 00 00 01"),
-        (new RestoreItems(Id, 1, [], [Stored], [], -1), $"0107 {IdBytes} 01 00 01 04 0161 0177 {EventBytes} 00 01"),
-        (new RestoreItems(Id, 1, [], [], [Save], 4), $"0107 {IdBytes} 01 00 00 01 {SaveBytes} 08"),
+        (new RestoreItems(Id, 1, [new("b", 2, 3)], [], [], -1), $"0107 {IdBytes} 01 01 0162 02 03 00 00 01 00 00"),
+        (new RestoreItems(Id, 1, [], [Stored], [], -1), $"0107 {IdBytes} 01 00 01 04 0161 0177 {EventBytes} 00 01 00 00"),
+        (new RestoreItems(Id, 1, [], [], [Save], 4), $"0107 {IdBytes} 01 00 00 01 {SaveBytes} 08 00 00"),
     ];
 
     [Fact]

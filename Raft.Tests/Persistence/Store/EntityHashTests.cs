@@ -71,7 +71,7 @@ public sealed class EntityHashTests
     {
         using var replica = Sample();
 
-        Assert.Equal("0100000103040000003D0EA07CCD70CF07", replica.Canonical());
+        Assert.Equal("010000010304000000003D0EA07CCD70CF07", replica.Canonical());
     }
 
     [Fact]

@@ -10,7 +10,7 @@ internal abstract record GatewayResponse
     }
 
     /// <summary>A command was applied, or a read was served.</summary>
-    /// <param name="Index">The command's log index, or the applied index of the replica that served the read.</param>
+    /// <param name="Index">The command's log index, or the revision of the state that served the read.</param>
     /// <param name="Term">The command's term; 0 for a read.</param>
     /// <param name="Result">The state machine's result; empty if the result was not bytes.</param>
     public sealed record Completed(long Index, long Term, ReadOnlyMemory<byte> Result) : GatewayResponse

@@ -166,7 +166,8 @@ internal sealed class RaftGateway(
         return reply switch
         {
             Applied applied => new GatewayResponse.Completed(applied.Index, applied.Term, Bytes(applied.Result)),
-            ReadResult read => new GatewayResponse.Completed(read.Index, 0, Bytes(read.Result)) { Staleness = read.Staleness },
+            ReadResult read =>
+                new GatewayResponse.Completed(read.Revision, 0, Bytes(read.Result)) { Staleness = read.Staleness },
             RaftFailure failure => new GatewayResponse.Failed(failure),
             ConfigurationInfo or ConfigurationChanged or LeadershipTransferred or SnapshotTaken
                 or SessionRegistered or SessionKeptAlive or SessionClosed or ChangesRead or EntrySkipped =>

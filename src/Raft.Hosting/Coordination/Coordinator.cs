@@ -15,10 +15,6 @@ namespace Raft.Coordination;
 public sealed class Coordinator(CoordinationLimits? limits = null)
     : IStateMachine, ITimedStateMachine, IRestoreObserver, IDiskReserveRule, IQuotaReporter
 {
-    // After an import, fencing tokens continue from the current Unix time in microseconds, which advances faster than tokens
-    // are issued.
-    private const long TokensPerMillisecond = 1000;
-
     // A no-op command. Applying any command expires the owners whose time to live has elapsed.
     private static readonly byte[] ExpiryTick = CoordinationJson.Write(new KeepAlive(string.Empty));
 
@@ -49,16 +45,14 @@ public sealed class Coordinator(CoordinationLimits? limits = null)
     /// <returns>The serialized result.</returns>
     public object? Apply(in Command command)
     {
-        // The log time can go backward after another group's state was restored manually. The coordinator's own clock stays
-        // monotonic.
         _now += Math.Max(0, command.LogTime - _logTime);
         _logTime = command.LogTime;
         while (_owners.NextExpired(_now) is { } expired)
         {
-            EndOwner(expired, command.Index);
+            EndOwner(expired, command.Revision);
         }
 
-        return CoordinationJson.Write(Execute(CoordinationJson.ReadCommand(command.Bytes.Span), command.Index));
+        return CoordinationJson.Write(Execute(CoordinationJson.ReadCommand(command.Bytes.Span), command.Revision));
     }
 
     /// <summary>Runs a serialized <see cref="CoordinationQuery"/>.</summary>
@@ -86,26 +80,27 @@ public sealed class Coordinator(CoordinationLimits? limits = null)
     public IStateMachineRestore BeginRestore() => new CoordinationRestore(state => (_stateBeforeRestore, State) = (State, state));
 
     /// <inheritdoc />
-    public void OnRestored(long index) => _stateBeforeRestore = CoordinationState.Empty;
+    public void OnRestored(long revision) => _stateBeforeRestore = CoordinationState.Empty;
 
-    /// <summary>
-    /// Reconciles an imported backup with the state that it replaced. If the group has owners, their locks are preserved,
-    /// because the holders still rely on them, and only the counters come from the backup.
-    /// </summary>
-    /// <param name="timestamp">The time of the import, in Unix milliseconds.</param>
-    /// <remarks>
-    /// Fencing tokens jump ahead, because a lost group may have issued higher tokens after the backup was taken. Protected
-    /// resources would otherwise reject the new holders, or mistake two holders for one.
-    /// </remarks>
-    public void OnImported(long timestamp)
+    /// <summary>Skips the fencing tokens of the lost history, and revokes the owners that it rewound.</summary>
+    /// <inheritdoc />
+    public void OnEpochStarted(Epoch epoch)
     {
-        var lastToken = Math.Max(Math.Max(_lastToken, _stateBeforeRestore.LastToken), timestamp * TokensPerMillisecond);
+        var lastToken = epoch.ContinueAfter(Math.Max(_lastToken, _stateBeforeRestore.LastToken));
         if (!_stateBeforeRestore.Owners.IsEmpty)
         {
+            // A backup replaced a running state, which knows the true holders. Only the counters are rolled back.
             State = _stateBeforeRestore with { Counters = _counters };
+        }
+        else
+        {
+            State = State.RevokeOwners();
         }
 
         _lastToken = lastToken;
+
+        // Log time may have jumped to that of the backup, which must not expire anybody.
+        _logTime = epoch.LogTime;
     }
 
     private CoordinationState State
@@ -120,19 +115,19 @@ public sealed class Coordinator(CoordinationLimits? limits = null)
         }
     }
 
-    private CoordinationResult Execute(CoordinationCommand? command, long index) => command switch
+    private CoordinationResult Execute(CoordinationCommand? command, long revision) => command switch
     {
-        Enter enter => Register(enter, index),
+        Enter enter => Register(enter, revision),
         KeepAlive keep => Renew(keep),
-        Leave leave => Leave(leave, index),
-        Acquire acquire => TryAcquire(acquire, index),
-        Release release => ReleaseClaim(release, index),
+        Leave leave => Leave(leave, revision),
+        Acquire acquire => TryAcquire(acquire, revision),
+        Release release => ReleaseClaim(release, revision),
         Proclaim proclaim => SetValue(proclaim),
         Add add => AddToCounter(add),
         _ => new Refused("these bytes are no command of this version: send what CoordinationClient sends"),
     };
 
-    private CoordinationResult Register(Enter enter, long index)
+    private CoordinationResult Register(Enter enter, long revision)
     {
         var maxTimeToLive = (long)_limits.TimeToLive.TotalMilliseconds;
         if (enter.TimeToLive <= 0 || enter.TimeToLive > maxTimeToLive)
@@ -142,7 +137,7 @@ public sealed class Coordinator(CoordinationLimits? limits = null)
 
         if (_owners.Find(enter.Owner) is { } existing)
         {
-            existing = existing.Enter(_now, enter.TimeToLive);
+            existing = existing.Enter(_now, enter.TimeToLive, revision);
             _owners.Set(enter.Owner, existing);
             return new Entered(existing.TimeToLive, existing.BegunAt);
         }
@@ -162,13 +157,14 @@ public sealed class Coordinator(CoordinationLimits? limits = null)
             return new Refused($"{_limits.Owners} owners live already: have some leave");
         }
 
-        _owners.Set(enter.Owner, Owner.Create(_now, enter.TimeToLive, index, enter.Address));
-        return new Entered(enter.TimeToLive, index);
+        _owners.Set(enter.Owner, Owner.Create(_now, enter.TimeToLive, revision, enter.Address));
+        return new Entered(enter.TimeToLive, revision);
     }
 
     private CoordinationResult Renew(KeepAlive keep)
     {
-        if (Find(keep.Owner, keep.Incarnation) is not { } owner || (keep.Token > 0 && !HoldsToken(keep.Owner, owner, keep.Token)))
+        if (Find(keep.Owner, keep.Incarnation) is not { IsRevoked: false } owner
+            || (keep.Token > 0 && !HoldsToken(keep.Owner, owner, keep.Token)))
         {
             return new Expired();
         }
@@ -177,11 +173,11 @@ public sealed class Coordinator(CoordinationLimits? limits = null)
         return new KeptAlive(owner.TimeToLive);
     }
 
-    private Done Leave(Leave leave, long index)
+    private Done Leave(Leave leave, long revision)
     {
         if (Find(leave.Owner, leave.Incarnation) is not null)
         {
-            EndOwner(leave.Owner, index);
+            EndOwner(leave.Owner, revision);
         }
 
         return new Done();
@@ -194,9 +190,9 @@ public sealed class Coordinator(CoordinationLimits? limits = null)
     private bool HoldsToken(string name, Owner owner, long token) => owner.Resources.Any(
         resource => _resources[resource].Holders.Any(holder => holder.Token == token && holder.Claim.Owner == name));
 
-    private CoordinationResult TryAcquire(Acquire acquire, long index)
+    private CoordinationResult TryAcquire(Acquire acquire, long revision)
     {
-        if (Find(acquire.Owner, acquire.Incarnation) is not { } owner)
+        if (Find(acquire.Owner, acquire.Incarnation) is not { IsRevoked: false } owner)
         {
             return new Expired();
         }
@@ -246,7 +242,7 @@ public sealed class Coordinator(CoordinationLimits? limits = null)
                 return new Granted(held.Token);
             }
 
-            var newToken = NextToken(index);
+            var newToken = NextToken(revision);
             Set(acquire.Name, resource.GrantAgain(claim, newToken));
             _owners.Set(acquire.Owner, owner.RecordGrant(_now, acquire.TimeToLive));
             return new Granted(newToken);
@@ -272,7 +268,7 @@ public sealed class Coordinator(CoordinationLimits? limits = null)
 
         if (position < 0 && resource.HasFreePermit)
         {
-            var token = NextToken(index);
+            var token = NextToken(revision);
             Set(acquire.Name, resource.Grant(claim, token));
             owner = acquire.Ticket == 0 ? owner.RecordGrant(_now, acquire.TimeToLive) : owner;
             _owners.Set(acquire.Owner, owner with { Resources = owner.Resources.Add(acquire.Name) });
@@ -299,7 +295,7 @@ public sealed class Coordinator(CoordinationLimits? limits = null)
         return new Waiting(position, resource.Holders.Min(holder => _owners.Find(holder.Claim.Owner)!.ExpiresAt) - _now);
     }
 
-    private CoordinationResult ReleaseClaim(Release release, long index)
+    private CoordinationResult ReleaseClaim(Release release, long revision)
     {
         if (_owners.Find(release.Owner)?.UseTicket(release.Ticket) is not { } owner
             || (release.Token > 0 && !HoldsToken(release.Owner, owner, release.Token)))
@@ -317,7 +313,7 @@ public sealed class Coordinator(CoordinationLimits? limits = null)
         _owners.Set(release.Owner, release.Ticket == 0 ? owner.Retain(_now) : owner);
         if (resource is not null)
         {
-            var remaining = resource.Without(claim => claim == ended, () => NextToken(index));
+            var remaining = resource.Without(claim => claim == ended, () => NextToken(revision));
             Set(release.Name, remaining);
             UnlinkResource(release.Owner, release.Name, remaining);
         }
@@ -344,7 +340,7 @@ public sealed class Coordinator(CoordinationLimits? limits = null)
     private CoordinationResult SetValue(Proclaim proclaim)
     {
         if (!_resources.TryGetValue(proclaim.Name, out var resource)
-            || !resource.Holders.Any(holder => holder.Token == proclaim.Token))
+            || !resource.Holders.Any(holder => holder.Token == proclaim.Token && !_owners.Find(holder.Claim.Owner)!.IsRevoked))
         {
             return new Expired();
         }
@@ -389,7 +385,7 @@ public sealed class Coordinator(CoordinationLimits? limits = null)
         return new Counted(value);
     }
 
-    private void EndOwner(string name, long index)
+    private void EndOwner(string name, long revision)
     {
         if (_owners.Find(name) is not { } owner)
         {
@@ -398,10 +394,10 @@ public sealed class Coordinator(CoordinationLimits? limits = null)
 
         foreach (var held in owner.Resources)
         {
-            Set(held, _resources[held].Without(claim => claim.Owner == name, () => NextToken(index)));
+            Set(held, _resources[held].Without(claim => claim.Owner == name, () => NextToken(revision)));
         }
 
-        if (owner.End(_now, index) is { } remembered)
+        if (owner.End(_now, revision) is { } remembered)
         {
             _owners.Set(name, remembered);
         }
@@ -426,8 +422,8 @@ public sealed class Coordinator(CoordinationLimits? limits = null)
             + "(CoordinationLimits.Bytes): release some, or set counters to 0")
         : null;
 
-    /// <summary>Issues the next fencing token: the entry's index, or the last token plus one if that is higher.</summary>
-    private long NextToken(long index) => _lastToken = Math.Max(_lastToken + 1, index);
+    /// <summary>Issues the next fencing token: the entry's revision, or the last token plus one if that is higher.</summary>
+    private long NextToken(long revision) => _lastToken = Math.Max(_lastToken + 1, revision);
 
     private Refused? ValidateName(string name) =>
         name.Length is 0 || name.Length > _limits.NameLength

@@ -82,10 +82,23 @@ public sealed partial class PartitionClient
         var claims = await Task.WhenAll(map.Partitions.Select(ReadAsync)).ConfigureAwait(false);
         var plan = new RebuildPlan(
             map, claims.Where(static one => one.Claim is not null).ToDictionary(static one => one.Id, static one => one.Claim!));
-        return force || plan.Gap is null
-            ? await ChangeAsync(plan.ToCommand(), cancellationToken).ConfigureAwait(false)
-            : throw Refused($"the rebuild is unfinished: {plan.Gap}. Start the missing servers or wait for their replicas, and "
+        if (!force && plan.Gap is not null)
+        {
+            throw Refused($"the rebuild is unfinished: {plan.Gap}. Start the missing servers or wait for their replicas, and "
                 + "try again; force the rebuild only if they are gone for good");
+        }
+
+        // Only the lost map knew whether a partition's slots had since moved to, or been reset in, a partition that is lost too.
+        var responding = claims.Where(static one => one.Claim is not null);
+        await Task.WhenAll(responding.Select(one => StartEpochAsync(one.Id))).ConfigureAwait(false);
+        return await ChangeAsync(plan.ToCommand(), cancellationToken).ConfigureAwait(false);
+
+        async Task StartEpochAsync(int partition)
+        {
+            var command = PartitionJson.Write<PartitionCommand>(new StartPartitionEpoch());
+            using var group = Connect(map, partition);
+            await group.Client.ApplyAsync(command, cancellationToken: cancellationToken).ConfigureAwait(false);
+        }
 
         async Task<(int Id, Ownership? Claim)> ReadAsync(Partition partition)
         {

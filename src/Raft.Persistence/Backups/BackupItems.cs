@@ -41,7 +41,7 @@ internal sealed class BackupItems(EventView view) : ICanonicalSnapshot
             .Concat(events.InBatches(maxBytes, static stored => stored.Size).Select(batch => none with { Events = batch }))
             .Concat(raised)
             .Concat(parts.InBatches(maxBytes, SizeOf).Select(batch => none with { Parts = batch }))
-            .Append(none with { EndPosition = rows.Totals.LastPosition });
+            .Append(none with { EndPosition = rows.Totals.LastPosition, Gaps = rows.Totals.Gaps });
         var after = 0L;
         foreach (var command in commands)
         {

@@ -6,7 +6,7 @@ using Raft.Persistence.Messages;
 namespace Raft.Persistence.Client;
 
 /// <summary>
-/// The log index and the state version that a linearizable read observed.
+/// The revision and the state version that a linearizable read observed.
 /// </summary>
 internal readonly record struct ReadPoint(long Index, StateVersion Version);
 
@@ -30,7 +30,7 @@ internal sealed class ChangeSignal(ImmutableArray<IActorRef> servers, Func<Task<
     private readonly Dictionary<int, TaskCompletionSource> _waiters = [];
     private readonly long[] _changedAt = new long[Topics.Count];
 
-    // Up to this log index, any persistence ID or tag may have changed. Above it and below _nextIndex, _changedAt records all
+    // Up to this revision, any persistence ID or tag may have changed. Above it and below _nextIndex, _changedAt records all
     // changes.
     private long _untrackedUpTo;
     private long _nextIndex;
@@ -41,7 +41,7 @@ internal sealed class ChangeSignal(ImmutableArray<IActorRef> servers, Func<Task<
     private StateVersion _newestRead;
     private bool _hasDiverged;
 
-    // Incremented when the tracked log indexes become invalid, which ends all waits and long polls of earlier generations.
+    // Incremented when the tracked revisions become invalid, which ends all waits and long polls of earlier generations.
     private int _generation;
     private int _waitingQueries;
     private bool _isProbing;
@@ -254,7 +254,7 @@ internal sealed class ChangeSignal(ImmutableArray<IActorRef> servers, Func<Task<
         }
     }
 
-    /// <summary>Wakes all queries, and resets the tracked log indexes and state version.</summary>
+    /// <summary>Wakes all queries, and resets the tracked revisions and state version.</summary>
     private void Reset()
     {
         if (!_isClosed)

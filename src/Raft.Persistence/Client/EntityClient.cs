@@ -117,7 +117,7 @@ internal sealed class EntityClient
         var read = await ReadAsync(new ReadVersioned(query), null, cancellationToken).ConfigureAwait(false);
         var versioned = DecodeResult<Versioned>(read.Result);
         var version = versioned.Version with { Group = read.GroupIdentity };
-        return (Expect<T>(versioned.Result), new ReadPoint(read.Index, version));
+        return (Expect<T>(versioned.Result), new ReadPoint(read.Revision, version));
     }
 
     private static EntityResult Decode(object? result)

@@ -91,6 +91,8 @@ internal static class EntityCodec
                 writer.List(items.Events, EntityFields.Stored);
                 writer.List(items.Parts, EntityFields.Save);
                 writer.Signed(items.EndPosition);
+                items.Gaps.Write(ref writer);
+                writer.Bool(items.IsImport);
                 break;
             default:
                 throw new ArgumentException($"{command.GetType().Name} has no binary encoding.", nameof(command));
@@ -111,7 +113,11 @@ internal static class EntityCodec
             reader.List(EntityFields.Restored),
             reader.List(EntityFields.Stored),
             reader.List(EntityFields.Save),
-            reader.Signed()),
+            reader.Signed())
+        {
+            Gaps = OffsetGaps.Read(ref reader),
+            IsImport = reader.Bool(),
+        },
         var kind => throw new MalformedMessageException($"{kind} is no kind of command"),
     };
 
@@ -269,7 +275,7 @@ internal static class EntityCodec
                 break;
             case Versioned versioned:
                 writer.Byte(78);
-                writer.Id(versioned.Version.Backup);
+                writer.Index(versioned.Version.Epoch);
                 writer.Index(versioned.Version.LastPosition);
                 writer.Index(versioned.Version.Changes);
                 EncodeResultBody(ref writer, versioned.Result);
@@ -281,7 +287,7 @@ internal static class EntityCodec
 
     private static EntityResult ReadResultBody(ref WireReader reader) => reader.Byte() switch
     {
-        78 => new Versioned(new(reader.Id(), reader.Index(), reader.Index()), ReadPlainResult(reader.Byte(), ref reader)),
+        78 => new Versioned(new(reader.Index(), reader.Index(), reader.Index()), ReadPlainResult(reader.Byte(), ref reader)),
         var kind => ReadPlainResult(kind, ref reader),
     };
 

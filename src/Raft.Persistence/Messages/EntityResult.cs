@@ -106,16 +106,16 @@ internal sealed record Versioned(StateVersion Version, EntityResult Result) : En
 /// The version of a group's entity state. It lets a query detect that the group was restored or replaced between two reads.
 /// The default value is the empty state.
 /// </summary>
-/// <param name="Backup">The ID of the backup that the group was restored from, or empty.</param>
+/// <param name="Epoch">The <see cref="OffsetGaps.End"/> that identifies the current epoch.</param>
 /// <param name="LastPosition">The last event's position.</param>
 /// <param name="Changes">The number of changes other than appended events.</param>
-internal readonly record struct StateVersion(Guid Backup, long LastPosition, long Changes)
+internal readonly record struct StateVersion(long Epoch, long LastPosition, long Changes)
 {
     /// <summary>The group's identity, which the client adds; null if it is unknown or the local server responded.</summary>
     public string? Group { get; init; }
 
     /// <summary>Whether this version can be a successor of an earlier one.</summary>
-    public bool Continues(StateVersion earlier) => earlier with { Group = null } == default
-        || (Backup == earlier.Backup && LastPosition >= earlier.LastPosition && Changes >= earlier.Changes
+    public bool Continues(StateVersion earlier) => earlier is { LastPosition: 0, Changes: 0 }
+        || (Epoch == earlier.Epoch && LastPosition >= earlier.LastPosition && Changes >= earlier.Changes
             && (Group is null || earlier.Group is null || Group == earlier.Group));
 }

@@ -44,6 +44,12 @@ internal sealed record RestoreItems(
     ImmutableArray<SaveSnapshotPart> Parts,
     long EndPosition) : EntityCommand
 {
+    /// <summary>The offsets that the backup's group had skipped. Only the command that ends the restore has them.</summary>
+    public OffsetGaps Gaps { get; init; }
+
+    /// <summary>Whether the command only prepares an empty group for an import, by skipping all offsets up to its end.</summary>
+    public bool IsImport { get; init; }
+
     public int Count => Entities.Length + Events.Length + Parts.Length;
 }
 

@@ -36,8 +36,11 @@ internal static class ImportedOffsets
             }
         }
 
-        // Restoring an empty backup sets the last position, and servers of every release apply that command identically.
-        var start = new RestoreItems(Guid.NewGuid(), 0, [], [], [], OffsetEpoch.StartOf(sourceEpochs.Max() + 1));
+        // Restoring an empty backup sets the last position.
+        var start = new RestoreItems(Guid.NewGuid(), 0, [], [], [], OffsetEpoch.StartOf(sourceEpochs.Max() + 1))
+        {
+            IsImport = true,
+        };
         await Task.WhenAll(empty.Select(StartAsync)).ConfigureAwait(false);
 
         Task<EntityStatistics> ReadStatisticsAsync(EntityClient group, TimeSpan? end) =>

@@ -101,15 +101,6 @@ internal sealed class PageReader(EntityClient client, ILoggingAdapter logger, bo
                 $"Offset {offset} is beyond the last offset of group {client.Name}, {lastPosition}. It comes from another "
                 + "journal, or the group was restored from a backup. Rebuild the projection.");
         }
-
-        if (OffsetEpoch.StartOf(OffsetEpoch.Of(lastPosition)) is var first && offset > 0 && offset < first)
-        {
-            throw new RaftPersistenceException(
-                $"Offset {offset} does not belong to group {client.Name}, whose offsets have started at {first} since its "
-                + "import. It comes from the journal that was imported. Set it to the import's LastOffset, repeat the "
-                + "import with ImportSource.WithProjection if the projection stores it in the journal, or rebuild the "
-                + "projection.");
-        }
     }
 
     private async Task<T> ReadAsync<T>(EntityQuery query, CancellationToken cancellationToken)

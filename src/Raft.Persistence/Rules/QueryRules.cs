@@ -28,18 +28,34 @@ internal static class QueryRules
     {
         _ when rows.Totals.IsRestoring => RestoreRules.Unfinished,
         ReadVersioned read =>
-            new Versioned(new(rows.Totals.Backup, rows.Totals.LastPosition, rows.Totals.Changes), Execute(rows, read.Query)),
+            new Versioned(new(rows.Totals.Gaps.End, rows.Totals.LastPosition, rows.Totals.Changes), Execute(rows, read.Query)),
         ReadEntity read => rows.HeadOf(read.Entity).ToState(),
         ReadHistory read => rows.HeadOf(read.Entity) is { } head ? History(rows, head, read) : new HistoryPage(0, 0, [], false),
         FindSnapshot { Range: var range } find =>
             Part(rows, find.Entity, range.MinNumber, range.MaxNumber, 0, row => range.Contains(row.Header)),
         ReadSnapshotPart read => Part(rows, read.Entity, read.Number, read.Number, read.Part, row => row.Stamp == read.Stamp),
+        ReadEvents read when rows.Totals.Gaps.Find(read.After) is { } gap => RefuseOffset(read.After, gap),
         ReadEvents read => Events(rows, read),
         FindStart find => Start(rows, find),
         ReadEntities read => Entities(rows, read),
         ReadStatistics => new EntityStatistics(rows.Totals.Entities, rows.Totals.LastPosition, rows.Bytes, rows.Totals.Changes),
         _ => new NotAccepted($"no rule answers {query.GetType().Name}"),
     };
+
+    private static NotAccepted RefuseOffset(long offset, OffsetGap gap)
+    {
+        if (gap.Before == OffsetEpoch.StartOf(OffsetEpoch.Of(gap.Before)))
+        {
+            return new(
+                $"offset {offset} does not belong to this group, whose offsets have started at {gap.Before} since its import. It "
+                + "comes from the journal that was imported. Set it to the import's LastOffset, repeat the import with "
+                + "ImportSource.WithProjection if the projection stores it in the journal, or rebuild the projection");
+        }
+
+        return new(
+            $"offset {offset} belongs to events that were lost when the group was restored from a backup, recovered or reset. "
+            + $"Rebuild the projection, or undo what it processed after offset {gap.After} and resume from there");
+    }
 
     private static HistoryPage History(IEventRows rows, EntityHead head, ReadHistory read)
     {

@@ -1,3 +1,4 @@
+using Raft.Actors.StateMachine;
 using Raft.Persistence.Messages;
 using Raft.Persistence.Store;
 
@@ -19,10 +20,10 @@ internal static class RestoreRules
     // restore.
     private const long MaxPosition = long.MaxValue / 2;
 
-    public static EntityResult Restore(IEventStore store, RestoreItems items)
+    public static EntityResult Restore(IEventStore store, RestoreItems items, long timestamp)
     {
         var totals = store.Totals;
-        var isEmpty = totals == default;
+        var isEmpty = totals with { Gaps = default } == default;
         if (items.Backup == Guid.Empty || (!isEmpty && totals.Backup != items.Backup))
         {
             return new NotAccepted($"the group has {totals.Entities} entities that are not of this backup; take a new group");
@@ -39,6 +40,8 @@ internal static class RestoreRules
             return new NotAccepted(problem);
         }
 
+        // A partition that was reset has skipped all offsets, but the backup's events keep theirs.
+        store.Totals = totals with { Gaps = default };
         StoreItems(store, items);
         store.Totals = store.Totals with
         {
@@ -48,8 +51,22 @@ internal static class RestoreRules
             RestoredItems = items.After + items.Count,
             IsRestoring = items.EndPosition < 0,
         };
+        if (items.IsImport)
+        {
+            store.Totals = store.Totals with { Gaps = items.Gaps.With(new OffsetGap(0, store.Totals.LastPosition)) };
+        }
+        else if (!store.Totals.IsRestoring)
+        {
+            store.Totals = store.Totals with { Gaps = items.Gaps };
+            StartEpoch(store, new Epoch { Cause = EpochCause.Restore, Timestamp = timestamp });
+        }
+
         return new RestoreProgress(store.Totals.RestoredItems, !store.Totals.IsRestoring);
     }
+
+    /// <summary>Skips the offsets that the lost history may have issued.</summary>
+    public static void StartEpoch(IEventStore store, Epoch epoch) =>
+        store.Totals = store.Totals with { Gaps = store.Totals.Gaps.With(epoch, store.Totals.LastPosition) };
 
     private static void StoreItems(IEventStore store, RestoreItems items)
     {
@@ -100,7 +117,8 @@ internal static class RestoreRules
             (numbers[stored.Entity], position) = (stored.Data.Number, stored.Position);
         }
 
-        return Math.Max(position, items.EndPosition) > MaxPosition ? $"a position is above {MaxPosition}" : null;
+        var end = Math.Max(items.EndPosition, items.Gaps.End);
+        return Math.Max(position, end) > MaxPosition ? $"a position is above {MaxPosition}" : null;
     }
 
     private static string? ValidateParts(IEventRows rows, RestoreItems items)

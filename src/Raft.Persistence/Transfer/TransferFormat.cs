@@ -36,6 +36,7 @@ internal static class TransferFormat
                 writer.Id(begin.Totals.Backup);
                 writer.Index(begin.Totals.RestoredItems);
                 writer.Bool(begin.Totals.IsRestoring);
+                begin.Totals.Gaps.Write(ref writer);
                 break;
             case EntityHead head:
                 writer.Byte(2);
@@ -88,7 +89,9 @@ internal static class TransferFormat
     {
         1 => new TransferBegin(
             new StateMark(reader.Index(), reader.Index()),
-            new Totals(reader.Index(), reader.Index(), reader.Index(), reader.Id(), reader.Index(), reader.Bool())),
+            new Totals(
+                reader.Index(), reader.Index(), reader.Index(), reader.Id(), reader.Index(), reader.Bool(),
+                OffsetGaps.Read(ref reader))),
         2 => new EntityHead(reader.Index(), reader.Text())
         {
             Last = reader.Index(),

@@ -6,7 +6,7 @@ namespace Raft.TestKit.Histories;
 /// Wraps the state machine under test on one server, and records each applied command in the <see cref="AppliedLog"/>.
 /// </summary>
 internal sealed class RecordedMachine(string server, IStateMachine machine, AppliedLog log)
-    : IStateMachine, IVersionedStateMachine, ITimedStateMachine, IConfigurationObserver, IRestoreObserver, IStoresLogIndexes
+    : IStateMachine, IVersionedStateMachine, ITimedStateMachine, IConfigurationObserver, IRestoreObserver
 {
     /// <summary>The wrapped state machine.</summary>
     public IStateMachine Machine => machine;
@@ -39,9 +39,7 @@ internal sealed class RecordedMachine(string server, IStateMachine machine, Appl
         }
     }
 
-    public void CapIndexes(long index, int version) => (machine as IStoresLogIndexes)?.CapIndexes(index, version);
-
-    public void OnImported(long timestamp) => (machine as IRestoreObserver)?.OnImported(timestamp);
+    public void OnEpochStarted(Epoch epoch) => (machine as IRestoreObserver)?.OnEpochStarted(epoch);
 
     public void OnRestored(long index)
     {

@@ -37,7 +37,7 @@ internal sealed class TimedRegister(ChangeFeed feed, Action<long> written) : ISt
             (_firesAt, HasFired) = (null, true);
         }
 
-        feed.Applied(command.Index, change);
+        feed.Applied(command, change is null ? [] : [change]);
         return before;
     }
 

@@ -72,9 +72,9 @@ internal sealed class PartitionRules(SimulatedWorld world)
 
     public void Observe(int partition, PartitionMachine machine)
     {
-        if (machine.Epoch > _partitions.GetValueOrDefault(partition).Epoch)
+        if (machine.OwnershipChanges > _partitions.GetValueOrDefault(partition).Epoch)
         {
-            _partitions[partition] = (machine.Epoch, [.. Enumerable.Range(0, Slots.Count).Where(machine.Serves)]);
+            _partitions[partition] = (machine.OwnershipChanges, [.. Enumerable.Range(0, Slots.Count).Where(machine.Serves)]);
             Check();
         }
     }

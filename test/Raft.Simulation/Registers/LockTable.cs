@@ -47,10 +47,10 @@ internal sealed class LockTable(LockObserver observe, Action<long> imported)
 
     public IStateMachineRestore BeginRestore() => _coordinator.BeginRestore();
 
-    public void OnImported(long timestamp)
+    public void OnEpochStarted(Epoch epoch)
     {
-        _coordinator.OnImported(timestamp);
-        imported(timestamp);
+        _coordinator.OnEpochStarted(epoch);
+        imported(epoch.Timestamp);
     }
 
     public void OnRestored(long index) => _coordinator.OnRestored(index);

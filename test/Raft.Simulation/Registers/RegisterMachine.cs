@@ -219,9 +219,9 @@ internal sealed class RegisterMachine(
         }
     });
 
-    public void OnImported(long timestamp)
+    public void OnEpochStarted(Epoch epoch)
     {
-        Locks?.OnImported(timestamp);
+        Locks?.OnEpochStarted(epoch);
         replaced(_lastIndex, _restored, _registers, DigestOf(_registers, Locks));
     }
 

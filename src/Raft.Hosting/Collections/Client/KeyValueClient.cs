@@ -35,11 +35,12 @@ internal sealed class KeyValueClient(RaftClient client)
     public async Task<(T Response, long Index)> ReadAsync<T>(Read read, CancellationToken cancellationToken)
         where T : KeyValueQueryResult
     {
-        var (index, result) = await client.RequestAsync<ReadResult>(read, null, cancellationToken).ConfigureAwait(false);
-        return (KeyValueQueryResult.Decode(BytesOf(result)) as T ?? throw UnexpectedResult(result, Outcome.NotDone), index);
+        var response = await client.RequestAsync<ReadResult>(read, null, cancellationToken).ConfigureAwait(false);
+        var result = KeyValueQueryResult.Decode(BytesOf(response.Result)) as T;
+        return (result ?? throw UnexpectedResult(response.Result, Outcome.NotDone), response.Revision);
     }
 
-    /// <summary>Reads all keys with a prefix as of a single log index. The servers keep no state for the reader.</summary>
+    /// <summary>Reads all keys with a prefix as of a single revision. The servers keep no state for the reader.</summary>
     public async Task<KeyValueCopy> CopyAsync(ReadOnlyMemory<byte> prefix, CancellationToken cancellationToken)
     {
         for (var attempt = 0; attempt < CopyAttempts; attempt++)
@@ -56,7 +57,7 @@ internal sealed class KeyValueClient(RaftClient client)
     }
 
     /// <summary>
-    /// Watches the keys with a prefix, and yields one batch of changes for each command after the given log index that
+    /// Watches the keys with a prefix, and yields one batch of changes for each command after the given revision that
     /// changed any of them.
     /// </summary>
     public async IAsyncEnumerable<ImmutableArray<KeyChange>> WatchAsync(
@@ -163,7 +164,7 @@ internal sealed class KeyValueClient(RaftClient client)
         var (page, index) = await ReadAsync<KeyValueQueryResult.Page>(read, cancellationToken).ConfigureAwait(false);
 
         // In a partitioned group, each key slot numbers its commands separately, whereas the response carries the partition's
-        // log index. Watches use the slot's numbers.
+        // revision. Watches use the slot's numbers.
         copy.Index = PartitionClient.IsSlotClient(client) ? page.LastCommand : index;
         foreach (var entry in page.Entries)
         {

@@ -10,7 +10,7 @@ internal sealed class KeyValueCopy
     /// <summary>The entries, ordered by key bytes.</summary>
     public IReadOnlyCollection<KeyValueEntry> Entries => _entries;
 
-    /// <summary>The log index at which the copy was read.</summary>
+    /// <summary>The revision at which the copy was read.</summary>
     public long Index { get; set; }
 
     public void Apply(KeyChange change)

@@ -3,7 +3,7 @@ namespace Raft.Collections.KeyValue;
 /// <summary>A key with its value and version. It is immutable, so that snapshots can share it with the live state.</summary>
 /// <param name="Key">The key.</param>
 /// <param name="Value">The value.</param>
-/// <param name="Version">The log index of the command that wrote the value.</param>
+/// <param name="Version">The revision of the command that wrote the value.</param>
 internal sealed record KeyValueEntry(ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte> Value, long Version)
 {
     /// <summary>Creates a placeholder entry for looking up a key.</summary>

@@ -27,7 +27,7 @@ internal enum KeyValueResultKind : byte
 /// <summary>A command's result.</summary>
 /// <param name="Kind">The outcome.</param>
 /// <param name="Existed">Whether the key existed before the command.</param>
-/// <param name="Version">The key's version after the command, or 0 if the key does not exist.</param>
+/// <param name="Version">The revision of a write or removal; otherwise the key's version, or 0 if it does not exist.</param>
 /// <param name="Reason">The error message for <see cref="KeyValueResultKind.Malformed"/>; otherwise empty.</param>
 internal sealed record KeyValueResult(KeyValueResultKind Kind, bool Existed, long Version, string Reason = "")
 {

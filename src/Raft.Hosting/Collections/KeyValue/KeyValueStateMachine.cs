@@ -13,8 +13,7 @@ namespace Raft.Collections.KeyValue;
 /// <para>A write that would increase the usage beyond the quota is refused (docs/guide/collections.md, Quota).</para>
 /// <para>Instances are not thread-safe. The server never calls a state machine concurrently.</para>
 /// </remarks>
-public sealed class KeyValueStateMachine
-    : IStateMachine, IRestoreObserver, IDiskReserveRule, IQuotaReporter, IStoresLogIndexes
+public sealed class KeyValueStateMachine : IStateMachine, IRestoreObserver, IDiskReserveRule, IQuotaReporter
 {
     private readonly ChangeFeed? _feed;
     private ImmutableSortedSet<KeyValueEntry>.Builder _entries = ImmutableSortedSet.CreateBuilder(KeyOrder.Instance);
@@ -41,28 +40,28 @@ public sealed class KeyValueStateMachine
     {
         if (command.Value is not null)
         {
-            _feed?.Applied(command.Index, null);
+            _feed?.Applied(command.Revision, null);
             return Malformed("a command of the key-value store is bytes, not an object").Encode();
         }
 
         if (KeyValueQuota.IsCommand(command.Bytes.Span))
         {
-            _feed?.Applied(command.Index, null);
-            return SetQuota(command.Bytes, command.Index).Encode();
+            _feed?.Applied(command.Revision, null);
+            return SetQuota(command.Bytes, command.Revision).Encode();
         }
 
         if (KeyValueTransaction.IsTransaction(command.Bytes.Span))
         {
             var changes = new List<KeyChange>();
-            var outcome = Commit(command.Bytes, command.Index, changes);
-            _feed?.AppliedTogether(command.Index, [.. changes]);
+            var outcome = Commit(command.Bytes, command.Revision, changes);
+            _feed?.AppliedTogether(command.Revision, [.. changes]);
             return outcome.Encode();
         }
 
         var result = KeyValueCommandCodec.TryDecode(command.Bytes, out var change, out var error)
-            ? Apply(in change, command.Index, checksQuota: true)
+            ? Apply(in change, command.Revision, checksQuota: true)
             : Malformed(error);
-        _feed?.Applied(command.Index, ChangeOf(result, in change, command.Index));
+        _feed?.Applied(command.Revision, ChangeOf(result, in change, command.Revision));
         return result.Encode();
     }
 
@@ -99,16 +98,17 @@ public sealed class KeyValueStateMachine
                 : KeyValueCommandCodec.TryDecode(bytes, out var single, out _) && single.Kind != KeyValueCommandKind.Put));
 
     /// <inheritdoc />
-    public void OnRestored(long index) => _feed?.Restored(index);
+    public void OnRestored(long revision) => _feed?.Restored(revision);
 
-    // A later write could otherwise give a key the version that it has now, and a conditional write would miss that change.
-    void IStoresLogIndexes.CapIndexes(long index, int version)
+    /// <summary>
+    /// Gives every key the epoch's revision as its version. A version that a client read earlier may stand for another value,
+    /// as in a backup of another group, so no conditional write with such a version may succeed.
+    /// </summary>
+    /// <inheritdoc />
+    public void OnEpochStarted(Epoch epoch)
     {
-        foreach (var entry in _entries.ToImmutable().Where(entry => entry.Version > index))
-        {
-            _entries.Remove(entry);
-            _entries.Add(entry with { Version = index });
-        }
+        var entries = _entries.Select(entry => entry with { Version = epoch.Revision });
+        _entries = entries.ToImmutableSortedSet(KeyOrder.Instance).ToBuilder();
     }
 
     /// <inheritdoc />
@@ -125,10 +125,11 @@ public sealed class KeyValueStateMachine
     /// Returns the change to publish to watchers, if any. It references the stored bytes, because the command's bytes are
     /// part of a log entry's buffer.
     /// </summary>
-    private KeyChange? ChangeOf(KeyValueResult result, in KeyValueCommand command, long index) => result switch
+    private KeyChange? ChangeOf(KeyValueResult result, in KeyValueCommand command, long revision) => result switch
     {
-        { Kind: KeyValueResultKind.Written } when Find(command.Key) is { } entry => new KeyChange(index, entry.Key, entry.Value),
-        { Kind: KeyValueResultKind.Deleted, Existed: true } => new KeyChange(index, command.Key.ToArray(), null),
+        { Kind: KeyValueResultKind.Written } when Find(command.Key) is { } entry =>
+            new KeyChange(revision, entry.Key, entry.Value),
+        { Kind: KeyValueResultKind.Deleted, Existed: true } => new KeyChange(revision, command.Key.ToArray(), null),
         _ => null,
     };
 
@@ -154,7 +155,7 @@ public sealed class KeyValueStateMachine
         ? KeyValueResult.Refused(new QuotaExceeded(UsedBytes, growth, _quota))
         : null;
 
-    private KeyValueResult SetQuota(ReadOnlyMemory<byte> command, long index)
+    private KeyValueResult SetQuota(ReadOnlyMemory<byte> command, long revision)
     {
         if (!KeyValueQuota.TryDecode(command, out var quota))
         {
@@ -162,10 +163,10 @@ public sealed class KeyValueStateMachine
         }
 
         _quota = quota;
-        return new KeyValueResult(KeyValueResultKind.Committed, Existed: false, index);
+        return new KeyValueResult(KeyValueResultKind.Committed, Existed: false, revision);
     }
 
-    private KeyValueResult Commit(ReadOnlyMemory<byte> transaction, long index, List<KeyChange> changes)
+    private KeyValueResult Commit(ReadOnlyMemory<byte> transaction, long revision, List<KeyChange> changes)
     {
         if (!KeyValueTransaction.TryDecode(transaction, out var commands, out var error))
         {
@@ -185,16 +186,16 @@ public sealed class KeyValueStateMachine
 
         foreach (var command in commands)
         {
-            if (ChangeOf(Apply(in command, index, checksQuota: false), in command, index) is { } change)
+            if (ChangeOf(Apply(in command, revision, checksQuota: false), in command, revision) is { } change)
             {
                 changes.Add(change);
             }
         }
 
-        return new KeyValueResult(KeyValueResultKind.Committed, Existed: false, index);
+        return new KeyValueResult(KeyValueResultKind.Committed, Existed: false, revision);
     }
 
-    private KeyValueResult Apply(in KeyValueCommand command, long index, bool checksQuota)
+    private KeyValueResult Apply(in KeyValueCommand command, long revision, bool checksQuota)
     {
         var current = Find(command.Key);
         var existed = current is not null;
@@ -221,14 +222,14 @@ public sealed class KeyValueStateMachine
 
         if (command.Kind == KeyValueCommandKind.Delete)
         {
-            return new KeyValueResult(KeyValueResultKind.Deleted, existed, 0);
+            return new KeyValueResult(KeyValueResultKind.Deleted, existed, revision);
         }
 
         // Copy the bytes, because the decoded slices would keep the log entry's whole buffer in memory.
-        var entry = new KeyValueEntry(current?.Key ?? command.Key.ToArray(), command.Value.ToArray(), index);
+        var entry = new KeyValueEntry(current?.Key ?? command.Key.ToArray(), command.Value.ToArray(), revision);
         _entries.Add(entry);
         _bytes += Size(entry);
-        return new KeyValueResult(KeyValueResultKind.Written, existed, index);
+        return new KeyValueResult(KeyValueResultKind.Written, existed, revision);
     }
 
     private KeyValueEntry? Find(ReadOnlyMemory<byte> key) =>

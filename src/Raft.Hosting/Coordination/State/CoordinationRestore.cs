@@ -23,6 +23,7 @@ internal sealed class CoordinationRestore(Action<CoordinationState> complete) : 
                     LastTicket = owner.LastTicket,
                     HasReceivedToken = owner.HasReceivedToken,
                     RememberedUntil = owner.RememberedUntil,
+                    IsRevoked = owner.IsRevoked,
                 }))),
             _state.Resources.AddRange(saved.Resources.Select(static resource => KeyValuePair.Create(
                 resource.Name, new Resource(resource.Permits, [.. resource.Holders], [.. resource.Waiters])))),

@@ -31,7 +31,8 @@ internal sealed class CoordinationSnapshot(CoordinationState state) : ICanonical
                     owner.Value.LastTicket,
                     owner.Value.Address,
                     owner.Value.HasReceivedToken,
-                    owner.Value.RememberedUntil))],
+                    owner.Value.RememberedUntil,
+                    owner.Value.IsRevoked))],
             });
         }
 

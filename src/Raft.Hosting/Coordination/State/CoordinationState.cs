@@ -24,4 +24,26 @@ internal sealed record CoordinationState(
         ImmutableSortedDictionary.Create<string, Owner>(StringComparer.Ordinal),
         ImmutableSortedDictionary.Create<string, Resource>(StringComparer.Ordinal),
         ImmutableSortedDictionary.Create<string, long>(StringComparer.Ordinal));
+
+    /// <summary>
+    /// Revokes all owners after a rewind, because each may have acquired or released locks that this state does not show. A
+    /// holder may have renewed a moment ago, so its grants stay for one more time to live. Waiters must queue again.
+    /// </summary>
+    public CoordinationState RevokeOwners()
+    {
+        var owners = Owners.ToBuilder();
+        foreach (var (name, owner) in Owners)
+        {
+            var awaited = owner.Resources.Where(resource => Resources[resource].Holders.All(one => one.Claim.Owner != name));
+            owners[name] = owner.Renew(Now) with { IsRevoked = true, Resources = owner.Resources.Except(awaited) };
+        }
+
+        var resources = Resources.ToBuilder();
+        foreach (var (name, resource) in Resources)
+        {
+            resources[name] = resource with { Waiters = [] };
+        }
+
+        return this with { Owners = owners.ToImmutable(), Resources = resources.ToImmutable() };
+    }
 }

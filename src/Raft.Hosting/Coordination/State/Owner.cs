@@ -3,7 +3,7 @@ namespace Raft.Coordination.State;
 /// <summary>The replicated state of a registered lock owner.</summary>
 /// <param name="ExpiresAt">The time on the coordinator's clock at which the owner expires.</param>
 /// <param name="TimeToLive">The milliseconds from a renewal until expiry.</param>
-/// <param name="BegunAt">The log index at which this incarnation started.</param>
+/// <param name="BegunAt">The revision at which this incarnation started.</param>
 /// <param name="Address">The owner's address; null if it gave none.</param>
 /// <param name="LastTicket">The highest ticket (claim number) that the owner has used.</param>
 /// <param name="Resources">The names of the resources that it holds or waits for, in ordinal order.</param>
@@ -27,10 +27,13 @@ internal sealed record Owner(
     /// <summary>How long an owner's record is retained after a request, in milliseconds.</summary>
     private const long RetentionMillis = 60_000;
 
-    public static Owner Create(long now, long timeToLive, long index, string? address) => new(
+    /// <summary>Whether this incarnation is from an earlier epoch. It can release, but neither renew nor acquire.</summary>
+    public bool IsRevoked { get; init; }
+
+    public static Owner Create(long now, long timeToLive, long revision, string? address) => new(
         now + timeToLive,
         timeToLive,
-        index,
+        revision,
         address,
         LastTicket: 0,
         ImmutableSortedSet.Create<string>(StringComparer.Ordinal),
@@ -46,9 +49,14 @@ internal sealed record Owner(
     /// Handles a repeated registration. An owner with permits or queued claims keeps its time to live; otherwise the new one
     /// applies.
     /// </summary>
-    public Owner Enter(long now, long timeToLive)
+    public Owner Enter(long now, long timeToLive, long revision)
     {
         var owner = RememberedUntil > 0 ? Retain(now) : this;
+        if (IsRevoked)
+        {
+            owner = owner with { IsRevoked = false, BegunAt = revision };
+        }
+
         return Resources.IsEmpty ? owner with { TimeToLive = timeToLive, ExpiresAt = now + timeToLive } : owner.Renew(now);
     }
 
@@ -68,13 +76,13 @@ internal sealed record Owner(
 
     /// <summary>Ends this incarnation. Returns the record to retain, or null if its retention has elapsed too.</summary>
     /// <param name="now">The coordinator's clock.</param>
-    /// <param name="index">
-    /// The log index at which the next incarnation starts. New claims of the ended incarnation are rejected.
+    /// <param name="revision">
+    /// The revision at which the next incarnation starts. New claims of the ended incarnation are rejected.
     /// </param>
-    public Owner? End(long now, long index) => RememberedUntil <= now ? null : this with
+    public Owner? End(long now, long revision) => RememberedUntil <= now ? null : this with
     {
         ExpiresAt = RememberedUntil,
-        BegunAt = index,
+        BegunAt = revision,
         Resources = Resources.Clear(),
     };
 

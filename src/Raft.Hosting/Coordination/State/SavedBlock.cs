@@ -27,7 +27,8 @@ internal sealed record SavedOwner(
     long LastTicket,
     string? Address = null,
     bool HasReceivedToken = false,
-    long RememberedUntil = 0);
+    long RememberedUntil = 0,
+    bool IsRevoked = false);
 
 /// <summary>A held resource in a snapshot.</summary>
 internal sealed record SavedResource(string Name, int Permits, IReadOnlyList<Holder> Holders, IReadOnlyList<Claim> Waiters);

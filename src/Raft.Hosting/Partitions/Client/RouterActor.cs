@@ -194,7 +194,7 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
             return;
         }
 
-        var signal = new ReadChanges(result.Index + 1, SlotEnvelope.Wrap(call.Slot, [])) { Wait = watch.Wait };
+        var signal = new ReadChanges(result.Revision + 1, SlotEnvelope.Wrap(call.Slot, [])) { Wait = watch.Wait };
 
         // Waiting for the slot's change signal only avoids busy polling. If the wait fails, the next read returns the changes
         // or the error.

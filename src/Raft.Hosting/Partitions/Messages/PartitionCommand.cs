@@ -9,6 +9,7 @@ namespace Raft.Partitions.Messages;
 /// delayed duplicate has no effect.
 /// </summary>
 [JsonDerivedType(typeof(OpenPartition), "open")]
+[JsonDerivedType(typeof(StartPartitionEpoch), "epoch")]
 [JsonDerivedType(typeof(FreezeSlots), "freeze")]
 [JsonDerivedType(typeof(InstallSlotChunk), "take")]
 [JsonDerivedType(typeof(ConcludeMove), "conclude")]
@@ -38,6 +39,9 @@ internal sealed record OpenPartition(ImmutableArray<int> Slots) : PartitionComma
         Fence = partition.IsReset || partition.IsRecovering ? partition.Changed : 0,
     };
 }
+
+/// <summary>Starts an epoch in all slots of a partition, because another partition may have had a later state of them.</summary>
+internal sealed record StartPartitionEpoch : PartitionCommand;
 
 /// <summary>Stops the source partition from serving these slots until the move is concluded.</summary>
 internal sealed record FreezeSlots(long Move, ImmutableArray<int> Slots) : PartitionCommand;

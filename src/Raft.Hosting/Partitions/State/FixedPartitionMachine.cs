@@ -45,9 +45,22 @@ internal sealed class FixedPartitionMachine(IDurableStateMachine state, PayloadC
             return SlotEnvelope.WrapResult(state.Apply(command with { Extensions = command.Extensions[SlotEnvelope.Length..] }));
         }
 
-        if (PartitionJson.TryRead<PartitionCommand>(command.Bytes) is not OpenPartition { Slots: [_, ..], Map: not null } open)
+        var step = PartitionJson.TryRead<PartitionCommand>(command.Bytes);
+        if (step is StartPartitionEpoch)
+        {
+            Epoch.RecoveryAt(command).StartIn(state);
+            return PartitionJson.Write(new StepResult(IsDone: true));
+        }
+
+        if (step is not OpenPartition { Slots: [_, ..], Map: not null } open)
         {
             return SlotEnvelope.Refusal;
+        }
+
+        // This partition replaces a lost one. A recovered partition has started its epoch with the forced configuration.
+        if (open.Fence > 0 && _header.Partition is null)
+        {
+            Epoch.RecoveryAt(command).StartIn(state);
         }
 
         _header = _header with
@@ -92,7 +105,7 @@ internal sealed class FixedPartitionMachine(IDurableStateMachine state, PayloadC
 
     public bool MayUseDiskReserve(object command, ReadOnlyMemory<byte> extensions) =>
         SlotEnvelope.SlotOf(extensions.Span) is null
-            ? PartitionJson.TryRead<PartitionCommand>(command) is OpenPartition
+            ? PartitionJson.TryRead<PartitionCommand>(command) is OpenPartition or StartPartitionEpoch
             : state is IDiskReserveRule rule && rule.MayUseDiskReserve(command, extensions[SlotEnvelope.Length..]);
 
     public ReadOnlyMemory<byte> Mark() => state.Mark();
@@ -119,7 +132,9 @@ internal sealed class FixedPartitionMachine(IDurableStateMachine state, PayloadC
 
     public IStateMachineRestore BeginRestore() => new Restore(this, state.BeginRestore());
 
-    public void OnRestored(long index) => (state as IRestoreObserver)?.OnRestored(index);
+    public void OnRestored(long revision) => (state as IRestoreObserver)?.OnRestored(revision);
+
+    public void OnEpochStarted(Epoch epoch) => (state as IRestoreObserver)?.OnEpochStarted(epoch);
 
     public void Dispose() => state.Dispose();
 

@@ -6,7 +6,7 @@ using Raft.Partitions.Model;
 namespace Raft.Partitions.State;
 
 /// <summary>The state machine that replicates the <see cref="PartitionMap"/>.</summary>
-internal sealed class MapMachine : IStateMachine, IConfigurationObserver, IRemovalGuard, IDiskReserveRule
+internal sealed class MapMachine : IStateMachine, IConfigurationObserver, IRestoreObserver, IRemovalGuard, IDiskReserveRule
 {
     public PartitionMap Map { get; private set; } = new();
 
@@ -33,6 +33,13 @@ internal sealed class MapMachine : IStateMachine, IConfigurationObserver, IRemov
     }
 
     public void OnConfiguration(long index, Configuration configuration) => Map = MapRules.ApplyConfiguration(Map, configuration);
+
+    public void OnEpochStarted(Epoch epoch) => Map = MapRules.SkipLostIds(Map, epoch.Timestamp);
+
+    public void OnRestored(long revision)
+    {
+        // The map has no change feed.
+    }
 
     public object? Query(object query) =>
         PartitionJson.Write(new MapResult(PartitionJson.Read<ReadMap>(query).Differs(Map) ? Map : null));

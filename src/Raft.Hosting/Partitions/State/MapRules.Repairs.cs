@@ -10,6 +10,13 @@ internal static partial class MapRules
     // Partitions that were retired, or whose servers are absent, may have had higher IDs than any that was found.
     private const int IdsSkippedByRebuild = 100;
 
+    /// <summary>Skips the IDs of moves and partitions that a map may have issued before it was rolled back.</summary>
+    public static PartitionMap SkipLostIds(PartitionMap map, long timestamp) => map with
+    {
+        Generation = Math.Max(map.Generation, timestamp),
+        LastId = map.LastId + IdsSkippedByRebuild,
+    };
+
     private static PartitionMap Recover(PartitionMap map, int id, string survivor)
     {
         map = EndReshapingOf(map, id);

@@ -9,6 +9,9 @@ internal sealed partial class PartitionMachine : IBackupSource
     // The slots that the current log entry has restored from a backup, with their clocks there. Null between entries.
     private List<(int Number, SlotClock Clock, bool HadState)>? _imported;
 
+    // Whether the current log entry has started an epoch, and so has already notified the affected slots.
+    private bool _hasStartedEpoch;
+
     // A frozen slot is omitted, because the target of its move may already have acknowledged newer writes. A slot without state
     // is included, because restoring it must erase later writes, and raise its fencing tokens.
     public IStateMachineSnapshot TakeBackup(ReadOnlyMemory<byte> selection, long index, long logTime)
@@ -42,35 +45,44 @@ internal sealed partial class PartitionMachine : IBackupSource
 
     public IStateMachineRestore BeginRestore() => new RestoreOrImport(this);
 
-    // A new slot's log time continues from the backup's, or its deadlines would be late by the age of the lost group. A slot with
-    // state keeps its own, because a jump would expire locks that are still held.
-    public void OnImportedAt(long logTime)
+    public void OnEpochStarted(Epoch epoch)
     {
-        foreach (var (number, clock, _) in _imported?.FindAll(static slot => !slot.HadState) ?? [])
+        if (epoch.Cause == EpochCause.Recovery)
         {
-            _slots[number] = _slots[number]! with { TimeOffset = clock.LogTime - logTime };
-        }
-    }
-
-    public void OnImported(long timestamp) =>
-        _imported?.ForEach(slot => (_slots[slot.Number]!.Machine as IRestoreObserver)?.OnImported(timestamp));
-
-    public void OnRestored(long index)
-    {
-        Feeds?.Signals.Restored(index);
-        foreach (var (number, clock, _) in _imported ?? [])
-        {
-            // The slot's index continues above the backup's, so that versions in the restored state are never issued again.
-            var offset = Math.Max(_slots[number]!.IndexOffset, clock.Index - index);
-            _slots[number] = _slots[number]! with { IndexOffset = offset, LastIndex = index + offset };
+            foreach (var (number, slot) in Numbered(_slots))
+            {
+                // A slot without state needs the epoch too, because all its commands may have been lost.
+                _slots[number] = (slot with { Machine = slot.Machine ?? _factory() }).StartEpoch(epoch);
+            }
         }
 
-        foreach (var slot in _imported?.Select(one => _slots[one.Number]) ?? _slots)
+        foreach (var (number, clock, hadState) in _imported ?? [])
         {
-            slot?.OnRestored(index);
+            // Log time continues from the backup's, or deadlines would be late by the age of the lost partition. A slot that is
+            // rolled back is ahead of the backup, and keeps its time.
+            var slot = _slots[number]!;
+            var backupOffset = clock.LogTime - epoch.LogTime;
+            slot = slot with
+            {
+                TimeOffset = hadState ? Math.Max(slot.TimeOffset, backupOffset) : backupOffset,
+                LastIndex = Math.Max(slot.LastIndex, clock.Index),
+            };
+            _slots[number] = slot.StartEpoch(epoch);
         }
 
         _imported = null;
+        _hasStartedEpoch = true;
+    }
+
+    public void OnRestored(long revision)
+    {
+        Feeds?.Signals.Restored(revision);
+        if (!_hasStartedEpoch)
+        {
+            Array.ForEach(_slots, static slot => slot?.OnRestored());
+        }
+
+        _hasStartedEpoch = false;
     }
 
     private sealed class Backup : IStateMachineSnapshot

@@ -26,7 +26,7 @@ internal sealed partial class PartitionMachine
     /// <summary>
     /// A counter that increases whenever the set of served slots changes. The simulation's invariants use it.
     /// </summary>
-    public long Epoch => (2 * _lastConcludedMove) + (_isOpen ? 1 : 0) + (_frozen is null ? 0 : 1);
+    public long OwnershipChanges => (2 * _lastConcludedMove) + (_isOpen ? 1 : 0) + (_frozen is null ? 0 : 1);
 
     private bool Freeze(FreezeSlots freeze, in Command command)
     {
@@ -126,7 +126,7 @@ internal sealed partial class PartitionMachine
             foreach (var (number, slot) in Numbered(_incoming!.GetSlots()))
             {
                 _slots[number] = slot.Shift(-command.Index, -command.LogTime);
-                slot.OnRestored(0);
+                slot.OnRestored();
             }
         }
 
@@ -150,15 +150,21 @@ internal sealed partial class PartitionMachine
                 var held = _slots[number]
                     ?? (_incoming is { IsComplete: true } copy ? copy.GetSlots()[number] : null)
                         ?.Shift(-command.Index, -command.LogTime);
-                var slot = held is { Machine: not null } ? held : new Slot(_factory(), 0, 0);
-                slots[number] = slot.SkipAhead(command.Index, command.Timestamp);
+                slots[number] = held ?? Slot.Empty;
             }
 
             (_slots, _isOpen, _lastConcludedMove, _frozen) = (slots, true, open.Fence, null);
             DropCopies();
+            Epoch.RecoveryAt(command).StartIn(this);
         }
 
         return open.Fence <= _lastConcludedMove;
+    }
+
+    private StepResult StartEpoch(in Command command)
+    {
+        Epoch.RecoveryAt(command).StartIn(this);
+        return new StepResult(IsDone: true);
     }
 
     private Ownership GetOwnership() => new(

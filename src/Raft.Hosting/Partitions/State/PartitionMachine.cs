@@ -81,6 +81,7 @@ internal sealed partial class PartitionMachine
             RunTimedCommand timed => ApplyTo(timed.Slot, command with { Bytes = timed.Bytes }),
             OpenPartition { Fence: > 0 } open => PartitionJson.Write(new StepResult(Reopen(open, command))),
             OpenPartition open => PartitionJson.Write(new StepResult(Open(open))),
+            StartPartitionEpoch => PartitionJson.Write(StartEpoch(command)),
             FreezeSlots freeze => PartitionJson.Write(new StepResult(Freeze(freeze, command))),
             InstallSlotChunk install => PartitionJson.Write(InstallChunk(install, command.Version)),
             ConcludeMove conclude => PartitionJson.Write(new StepResult(Conclude(conclude, command))),
@@ -129,10 +130,12 @@ internal sealed partial class PartitionMachine
         }
 
         var slot = _slots[number] is { Machine: not null } filled ? filled : _slots[number] = new Slot(_factory(), 0, 0);
-        Feeds?.Signal(number, command.Index);
-        slot.LastIndex = command.Index + slot.IndexOffset;
+        Feeds?.Signal(number, command.Revision);
+
+        // A move continues from the index of its freeze, which is below that of an epoch that started in between.
+        slot.LastIndex = Math.Max(slot.LastIndex + 1, command.Index + slot.IndexOffset);
         return SlotEnvelope.WrapResult(slot.Machine!.Apply(
-            command with { Index = slot.LastIndex, LogTime = command.LogTime + slot.TimeOffset }));
+            command with { Index = slot.LastIndex, RevisionOffset = 0, LogTime = command.LogTime + slot.TimeOffset }));
     }
 
     private bool Open(OpenPartition open)

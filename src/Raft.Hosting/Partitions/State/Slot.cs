@@ -15,7 +15,7 @@ internal sealed record Slot(IStateMachine? Machine, long IndexOffset, long TimeO
     public static readonly Slot Empty = new(null, 0, 0);
 
     /// <summary>
-    /// The slot-local index of the last command; 0 if unknown. Every replica has the same slot state at this index, so a
+    /// The slot-local index of the last command or epoch. Every replica has the same slot state at this index, so a
     /// watcher that has reached it misses nothing after a restore or a move.
     /// </summary>
     public long LastIndex { get; set; }
@@ -23,20 +23,16 @@ internal sealed record Slot(IStateMachine? Machine, long IndexOffset, long TimeO
     public Slot Shift(long index, long time) =>
         Machine is null ? this : this with { IndexOffset = IndexOffset + index, TimeOffset = TimeOffset + time };
 
-    /// <summary>
-    /// Continues the slot's index from the Unix time in microseconds, which advances faster than any log, and notifies the state
-    /// machine that it has lost later commands.
-    /// </summary>
-    public Slot SkipAhead(long index, long timestamp)
+    /// <summary>Starts an epoch in a slot that has a state machine. The slot's index is its revision.</summary>
+    /// <param name="epoch">The epoch, with the partition's index and log time.</param>
+    public Slot StartEpoch(Epoch epoch)
     {
-        var offset = Math.Max(IndexOffset, (timestamp * TimeSpan.MicrosecondsPerMillisecond) - index);
-        var skipped = this with { IndexOffset = offset, LastIndex = index + offset };
-        (Machine as IRestoreObserver)?.OnImported(timestamp);
-        skipped.OnRestored(index);
-        return skipped;
+        var revision = epoch.ContinueAfter(LastIndex);
+        var local = epoch with { Index = revision, Revision = revision, LogTime = epoch.LogTime + TimeOffset };
+        local.StartIn(Machine!);
+        return this with { IndexOffset = revision - epoch.Index, LastIndex = revision };
     }
 
-    /// <summary>Notifies the slot's state machine that it was restored at the given partition index.</summary>
-    public void OnRestored(long index) =>
-        (Machine as IRestoreObserver)?.OnRestored(LastIndex > 0 ? LastIndex : index + IndexOffset);
+    /// <summary>Notifies the slot's state machine that it was restored from a snapshot.</summary>
+    public void OnRestored() => (Machine as IRestoreObserver)?.OnRestored(LastIndex);
 }

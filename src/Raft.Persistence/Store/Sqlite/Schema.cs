@@ -72,8 +72,8 @@ internal static class Schema
                 CREATE TABLE word (id INTEGER PRIMARY KEY, text TEXT UNIQUE);
                 CREATE TABLE retired (name TEXT, key TEXT);
                 CREATE TABLE state (entities, last_position, changes, backup, restored_items, is_restoring, generation, heads_to,
-                    backlog, bookmark, hash);
-                INSERT INTO state VALUES (0, 0, 0, x'', 0, 0, 0, 0, 0, x'', 0);
+                    backlog, bookmark, hash, gaps);
+                INSERT INTO state VALUES (0, 0, 0, x'', 0, 0, 0, 0, 0, x'', 0, x'00');
                 COMMIT;
                 """);
         }

@@ -1,3 +1,6 @@
+using Raft.Actors.Serialization;
+using Raft.Persistence.Messages;
+
 namespace Raft.Persistence.Store.Sqlite;
 
 /// <summary>The single row of the <c>state</c> table, which every commit updates.</summary>
@@ -15,7 +18,9 @@ internal readonly record struct StateRow(Totals Totals, long Generation, long He
     {
         using var row = database["SELECT * FROM state"];
         row.Expect("its state");
-        return new(new Totals(row[0], row[1], row[2], row.Id(3), row[4], row[5] != 0), row[6], row[7], row[8], (ulong)row[10]);
+        var gaps = WireReader.FromSpan(row.Bytes(11));
+        var totals = new Totals(row[0], row[1], row[2], row.Id(3), row[4], row[5] != 0, OffsetGaps.Read(ref gaps));
+        return new(totals, row[6], row[7], row[8], (ulong)row[10]);
     }
 
     public static byte[] ReadBookmark(Database database)
@@ -25,11 +30,16 @@ internal readonly record struct StateRow(Totals Totals, long Generation, long He
         return row.Bytes(0).ToArray();
     }
 
-    public void Write(Database database, ReadOnlySpan<byte> bookmark) =>
+    public void Write(Database database, ReadOnlySpan<byte> bookmark)
+    {
+        var gaps = new WireWriter(16);
+        Totals.Gaps.Write(ref gaps);
         database["""
             UPDATE state SET entities = ?, last_position = ?, changes = ?, backup = ?, restored_items = ?, is_restoring = ?,
-                generation = ?, heads_to = ?, backlog = ?, bookmark = ?, hash = ?
+                generation = ?, heads_to = ?, backlog = ?, bookmark = ?, hash = ?, gaps = ?
             """]
             .With(Totals.Entities).With(Totals.LastPosition).With(Totals.Changes).With(Totals.Backup).With(Totals.RestoredItems)
-            .With(Totals.IsRestoring).With(Generation).With(HeadsTo).With(Backlog).With(bookmark).With((long)Hash).Run();
+            .With(Totals.IsRestoring).With(Generation).With(HeadsTo).With(Backlog).With(bookmark).With((long)Hash)
+            .With(gaps.ToArray()).Run();
+    }
 }
