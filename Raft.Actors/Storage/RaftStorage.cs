@@ -31,7 +31,7 @@ public sealed class RaftStorage : IDisposable
     // above this count the groups share threads.
     private const int MaxGroupsWithDedicatedThreads = 16;
 
-    private static readonly ConditionalWeakTable<ActorSystem, ConcurrentQueue<RaftStorage>> BySystem = [];
+    private static readonly ConditionalWeakTable<ActorSystem, ConcurrentQueue<Action>> BySystem = [];
 
     private readonly IReadOnlyList<GroupStorage> _groups;
     private readonly Databases _databases;
@@ -194,8 +194,14 @@ public sealed class RaftStorage : IDisposable
     public void ReleaseWith(ActorSystem system)
     {
         ArgumentNullException.ThrowIfNull(system);
-        var storages = BySystem.GetOrCreateValue(system);
-        storages.Enqueue(this);
+        ReleaseOnTermination(system, Dispose);
+    }
+
+    /// <summary>Runs an action after a system's actors have stopped, and before its termination completes.</summary>
+    internal static void ReleaseOnTermination(ActorSystem system, Action release)
+    {
+        var releases = BySystem.GetOrCreateValue(system);
+        releases.Enqueue(release);
         try
         {
             system.RegisterOnTermination(ReleaseAll);
@@ -217,9 +223,9 @@ public sealed class RaftStorage : IDisposable
 
         void ReleaseAll()
         {
-            while (storages.TryDequeue(out var storage))
+            while (releases.TryDequeue(out var next))
             {
-                storage.Dispose();
+                next();
             }
         }
     }

@@ -51,7 +51,7 @@ internal sealed class LocalReplicas : IReplicas, IReplicaRepairs
         _arePeersAuthenticated = RaftExtension.Get(system).ArePeersAuthenticated();
         CoordinatedShutdown.Get(system).AddTask(
             CoordinatedShutdown.PhaseBeforeServiceUnbind, $"shut-down-partitions-{settings.Group}", ShutDownAsync);
-        system.RegisterOnTermination(Release);
+        RaftStorage.ReleaseOnTermination(system, Release);
     }
 
     public ImmutableArray<int> Started
