@@ -81,7 +81,11 @@ internal sealed partial class StateMachineActor
             return ToQueryFailure(exception, Self);
         }
 
-        var first = new ExportChunk(index, _version, default, 0, IsLast: false) { StateMachine = StateMachineName };
+        var first = new ExportChunk(index, _version, default, 0, IsLast: false)
+        {
+            StateMachine = StateMachineName,
+            LogTime = _sessions.Time,
+        };
         var chunkBytes = settings.Replication.MaxBytesPerMessage;
         var props = Props.Create(() => new StateExporter(view, first, chunkBytes)).On(DiskWorkers.Dispatcher);
         _readers.Add(exporter = Context.Watch(Context.ActorOf(props, name)));

@@ -75,6 +75,7 @@ internal sealed partial class StateMachineActor
     /// </summary>
     private bool TryReplace(LogEntry entry, out IRaftReply? response)
     {
+        var backupTime = _replacement.LogTime;
         try
         {
             // The restore was accepted by a leader with in-memory state. On-disk state does not persist the earlier steps of
@@ -84,6 +85,7 @@ internal sealed partial class StateMachineActor
                 : throw new NotSupportedException(StateReplacement.DurableStateUnsupported);
             if (response is SnapshotRestored restored && restored.Index == entry.Index)
             {
+                _sessions.SkipTo(backupTime);
                 _sessions.StartEpoch(entry, EpochCause.Restore).StartIn(_stateMachine);
             }
 

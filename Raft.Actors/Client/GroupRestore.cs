@@ -29,6 +29,9 @@ internal sealed class GroupRestore(
     private int _chunkBytes = MaxChunkBytes;
     private SnapshotUpload? _upload;
 
+    /// <inheritdoc cref="BeginRestore.LogTime"/>
+    public long LogTime { get; init; }
+
     /// <summary>Requires that the replicas have this state machine, unless its name is null, and room for the state.</summary>
     public async Task CheckAsync(string? stateMachine)
     {
@@ -101,7 +104,7 @@ internal sealed class GroupRestore(
 
     private async Task<RestoreBegun> BeginAsync()
     {
-        var begin = new BeginRestore(_content.Bytes, _content.Checksum);
+        var begin = new BeginRestore(_content.Bytes, _content.Checksum) { LogTime = LogTime };
         var startedAt = client.Time.GetTimestamp();
         while (true)
         {

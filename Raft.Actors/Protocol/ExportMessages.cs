@@ -34,4 +34,7 @@ internal sealed record ExportChunk(long Index, int Version, ReadOnlyMemory<byte>
 {
     /// <summary>The state machine's name, as in <see cref="ServerBuild"/>.</summary>
     public string StateMachine { get; init; } = string.Empty;
+
+    /// <summary>The log time at which the export was opened.</summary>
+    public long LogTime { get; init; }
 }

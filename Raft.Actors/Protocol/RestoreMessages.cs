@@ -22,7 +22,11 @@ public abstract record RestoreRequest : IRaftRequest;
 /// or <see cref="TooLarge"/> if the snapshot exceeds <c>raft.snapshots.max-restore-bytes</c>. A restore that no client
 /// continues gives way to another after one minute, and is abandoned after 30, measured by log timestamps.
 /// </remarks>
-public sealed record BeginRestore(long Bytes, uint Checksum) : RestoreRequest;
+public sealed record BeginRestore(long Bytes, uint Checksum) : RestoreRequest
+{
+    /// <summary>The log time that the state's deadlines refer to. A group whose log time is lower continues from it.</summary>
+    internal long LogTime { get; init; }
+}
 
 /// <summary>Uploads the next chunk of the snapshot content. The request is idempotent.</summary>
 /// <param name="RestoreId">The ID returned in <see cref="RestoreBegun"/>.</param>

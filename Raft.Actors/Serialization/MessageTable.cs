@@ -136,6 +136,7 @@ internal static class MessageTable
             new(f.Index(m?.Index), f.Int(m?.Version), f.Bytes(m?.Bytes), f.Checksum(m?.Checksum), f.Bool(m?.IsLast))
             {
                 StateMachine = f.Text(m?.StateMachine),
+                LogTime = f.Index(m?.LogTime),
             }),
         Reply<ChangesRead>("r.w", WatchFormat.Write, WatchFormat.ReadChangesRead),
         Reply<StateWitnessed>("r.ws", (ref f, m) => new(f.Index(m?.Index), f.Index(m?.Term), f.Configuration(m?.Configuration))),

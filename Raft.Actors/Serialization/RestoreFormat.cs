@@ -9,9 +9,11 @@ internal static class RestoreFormat
     {
         writer.Index(message.Bytes);
         writer.Index(message.Checksum);
+        writer.Index(message.LogTime);
     }
 
-    public static BeginRestore ReadBegin(ref WireReader reader) => new(reader.Index(), SnapshotFormat.ReadChecksum(ref reader));
+    public static BeginRestore ReadBegin(ref WireReader reader) =>
+        new(reader.Index(), SnapshotFormat.ReadChecksum(ref reader)) { LogTime = reader.Index() };
 
     public static void Write(ref WireWriter writer, RestoreBlock message)
     {

@@ -80,6 +80,23 @@ internal sealed class SessionTable(PayloadCodec codec)
     /// <summary>The revision of an entry minus its index. It differs in each epoch, and is 0 in the first.</summary>
     public long RevisionOffset { get; private set; }
 
+    /// <summary>
+    /// Raises log time to that of a restored backup, whose deadlines would otherwise be late by the age of the lost group. The
+    /// sessions keep their remaining time.
+    /// </summary>
+    public void SkipTo(long time)
+    {
+        // The value comes from an archive. The cap leaves room to count on.
+        var skipped = Math.Max(0, Math.Min(time, long.MaxValue / 2) - _time);
+        _time += skipped;
+        _expiry.Clear();
+        foreach (var session in _sessions.Values)
+        {
+            session.ExpiresAt += skipped;
+            _expiry.Add((session.ExpiresAt, session.Id));
+        }
+    }
+
     /// <summary>Starts an epoch at an entry. No command may be pending.</summary>
     public Epoch StartEpoch(LogEntry entry, EpochCause cause)
     {

@@ -46,6 +46,9 @@ internal sealed class StateReplacement(RestoreResources resources, Action<Except
     /// <summary>The number of bytes received.</summary>
     public long Bytes => _upload?.Length ?? 0;
 
+    /// <inheritdoc cref="BeginRestore.LogTime"/>
+    public long LogTime => _target?.LogTime ?? 0;
+
     /// <summary>The status of the restore in progress, or null if there is none.</summary>
     public RestoreStatus? Status => _target is { } target ? new RestoreStatus(_id, Bytes, target.Bytes) : null;
 

@@ -109,6 +109,31 @@ public sealed class EpochTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", LongTest.Category)]
+    public async Task Log_time_of_a_new_group_continues_from_the_backup()
+    {
+        const long Day = 86_400_000;
+        await using RaftRuntime old = StartClock(), fresh = StartClock();
+        var checks = new RestoreChecks(Store.WaitTimeout, default);
+        var aging = new GroupRestore(old.GetClient("clock"), default, checks, Store.WaitTimeout, default) { LogTime = Day };
+        await aging.CheckAsync(stateMachine: null);
+        await aging.PrepareAsync();
+        await aging.CompleteAsync();
+        using var archive = new MemoryStream();
+        await old.Backups.WriteAsync(archive);
+        archive.Position = 0;
+
+        await fresh.Backups.RestoreAsync(archive);
+
+        Assert.InRange((long)(await fresh.GetClient("clock").ApplyAsync(new byte[1])).Result!, Day, 2 * Day);
+
+        static RaftRuntime StartClock() => RaftRuntime.Start(static raft => raft
+            .UseTemporaryServer()
+            .AddHocon("akka { loglevel = OFF, stdout-loglevel = OFF }")
+            .AddGroup("clock", static () => new Clock()));
+    }
+
+    [Fact]
     public void Rewinds_with_a_clock_behind_the_last_epoch_repeat_none_of_its_numbers()
     {
         var lastKnown = At(Now).ContinueAfter(7) + 100;
@@ -221,4 +246,15 @@ public sealed class EpochTests : IAsyncLifetime
     }
 
     private sealed record Numbers(long Token, long Version, long Offset);
+
+    private sealed class Clock : IStateMachine
+    {
+        public object? Apply(in Command command) => command.LogTime;
+
+        public object? Query(object query) => null;
+
+        public IStateMachineSnapshot TakeSnapshot() => new StreamSnapshot(static stream => stream.WriteByte(0));
+
+        public IStateMachineRestore BeginRestore() => new StreamRestore(static _ => static () => { });
+    }
 }

@@ -54,7 +54,8 @@ internal static class ArchiveFormat
             foreach (var part in group.Parts)
             {
                 Require(
-                    part is { Index: >= 0, Version: >= 0, Bytes: >= 0 and <= MaxPartBytes } && part.Number > lastNumber,
+                    part is { Index: >= 0, Version: >= 0, LogTime: >= 0, Bytes: >= 0 and <= MaxPartBytes }
+                        && part.Number > lastNumber,
                     $"group '{group.Name}' has an invalid part after part {lastNumber}");
                 lastNumber = part.Number;
             }

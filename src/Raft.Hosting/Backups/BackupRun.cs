@@ -76,7 +76,12 @@ internal sealed class BackupRun(
     /// <summary>Begins a part, and abandons the previous one unless it was completed.</summary>
     public ValueTask BeginPartAsync(StateExport export, int? slot)
     {
-        Current = new BackupPart(++_lastNumber, export.Index, export.Version, 0, 0) { Slot = slot, IsStale = export.IsStale };
+        Current = new BackupPart(++_lastNumber, export.Index, export.Version, 0, 0)
+        {
+            Slot = slot,
+            IsStale = export.IsStale,
+            LogTime = slot is null ? export.LogTime : 0,
+        };
         _stateMachine = export.StateMachine;
         return archive.WriteAsync(RecordKind.Part, default, cancellationToken);
     }

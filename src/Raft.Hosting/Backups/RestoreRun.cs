@@ -53,7 +53,10 @@ internal sealed class RestoreRun(BackupManifest manifest, RestoreOptions options
         {
             await RequireVersionAsync(parts.Key, parts.Max(static part => part.Version)).ConfigureAwait(false);
             var digest = parts.Aggregate(default(BlockDigest), static (sum, part) => sum.Add(part.Digest));
-            uploads.Add(parts.Key, new GroupRestore(parts.Key, digest, Checks, options.RetryTimeout, token));
+            uploads.Add(parts.Key, new GroupRestore(parts.Key, digest, Checks, options.RetryTimeout, token)
+            {
+                LogTime = parts.Max(static part => part.LogTime),
+            });
         }
 
         _uploads.AddRange(uploads.Values);

@@ -38,6 +38,8 @@ internal sealed class StateExport(IActorRef server, long id, ExportChunk first)
     /// <inheritdoc cref="ExportChunk.Version" />
     public int Version => first.Version;
 
+    public long LogTime => first.LogTime;
+
     /// <summary>Whether a majority confirms the exported state, and otherwise the reason. It never fails.</summary>
     public required Task<(CopyVerdict Verdict, string Reason)> Confirmation { get; init; }
 
