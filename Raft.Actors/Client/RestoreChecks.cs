@@ -89,13 +89,16 @@ internal sealed class RestoreChecks(TimeSpan timeout, CancellationToken cancella
 
     private async Task<object> PollAsync(RaftClient client, Server server, IRaftRequest request)
     {
+        // A server that is short of memory pauses for seconds to collect garbage, and its refusal matters most.
+        var hasResponded = _neededBytes.Keys.Any(disk => disk.Address == server.Address);
+        var probeTimeout = hasResponded ? AttemptTimeout : ProbeTimeout;
         object? response = null;
         RestorePreparing? progress = null;
         var advancedAt = client.Time.GetTimestamp();
         do
         {
             if (response is null
-                && await AskAsync(client, server, new GetLeader(), ProbeTimeout).ConfigureAwait(false) is not LeaderInfo)
+                && await AskAsync(client, server, new GetLeader(), probeTimeout).ConfigureAwait(false) is not LeaderInfo)
             {
                 return new Unavailable("it is not running, or cannot be reached");
             }

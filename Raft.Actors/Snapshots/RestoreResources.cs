@@ -6,10 +6,10 @@ namespace Raft.Actors.Snapshots;
 internal sealed record RestoreResources(string? Directory, Func<long, string?> FindHeapShortage)
 {
     // The rest of the heap is for the logs, for requests, and for the garbage collector's work.
-    private const int MaxHeapPercent = 80;
+    private const int MaxHeapPercent = 85;
 
     // Garbage counts as used until it is collected. The gap between the two limits keeps forced collections rare.
-    private const int CollectAtPercent = 85;
+    private const int CollectAtPercent = 90;
 
     /// <summary>Resources that do not depend on the machine, for tests and simulations.</summary>
     public static RestoreResources Unlimited { get; } = new(null, static _ => null);
