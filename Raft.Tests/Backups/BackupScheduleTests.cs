@@ -1,10 +1,10 @@
 using System.Diagnostics.Metrics;
 using Raft.Actors.Health;
 using Raft.Actors.Settings;
+using Raft.Actors.StateMachine;
 using Raft.Backups;
 using Raft.Hosting;
 using Raft.Tests.Infrastructure;
-using Raft.Tests.Partitions;
 using Raft.Tests.Processes;
 
 namespace Raft.Tests.Backups;
@@ -13,6 +13,7 @@ namespace Raft.Tests.Backups;
 public sealed class BackupScheduleTests : IDisposable
 {
     private readonly TemporaryDirectory _directory = new();
+    private bool _failsSnapshots;
 
     private string Backups => _directory["backups"];
 
@@ -52,7 +53,7 @@ public sealed class BackupScheduleTests : IDisposable
     }
 
     [Fact]
-    public async Task Cluster_with_a_new_group_neither_deletes_nor_supersedes_the_earlier_backups_at_once()
+    public async Task Cluster_with_a_replaced_group_neither_deletes_nor_supersedes_the_earlier_backups_at_once()
     {
         var ports = HostGroup.FreePorts(1);
         await using (Start(ports, 0, "keep = 1"))
@@ -72,6 +73,71 @@ public sealed class BackupScheduleTests : IDisposable
         await using var writing = Start(ports, 0, "keep = 1, interval = 1s");
         await WaitAsync(async () => Archives().Length > 1 && await FindProblemAsync(writing) is null);
         Assert.Contains(earlier[0], Archives());
+    }
+
+    [Fact]
+    public async Task Release_that_adds_a_group_is_backed_up_at_once()
+    {
+        var ports = HostGroup.FreePorts(1);
+        await WriteFirstBackupAsync(ports, "except-groups = locks");
+
+        await using var runtime = Start(ports, 0);
+
+        await WaitAsync(() => Task.FromResult(Archives().Length == 2));
+    }
+
+    [Fact]
+    public async Task Wait_for_a_restore_does_not_begin_again_with_each_deployment()
+    {
+        var ports = HostGroup.FreePorts(1);
+        await WriteFirstBackupAsync(ports);
+        Directory.Delete(_directory["n0"], recursive: true);
+        await using (Start(ports, 0))
+        {
+            await WaitAsync(() => Task.FromResult(Directory.GetFiles(Backups, "*.waiting").Length == 1));
+        }
+
+        var marker = Directory.GetFiles(Backups, "*.waiting")[0];
+        File.Move(marker, PathIn(2020, marker));
+        await using var runtime = Start(ports, 0);
+
+        await WaitAsync(() => Task.FromResult(Archives().Length == 2));
+    }
+
+    [Fact]
+    public async Task Old_backups_are_pruned_while_new_ones_fail_but_never_in_favour_of_an_invalid_file()
+    {
+        var ports = HostGroup.FreePorts(1);
+        var first = await WriteFirstBackupAsync(ports);
+        File.Copy(first, PathIn(2020, first));
+        File.Move(first, PathIn(2021, first));
+        await File.WriteAllTextAsync(PathIn(2022, first), "RAFTBKUP");
+        await File.WriteAllTextAsync(first, string.Empty);
+        _failsSnapshots = true;
+
+        await using var runtime = Start(ports, 0, "keep = 1");
+
+        await WaitAsync(async () => !File.Exists(PathIn(2020, first)) && await FindProblemAsync(runtime) is not null);
+        Assert.Equal([PathIn(2021, first), PathIn(2022, first), first], Archives());
+    }
+
+    [Fact]
+    public async Task Backups_continue_while_the_leader_has_no_running_server_of_another_group()
+    {
+        var ports = HostGroup.FreePorts(3);
+        await using RaftRuntime first = Start(ports, 0, "directory = \"\""), second = Start(ports, 1, "directory = \"\"");
+        await using var third = Start(ports, 2, "directory = \"\"");
+        await first.Locks.AddAsync("counter", 1);
+        var diary = first.GetClient("diary");
+        await diary.ApplyAsync(new byte[1]);
+        var leaderId = (await diary.RequestAsync<LeaderInfo>(new GetLeader())).LeaderId;
+        var leader = new[] { first, second, third }[leaderId.Value[1] - '0'];
+        await leader.GetServer("locks").Ask<ShutdownComplete>(new Shutdown(), Store.WaitTimeout);
+
+        var settings = new BackupSettings(Backups, TimeSpan.FromHours(1), 1, ["diary", "locks"]);
+        new BackupSchedule(leader.ActorSystem, leader.GetServer("diary"), leader.Backups, settings).Start();
+
+        await WaitAsync(() => Task.FromResult(Directory.Exists(Backups) && Archives().Length == 1));
     }
 
     [Fact]
@@ -126,10 +192,21 @@ public sealed class BackupScheduleTests : IDisposable
         }
     }
 
+    private async Task<string> WriteFirstBackupAsync(int[] ports, string backup = "")
+    {
+        await using var runtime = Start(ports, 0, backup);
+        await WaitAsync(() => Task.FromResult(Directory.Exists(Backups) && Archives().Length == 1));
+        return Archives()[0];
+    }
+
+    /// <summary>Returns the path that a file of the schedule would have had on New Year's Day of a year.</summary>
+    private string PathIn(int year, string path) =>
+        Path.Combine(Backups, $"{year}0101T000000Z-{Path.GetFileName(path).Split('-')[1]}");
+
     private string[] Archives() => [.. Directory.GetFiles(Backups, "*.raftbackup").Order(StringComparer.Ordinal)];
 
     private RaftRuntime Start(int[] ports, int server, string backup = "") => RaftRuntime.Start(raft => raft
-        .AddGroup("diary", static () => new Notebook(), Notebook.Types)
+        .AddGroup("diary", () => new Diary(_failsSnapshots))
         .AddLocks()
         .ConfigureClients(static client => client with { Timeout = Store.WaitTimeout })
         .AddHocon($$"""
@@ -144,4 +221,16 @@ public sealed class BackupScheduleTests : IDisposable
             """));
 
     private static string ServerOf(int id, int port) => $$"""{ id = n{{id}}, address = "akka.tcp://raft@127.0.0.1:{{port}}" }""";
+
+    private sealed class Diary(bool failsSnapshots) : IStateMachine
+    {
+        public object? Apply(in Command command) => null;
+
+        public object? Query(object query) => null;
+
+        public IStateMachineSnapshot TakeSnapshot() =>
+            failsSnapshots ? throw new IOException("the state is unreadable") : JsonSnapshot.Of("state");
+
+        public IStateMachineRestore BeginRestore() => JsonSnapshot.Restore<string>(static _ => { });
+    }
 }

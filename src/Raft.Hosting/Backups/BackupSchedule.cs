@@ -1,9 +1,6 @@
-using System.Diagnostics;
 using System.Diagnostics.Metrics;
-using System.Globalization;
-using System.Security.Cryptography;
-using System.Text;
 using Akka.Event;
+using Raft.Actors.Client;
 using Raft.Actors.Health;
 using Raft.Actors.Telemetry;
 
@@ -14,21 +11,17 @@ namespace Raft.Backups;
 /// are the only record of earlier backups, so the schedule survives restarts and, with a shared directory, changes of leader.
 /// </summary>
 /// <param name="system">The servers' actor system.</param>
-/// <param name="servers">This process's servers of the groups that are backed up.</param>
+/// <param name="server">This process's server of the first group that is backed up.</param>
 /// <param name="client">Writes the backups.</param>
 /// <param name="settings">The settings.</param>
-internal sealed class BackupSchedule(
-    ActorSystem system, IReadOnlyList<IActorRef> servers, BackupClient client, BackupSettings settings)
+internal sealed class BackupSchedule(ActorSystem system, IActorRef server, BackupClient client, BackupSettings settings)
 {
-    private const string TimeFormat = "yyyyMMdd'T'HHmmss'Z'";
     private static readonly TimeSpan MaxPollInterval = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan MaxRetryDelay = TimeSpan.FromMinutes(5);
-    private static readonly TimeSpan MaxClockSkew = TimeSpan.FromMinutes(1);
 
     private readonly string _directory = Path.GetFullPath(settings.Directory);
     private readonly ILoggingAdapter _log = Logging.GetLogger(system, typeof(BackupSchedule));
-    private readonly List<GroupIdentity> _identities = [];
-    private readonly long _startedAt = Stopwatch.GetTimestamp();
+    private BackupDirectory? _files;
     private volatile Observation _observed = new(IsLeader: false, Newest: null, Failure: null);
 
     private TimeSpan PollInterval => settings.Interval / 4 < MaxPollInterval ? settings.Interval / 4 : MaxPollInterval;
@@ -91,12 +84,8 @@ internal sealed class BackupSchedule(
             catch (Exception failure) when (!stopping.IsCancellationRequested)
             {
                 // Whatever failed, the schedule must go on, and the health check reports it.
-                if (failure.Message != _observed.Failure)
-                {
-                    _log.Error("Failed to write a scheduled backup to {Directory}: {Reason}", _directory, failure.Message);
-                }
-
-                (_observed, failedAt) = (_observed with { Failure = failure.Message }, DateTimeOffset.UtcNow);
+                Report(failure.Message);
+                failedAt = DateTimeOffset.UtcNow;
             }
 
             await Task.Delay(PollInterval, stopping).ConfigureAwait(false);
@@ -105,69 +94,97 @@ internal sealed class BackupSchedule(
 
     private async Task PollAsync(DateTimeOffset failedAt, CancellationToken stopping)
     {
-        var status = await GetStatusAsync(servers[0], stopping).ConfigureAwait(false);
+        var status = await GetStatusAsync(server, stopping).ConfigureAwait(false);
         _observed = _observed with { IsLeader = status is null ? _observed.IsLeader : status.Role == RaftRole.Leader };
-        if (status is null || await GetSuffixAsync(stopping).ConfigureAwait(false) is not { } suffix)
+        if (status is null || (_files ??= await TryIdentifyAsync(stopping).ConfigureAwait(false)) is not { } files)
         {
             return;
         }
 
-        Directory.CreateDirectory(_directory);
         var now = DateTimeOffset.UtcNow;
-        var files = List(suffix, now + MaxClockSkew).ToList();
-        _observed = _observed with { Newest = files.Max(static file => (DateTimeOffset?)file.Time) };
-
-        // A cluster that replaces a lost one is empty at first. Its backup must not become the newest before the restore.
-        var mayAwaitRestore = files.Count == 0 && Stopwatch.GetElapsedTime(_startedAt) < settings.Interval
-            && Directory.EnumerateFiles(_directory, $"*{ArchiveFormat.Extension}").Any();
-        if (!_observed.IsLeader || mayAwaitRestore)
+        _observed = _observed with { Newest = files.FindNewest(now) };
+        if (!_observed.IsLeader)
         {
             return;
         }
 
+        // Prune first: on a full volume, only that makes room for the next backup.
+        var pruneFailure = await TryPruneAsync(files, stopping).ConfigureAwait(false);
         if (Age < settings.Interval)
         {
-            DeleteOld(files);
-            _observed = _observed with { Failure = null };
+            Report(pruneFailure);
+            return;
         }
-        else if ((now - failedAt).Duration() >= (settings.Interval < MaxRetryDelay ? settings.Interval : MaxRetryDelay))
+
+        var mayAwaitRestore = _observed.Newest is null
+            && await files.MayAwaitRestoreAsync(settings.Interval, now, stopping).ConfigureAwait(false);
+        var retryDelay = settings.Interval < MaxRetryDelay ? settings.Interval : MaxRetryDelay;
+        if (!mayAwaitRestore && (now - failedAt).Duration() >= retryDelay)
         {
-            await WriteAsync(now, suffix, stopping).ConfigureAwait(false);
+            await WriteAsync(files, stopping).ConfigureAwait(false);
         }
+    }
+
+    private void Report(string? failure)
+    {
+        if (failure is not null && failure != _observed.Failure)
+        {
+            _log.Error("Failed to write a scheduled backup to {Directory}: {Reason}", _directory, failure);
+        }
+
+        _observed = _observed with { Failure = failure };
+    }
+
+    /// <summary>Returns why old backups could not be deleted, or null. That must not prevent new ones.</summary>
+    private async Task<string?> TryPruneAsync(BackupDirectory files, CancellationToken stopping)
+    {
+        string? failure = null;
+        try
+        {
+            await files.PruneAsync(settings.Keep, DateTimeOffset.UtcNow, stopping).ConfigureAwait(false);
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        {
+            failure = $"an old backup cannot be deleted: {exception.Message}";
+        }
+
+        _observed = _observed with { Newest = files.FindNewest(DateTimeOffset.UtcNow) };
+        return failure;
     }
 
     /// <summary>
-    /// Returns the end of this cluster's file names, or null while a group has not been bootstrapped. It depends on every group's
-    /// identity, so the backups of a group that was lost are never deleted in favour of its empty successor's.
+    /// Returns this cluster's files, or null while the identity of a group is unknown. It asks any server of each group, because
+    /// this process's own may be stopped by a damaged journal.
     /// </summary>
-    private async Task<string?> GetSuffixAsync(CancellationToken stopping)
+    private async Task<BackupDirectory?> TryIdentifyAsync(CancellationToken stopping)
     {
-        while (_identities.Count < servers.Count)
+        var identities = new Dictionary<string, string>();
+        foreach (var group in client.Select(new BackupOptions { Groups = settings.Groups }))
         {
-            if (await GetStatusAsync(servers[_identities.Count], stopping).ConfigureAwait(false)
-                is not { Identity.IsNone: false } status)
+            try
             {
+                identities[group.Name] = await group.GetIdentityAsync(stopping).ConfigureAwait(false);
+            }
+            catch (RaftRequestException failure)
+            {
+                // This is normal while a cluster starts, so only the health check reports it, and the next poll tries again.
+                _observed = _observed with { Failure = $"group '{group.Name}' is unavailable: {failure.Message}" };
                 return null;
             }
-
-            _identities.Add(status.Identity);
         }
 
-        var hash = SHA256.HashData(
-            Encoding.ASCII.GetBytes(string.Concat(_identities.OrderBy(static identity => identity.Value))));
-        return $"-{Convert.ToHexStringLower(hash, 0, 8)}{ArchiveFormat.Extension}";
+        _observed = _observed with { Failure = null };
+        return new BackupDirectory(_directory, identities, _log);
     }
 
-    private async Task WriteAsync(DateTimeOffset now, string suffix, CancellationToken stopping)
+    private async Task WriteAsync(BackupDirectory files, CancellationToken stopping)
     {
-        // Any partial file was left by a crash, or belongs to a former leader that is giving up.
-        Array.ForEach(Directory.GetFiles(_directory, ArchiveWriter.PartialPathOf($"*{suffix}", "*")), File.Delete);
-        var path = Path.Combine(_directory, now.ToString(TimeFormat, CultureInfo.InvariantCulture) + suffix);
+        var path = files.Prepare(DateTimeOffset.UtcNow);
         using var leading = CancellationTokenSource.CreateLinkedTokenSource(stopping);
         var writing = client.WriteAsync(path, new BackupOptions { Groups = settings.Groups }, leading.Token);
         while (await Task.WhenAny(writing, Task.Delay(PollInterval, CancellationToken.None)).ConfigureAwait(false) != writing)
         {
-            if (await GetStatusAsync(servers[0], CancellationToken.None).ConfigureAwait(false) is { Role: not RaftRole.Leader })
+            if (await GetStatusAsync(server, CancellationToken.None).ConfigureAwait(false) is { Role: not RaftRole.Leader })
             {
                 _log.Info("Cancelled the scheduled backup {Path}, because this server no longer leads", path);
                 await leading.CancelAsync().ConfigureAwait(false);
@@ -177,33 +194,11 @@ internal sealed class BackupSchedule(
         }
 
         var manifest = await writing.ConfigureAwait(false);
-        _observed = _observed with { Newest = now, Failure = null };
         _log.Info("Wrote the backup {Path} with {Bytes} bytes", path, manifest.Groups.Sum(static group => group.Bytes));
-        DeleteOld(List(suffix, now));
-    }
-
-    private void DeleteOld(IEnumerable<(string Path, DateTimeOffset Time)> files)
-    {
-        foreach (var (path, _) in files.OrderByDescending(static file => file.Time).Skip(settings.Keep))
+        Report(await TryPruneAsync(files, stopping).ConfigureAwait(false));
+        if (files.IsInvalid(path))
         {
-            File.Delete(path);
-        }
-    }
-
-    /// <summary>
-    /// Lists this cluster's backups up to a time. Later ones come from a clock that was wrong, and must not count.
-    /// </summary>
-    private IEnumerable<(string Path, DateTimeOffset Time)> List(string suffix, DateTimeOffset until)
-    {
-        foreach (var path in Directory.GetFiles(_directory, $"*{suffix}"))
-        {
-            if (DateTimeOffset.TryParseExact(
-                    Path.GetFileName(path)[..^suffix.Length], TimeFormat, CultureInfo.InvariantCulture,
-                    DateTimeStyles.AssumeUniversal, out var time)
-                && time <= until)
-            {
-                yield return (path, time);
-            }
+            throw new IOException($"{path} could not be read back; check the volume");
         }
     }
 

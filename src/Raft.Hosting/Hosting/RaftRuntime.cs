@@ -52,7 +52,7 @@ public sealed class RaftRuntime : Setup, IAsyncDisposable, IDisposable
         Backups = new BackupClient(Builder.Groups.Select(BackupOf));
         if (settings.Backup is { } schedule)
         {
-            new BackupSchedule(system, [.. schedule.Groups.Select(GetServer)], Backups, schedule).Start();
+            new BackupSchedule(system, GetServer(schedule.Groups[0]), Backups, schedule).Start();
         }
     }
 
