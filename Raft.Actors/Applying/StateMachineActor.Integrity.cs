@@ -401,7 +401,8 @@ internal sealed partial class StateMachineActor
         // A partition's snapshot is no state of the application's state machine, and must not be restored as one.
         var name = _stateMachine is IBackupSource ? _stateMachine.GetType().Name : StateMachineName;
         var archive = new QuarantineArchive(settings.Group, group, name, _lastApplied, _version, Context.System.Scheduler.Now);
-        _quarantineWriter = StartReader(files.QuarantineSnapshot(archive.Write(BlocksOf(snapshot))), snapshot, bytesPerSecond: 0);
+        var content = space.Limit(archive.Write(BlocksOf(snapshot)));
+        _quarantineWriter = StartReader(files.QuarantineSnapshot(content), snapshot, bytesPerSecond: 0);
 
         // This iterator defers the call to the application's Blocks method, so that it runs on the background reader's
         // thread.

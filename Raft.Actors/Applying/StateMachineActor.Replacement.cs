@@ -25,34 +25,33 @@ internal sealed partial class StateMachineActor
             "{Server} failed to stage a restore in {Directory}, and keeps it in memory: {Reason}",
             settings.PersistenceId, resources.Directory, failure.Message));
 
-    private IRaftReply CheckRestore(RestoreCheckRequested check)
+    private void OnCheckRestore(RestoreCheckRequested check)
     {
-        var request = check.Request;
+        // An interrupted attempt has taken part of its room already.
+        var bytes = check.Request.Bytes;
+        var missing = bytes - (_replacement.Status?.Bytes == bytes ? _replacement.Bytes : 0);
+        var copies = _disk is null ? CopiesOfUpload : CopiesOfDurableState;
+        check.Client.Tell(FindRestoreObstacle(check.Request, missing) is { } obstacle
+            ? new RestoreRefused(obstacle, Outcome.NotDone)
+            : check.Room with { NeededBytes = copies * missing });
+    }
+
+    private string? FindRestoreObstacle(CheckRestore request, long missingBytes)
+    {
         if (request.StateMachine is { } name && name != StateMachineName)
         {
-            return new RestoreRefused(
-                $"the backup is of the state machine '{name}', but the group has '{StateMachineName}'. If the class was only "
-                + $"renamed, start the group with raft.state-machine.name = {name}",
-                Outcome.NotDone);
+            return $"the backup is of the state machine '{name}', but the group has '{StateMachineName}'. If the class was only "
+                + $"renamed, start the group with raft.state-machine.name = {name}";
         }
 
         if (_disk is not null)
         {
-            return check.Room with { NeededBytes = CopiesOfDurableState * request.Bytes };
+            return null;
         }
 
-        if (request.Bytes > settings.Snapshots.MaxRestoreBytes)
-        {
-            return new RestoreRefused(
-                $"it has {request.Bytes} bytes; raise raft.snapshots.max-restore-bytes from {settings.Snapshots.MaxRestoreBytes}",
-                Outcome.NotDone);
-        }
-
-        // An interrupted attempt has taken part of its room already.
-        var missing = request.Bytes - (_replacement.Status?.Bytes == request.Bytes ? _replacement.Bytes : 0);
-        return resources.FindHeapShortage(missing) is { } shortage
-            ? new RestoreRefused(shortage, Outcome.NotDone)
-            : check.Room with { NeededBytes = CopiesOfUpload * missing };
+        return request.Bytes > settings.Snapshots.MaxRestoreBytes
+            ? $"it has {request.Bytes} bytes; raise raft.snapshots.max-restore-bytes from {settings.Snapshots.MaxRestoreBytes}"
+            : resources.FindHeapShortage(missingBytes);
     }
 
     private IRaftReply StartPreparing(long id)

@@ -1,6 +1,7 @@
 using Akka.Event;
 using Raft.Actors.Dispatch;
 using Raft.Actors.Durable;
+using Raft.Actors.Integrity;
 using Raft.Actors.Replication;
 using Raft.Actors.Snapshots;
 using Raft.Actors.StateMachine;
@@ -123,6 +124,12 @@ internal sealed partial class StateMachineActor
             return;
         }
 
+        if (space.TryBegin(Context.System.Scheduler.HighResMonotonicClock) is { } shortage)
+        {
+            Context.Parent.Tell(new SnapshotFailed(number, shortage));
+            return;
+        }
+
         var mark = _invalidReason is null ? _disk.Mark().ToArray() : [];
         if (mark.Length > StateTransferRequest.MaxMarkBytes)
         {
@@ -181,6 +188,14 @@ internal sealed partial class StateMachineActor
             return;
         }
 
+        if (space.FindShortage(fetch.State.Offset + chunk.Bytes.Length, Context.System.Scheduler.HighResMonotonicClock)
+            is { } shortage)
+        {
+            Context.Parent.Tell(new RepairBlocked(shortage));
+            FailFetch(shortage);
+            return;
+        }
+
         try
         {
             if (!fetch.State.Accept(chunk))
@@ -203,6 +218,14 @@ internal sealed partial class StateMachineActor
         }
 
         _disk!.Commit(fetch.State.Bookmark);
+        if (space.NeedsRoomOfQuarantine(fetch.State.Offset))
+        {
+            files.DeleteQuarantine();
+            Context.GetLogger().Warning(
+                "{Server} deleted its quarantined state after it had received the leader's, to keep its disk reserve",
+                settings.PersistenceId);
+        }
+
         (_invalidReason, _isolation) = (null, null);
         ResumeFrom(fetch.State.Bookmark);
         Sync(fetch.Request.Checkpoint);

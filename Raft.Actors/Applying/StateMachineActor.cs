@@ -31,9 +31,11 @@ namespace Raft.Actors.Applying;
 /// startup.
 /// </param>
 /// <param name="resources">The disk and the memory for manual restores.</param>
+/// <param name="space">Limits the disk space of repairs and state transfers.</param>
 internal sealed partial class StateMachineActor(
     Func<IStateMachine> factory, PayloadCodec codec, RaftSettings settings, SnapshotSource snapshots, Func<string> directory,
-    FailedEntries? failed, ServerMetrics metrics, IReplicaFiles files, bool reportsBuild, RestoreResources resources)
+    FailedEntries? failed, ServerMetrics metrics, IReplicaFiles files, bool reportsBuild, RestoreResources resources,
+    RepairSpace space)
     : UntypedActor, IWithTimers
 {
     private readonly PayloadDecoder _decoder = new(codec);
@@ -130,7 +132,7 @@ internal sealed partial class StateMachineActor(
                 OnCheckReplacement(check);
                 break;
             case RestoreCheckRequested check:
-                check.Client.Tell(CheckRestore(check));
+                OnCheckRestore(check);
                 break;
             case PreparationRequested preparation:
                 preparation.Client.Tell(StartPreparing(preparation.RestoreId));

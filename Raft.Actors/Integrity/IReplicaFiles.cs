@@ -41,6 +41,12 @@ internal interface IReplicaFiles
     /// </summary>
     /// <param name="content">The bytes of a <see cref="QuarantineArchive"/>.</param>
     IEnumerable<long> QuarantineSnapshot(IEnumerable<ReadOnlyMemory<byte>> content);
+
+    /// <summary>Returns the size of the quarantine, in bytes.</summary>
+    long MeasureQuarantine();
+
+    /// <summary>Deletes the quarantined state.</summary>
+    void DeleteQuarantine();
 }
 
 /// <summary>Keeps the integrity flags in memory and discards replaced states, for tests and simulations.</summary>
@@ -62,4 +68,11 @@ internal sealed class TransientReplicaFiles(Action deleteState) : IReplicaFiles
 
     public IEnumerable<long> QuarantineSnapshot(IEnumerable<ReadOnlyMemory<byte>> content) =>
         content.Select(static block => (long)block.Length);
+
+    public long MeasureQuarantine() => 0;
+
+    public void DeleteQuarantine()
+    {
+        // Replaced states are discarded at once.
+    }
 }

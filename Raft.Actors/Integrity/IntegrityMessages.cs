@@ -93,3 +93,6 @@ internal sealed record WitnessRequested(ReadWitness Request, IActorRef Client);
 
 /// <summary>To the node: a restored state or a forced recovery has changed the unresolved check, which may be none.</summary>
 internal sealed record DisputeChanged(ConsistencyCheck? Check);
+
+/// <summary>To the node: the disk has no room for the leader's state.</summary>
+internal sealed record RepairBlocked(string Reason);

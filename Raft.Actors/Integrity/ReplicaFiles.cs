@@ -129,5 +129,16 @@ internal sealed class ReplicaFiles(string directory) : IReplicaFiles
         }
     }
 
+    public long MeasureQuarantine()
+    {
+        // Deleting a link frees no space.
+        var options = new EnumerationOptions { RecurseSubdirectories = true, AttributesToSkip = FileAttributes.ReparsePoint };
+        return new DirectoryInfo(Path.Combine(directory, Quarantine)) is { Exists: true, LinkTarget: null } quarantine
+            ? quarantine.EnumerateFiles("*", options).Sum(static file => file.Length)
+            : 0;
+    }
+
+    public void DeleteQuarantine() => Directory.Delete(CreateQuarantine(), recursive: true);
+
     private string CreateQuarantine() => Directory.CreateDirectory(Path.Combine(directory, Quarantine)).FullName;
 }

@@ -48,6 +48,9 @@ internal sealed partial class RaftNode
                 _logger.Error("{Server} found damage in its state: {Damage}", PersistenceId, damaged.Reason);
                 integrity.OnDamaged(damaged.Reason);
                 break;
+            case RepairBlocked blocked:
+                integrity.OnRepairBlocked(blocked.Reason);
+                break;
             case StateIsolated isolated:
                 OnIsolated(isolated);
                 break;

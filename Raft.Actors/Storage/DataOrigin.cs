@@ -61,6 +61,20 @@ internal sealed class DataOrigin(string directory, string journalFile)
     /// </summary>
     public void Record() => Record(CreationTimeOf(JournalPath));
 
+    /// <summary>Renews the record at a start, after <see cref="Check"/> has passed.</summary>
+    public void RecordUnlessDiskIsFull()
+    {
+        try
+        {
+            Record();
+        }
+        catch (IOException failure) when (Disks.IsFull(failure))
+        {
+            // The earlier record is still right, and a new directory gets one at its next start. The node reports the full disk
+            // and waits for space, while the application can use the other servers.
+        }
+    }
+
     /// <summary>
     /// Records the directory as the original without the journal's creation time, so that any journal file is accepted.
     /// </summary>

@@ -109,7 +109,16 @@ internal sealed class DirectoryLock : IDisposable
         var text = string.Create(
             CultureInfo.InvariantCulture,
             $"pid {process.Id}, started {process.StartTime.ToUniversalTime():yyyy-MM-dd HH:mm:ss}Z");
-        AtomicFile.Replace(Path.Combine(directory, "owner"), _ => Encoding.UTF8.GetBytes(text), isDurable: false);
+        var path = Path.Combine(directory, "owner");
+        try
+        {
+            AtomicFile.Replace(path, _ => Encoding.UTF8.GetBytes(text), isDurable: false);
+        }
+        catch (IOException failure) when (Disks.IsFull(failure))
+        {
+            // The file only improves an error message. It must not name an earlier process, or keep this one from starting.
+            File.Delete(path);
+        }
     }
 
     private static string DescribeOwner(string directory)

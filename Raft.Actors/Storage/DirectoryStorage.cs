@@ -72,7 +72,7 @@ internal sealed class DirectoryStorage : GroupStorage
 
                 storage._journal.PrepareForWriting();
                 storage._snapshots.PrepareForWriting();
-                origin.Record();
+                origin.RecordUnlessDiskIsFull();
                 return storage;
             }
             catch

@@ -1,6 +1,5 @@
 using System.Globalization;
 using Raft.Actors.Maintenance;
-using Raft.Actors.Serialization;
 using Raft.Actors.Settings;
 using Raft.Actors.Storage;
 using Raft.Actors.Storage.Files;
@@ -8,7 +7,6 @@ using Raft.Actors.Storage.Segments;
 using Raft.Backups;
 using Raft.Tests.Backups;
 using Raft.Tests.Infrastructure;
-using Raft.Tests.Maintenance;
 
 namespace Raft.Tests.Fuzz;
 

@@ -21,6 +21,20 @@ public sealed class ConsistencyCheckTests(ITestOutputHelper output) : IntegrityT
     }
 
     [Fact]
+    public async Task Outvoted_follower_without_room_writes_neither_state_until_space_is_freed()
+    {
+        var (_, follower, _) = await StartThree();
+        FreeBytes[follower.Id] = 2;
+
+        await Diverge(follower);
+
+        await AwaitStatus(follower, static status => status.Integrity.Problem?.Contains("bytes of disk space") == true);
+        Assert.Empty(Directory.GetFiles(PathOf(follower.Id, ReplicaFiles.Quarantine)));
+        FreeBytes.Clear();
+        await AwaitConsistent(100);
+    }
+
+    [Fact]
     public async Task Outvoted_leader_transfers_leadership_and_installs_the_state_of_the_majority()
     {
         var (leader, _, _) = await StartThree();

@@ -41,6 +41,34 @@ public sealed class DamagedStateTests(ITestOutputHelper output) : IntegrityTest(
     }
 
     [Fact]
+    public async Task Repair_without_room_keeps_the_quarantine_and_resumes_when_space_is_freed()
+    {
+        var follower = (await StartWithState()).Follower;
+        FreeBytes[follower.Id] = 2;
+        BuildOf(follower.Id).IsDamaged = true;
+        await ReadStale(follower);
+
+        await AwaitStatus(follower, static status => status.Integrity.Problem?.Contains("bytes of disk space") == true);
+
+        FreeBytes.Clear();
+        await AssertRepaired(follower);
+    }
+
+    [Fact]
+    public async Task Repair_deletes_the_quarantine_rather_than_leave_less_than_the_reserve()
+    {
+        var follower = (await StartWithState()).Follower;
+        FreeBytes[follower.Id] = follower.Settings.Admission.DiskReserve + 1;
+        BuildOf(follower.Id).IsDamaged = true;
+        await ReadStale(follower);
+
+        await AwaitStatus(follower, static status => status.Integrity.Repairs == 1);
+
+        await AwaitConsistent(100);
+        Assert.False(File.Exists(QuarantinedFile(follower)));
+    }
+
+    [Fact]
     public async Task Two_damaged_replicas_are_repaired_from_the_third()
     {
         var (leader, follower) = await StartWithState();

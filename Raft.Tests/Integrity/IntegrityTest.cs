@@ -22,6 +22,8 @@ public abstract class IntegrityTest(ITestOutputHelper output) : GroupTest(output
 
     protected int TrailingEntries { get; set; } = 1000;
 
+    protected ConcurrentDictionary<ServerId, long> FreeBytes { get; } = [];
+
     public Task InitializeAsync() => Task.CompletedTask;
 
     public async Task DisposeAsync()
@@ -43,6 +45,7 @@ public abstract class IntegrityTest(ITestOutputHelper output) : GroupTest(output
     {
         AnnouncesBuild = true,
         Files = new ReplicaFiles(PathOf(environment.Settings.ServerId)),
+        MeasureDisk = () => (FreeBytes.GetValueOrDefault(environment.Settings.ServerId, 1L << 40), 1L << 40),
         StateDirectory = () => Directory.CreateDirectory(PathOf(environment.Settings.ServerId, "state")).FullName,
     };
 

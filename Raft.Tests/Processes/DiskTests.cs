@@ -26,6 +26,22 @@ public sealed class DiskTests(ITestOutputHelper output)
         Assert.All(group.Hosts, static host => Assert.False(host.HasExited));
     }
 
+    [RootFact]
+    public async Task Server_starts_on_a_full_disk_and_serves_once_space_is_freed()
+    {
+        using var group = new HostGroup(
+            output, static options => OnSmallDisk(HostGroup.WithJournal(options, "segments"), 24, isFull: true), size: 1);
+        var host = group.Hosts[0];
+        host.Start();
+        using var http = new HttpClient { BaseAddress = host.Options.Http };
+        await group.EventuallyAsync(async () => (await http.GetAsync("health/live")).EnsureSuccessStatusCode().Dispose());
+
+        File.Delete($"/proc/{host.ProcessId}/root{host.Options.DataDirectory}/filler");
+
+        await group.EventuallyAsync(
+            async () => Assert.Equal(KnownOutcome.Done, (await host.Client.PutAsync("key", "value")).Outcome));
+    }
+
     [Fact]
     public async Task Server_with_a_corrupt_journal_stays_out_until_it_is_restored_while_the_others_continue()
     {
@@ -164,12 +180,13 @@ public sealed class DiskTests(ITestOutputHelper output)
     }
 
     // The disk is mounted in the host's own mount namespace, so it disappears when the host exits.
-    internal static HostOptions OnSmallDisk(HostOptions options, int mebibytes) => options with
+    internal static HostOptions OnSmallDisk(HostOptions options, int mebibytes, bool isFull = false) => options with
     {
         Wrapper =
         [
             "unshare", "--mount", "--propagation", "private",
-            "sh", "-c", $"mkdir -p \"$0\" && mount -t tmpfs -o size={mebibytes}m tmpfs \"$0\" && exec \"$@\"",
+            "sh", "-c", $"mkdir -p \"$0\" && mount -t tmpfs -o size={mebibytes}m tmpfs \"$0\" && "
+                + (isFull ? $"fallocate -l {mebibytes}M \"$0/filler\" && " : string.Empty) + "exec \"$@\"",
             options.DataDirectory,
         ],
     };

@@ -1,5 +1,6 @@
 using Akka.Event;
 using Raft.Actors.Durable;
+using Raft.Actors.Integrity;
 using Raft.Actors.Node.Effects;
 using Raft.Actors.Node.Identity;
 using Raft.Actors.Node.State;
@@ -50,10 +51,26 @@ internal sealed class SnapshotInstaller(
         {
             Respond(outbox.Sender, install, InstallStatus.Receiving, 0);
         }
+        else if (FindDiskShortage(install.Content) is { } shortage)
+        {
+            machine.Integrity.OnRepairBlocked(shortage);
+            Refuse(install, outbox.Sender, shortage);
+        }
         else
         {
             BeginReceiving(install);
         }
+    }
+
+    private string? FindDiskShortage(SnapshotDescriptor content)
+    {
+        if (state.Disk is not { BaseBytes: > 0, Space.FreeBytes: var free } || Checkpoint.Is(content))
+        {
+            return null;
+        }
+
+        var margin = RepairSpace.MarginOf(state.Disk.BaseBytes, free);
+        return content.Bytes > free - margin ? RepairSpace.DescribeShortage(content.Bytes + margin, free) : null;
     }
 
     /// <summary>
@@ -73,9 +90,10 @@ internal sealed class SnapshotInstaller(
         : null;
 
     /// <summary>Rejects a snapshot, and logs the reason at a limited rate.</summary>
-    public void Refuse(InstallSnapshot install, IActorRef leader)
+    public void Refuse(InstallSnapshot install, IActorRef leader, string? shortage = null)
     {
-        if (GetRejection(install.Content) is { } reason && outbox.ShouldLog(install.Header.From, reason))
+        var rejection = GetRejection(install.Content);
+        if ((rejection ?? shortage) is { } reason && outbox.ShouldLog(install.Header.From, rejection ?? nameof(DiskFull)))
         {
             outbox.Logger.Warning(
                 "{Server} rejected the snapshot at index {Index} from {Leader}: {Reason}",

@@ -19,6 +19,7 @@ internal sealed class ReplicaIntegrity(NodeState state, Outbox outbox, Integrity
     private ReplicaReport? _report;
     private bool _isChecked;
     private bool _hasAttemptedRepair;
+    private string? _repairObstacle;
 
     public IntegrityHistory History { get; private set; } = history;
 
@@ -83,7 +84,7 @@ internal sealed class ReplicaIntegrity(NodeState state, Outbox outbox, Integrity
         History.Suspension is { } suspension
             ? $"it stays out of service after {state.Settings.Integrity.MaxRepairs} repairs within an hour: {suspension}. "
                 + "Fix the cause, then restart the server (docs/operations/troubleshooting.md, Damaged or diverged state)"
-        : Isolation is { } isolation ? $"it waits for the leader's state, because {isolation.Reason}"
+        : Isolation is { } isolation ? $"it waits for the leader's state, because {isolation.Reason}{_repairObstacle}"
         : null;
 
     public IntegrityStatus Status => new()
@@ -193,8 +194,11 @@ internal sealed class ReplicaIntegrity(NodeState state, Outbox outbox, Integrity
     /// <summary>Records that the state was marked as a copy of another replica's before this process started.</summary>
     public void OnCopyMarked() => (History, _report) = (History with { IsCopy = true }, null);
 
+    public void OnRepairBlocked(string reason) => _repairObstacle = Isolation is null ? null : $" (an attempt failed: {reason})";
+
     public void OnRepaired()
     {
+        _repairObstacle = null;
         CountRepair();
         (Isolation, Damage, _report) = (null, null, null);
     }

@@ -3,6 +3,12 @@ namespace Raft.Actors.Storage.Files;
 /// <summary>Measures the file systems that hold the servers' data.</summary>
 internal static class Disks
 {
+    // ENOSPC; EDQUOT on Linux and on macOS; ERROR_DISK_FULL and ERROR_HANDLE_DISK_FULL on Windows.
+    private static readonly int[] FullErrorCodes = [28, 122, 69, unchecked((int)0x80070070), unchecked((int)0x80070027)];
+
+    /// <summary>Returns whether a write failed for lack of space.</summary>
+    public static bool IsFull(IOException failure) => FullErrorCodes.Contains(failure.HResult);
+
     /// <summary>
     /// Returns the free and total bytes of a directory's file system. Returns null if the directory does not exist, as when the
     /// data is in a database, or if the platform cannot measure it, as for a UNC path on Windows.
