@@ -400,7 +400,10 @@ internal sealed partial class StateMachineActor
 
         // A partition's snapshot is no state of the application's state machine, and must not be restored as one.
         var name = _stateMachine is IBackupSource ? _stateMachine.GetType().Name : StateMachineName;
-        var archive = new QuarantineArchive(settings.Group, group, name, _lastApplied, _version, Context.System.Scheduler.Now);
+        var archive = new QuarantineArchive(settings.Group, group, name, _lastApplied, _version, Context.System.Scheduler.Now)
+        {
+            LogTime = _sessions.Time,
+        };
         var content = space.Limit(archive.Write(BlocksOf(snapshot)));
         _quarantineWriter = StartReader(files.QuarantineSnapshot(content), snapshot, bytesPerSecond: 0);
 

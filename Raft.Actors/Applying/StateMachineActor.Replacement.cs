@@ -30,6 +30,12 @@ internal sealed partial class StateMachineActor
         // An interrupted attempt has taken part of its room already.
         var bytes = check.Request.Bytes;
         var missing = bytes - (_replacement.Status?.Bytes == bytes ? _replacement.Bytes : 0);
+        if (missing > 0)
+        {
+            // A client that crashed may have left another state in memory. A live one only causes it to be read again.
+            _replacement.DiscardPrepared();
+        }
+
         var copies = _disk is null ? CopiesOfUpload : CopiesOfDurableState;
         check.Client.Tell(FindRestoreObstacle(check.Request, missing) is { } obstacle
             ? new RestoreRefused(obstacle, Outcome.NotDone)

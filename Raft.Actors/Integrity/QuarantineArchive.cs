@@ -7,6 +7,9 @@ namespace Raft.Actors.Integrity;
 internal sealed record QuarantineArchive(
     string Group, GroupIdentity Identity, string StateMachine, long Index, int Version, DateTimeOffset Time)
 {
+    /// <inheritdoc cref="BeginRestore.LogTime" />
+    public long LogTime { get; init; }
+
     /// <summary>Lazily enumerates the archive. Each buffer is valid only until the next one is requested.</summary>
     public IEnumerable<ReadOnlyMemory<byte>> Write(IEnumerable<ReadOnlyMemory<byte>> blocks)
     {
@@ -23,7 +26,7 @@ internal sealed record QuarantineArchive(
         }
 
         // This is a BackupManifest. That type belongs to Raft.Hosting, which depends on this package.
-        var parts = new[] { new { Number = 1, Index, Version, digest.Bytes, digest.Checksum, IsStale = true } };
+        var parts = new[] { new { Number = 1, Index, Version, digest.Bytes, digest.Checksum, LogTime, IsStale = true } };
         var group = new { Name = Group, Kind = "Unpartitioned", Identity = Identity.ToString(), StateMachine, Parts = parts };
         var manifest = new { Id = id, StartedAt = Time, CompletedAt = Time, Groups = new[] { group } };
         records.Append(RecordKind.Manifest, JsonSerializer.SerializeToUtf8Bytes(manifest, JsonSerializerOptions.Web));
