@@ -130,7 +130,6 @@ public sealed class RaftExtension : IExtension
             StateDirectory = () => RaftStorage.CreateStateDirectory(_system.Settings.Config, settings.Group, settings.ServerId),
             ArePeersAuthenticated = ArePeersAuthenticated(),
             HasGauges = true,
-            AnnouncesBuild = true,
             MeasureDisk = new DiskSampler(() => Disks.Measure(directory)).Read,
             UsesDatabase = RaftStorage.UsesDatabase(_system.Settings.Config, settings.Group),
             RestoreResources = RestoreResources.In(Path.Combine(directory, settings.ServerId.Value)),

@@ -26,15 +26,12 @@ namespace Raft.Actors.Applying;
 /// </param>
 /// <param name="metrics">Records how long each batch takes.</param>
 /// <param name="files">Stores the replica's persistent integrity flags and its quarantined state.</param>
-/// <param name="reportsBuild">
-/// Whether to send <see cref="StateMachineCreated"/>, which describes the state machine's software version, to the node at
-/// startup.
-/// </param>
+/// <param name="fixedBuild">The build and runtime to announce; null for the real ones.</param>
 /// <param name="resources">The disk and the memory for manual restores.</param>
 /// <param name="space">Limits the disk space of repairs and state transfers.</param>
 internal sealed partial class StateMachineActor(
     Func<IStateMachine> factory, PayloadCodec codec, RaftSettings settings, SnapshotSource snapshots, Func<string> directory,
-    FailedEntries? failed, ServerMetrics metrics, IReplicaFiles files, bool reportsBuild, RestoreResources resources,
+    FailedEntries? failed, ServerMetrics metrics, IReplicaFiles files, string? fixedBuild, RestoreResources resources,
     RepairSpace space)
     : UntypedActor, IWithTimers
 {
@@ -67,10 +64,13 @@ internal sealed partial class StateMachineActor(
         // then it has received the flags too.
         ReadMarks();
         OnStateMachineCreated();
-        if (reportsBuild)
+        var build = ServerBuilds.Describe(_stateMachine, settings.StateMachineName);
+        if (fixedBuild is not null)
         {
-            Context.Parent.Tell(new StateMachineCreated(ServerBuilds.Describe(_stateMachine, settings.StateMachineName)));
+            build = build with { Build = fixedBuild, Runtime = fixedBuild };
         }
+
+        Context.Parent.Tell(new StateMachineCreated(build));
 
         OpenIfDurable();
         if (SupportedVersion is > 0 and var version)

@@ -7,7 +7,7 @@ namespace Raft.Actors.Dispatch;
 /// The clock, the randomness and the network of client code that runs in tasks. The simulation replaces them through the actor
 /// system's setup, and so runs the real clients on one thread in virtual time.
 /// </summary>
-internal class ClientEnvironment : Setup
+internal class ClientEnvironment
 {
     private static readonly ClientEnvironment Production = new();
 
@@ -19,7 +19,7 @@ internal class ClientEnvironment : Setup
     public static ClientEnvironment Of(ActorSystem system) => Of(((ExtendedActorSystem)system).Provider);
 
     public static ClientEnvironment Of(IActorRefProvider provider) =>
-        provider.Settings.Setup.Get<ClientEnvironment>().GetOrElse(Production);
+        provider.Settings.Setup.Get<ClientSetup>() is { HasValue: true } setup ? setup.Value.Environment : Production;
 
     public static ClientEnvironment Of(IActorRef actor) =>
         actor is IInternalActorRef known && !actor.IsNobody() ? Of(known.Provider) : Production;
@@ -37,4 +37,10 @@ internal class ClientEnvironment : Setup
 
     public TaskCompletionSource<object> NewResponse() =>
         new(IsSingleThreaded ? TaskCreationOptions.None : TaskCreationOptions.RunContinuationsAsynchronously);
+}
+
+/// <summary>Replaces the clients' environment. Akka.NET finds a setup only by its exact type, so this one is sealed.</summary>
+internal sealed class ClientSetup(ClientEnvironment environment) : Setup
+{
+    public ClientEnvironment Environment => environment;
 }

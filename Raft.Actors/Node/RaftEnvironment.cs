@@ -64,10 +64,10 @@ internal sealed record RaftEnvironment(
         new TransientReplicaFiles(static () => throw new InvalidOperationException("this server has no on-disk state"));
 
     /// <summary>
-    /// Whether the node announces its state machine's name, assembly version and .NET runtime. A simulation does not, because
-    /// its traces must not depend on how the code was compiled.
+    /// The text that the node announces instead of its state machine's assembly version and the .NET runtime; null for the real
+    /// ones. A simulation sets it, because its traces must not depend on how the code was compiled.
     /// </summary>
-    public bool AnnouncesBuild { get; init; }
+    public string? FixedBuild { get; init; }
 
     /// <summary>The replica's faults and repairs, as recorded before the node's last restart.</summary>
     public IntegrityHistory IntegrityHistory { get; init; } = IntegrityHistory.Empty;

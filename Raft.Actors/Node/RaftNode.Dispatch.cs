@@ -19,7 +19,7 @@ internal sealed partial class RaftNode
     /// Whether the state machine is still being created. Until it exists, the node cannot compare the state machine's name
     /// with a peer's, so it drops peer messages, which their senders retry.
     /// </summary>
-    private bool IsAwaitingStateMachine => _environment.AnnouncesBuild && _state.Identity.Build is null;
+    private bool IsAwaitingStateMachine => _state.Identity.Build is null;
 
     /// <summary>
     /// Switches to a role. Messages that the role's behaviour does not handle fall through to the common handlers.

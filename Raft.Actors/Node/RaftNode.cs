@@ -145,11 +145,11 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
         var (createStateMachine, codec, settings) = (_environment.StateMachine, _environment.Codec, _state.Settings);
         var (directory, previousFailure, metrics) =
             (_environment.StateDirectory, _environment.PreviousFailure, _environment.Metrics);
-        var (files, reportsBuild) = (_environment.Files, _environment.AnnouncesBuild);
+        var (files, fixedBuild) = (_environment.Files, _environment.FixedBuild);
         var space = new RepairSpace(settings.Admission.DiskReserve, _environment.MeasureDisk, files);
         var resources = _environment.RestoreResources;
         var props = Akka.Actor.Props.Create(() => new StateMachineActor(
-            createStateMachine, codec, settings, source, directory, previousFailure, metrics, files, reportsBuild, resources,
+            createStateMachine, codec, settings, source, directory, previousFailure, metrics, files, fixedBuild, resources,
             space));
         _machine.Start(Context.Watch(Context.ActorOf(props.On(_state.Settings.StateMachineDispatcher), "state-machine")));
         base.PreStart();

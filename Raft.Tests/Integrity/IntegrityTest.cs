@@ -43,7 +43,6 @@ public abstract class IntegrityTest(ITestOutputHelper output) : GroupTest(output
 
     private protected override RaftEnvironment Customize(RaftEnvironment environment) => environment with
     {
-        AnnouncesBuild = true,
         Files = new ReplicaFiles(PathOf(environment.Settings.ServerId)),
         MeasureDisk = () => (FreeBytes.GetValueOrDefault(environment.Settings.ServerId, 1L << 40), 1L << 40),
         StateDirectory = () => Directory.CreateDirectory(PathOf(environment.Settings.ServerId, "state")).FullName,

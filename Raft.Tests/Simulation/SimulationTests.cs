@@ -23,46 +23,31 @@ public sealed class SimulationTests(ITestOutputHelper output)
 
     [Fact]
     public void Fixed_seeds_with_a_durable_state_machine_violate_no_invariant() => SeedThreads.Run(
-        Threads, SeedThreads.From(Swarm.FirstDurableSeed + 10).Take(12), seed => AssertNoViolation(Run.Run(seed)));
+        Threads,
+        SeedThreads.From(1).Take(12),
+        seed => AssertNoViolation(Run.Run(seed, new() { Kind = SimulationKind.Durable })));
 
     [Fact]
-    public void Fixed_partitioned_group_seeds_violate_no_invariant_and_are_reproducible()
+    [Trait("Category", LongTest.Category)]
+    public void Fixed_product_seeds_violate_no_invariant_and_are_reproducible()
     {
-        var results = SeedThreads.From(PartitionSimulation.FirstSeed + 1).Take(4).Select(static seed => Run.Run(seed)).ToList();
+        var options = new SimulationOptions { Kind = SimulationKind.Product };
+        var results = SeedThreads.From(1).Take(30).Select(seed => Run.Run(seed, options)).ToList();
 
         results.ForEach(result => AssertNoViolation(result));
-        Assert.Contains(results, static result => result.Faults.ContainsKey("move committed"));
-        Assert.Equal(results[0].Hash, Run.Run(results[0].Seed).Hash);
-    }
-
-    [Fact]
-    public void Fixed_liveness_seeds_violate_no_invariant_and_are_reproducible()
-    {
-        var results = SeedThreads.From(LivenessSimulation.FirstSeed + 1).Take(6).Select(static seed => Run.Run(seed)).ToList();
-
-        results.ForEach(result => AssertNoViolation(result));
-        Assert.Contains(results, static result => result.Faults.ContainsKey("leader killed for good"));
-        Assert.Equal(results[0].Hash, Run.Run(results[0].Seed).Hash);
+        HashSet<string> expected =
+            ["move committed", "backup confirmed", "restored", "recover", "check Outvoted", "leader killed for good"];
+        Assert.Superset(expected, results.SelectMany(static result => result.Faults.Keys).ToHashSet());
+        Assert.All(results.Take(6), result => Assert.Equal(result.Hash, Run.Run(result.Seed, options).Hash));
     }
 
     [Fact]
     public void Fixed_seeds_with_consistency_checks_raise_no_false_alarm()
     {
-        var results = SeedThreads.From(Swarm.FirstCheckedSeed + 1).Take(8).Select(static seed => Run.Run(seed)).ToList();
+        var results = SeedThreads.From(1).Take(4).Select(static seed => Run.Run(seed)).ToList();
 
         results.ForEach(result => AssertNoViolation(result));
         Assert.Contains(results, static result => result.Faults["consistency check"] > 0);
-    }
-
-    [Fact]
-    public void Fixed_corruption_seeds_violate_no_invariant_and_are_reproducible()
-    {
-        var results = SeedThreads.From(CorruptionSimulation.FirstSeed + 1).Take(20).Select(static seed => Run.Run(seed)).ToList();
-
-        results.ForEach(result => AssertNoViolation(result));
-        Assert.Contains(results, static result => result.Faults.ContainsKey("check: Outvoted"));
-        Assert.Contains(results, static result => result.Faults.ContainsKey("state moved aside"));
-        Assert.Equal(results[0].Hash, Run.Run(results[0].Seed).Hash);
     }
 
     [Theory]

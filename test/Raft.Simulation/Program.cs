@@ -25,13 +25,13 @@ catch (UsageException exception)
         """
         usage: dotnet run -c Release --project test/Raft.Simulation -- COMMAND
 
-          run [--seeds N] [--time S] [--from SEED] [--parallel P] [--seconds S] [--until-violation]
+          run [--kind KIND] [--seeds N] [--time S] [--from SEED] [--parallel P] [--seconds S] [--until-violation] [--overlaps]
               runs N seeds of --seconds virtual seconds each (default: 1000 seeds of 60 s), P at a time;
               with --time, starts no seed after that many real seconds; exits with 1 if an invariant is violated;
-              seeds from 1000000000000000 upward use a durable state machine
-          replay SEED
+              the seeds alternate between the kinds product, consensus and durable, unless one is named
+          replay SEED [--kind KIND]
               runs one seed and prints its trace
-          shrink SEED
+          shrink SEED [--kind KIND]
               finds a small subset of the seed's faults that still causes the violation; exits with 1 if the seed fails
               replay and shrink can reduce a seed: --faults N,N,... (or none), --clients N, --keys N, --until S,
               --luck N (keeps the faults and redraws all other random choices)

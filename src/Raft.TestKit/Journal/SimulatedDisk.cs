@@ -1,5 +1,8 @@
 using Akka.Persistence;
 using Akka.Serialization;
+using Raft.Actors.Maintenance;
+using Raft.Actors.Serialization;
+using Raft.Actors.Storage.Files;
 using Raft.TestKit.World;
 
 namespace Raft.TestKit.Journal;
@@ -83,6 +86,9 @@ internal sealed class SimulatedDisk
     /// <summary>Returns the entries committed up to an index, which a snapshot at that index represents.</summary>
     public required Func<long, IEnumerable<EntryIdentity>> CommittedUpTo { get; init; }
 
+    /// <summary>The identity of the partition map that the replica belongs to; null if the disk holds no partition.</summary>
+    public string? Map { get; set; }
+
     public long HighestSequenceNr { get; private set; }
 
     public long Writes { get; private set; }
@@ -145,9 +151,27 @@ internal sealed class SimulatedDisk
     /// <summary>Returns a random response latency that is independent of the disk's speed.</summary>
     public TimeSpan DrawDelay() => _random.Between(TimeSpan.FromMicroseconds(20), TimeSpan.FromMilliseconds(2));
 
-    /// <summary>Stores journal events on the disk before the server first starts.</summary>
+    /// <summary>Stores journal events on the disk while the server is not running.</summary>
     public void Preload(IEnumerable<IJournalEvent> events) =>
-        Store(new PendingWrite([.. events.Select((change, offset) => ToRow(new Persistent(change, offset + 1)))]));
+        Store(new PendingWrite([.. events.Select((change, i) => ToRow(new Persistent(change, HighestSequenceNr + i + 1)))])
+        {
+            ReplayCount = _replays,
+        });
+
+    /// <summary>Reads the journal of a stopped server, as the offline commands do.</summary>
+    public JournalReport Audit()
+    {
+        var audit = new JournalAudit();
+        foreach (var row in _rows.Values)
+        {
+            audit.Add(new JournalRow(row.SequenceNr, RaftMessageSerializer.FixedIdentifier, row.Manifest, row.Bytes));
+        }
+
+        return audit.Report();
+    }
+
+    /// <summary>Forces a new configuration on a stopped server.</summary>
+    public void Recover(RecoveryPlan plan) => Preload(plan.Events(_world.System.Scheduler.Now.ToUnixTimeMilliseconds()));
 
     /// <summary>Starts an atomic write of journal events, and schedules its completion and any injected crash.</summary>
     public PendingWrite Write(
@@ -359,7 +383,6 @@ internal sealed class SimulatedDisk
         var serializer = (SerializerWithStringManifest)_world.System.Serialization.FindSerializerForType(typeof(IJournalEvent));
         return (IJournalEvent)serializer.FromBinary(row.Bytes, row.Manifest);
     }
-
 }
 
 /// <summary>An atomic write in flight.</summary>

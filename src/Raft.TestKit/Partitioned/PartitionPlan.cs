@@ -1,7 +1,10 @@
+using Raft.Actors.Node;
 using Raft.Actors.Settings;
 using Raft.Partitions.Model;
 using Raft.TestKit.Groups;
+using Raft.TestKit.Journal;
 using Raft.TestKit.Network;
+using Raft.TestKit.Servers;
 
 namespace Raft.TestKit.Partitioned;
 
@@ -10,6 +13,26 @@ namespace Raft.TestKit.Partitioned;
 /// </summary>
 internal sealed record PartitionPlan(int Servers, int Partitions)
 {
+    /// <summary>The group's name.</summary>
+    public string Name { get; init; } = PartitionedState.Name;
+
+    /// <summary>Distinguishes the actors' names from those of other groups in the same simulation.</summary>
+    public string Prefix { get; init; } = string.Empty;
+
+    /// <summary>
+    /// The kind of the group with the map's ID. If it is ordinary, there are no partitions, and <see cref="Configure"/> supplies
+    /// its state machine.
+    /// </summary>
+    public GroupKind Kind { get; init; } = GroupKind.Map;
+
+    /// <summary>Adjusts the environment of a partition's replica each time that it starts.</summary>
+    public Func<int, SimulatedServer, RaftEnvironment, RaftEnvironment> Configure { get; init; } = static (_, _, same) => same;
+
+    /// <summary>Whether the processes start as soon as they are created.</summary>
+    public bool StartsProcesses { get; init; } = true;
+
+    public DiskFaults Disk { get; init; } = new() { LosesWritesInACrash = true };
+
     /// <summary>The number of servers that are not initially members.</summary>
     public int Spare { get; init; }
 

@@ -28,7 +28,7 @@ internal sealed class PartitionedState
     private bool _isHealed;
 
     /// <summary>Creates and starts the processes.</summary>
-    /// <param name="world">The simulation. This instance replaces its <see cref="SimulatedWorld.Stepped"/> callback.</param>
+    /// <param name="world">The simulation. This instance adds to its <see cref="SimulatedWorld.Stepped"/> callback.</param>
     /// <param name="plan">The size, settings and fault rates.</param>
     /// <param name="newSlot">Creates the application's state machine for one key slot.</param>
     public PartitionedState(SimulatedWorld world, PartitionPlan plan, Func<SeededRandom, IStateMachine> newSlot)
@@ -42,8 +42,11 @@ internal sealed class PartitionedState
         ];
         InitialConfiguration = new(
             [.. Processes.SkipLast(plan.Spare).Select(static process => new Server(process.Id, process.Address))]);
-        world.Stepped = OnStepped;
-        Processes.ForEach(static process => process.StartProcess());
+        world.Stepped += OnStepped;
+        if (plan.StartsProcesses)
+        {
+            Processes.ForEach(static process => process.StartProcess());
+        }
     }
 
     public SimulatedWorld World { get; }
@@ -51,13 +54,14 @@ internal sealed class PartitionedState
     public PartitionPlan Plan { get; }
 
     /// <summary>
-    /// Called after each mailbox run of a Raft node's actors, with the node's partition ID and its state machine.
+    /// Called after each mailbox run of a Raft node's actors, with the node's partition ID and its server.
     /// </summary>
-    public Action<int, IStateMachine?>? NodeStepped { get; set; }
+    public Action<int, SimulatedServer>? NodeStepped { get; set; }
 
     public List<SimulatedProcess> Processes { get; }
 
-    public Configuration InitialConfiguration { get; }
+    /// <summary>The servers that bootstrap the map's group if they start with empty disks.</summary>
+    public Configuration InitialConfiguration { get; set; }
 
     /// <summary>The newest partition map that any server has applied.</summary>
     public PartitionMap Map { get; private set; } = new();
@@ -81,6 +85,8 @@ internal sealed class PartitionedState
 
     public IEnumerable<SimulatedServer> ServersOf(ServerId id) => _groups.Keys.Select(partition => ServerOf(partition, id));
 
+    public IReadOnlyList<SimulatedServer> ServersOf(int partition) => GroupOf(partition).Servers;
+
     public SimulatedServer? LeaderOf(int partition) => GroupOf(partition).Servers
         .Where(static server => server.Observe() is { Role: RaftRole.Leader }).MaxBy(static one => one.Observe()!.Value.Term);
 
@@ -93,10 +99,10 @@ internal sealed class PartitionedState
 
     public void MountEmptyDisk(SimulatedServer server)
     {
-        var name = $"{server.Id}-{++_names}";
+        var name = $"{Plan.Prefix}{server.Id}-{++_names}";
         var disk = new SimulatedDisk(World, name)
         {
-            Faults = new DiskFaults { LosesWritesInACrash = true },
+            Faults = Plan.Disk,
             Crash = static _ => { },
             BecomesDurable = static _ => { },
             Snapshots = new SimulatedSnapshots(World, name),
@@ -107,7 +113,7 @@ internal sealed class PartitionedState
 
     public (Incarnation Incarnation, IActorRef Actor) Spawn(string name, Props props)
     {
-        var incarnation = new Incarnation($"{name}-{++_names}", 1, TimeSpan.Zero);
+        var incarnation = new Incarnation($"{Plan.Prefix}{name}-{++_names}", 1, TimeSpan.Zero);
         World.Register(incarnation);
         return (incarnation, World.System.ActorOf(props, incarnation.Name));
     }
@@ -126,12 +132,12 @@ internal sealed class PartitionedState
     public GroupAccess GroupsFrom(ServerId from) => new(
         new RaftClientSettings
         {
-            Group = Name,
-            Contacts = [.. InitialConfiguration.Servers.Select(static server => server.Address)],
+            Group = Plan.Name,
+            Contacts = [.. Processes.Select(static process => process.Address)],
             AttemptTimeout = TimeSpan.FromMilliseconds(500),
             Timeout = TimeSpan.FromSeconds(3),
         },
-        (partition, address) => Connect(from, partition, GroupOf(partition).Servers.Find(one => one.Address == address)!),
+        (partition, address) => Connect(from, partition, address),
         _random.Next(int.MaxValue));
 
     public void Cut(ServerId from, ServerId to)
@@ -170,14 +176,16 @@ internal sealed class PartitionedState
         Processes.ForEach(static process => process.StartProcess());
     }
 
-    private bool HasFullMembership(int partition, IEnumerable<string>? wanted) =>
+    public bool HasFullMembership(int partition, IEnumerable<string>? wanted) =>
         LeaderOf(partition)?.Observe() is { Configuration: var configuration }
         && (wanted is null || wanted.Select(static id => new ServerId(id)).ToHashSet().SetEquals(configuration.Voters))
         && configuration.Servers.All(member => !member.RegainsVote
             && (member.Journal.IsNone || ServerOf(partition, member.Id).Disk.Durable.Journal == member.Journal));
 
-    private CallbackActorRef Connect(ServerId from, int partition, SimulatedServer to)
+    /// <summary>Returns the reference by which a server, or a client if it is none, reaches a replica.</summary>
+    public CallbackActorRef Connect(ServerId from, int partition, string address)
     {
+        var to = GroupOf(partition).Servers.Find(one => one.Address == address)!;
         var (network, path) = (NetworkOf(partition), new RootActorPath(to.AkkaAddress));
         return new CallbackActorRef(World, path, (request, sender) =>
         {
@@ -222,7 +230,7 @@ internal sealed class PartitionedState
                 Map = map.Map;
             }
 
-            NodeStepped?.Invoke(node.Partition, node.Server.StateMachine);
+            NodeStepped?.Invoke(node.Partition, node.Server);
         }
     }
 }

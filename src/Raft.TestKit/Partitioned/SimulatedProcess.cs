@@ -6,6 +6,7 @@ using Raft.Actors.StateMachine;
 using Raft.Partitions.Model;
 using Raft.Partitions.Serving;
 using Raft.Partitions.State;
+using Raft.TestKit.Journal;
 using Raft.TestKit.Servers;
 using Raft.TestKit.World;
 
@@ -15,8 +16,9 @@ namespace Raft.TestKit.Partitioned;
 /// One simulated server process of a partitioned group: its replica manager, its placement planner, and a real Raft node for
 /// the partition map and for each partition replica.
 /// </summary>
-internal sealed class SimulatedProcess(PartitionedState state, ServerId id, string zone) : IReplicas
+internal sealed class SimulatedProcess(PartitionedState state, ServerId id, string zone) : IReplicas, IReplicaRepairs
 {
+    private readonly HashSet<(int Partition, long Changed)> _recovered = [];
     private readonly List<Incarnation> _incarnations = [];
     private IActorRef? _coalescedHeartbeat;
 
@@ -24,7 +26,7 @@ internal sealed class SimulatedProcess(PartitionedState state, ServerId id, stri
 
     public string Address => state.ServerOf(Partition.MapId, id).Address;
 
-    public bool IsUp => _incarnations.Count > 0;
+    public bool IsUp => state.ServerOf(Partition.MapId, id).IsUp;
 
     /// <summary>Whether the disk that all replicas share is down to its reserve.</summary>
     public bool IsDiskFull { get; set; }
@@ -44,11 +46,18 @@ internal sealed class SimulatedProcess(PartitionedState state, ServerId id, stri
             Partition.MapId,
             state.InitialConfiguration.Contains(id) ? state.InitialConfiguration : Configuration.Empty,
             static () => new MapMachine());
+        if (state.Plan.Kind == GroupKind.Ordinary)
+        {
+            return;
+        }
+
         var environment = new ServerEnvironment(
             id.Value, Address, state.Plan.Partitions, state.Plan.Settings with { Zone = zone }, state.GroupsFrom(id), this,
             state.Plan.ChunkBytes)
         {
             SnapshotThresholdBytes = state.Plan.Snapshots.ThresholdBytes,
+            IsFixed = state.Plan.Kind == GroupKind.FixedMap,
+            Repairs = this,
         };
         _incarnations.Add(state.Spawn($"{id}-keeper", Props.Create(() => new ReplicaManagerActor(environment))).Incarnation);
         _incarnations.Add(state.Spawn($"{id}-planner", Props.Create(() => new PlannerActor(environment))).Incarnation);
@@ -58,6 +67,7 @@ internal sealed class SimulatedProcess(PartitionedState state, ServerId id, stri
     {
         _incarnations.ForEach(state.World.End);
         _incarnations.Clear();
+        _recovered.Clear();
         Running.ToList().ForEach(server => server.Crash(state.World));
     }
 
@@ -82,13 +92,37 @@ internal sealed class SimulatedProcess(PartitionedState state, ServerId id, stri
 
     public void VerifyOwnership(PartitionMap map)
     {
-        // There is nothing to verify: a simulation has only one partition map, so no replica can belong to another.
+        if (FindOrphans(map) is { } orphans)
+        {
+            throw new InvalidOperationException($"the disk has replicas of the lost map {orphans.Map}");
+        }
     }
 
-    public void Start(PartitionMap map, int partition, Configuration initialConfiguration) =>
-        Start(
-            partition, initialConfiguration,
-            () => new PartitionMachine(state.NewSlot, RaftSerialization.CodecOf(state.World.System)));
+    public FoundReplicas? FindOrphans(PartitionMap map)
+    {
+        var orphans = state.PartitionIds.Where(one => DiskOf(one).Map is { } owner && owner != map.Identity).ToList();
+        return orphans.Count == 0
+            ? null
+            : new(DiskOf(orphans[0]).Map!, [.. orphans]) { Terms = [.. orphans.Select(one => DiskOf(one).Durable.Term)] };
+    }
+
+    public void Recover(PartitionMap map, Partition partition)
+    {
+        if (!_recovered.Contains((partition.Id, partition.Changed)))
+        {
+            Stop(partition.Id);
+            var disk = DiskOf(partition.Id);
+            disk.Recover(IReplicaRepairs.PlanRecovery(id, disk.Audit(), map, partition));
+            _recovered.Add((partition.Id, partition.Changed));
+        }
+    }
+
+    public void Start(PartitionMap map, int partition, Configuration initialConfiguration)
+    {
+        var codec = RaftSerialization.CodecOf(state.World.System);
+        DiskOf(partition).Map ??= map.Identity;
+        Start(partition, initialConfiguration, () => new PartitionMachine(state.NewSlot, codec));
+    }
 
     public void Stop(int partition)
     {
@@ -110,6 +144,8 @@ internal sealed class SimulatedProcess(PartitionedState state, ServerId id, stri
         state.MountEmptyDisk(state.ServerOf(partition, id));
     }
 
+    private SimulatedDisk DiskOf(int partition) => state.ServerOf(partition, id).Disk;
+
     private void Start(int partition, Configuration initialConfiguration, Func<IStateMachine> factory)
     {
         var server = state.ServerOf(partition, id);
@@ -118,17 +154,16 @@ internal sealed class SimulatedProcess(PartitionedState state, ServerId id, stri
             return;
         }
 
-        var incarnation = new Incarnation($"{id}-p{partition}-{++server.IncarnationCount}", 1, TimeSpan.Zero);
+        var incarnation = new Incarnation($"{state.Plan.Prefix}{id}-p{partition}-{++server.IncarnationCount}", 1, TimeSpan.Zero);
         var settings = new RaftSettings
         {
-            Group = Partition.GroupOf(PartitionedState.Name, partition),
-            Kind = partition == Partition.MapId ? GroupKind.Map : GroupKind.Ordinary,
+            Group = Partition.GroupOf(state.Plan.Name, partition),
+            Kind = partition == Partition.MapId ? state.Plan.Kind : GroupKind.Ordinary,
             ServerId = id,
             InitialConfiguration = initialConfiguration,
             Membership = new() { CatchUpBytesPerSecond = state.Plan.Settings.MaxBytesPerSecond },
             Snapshots = state.Plan.Snapshots,
             QuiesceAfter = state.Plan.QuiesceAfter,
-            Integrity = new() { ScrubInterval = TimeSpan.Zero },
         };
         if (partition == Partition.MapId)
         {
@@ -137,15 +172,18 @@ internal sealed class SimulatedProcess(PartitionedState state, ServerId id, stri
 
         var reserve = settings.Admission.DiskReserve;
         state.Watch(incarnation, partition, server);
-        server.Start(state.World, incarnation, new RaftEnvironment(
+        var environment = state.Plan.Configure(partition, server, new RaftEnvironment(
             settings,
             state.NetworkOf(partition).ResolverOf(server, incarnation),
-            () => server.StateMachine = factory(),
+            factory,
             RaftSerialization.CodecOf(state.World.System),
             SeededRandom.Stream(state.World.Seed, incarnation.Name).Next(int.MaxValue))
         {
             HeartbeatCoalescer = _coalescedHeartbeat,
             MeasureDisk = () => (IsDiskFull ? reserve / 2 : 10 * reserve, 20 * reserve),
         });
+        server.StateMachine = null;
+        server.Start(
+            state.World, incarnation, environment with { StateMachine = () => server.StateMachine = environment.StateMachine() });
     }
 }

@@ -81,6 +81,7 @@ internal sealed class SimulatedServer(ServerId id, double clockRate)
             {
                 Observer = node => incarnation.Node = node,
                 Software = "simulated",
+                FixedBuild = environment.FixedBuild ?? "simulated",
                 NewIdentity = () => new UInt128(identities.NextBits(), identities.NextBits()),
             }),
             incarnation.Name);

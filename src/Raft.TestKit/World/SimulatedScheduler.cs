@@ -9,7 +9,7 @@ namespace Raft.TestKit.World;
 /// </summary>
 internal sealed class SimulatedScheduler(Config config, ILoggingAdapter log) : SchedulerBase(config, log)
 {
-    private static readonly DateTimeOffset Epoch = new(2026, 1, 1, 0, 0, 0, TimeSpan.Zero);
+    public static readonly DateTimeOffset Epoch = new(2026, 1, 1, 0, 0, 0, TimeSpan.Zero);
 
     // Akka creates the scheduler inside the SimulatedWorld constructor and passes it no reference to that object, so read it
     // from the thread-static property.

@@ -2,6 +2,7 @@ using Akka.Actor.Setup;
 using Akka.Configuration;
 using Akka.Dispatch;
 using Akka.Event;
+using Raft.Actors.Dispatch;
 using Raft.Actors.Node;
 
 namespace Raft.TestKit.World;
@@ -39,7 +40,9 @@ internal sealed class SimulatedWorld
     /// <param name="trace">Records the history of the run.</param>
     /// <param name="types">The types of the application's commands, queries and results, as in <c>raft.types</c>.</param>
     /// <param name="config">Additional actor system settings, such as a test's own plugins.</param>
-    public SimulatedWorld(ulong seed, Trace trace, IEnumerable<Type>? types = null, Config? config = null)
+    /// <param name="clients">The environment of task-based clients; null if the simulation runs none.</param>
+    public SimulatedWorld(
+        ulong seed, Trace trace, IEnumerable<Type>? types = null, Config? config = null, ClientEnvironment? clients = null)
     {
         Seed = seed;
         Trace = trace;
@@ -50,7 +53,8 @@ internal sealed class SimulatedWorld
         _current = this;
         try
         {
-            System = ActorSystem.Create("simulation", ActorSystemSetup.Create(bootstrap, new WorldSetup(this)));
+            var setup = ActorSystemSetup.Create(bootstrap, new WorldSetup(this));
+            System = ActorSystem.Create("simulation", clients is null ? setup : setup.And(new ClientSetup(clients)));
         }
         finally
         {

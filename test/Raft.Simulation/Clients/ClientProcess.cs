@@ -16,7 +16,11 @@ internal sealed class ClientProcess(SimulatedWorld world, double clockRate) : Ti
 
     public override long GetTimestamp() => (long)(world.Now * clockRate);
 
-    public override DateTimeOffset GetUtcNow() => throw new NotSupportedException("nothing may depend on a client's wall clock");
+    /// <summary>The wall clock's time at the start; null if the client must not read it.</summary>
+    public DateTimeOffset? StartedAt { get; init; }
+
+    public override DateTimeOffset GetUtcNow() =>
+        StartedAt + world.Elapsed ?? throw new NotSupportedException("nothing may depend on this client's wall clock");
 
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
     {

@@ -11,13 +11,14 @@ internal static class CaseArguments
 {
     private const string Program = "dotnet run -c Release --project test/Raft.Simulation --";
 
-    public static string[] Names { get; } = ["--faults", "--clients", "--keys", "--until", "--seconds", "--luck"];
+    public static string[] Names { get; } = ["--kind", "--faults", "--clients", "--keys", "--until", "--seconds", "--luck"];
 
     /// <summary>Parses the simulation options for a seed.</summary>
     public static SimulationOptions Parse(ulong seed, Arguments arguments)
     {
         var options = new SimulationOptions
         {
+            Kind = KindOf(arguments) ?? SimulationKind.Product,
             Until = arguments.Seconds("--until"),
             Variant = (int)(arguments.Number("--luck") ?? 0),
         };
@@ -32,11 +33,18 @@ internal static class CaseArguments
             : options;
     }
 
+    public static SimulationKind? KindOf(Arguments arguments) => arguments.Text("--kind") switch
+    {
+        null => null,
+        var name when Enum.TryParse<SimulationKind>(name, ignoreCase: true, out var kind) && Enum.IsDefined(kind) => kind,
+        var name => throw new UsageException($"there is no kind '{name}'; use product, consensus or durable"),
+    };
+
     /// <summary>Formats the command line that reproduces a case.</summary>
     public static string FormatCommandLine(string command, ulong seed, SimulationOptions options)
     {
         var defaults = new SimulationOptions();
-        var line = $"{Program} {command} {seed}";
+        var line = $"{Program} {command} {seed} --kind {options.Kind.ToString().ToLowerInvariant()}";
         if (options.Schedule is { } schedule)
         {
             var numbers = string.Join(',', schedule.Faults.Select(static fault => fault.Number));

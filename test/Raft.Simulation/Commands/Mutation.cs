@@ -1,3 +1,5 @@
+using Raft.Simulation.Seeds;
+
 namespace Raft.Simulation.Commands;
 
 /// <summary>A deliberate bug for mutation testing: a text replacement in the library's source.</summary>
@@ -12,8 +14,8 @@ internal sealed record Mutation(string Name, string File, string Original, strin
     /// <summary>The directory of the project to change, relative to the repository's root.</summary>
     public string Project { get; init; } = "Raft.Actors";
 
-    /// <summary>The start of the seed range that can expose the bug.</summary>
-    public ulong FirstSeed { get; init; }
+    /// <summary>The simulation that can expose the bug.</summary>
+    public SimulationKind Kind { get; init; }
 
     /// <summary>All mutations. Each breaks a guarantee, and the simulation must detect it.</summary>
     public static IReadOnlyList<Mutation> All { get; } =
@@ -372,37 +374,37 @@ internal sealed record Mutation(string Name, string File, string Original, strin
         ForPartitions("partitions: a cancellation leaves the source frozen", "State/MapRules.cs",
             "move.From, decided)", "move.From, null)"),
         ForPartitions("partitions: a slot's index decreases", "State/Slot.cs", "IndexOffset + index", "IndexOffset"),
-        ForLiveness("liveness: only a long request detects a dead leader", "Client/RaftClientActor.Probes.cs",
+        ForProduct("liveness: only a long request detects a dead leader", "Client/RaftClientActor.Probes.cs",
             "        _probes.Remove(probe.Address);\n",
             "        _probes.Remove(probe.Address);\n"
                 + "if (response is null || (_servers.Leader ?? probe.Address) != probe.Address) { return; }\n"),
-        ForLiveness(
+        ForProduct(
             "liveness: a client never updates its contacts", "Client/KnownServers.cs", "if (FollowsMembership)", "if (false)"),
-        ForLiveness("liveness: an idle client does not refresh", "Client/RaftClientActor.cs",
+        ForProduct("liveness: an idle client does not refresh", "Client/RaftClientActor.cs",
             "            case Tick.Refresh:\n                Refresh();\n", "            case Tick.Refresh:\n"),
-        ForLiveness("liveness: a new leader restarts a timer", "Applying/StateMachineActor.Time.cs",
+        ForProduct("liveness: a new leader restarts a timer", "Applying/StateMachineActor.Time.cs",
             ": settings.LogTimeInterval;", ": TimeSpan.FromMilliseconds(next.LogTime - _sessions.Time);"),
-        ForIntegrity("integrity: a minority outvotes a replica", "Integrity/CheckRules.cs",
+        ForProduct("integrity: a minority outvotes a replica", "Integrity/CheckRules.cs",
             "Witnesses(state) >= Quorum.SizeOf(voters) && 2 * state.Count() > compared", "Witnesses(state) >= 1"),
-        ForIntegrity(
+        ForProduct(
             "integrity: a copied state counts as an independent vote", "Integrity/CheckRules.cs", " && !member.Check.IsCopy", ""),
-        ForIntegrity("integrity: the majority is outvoted", "Integrity/CheckRules.cs",
+        ForProduct("integrity: the majority is outvoted", "Integrity/CheckRules.cs",
             "return state.Key;", "return StatesOf(members)[0].Key;"),
-        ForIntegrity("integrity: no periodic check", "Node/Leader/ConsistencyChecks.cs",
+        ForProduct("integrity: no periodic check", "Node/Leader/ConsistencyChecks.cs",
             "waiting.Count > 0 || _lastCommand > _local.LastCheck!.Index", "waiting.Count > 0"),
-        ForIntegrity("integrity: a hash before the batch is applied", "Applying/StateMachineActor.cs",
+        ForProduct("integrity: a hash before the batch is applied", "Applying/StateMachineActor.cs",
             "(lastIndex > _lastApplied || !TryCheck(entry, committed))", "!TryCheck(entry, committed)"),
-        ForIntegrity("integrity: an outvoted replica keeps serving", "Applying/StateMachineActor.Integrity.cs",
+        ForProduct("integrity: an outvoted replica keeps serving", "Applying/StateMachineActor.Integrity.cs",
             "                    Isolate(outvoted);\n                    SaveToQuarantine(committed.Group);", ""),
-        ForIntegrity("integrity: a restart forgets that a state is a copy", "Applying/StateMachineActor.Integrity.cs",
+        ForProduct("integrity: a restart forgets that a state is a copy", "Applying/StateMachineActor.Integrity.cs",
             "if (_marks.IsCopy)", "if (false)"),
-        ForIntegrity("integrity: an isolated leader sends its snapshot", "Node/Leader/SnapshotTransfers.cs",
+        ForProduct("integrity: an isolated leader sends its snapshot", "Node/Leader/SnapshotTransfers.cs",
             "isTooOld || !maySend ||", "retained.Newest is null ||"),
-        ForIntegrity("integrity: an isolated leader keeps leading", "Node/Leader/LeadershipTransferInitiator.cs",
+        ForProduct("integrity: an isolated leader keeps leading", "Node/Leader/LeadershipTransferInitiator.cs",
             "!machine.Integrity.IsTrusted &&", "false &&"),
-        ForIntegrity("integrity: a damaged state is not moved aside", "Applying/StateMachineActor.Integrity.cs",
+        ForProduct("integrity: a damaged state is not moved aside", "Applying/StateMachineActor.Integrity.cs",
             "true, _stateMachine is IDurableStateMachine)", "true, false)"),
-        ForIntegrity("integrity: state damage is blamed on the command", "Applying/StateMachineActor.cs",
+        ForProduct("integrity: state damage is blamed on the command", "Applying/StateMachineActor.cs",
             "fault.Cause is StateDamagedException damage", "_version < 0 && fault.Cause is StateDamagedException damage"),
         new("writes admitted into the disk reserve", "Node/Leader/AdmissionController.cs",
             "disks.GetRejection(proposal) is { } full", "disks.GetRejection(proposal) is InvalidRequest full"),
@@ -416,21 +418,18 @@ internal sealed record Mutation(string Name, string File, string Original, strin
             "_entries.ToImmutable(), KeyValueQuota.DefaultBytes);"),
     ];
 
-    private static Mutation ForIntegrity(string name, string file, string original, string replacement) =>
-        new(name, file, original, replacement) { FirstSeed = Seeds.CorruptionSimulation.FirstSeed };
-
-    private static Mutation ForLiveness(string name, string file, string original, string replacement) =>
-        new(name, file, original, replacement) { FirstSeed = Seeds.LivenessSimulation.FirstSeed };
+    private static Mutation ForProduct(string name, string file, string original, string replacement) =>
+        new(name, file, original, replacement) { Kind = SimulationKind.Product };
 
     private static Mutation ForPartitions(string name, string file, string original, string replacement) =>
         new(name, $"Partitions/{file}", original, replacement)
         {
             Project = "src/Raft.Hosting",
-            FirstSeed = Seeds.PartitionSimulation.FirstSeed,
+            Kind = SimulationKind.Product,
         };
 
     private static Mutation ForDurableState(string name, string file, string original, string replacement) =>
-        new(name, file, original, replacement) { FirstSeed = Groups.Swarm.FirstDurableSeed };
+        new(name, file, original, replacement) { Kind = SimulationKind.Durable };
 
     private static Mutation ForEntities(string name, string file, string original, string replacement) =>
         ForDurableState(name, file, original, replacement) with { Project = "src/Raft.Persistence" };

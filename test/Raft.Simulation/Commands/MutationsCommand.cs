@@ -1,7 +1,6 @@
 using System.Diagnostics;
-using System.Globalization;
 using System.Text.RegularExpressions;
-using Raft.Simulation.Groups;
+using Raft.Simulation.Seeds;
 
 namespace Raft.Simulation.Commands;
 
@@ -81,10 +80,9 @@ internal static partial class MutationsCommand
             // Run the cheapest detectors first: a few seeds, then the scenario files (which cover situations that random
             // seeds rarely produce), then the remaining seeds.
             var first = Math.Min(seeds, FirstSeeds);
-            var from = 1 + (long)mutation.FirstSeed;
-            return DetectWithSeeds(copy, from, first)
-                ?? (mutation.FirstSeed < Seeds.PartitionSimulation.FirstSeed ? DetectWithScenarios(copy) : null)
-                ?? DetectWithSeeds(copy, from + first, seeds - first);
+            return DetectWithSeeds(copy, mutation.Kind, 1, first)
+                ?? (mutation.Kind != SimulationKind.Product ? DetectWithScenarios(copy) : null)
+                ?? DetectWithSeeds(copy, mutation.Kind, 1 + first, seeds - first);
         }
         finally
         {
@@ -93,14 +91,15 @@ internal static partial class MutationsCommand
         }
     }
 
-    private static string? DetectWithSeeds(string copy, long from, long seeds)
+    private static string? DetectWithSeeds(string copy, SimulationKind kind, long from, long seeds)
     {
         var found = seeds == 0
             ? Match.Empty
             : FirstViolation().Match(
-                Dotnet(copy, Program, "run", "--until-violation", "--from", $"{from}", "--seeds", $"{seeds}").Output);
+                Dotnet(copy, Program, "run", "--until-violation", "--kind", $"{kind}", "--from", $"{from}", "--seeds", $"{seeds}")
+                .Output);
         return found.Success
-            ? $"{ulong.Parse(found.Groups["seed"].Value, CultureInfo.InvariantCulture) % Swarm.FirstDurableSeed} | "
+            ? $"{found.Groups["seed"].Value} | "
                 + Shorten(found.Groups["violation"].Value)
             : null;
     }

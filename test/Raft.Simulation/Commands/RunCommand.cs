@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
+using Raft.Simulation.Product;
 using Raft.Simulation.Seeds;
 
 namespace Raft.Simulation.Commands;
@@ -7,28 +8,36 @@ namespace Raft.Simulation.Commands;
 /// <summary>Runs a range of seeds in parallel and prints a summary.</summary>
 internal static class RunCommand
 {
-    private const int MaxShown = 20;
+    private const int MaxShown = 100;
 
     public static int Run(string[] args)
     {
-        var arguments = new Arguments(args, "--from", "--seeds", "--time", "--parallel", "--seconds", "--until-violation!");
+        var arguments = new Arguments(
+            args, "--kind", "--from", "--seeds", "--time", "--parallel", "--seconds", "--until-violation!", "--overlaps!");
         var from = (ulong)(arguments.Number("--from") ?? 1);
         var time = arguments.Seconds("--time");
         var seeds = arguments.Number("--seeds") ?? (time is null ? 1000 : long.MaxValue);
         var parallel = arguments.Number("--parallel") ?? Environment.ProcessorCount;
         var options = new SimulationOptions { Duration = arguments.Seconds("--seconds") ?? TimeSpan.FromSeconds(60) };
+        var kinds = CaseArguments.KindOf(arguments) is { } only ? [only] : Enum.GetValues<SimulationKind>();
         var stopsEarly = arguments.Has("--until-violation");
         var clock = Stopwatch.StartNew();
-        var total = new Totals(options, seeds, time, clock);
+        var total = new Totals(seeds, time, clock);
 
         // Print the first seed now, because a run that runs out of memory prints nothing more.
         Console.WriteLine($"starting at seed {from}, {parallel} at a time");
         SeedThreads.Run((int)parallel, SeedThreads.From(from).TakeWhile((_, started) => MayStart(started)), seed =>
         {
             total.Begin(seed);
-            total.Add(RunOne(seed, options));
+            var ofSeed = options with { Kind = kinds[seed % (ulong)kinds.Length] };
+            total.Add(RunOne(seed, ofSeed), ofSeed);
         });
         total.Print();
+        if (arguments.Has("--overlaps"))
+        {
+            total.PrintOverlaps();
+        }
+
         return total.HasViolations ? 1 : 0;
 
         bool MayStart(int started) => started < seeds && !(clock.Elapsed > time) && !(stopsEarly && total.HasViolations);
@@ -48,7 +57,7 @@ internal static class RunCommand
         }
     }
 
-    private sealed class Totals(SimulationOptions options, long seeds, TimeSpan? time, Stopwatch clock)
+    private sealed class Totals(long seeds, TimeSpan? time, Stopwatch clock)
     {
         private readonly Lock _lock = new();
         private long _seeds;
@@ -64,6 +73,7 @@ internal static class RunCommand
         private TimeSpan _virtualTime;
         private readonly SortedDictionary<string, long> _faults = new(StringComparer.Ordinal);
         private readonly SortedSet<ulong> _running = [];
+        private readonly Dictionary<(string Action, string Fault), long> _overlaps = [];
         private TimeSpan _shownAt;
 
         public bool HasViolations => _violations > 0;
@@ -76,7 +86,7 @@ internal static class RunCommand
             }
         }
 
-        public void Add(SimulationResult result)
+        public void Add(SimulationResult result, SimulationOptions options)
         {
             lock (_lock)
             {
@@ -94,6 +104,11 @@ internal static class RunCommand
                 foreach (var (kind, times) in result.Faults)
                 {
                     _faults[kind] = _faults.GetValueOrDefault(kind) + times;
+                }
+
+                foreach (var (pair, times) in result.Overlaps)
+                {
+                    _overlaps[pair] = _overlaps.GetValueOrDefault(pair) + times;
                 }
 
                 if (result.Violations.Count > 0 && ++_violations <= MaxShown)
@@ -134,6 +149,17 @@ internal static class RunCommand
             var done = (int)(30 * Math.Min(1, Math.Max((double)_seeds / seeds, elapsed / (time ?? TimeSpan.MaxValue))));
             Console.Error.Write(
                 $"\r[{new string('#', done)}{new string('.', 30 - done)}] {_seeds} seeds, {_violations} violations ");
+        }
+
+        public void PrintOverlaps()
+        {
+            var faults = Step.Kinds.Where(static kind => kind.IsFault).Select(static kind => kind.Name).ToList();
+            Console.WriteLine($"\n| | {string.Join(" | ", faults)} |\n|---|{string.Concat(faults.Select(static _ => "---|"))}");
+            foreach (var action in Step.Kinds.Where(static kind => !kind.IsFault))
+            {
+                var counts = faults.Select(fault => _overlaps.GetValueOrDefault((action.Name, fault)));
+                Console.WriteLine($"| {action.Name} | {string.Join(" | ", counts)} |");
+            }
         }
 
         public void Print()

@@ -1,6 +1,5 @@
-using Raft.Simulation.Groups;
-using Raft.Simulation.Seeds;
 using System.Globalization;
+using Raft.Simulation.Seeds;
 using Raft.Simulation.Shrinking;
 
 namespace Raft.Simulation.Commands;
@@ -12,11 +11,6 @@ internal static class ShrinkCommand
     {
         var arguments = new Arguments(args, [.. CaseArguments.Names, "--runs"]);
         var seed = arguments.Seed(0);
-        if (seed is (>= PartitionSimulation.FirstSeed and < Swarm.FirstCheckedSeed) or >= CorruptionSimulation.FirstSeed)
-        {
-            Console.WriteLine("This seed generates its faults as it runs. It cannot be shrunk, only replayed.");
-            return 2;
-        }
 
         var shrinker = new Shrinker(seed, CaseArguments.Parse(seed, arguments), (int)(arguments.Number("--runs") ?? 1500))
         {
@@ -56,8 +50,9 @@ internal static class ShrinkCommand
     {
         var load = found.Options.SwarmOf(found.Seed).Load;
         var end = found.Options.Until ?? found.Options.Duration;
+        var clients = found.Options.Kind == SimulationKind.Product ? null : $"{load.Clients} clients on {load.Keys} keys, ";
         return string.Create(
             CultureInfo.InvariantCulture,
-            $"{found.Schedule.Faults.Count} faults, {load.Clients} clients on {load.Keys} keys, {end.TotalSeconds:0.###} s");
+            $"{found.Schedule.Faults.Count} faults, {clients}{end.TotalSeconds:0.###} s");
     }
 }

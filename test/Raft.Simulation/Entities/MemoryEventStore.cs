@@ -55,7 +55,7 @@ internal sealed record MemoryRows(
 /// An in-memory substitute for the SQLite entity store. The enclosing state machine writes each commit to a simulated disk,
 /// and loads a commit from that disk to open the store.
 /// </summary>
-internal sealed class MemoryEventStore : IEventStore
+internal class MemoryEventStore : IEventStore
 {
     // Servers commit at different times, so they differ in which deleted rows they have purged.
     private const int CommitsPerPurge = 7;
@@ -73,23 +73,23 @@ internal sealed class MemoryEventStore : IEventStore
         set => _rows = _rows with { Totals = value };
     }
 
-    public ReadOnlyMemory<byte> Open(string directory)
+    public virtual ReadOnlyMemory<byte> Open(string directory)
     {
         Rollback();
         return default;
     }
 
-    public void Commit(ReadOnlyMemory<byte> bookmark) => Committed = _rows =
+    public virtual void Commit(ReadOnlyMemory<byte> bookmark) => Committed = _rows =
         ++_commits % CommitsPerPurge == 0 ? _rows with { AllEvents = _rows.AllEvents.RemoveAll(_rows.IsDeleted) } : _rows;
 
     public void Rollback() => _rows = Committed;
 
-    public void Sync()
+    public virtual void Sync()
     {
         // Nothing to do: the enclosing state machine syncs the simulated disk.
     }
 
-    public IEnumerable<long> Scrub() => [];
+    public virtual IEnumerable<long> Scrub() => [];
 
     public bool ReleaseSpace() => false;
 

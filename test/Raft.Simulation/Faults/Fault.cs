@@ -4,11 +4,8 @@ using Raft.TestKit.World;
 
 namespace Raft.Simulation.Faults;
 
-/// <summary>
-/// A fault to inject into a group, with all its parameters. Injection draws no random numbers, so a fault behaves the same
-/// when shrinking removes the faults around it.
-/// </summary>
-internal abstract record Fault
+/// <summary>A fault or an operator's action in a schedule.</summary>
+internal abstract record ScheduledEvent
 {
     /// <summary>The fault's position in its seed's full schedule, which identifies it in a replay.</summary>
     public int Number { get; init; }
@@ -22,14 +19,21 @@ internal abstract record Fault
     /// <summary>A human-readable description.</summary>
     protected abstract string Description { get; }
 
-    /// <summary>Injects the fault. A temporary fault schedules its own end with <see cref="Nemesis.ScheduleAfter"/>.</summary>
-    public abstract void Inject(Nemesis nemesis);
-
     public sealed override string ToString() =>
         string.Create(CultureInfo.InvariantCulture, $"{Number,4}  {At.TotalSeconds,9:F3} s  {Description}");
 
     protected static string FormatDuration(TimeSpan time) =>
         string.Create(CultureInfo.InvariantCulture, $"{time.TotalSeconds:0.###} s");
+}
+
+/// <summary>
+/// A fault to inject into a group, with all its parameters. Injection draws no random numbers, so a fault behaves the same when
+/// shrinking removes the faults around it.
+/// </summary>
+internal abstract record Fault : ScheduledEvent
+{
+    /// <summary>Injects the fault. A temporary fault schedules its own end with <see cref="Nemesis.ScheduleAfter"/>.</summary>
+    public abstract void Inject(Nemesis nemesis);
 }
 
 /// <summary>

@@ -17,7 +17,7 @@ internal sealed class Nemesis
     {
         World = world;
         Group = group;
-        foreach (var fault in schedule.Faults)
+        foreach (var fault in schedule.Faults.Cast<Fault>())
         {
             ScheduleAfter(fault.At - world.Elapsed, () => Inject(fault));
         }

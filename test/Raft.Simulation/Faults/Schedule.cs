@@ -4,7 +4,7 @@ using Raft.TestKit.World;
 namespace Raft.Simulation.Faults;
 
 /// <summary>All faults of one run in time order. The schedule is plain data, generated before the run starts.</summary>
-internal sealed record Schedule(IReadOnlyList<Fault> Faults)
+internal sealed record Schedule(IReadOnlyList<ScheduledEvent> Faults)
 {
     public static Schedule None { get; } = new([]);
 

@@ -11,21 +11,9 @@ namespace Raft.Simulation.Groups;
 /// </summary>
 internal sealed record Swarm
 {
-    /// <summary>
-    /// The first seed that uses durable state machines. Each kind of simulation has its own seed range, so that the seed
-    /// alone identifies a run.
-    /// </summary>
-    public const ulong FirstDurableSeed = 1_000_000_000_000_000;
-
-    /// <summary>
-    /// The first seed that runs replica consistency checks; from here on, odd seeds use durable state machines. No state is
-    /// corrupted, so any reported inconsistency is a false alarm. Lower seeds run no consistency checks, which preserves
-    /// their recorded traces.
-    /// </summary>
-    public const ulong FirstCheckedSeed = 4_000_000_000_000_000;
-
     public const string SnapshotPlugin = "akka.persistence.snapshot-store.simulated";
 
+    // Scenario files name log indexes, which automatic checks would shift. Every drawn seed runs the checks.
     private static readonly IntegritySettings NoChecks = new() { CheckInterval = TimeSpan.Zero, ScrubInterval = TimeSpan.Zero };
 
     /// <summary>Whether the state machines keep their state on disk.</summary>
@@ -83,17 +71,14 @@ internal sealed record Swarm
     /// <summary>Creates the parameters of a fault-free simulation, in which every operation must succeed.</summary>
     public static Swarm FaultFree(int servers) => new() { Servers = servers };
 
-    public static Swarm Draw(ulong seed)
+    public static Swarm Draw(ulong seed, bool isDurable = false)
     {
-        var isDurable = seed < FirstCheckedSeed ? seed >= FirstDurableSeed : seed % 2 == 1;
         var swarm = WithQuiescence(isDurable ? DrawDurable(seed) : DrawInMemory(seed), SeededRandom.Stream(seed, "rests"));
-        return seed < FirstCheckedSeed
-            ? swarm
-            : swarm with { Settings = swarm.Settings with { Integrity = DrawIntegrity(SeededRandom.Stream(seed, "checks")) } };
+        return swarm with { Settings = swarm.Settings with { Integrity = DrawIntegrity(SeededRandom.Stream(seed, "checks")) } };
     }
 
-    /// <summary>Picks random integrity settings with frequent consistency checks and disk scrubs.</summary>
-    public static IntegritySettings DrawIntegrity(SeededRandom random) => new()
+    /// <summary>Picks the default integrity settings, or frequent consistency checks and disk scrubs.</summary>
+    public static IntegritySettings DrawIntegrity(SeededRandom random) => random.Chance(0.5) ? new() : new()
     {
         CheckInterval = Milliseconds(random.Pick(100, 1000, 5000)),
         CheckDelay = Milliseconds(random.Pick(10, 500, 2000)),
@@ -268,7 +253,6 @@ internal sealed record Swarm
                 Timeout = TimeSpan.FromSeconds(random.Pick(1, 5, 600)),
                 MaxResults = random.Pick(1, 3, 256),
             },
-            Integrity = NoChecks,
             RestartMaxBackoff = TimeSpan.FromSeconds(random.Pick(1, 10)),
             // Keep the dispatchers with which the traces were recorded, so that their hashes stay valid. A simulation runs on
             // one thread with any dispatcher.

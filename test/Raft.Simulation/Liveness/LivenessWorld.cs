@@ -10,13 +10,11 @@ using Raft.TestKit.World;
 namespace Raft.Simulation.Liveness;
 
 /// <summary>
-/// The environment of a liveness simulation: a group with one spare per server, the library's real clients, and the state
-/// that the invariants need.
+/// The fixture of the clients' liveness tests: a group with one spare per server, and the library's real client actors.
 /// </summary>
 internal sealed class LivenessWorld
 {
     private readonly Dictionary<SimulatedServer, ChangeFeed> _feeds = [];
-    private long _clock;
     private int _clients;
 
     public LivenessWorld(SimulatedWorld world)
@@ -29,7 +27,7 @@ internal sealed class LivenessWorld
         Group = new SimulatedGroup(
             world,
             plan with { Spares = plan.Servers, NewFeed = server => _feeds[server] = new ChangeFeed(1 << 20) },
-            server => new TimedRegister(_feeds[server], index => Writes.Add(index)));
+            server => new TimedRegister(_feeds[server]));
         Originals = [.. Group.Servers.Take(plan.Servers)];
         world.Logged = OnLogged;
     }
@@ -45,15 +43,7 @@ internal sealed class LivenessWorld
     public RaftClientSettings ClientSettings =>
         new() { Group = "test", Contacts = [.. Originals.Select(static server => server.Address)] };
 
-    /// <summary>The indexes of all applied writes.</summary>
-    public SortedSet<long> Writes { get; } = [];
-
-    public List<Operation> History { get; } = [];
-
     public List<string> Violations { get; } = [];
-
-    /// <summary>Returns the next position in the order of all calls and responses.</summary>
-    public long Tick() => ++_clock;
 
     public void ReportViolation(string rule) =>
         Violations.Add(FormattableString.Invariant($"at {World.Elapsed.TotalSeconds:F3} s: {rule}"));
@@ -65,16 +55,6 @@ internal sealed class LivenessWorld
         World.Register(incarnation);
         return World.System.ActorOf(RaftClientActor.Props(settings, Connect, seed), incarnation.Name);
     }
-
-    /// <summary>Starts a client actor with random settings.</summary>
-    public IActorRef StartClient(SeededRandom random) => StartClient(
-        ClientSettings with
-        {
-            ExactlyOnce = random.Chance(0.5),
-            Timeout = TimeSpan.FromSeconds(random.Pick(1, 10)),
-            WatchTimeout = TimeSpan.FromSeconds(random.Pick(3, 60)),
-        },
-        random.Next(int.MaxValue));
 
     /// <summary>Sends a message to a client actor and passes each response, with its sender, to a callback.</summary>
     public void Ask(IActorRef client, Func<IActorRef, object> message, Action<object, IActorRef?> onResponse)

@@ -6,6 +6,7 @@ using Raft.Partitions.State;
 using Raft.TestKit.Groups;
 using Raft.TestKit.Network;
 using Raft.TestKit.Partitioned;
+using Raft.TestKit.Servers;
 using Raft.TestKit.World;
 
 namespace Raft.Simulation.Partitioned;
@@ -27,48 +28,13 @@ internal sealed class CheckedPartitions
 
     public PartitionRules Rules { get; }
 
-    public static PartitionPlan DrawPlan(SeededRandom random)
+    private void OnStepped(int partition, SimulatedServer server)
     {
-        var spare = random.Next(2);
-        return new PartitionPlan(random.Pick(3, 4, 4) + spare, random.Pick(1, 2, 2, 3))
-        {
-            Spare = spare,
-            Zones = random.Pick(1, 2, 3),
-            ChunkBytes = random.Pick(200, 1000, 32 * 1024),
-            LateRate = random.Pick(0, 0.01, 0.05),
-            Network = new NetworkFaults
-            {
-                MaxDelay = TimeSpan.FromMilliseconds(random.Pick(2, 20)),
-                LossRate = random.Pick(0, 0, 0.01),
-                DuplicationRate = random.Pick(0, 0.02),
-            },
-            Settings = new PartitionSettings
-            {
-                Interval = TimeSpan.FromMilliseconds(400),
-                ReplaceAfter = TimeSpan.FromSeconds(random.Pick(2, 5, 300)),
-                MinLeadership = TimeSpan.FromSeconds(random.Pick(1, 5)),
-                RetireAfter = TimeSpan.FromSeconds(random.Pick(0.1, 5)),
-                MaxBytesPerSecond = random.Pick(20_000, 32_000_000),
-                SlotsPerMove = random.Pick(100, 200, 1024),
-            },
-            Snapshots = new SnapshotSettings
-            {
-                Plugin = GroupPlan.SnapshotPlugin,
-                Interval = TimeSpan.FromSeconds(1),
-                ThresholdEntries = random.Pick(10, 40, 8192),
-                TrailingEntries = random.Pick(0, 20),
-            },
-            QuiesceAfter = TimeSpan.FromMilliseconds(random.Pick(0, 1, 1, 2000)),
-        };
-    }
-
-    private void OnStepped(int partition, IStateMachine? stateMachine)
-    {
-        if (stateMachine is MapMachine map)
+        if (server.StateMachine is MapMachine map)
         {
             Rules.Observe(map.Map);
         }
-        else if (stateMachine is PartitionMachine machine)
+        else if (server.StateMachine is PartitionMachine machine)
         {
             Rules.Observe(partition, machine);
         }

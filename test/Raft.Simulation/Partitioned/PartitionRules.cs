@@ -15,10 +15,13 @@ internal sealed class PartitionRules(SimulatedWorld world)
 
     public PartitionMap Map { get; private set; } = new();
 
-    public List<string> Violations { get; } = [];
+    public List<string> Violations { get; init; } = [];
 
     /// <summary>The number of occurrences of each fault and each kind of change.</summary>
-    public Dictionary<string, int> Counts { get; } = [];
+    public Dictionary<string, int> Counts { get; init; } = [];
+
+    /// <summary>Whether a lost partition or map is being repaired, so that the two may disagree.</summary>
+    public bool IsSuspended { get; set; }
 
     /// <summary>A callback that runs when a move of key slots between partitions starts, commits or aborts.</summary>
     public Action<SlotMove>? OnMoveChanged { get; set; }
@@ -56,6 +59,12 @@ internal sealed class PartitionRules(SimulatedWorld world)
             }
         }
 
+        // A rebuilt map adopts the replicas of retired partitions that were not deleted yet.
+        if (IsSuspended)
+        {
+            _retired.Clear();
+        }
+
         if (map.Partitions.FirstOrDefault(candidate => _retired.Contains(candidate.Id)) is { } reused)
         {
             ReportViolation($"partition ID {reused.Id} was reused");
@@ -85,6 +94,11 @@ internal sealed class PartitionRules(SimulatedWorld world)
     /// </summary>
     private void Check()
     {
+        if (IsSuspended)
+        {
+            return;
+        }
+
         foreach (var partition in Map.Partitions.Where(static candidate => candidate.IsBootstrapped))
         {
             var served = _partitions.GetValueOrDefault(partition.Id).Served ?? [];

@@ -4,14 +4,30 @@ using Raft.Simulation.Faults;
 using Raft.Simulation.Groups;
 using Raft.Simulation.Invariants;
 using Raft.Simulation.Linearizability;
+using Raft.Simulation.Product;
 using Raft.TestKit.Journal;
 using Raft.TestKit.World;
 
 namespace Raft.Simulation.Seeds;
 
+/// <summary>What a seed simulates.</summary>
+internal enum SimulationKind
+{
+    /// <summary>One group with its state in memory, whose every message and write is checked against Raft's rules.</summary>
+    Consensus,
+
+    /// <summary>The same with the state on disk.</summary>
+    Durable,
+
+    /// <summary>A cluster with the library's features, its real clients and an operator.</summary>
+    Product,
+}
+
 /// <summary>The options for running a seed.</summary>
 internal sealed record SimulationOptions
 {
+    public SimulationKind Kind { get; init; }
+
     /// <summary>The virtual time that the seed's fault schedule covers.</summary>
     public TimeSpan Duration { get; init; } = TimeSpan.FromSeconds(60);
 
@@ -52,7 +68,7 @@ internal sealed record SimulationOptions
     /// <summary>Returns a seed's parameters under these options.</summary>
     public Swarm SwarmOf(ulong seed)
     {
-        var swarm = Swarm ?? Swarm.Draw(seed);
+        var swarm = Swarm ?? Swarm.Draw(seed, isDurable: Kind == SimulationKind.Durable);
         return swarm with
         {
             Disk = swarm.Disk with { ForgetsVotes = DisksForgetVotes },
@@ -68,8 +84,16 @@ internal sealed record SimulationOptions
     }
 
     /// <summary>Returns a seed's fault schedule under these options.</summary>
-    public Schedule ScheduleOf(ulong seed) =>
-        Schedule ?? (Swarm is null ? Schedule.Draw(seed, SwarmOf(seed), Duration) : Schedule.None);
+    public Schedule ScheduleOf(ulong seed) => this switch
+    {
+        { Schedule: { } given } => given,
+        { Kind: SimulationKind.Product } => Step.DrawSchedule(seed, Duration),
+        { Swarm: null } => Schedule.Draw(seed, SwarmOf(seed), Duration),
+        _ => Schedule.None,
+    };
+
+    /// <summary>Returns the seed of all random choices other than the parameters and the schedule.</summary>
+    public ulong VariantOf(ulong seed) => Variant == 0 ? seed : Digest.Mix(seed, (ulong)Variant);
 }
 
 /// <summary>The result of running a seed.</summary>
@@ -87,7 +111,12 @@ internal sealed record SimulationResult(
     long Committed,
     int Operations,
     int OperationsDone,
-    string Text);
+    string Text)
+{
+    /// <summary>How often each of the operator's actions ran during each kind of fault.</summary>
+    public IReadOnlyDictionary<(string Action, string Fault), int> Overlaps { get; init; } =
+        new Dictionary<(string, string), int>();
+}
 
 /// <summary>Runs the deterministic simulation of one seed: a group, its clients and its faults.</summary>
 internal static class Simulation
@@ -101,24 +130,14 @@ internal static class Simulation
     public static SimulationResult Run(ulong seed, SimulationOptions? options = null)
     {
         options ??= new SimulationOptions();
-        if (seed >= CorruptionSimulation.FirstSeed)
+        if (options.Kind == SimulationKind.Product)
         {
-            return CorruptionSimulation.Run(seed, options);
-        }
-
-        if (seed is >= LivenessSimulation.FirstSeed and < Swarm.FirstCheckedSeed)
-        {
-            return LivenessSimulation.Run(seed, options);
-        }
-
-        if (seed is >= PartitionSimulation.FirstSeed and < LivenessSimulation.FirstSeed)
-        {
-            return PartitionSimulation.Run(seed, options);
+            return RunProduct(seed, options);
         }
 
         var swarm = options.SwarmOf(seed);
         var trace = new Trace(options.KeepsText);
-        var world = new SimulatedWorld(options.Variant == 0 ? seed : Digest.Mix(seed, (ulong)options.Variant), trace)
+        var world = new SimulatedWorld(options.VariantOf(seed), trace)
         {
             MaxTurnDuration = swarm.LongestTurn,
         };
@@ -233,6 +252,24 @@ internal static class Simulation
             rules.Report(
                 $"liveness: a server has applied nothing for 15 s, and the group has not converged; {DescribeServers(group)}");
         }
+    }
+
+    private static SimulationResult RunProduct(ulong seed, SimulationOptions options)
+    {
+        var cluster = new SimulatedCluster(ClusterPlan.Draw(seed), options.VariantOf(seed), new Trace(options.KeepsText));
+        new ClusterRun(cluster).Run(options.ScheduleOf(seed), options.Until ?? options.Duration, options.RecoveryTime);
+        var world = cluster.World;
+        var counts = cluster.Coverage.Counts;
+        var leaders = cluster.Groups.Select(static group => group.Leader?.Node).ToList();
+        return new SimulationResult(
+            seed, world.Trace.Hash, [.. cluster.Violations], world.Elapsed, world.Steps,
+            cluster.Services.Sum(static service => service.State.Messages), cluster.Groups.Sum(static group => group.Elections),
+            counts.GetValueOrDefault("crash"), counts.GetValueOrDefault("cut"), counts,
+            leaders.Sum(static leader => leader?.CommitIndex ?? 0), cluster.Coverage.Calls, cluster.Coverage.CallsDone,
+            world.Trace.Text)
+        {
+            Overlaps = cluster.Coverage.Overlaps,
+        };
     }
 
     private static string DescribeServers(CheckedGroup group) => string.Join("; ", group.Servers.Select(static server =>

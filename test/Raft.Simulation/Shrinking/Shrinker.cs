@@ -47,8 +47,12 @@ internal sealed class Shrinker(ulong seed, SimulationOptions options, int maxRun
             var before = SizeOf(_best!);
             ShortenTail();
             DeltaDebugging.Reduce(_best!.Schedule.Faults, ReduceTo);
-            ReduceClients();
-            ReduceKeys();
+            if (options.Kind != SimulationKind.Product)
+            {
+                ReduceClients();
+                ReduceKeys();
+            }
+
             if (SizeOf(_best!) == before)
             {
                 // The smaller the case, the fewer interleavings still fail, so try more variants.
@@ -59,7 +63,7 @@ internal sealed class Shrinker(ulong seed, SimulationOptions options, int maxRun
         return _best;
     }
 
-    private IReadOnlyList<Fault>? ReduceTo(IReadOnlyList<Fault> faults) =>
+    private IReadOnlyList<ScheduledEvent>? ReduceTo(IReadOnlyList<ScheduledEvent> faults) =>
         Attempt(_best!.Options with { Schedule = new Schedule(faults), Until = WithSlack(End(_best.Options)) })
             ? _best!.Schedule.Faults
             : null;

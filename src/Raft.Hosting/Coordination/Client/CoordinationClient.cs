@@ -27,7 +27,7 @@ public sealed class CoordinationClient : IAsyncDisposable
 {
     // Never change this number or the hash function: two releases would then map the same lock to different key slots of a
     // partitioned group.
-    private const int PartitionedBucketCount = 32;
+    internal const int PartitionedBucketCount = 32;
 
     private readonly OwnerRegistration[] _registrations;
     private readonly CoordinationSettings _settings;
@@ -319,7 +319,7 @@ public sealed class CoordinationClient : IAsyncDisposable
     /// </summary>
     internal static string PartitionKeyOf(string name) => KeyOfBucket(BucketOf(name, PartitionedBucketCount));
 
-    private static string KeyOfBucket(int bucket) => $"lane-{bucket}";
+    internal static string KeyOfBucket(int bucket) => $"lane-{bucket}";
 
     private static int BucketOf(string name, int bucketCount) =>
         (int)(Capabilities.Hash(Encoding.UTF8.GetBytes(name)) % (ulong)bucketCount);

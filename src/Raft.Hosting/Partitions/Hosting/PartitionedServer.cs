@@ -106,7 +106,7 @@ internal sealed class PartitionedServer
         system.ActorOf(Props.Create(() => new PlannerActor(environment)), $"partition-planner-{name}");
     }
 
-    private static (Func<IStateMachine> StateMachine, ChangeFeed? Changes) CreateSlottedReplica(
+    internal static (Func<IStateMachine> StateMachine, ChangeFeed? Changes) CreateSlottedReplica(
         Func<ChangeFeed, IStateMachine> stateMachine, bool isWatched, RaftSettings settings, PayloadCodec codec,
         string? directory)
     {

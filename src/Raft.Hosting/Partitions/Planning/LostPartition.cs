@@ -24,9 +24,10 @@ internal sealed record LostPartition(Partition Partition, int Slots, ImmutableAr
                 .OrderByDescending(static status => (status.LastLogTerm, status.LastLogIndex)),
         ];
 
-        // A majority without a leader may be electing one right now. A recovery that is stuck has a majority of one.
+        // A majority without a leader may be electing one right now. A recovery that is stuck has a majority of one. A replica
+        // that lost its disk may have caught up, but has no vote.
         var hasMajority = !partition.IsRecovering && survivors is [{ Configuration: var newest }, ..]
-            && 2 * survivors.Count(status => newest.IsVoter(status.ServerId)) > newest.Voters.Length;
+            && 2 * survivors.Count(status => newest.IsVoter(status.ServerId, status.Journal)) > newest.Voters.Length;
         refusal = survey.LeaderOf(id) is { } leader ? $"partition {id} is not lost: {leader.Server} leads it"
             : hasMajority ? $"partition {id} is not lost: a majority of its replicas responds. If they elect no leader, see "
                 + "their status, and move the directories of damaged replicas away"

@@ -99,7 +99,6 @@ internal sealed class LocalReplicas : IReplicas, IReplicaRepairs
                 Elections = RaftExtension.Get(_system).Elections,
                 ArePeersAuthenticated = _arePeersAuthenticated,
                 HasGauges = true,
-                AnnouncesBuild = true,
                 Files = _directories.FilesOf(partition),
                 RestoreResources = RestoreResources.In(_directories.DirectoryOf(partition)),
                 MeasureDisk = _directories.Disk.Read,
@@ -151,16 +150,7 @@ internal sealed class LocalReplicas : IReplicas, IReplicaRepairs
 
             Stop(partition.Id);
             using var replica = _directories.OpenStopped(map, partition.Id);
-            var self = new Server(replica.Server, map.FindServer(replica.Server.Value)!.Address);
-
-            // The commands are part of the same write, so that the replica never serves slots that the map has given away.
-            PartitionCommand[] commands = partition.UnfinishedMove is { IsCommitted: { } isCommitted } move
-                ? [new ConcludeMove(move.Id, isCommitted), OpenPartition.Of(map, partition)]
-                : [OpenPartition.Of(map, partition)];
-            var plan = RecoveryPlan.Create(replica.Server, replica.Read(), new Configuration([self])) with
-            {
-                Commands = [.. commands.Select(PartitionJson.Write)],
-            };
+            var plan = IReplicaRepairs.PlanRecovery(replica.Server, replica.Read(), map, partition);
             replica.RecoverAsync(plan, TimeProvider.System).GetAwaiter().GetResult();
             _recovered.Add((partition.Id, partition.Changed));
         }

@@ -111,7 +111,7 @@ internal sealed class ReplicaManagerActor(ServerEnvironment environment) : MapAc
 
     private void Start(Partition partition)
     {
-        if (partition.IsRecovering && !Try("recover", partition.Id, () => environment.Repairs!.Recover(Map, partition)))
+        if (partition.IsRecovering && !Try("recover", partition.Id, () => environment.Repairs.Recover(Map, partition)))
         {
             return;
         }
@@ -127,7 +127,7 @@ internal sealed class ReplicaManagerActor(ServerEnvironment environment) : MapAc
     private void ReportOrphans(PartitionServer self)
     {
         FoundReplicas? found = null;
-        Try("list", Partition.MapId, () => found = environment.Repairs?.FindOrphans(Map));
+        Try("list", Partition.MapId, () => found = environment.Repairs.FindOrphans(Map));
         if (found is not null && (found.Map != self.Found?.Map || !found.Partitions.SequenceEqual(self.Found.Partitions)))
         {
             Change(new ReportReplicas(self.Id, found), Step.Wait);

@@ -1,4 +1,6 @@
+using Raft.Actors.Maintenance;
 using Raft.Partitions.Client;
+using Raft.Partitions.Messages;
 using Raft.Partitions.Model;
 
 namespace Raft.Partitions.Serving;
@@ -26,8 +28,8 @@ internal sealed record ServerEnvironment(
     /// <summary>The size of a partition's new log entries at which it takes a snapshot.</summary>
     public required long SnapshotThresholdBytes { get; init; }
 
-    /// <summary>The repairs that work on this server's files; null in the simulation, which has none.</summary>
-    public IReplicaRepairs? Repairs { get; init; }
+    /// <summary>The repairs that work on this server's files.</summary>
+    public required IReplicaRepairs Repairs { get; init; }
 }
 
 /// <summary>The partition replicas of one server. Calls may block on disk I/O, and are retried after an exception.</summary>
@@ -63,4 +65,19 @@ internal interface IReplicaRepairs
     /// this process has done so already, because the partition may have gained members since the map was read.
     /// </summary>
     void Recover(PartitionMap map, Partition partition);
+
+    /// <summary>Plans the journal events that make a stopped replica the only member of its partition.</summary>
+    static RecoveryPlan PlanRecovery(ServerId server, JournalReport journal, PartitionMap map, Partition partition)
+    {
+        var self = new Server(server, map.FindServer(server.Value)!.Address);
+
+        // The commands are part of the same write, so that the replica never serves slots that the map has given away.
+        PartitionCommand[] commands = partition.UnfinishedMove is { IsCommitted: { } isCommitted } move
+            ? [new ConcludeMove(move.Id, isCommitted), OpenPartition.Of(map, partition)]
+            : [OpenPartition.Of(map, partition)];
+        return RecoveryPlan.Create(server, journal, new Configuration([self])) with
+        {
+            Commands = [.. commands.Select(PartitionJson.Write)],
+        };
+    }
 }

@@ -1,0 +1,61 @@
+using Raft.Backups;
+
+namespace Raft.Simulation.Product;
+
+/// <summary>A backup that the operator has written, and what the model has read in it.</summary>
+internal sealed class Archive(byte[] bytes, IReadOnlyList<Service> services)
+{
+    public byte[] Bytes => bytes;
+
+    public IReadOnlyList<Service> Services => services;
+
+    public Dictionary<KeyHistory, long[]> Lists { get; } = [];
+
+    /// <summary>The faults whose states are in the archive.</summary>
+    public List<Divergence> Divergences { get; } = [];
+
+    public bool IsConfirmed { get; private set; } = true;
+
+    /// <summary>Writes a backup, and judges its contents like the result of a read.</summary>
+    /// <exception cref="BackupException">The backup failed.</exception>
+    public static async Task<Archive> WriteAsync(SimulatedCluster cluster, IReadOnlyList<Service> services, bool allowsStale = false)
+    {
+        var start = cluster.Now;
+        using var stream = new MemoryStream();
+        var options = new BackupOptions { AllowsStale = allowsStale, RetryTimeout = TimeSpan.FromSeconds(10) };
+        var manifest = await new BackupClient(services.Select(static service => service.Backup!)).WriteAsync(stream, options);
+        var archive = new Archive(stream.ToArray(), services);
+        stream.Position = 0;
+        var reader = new ArchiveReader(stream);
+        foreach (var group in manifest.Groups)
+        {
+            var known = archive.Divergences.Count;
+            await archive.ReadAsync(reader, services.Single(service => service.Name == group.Name), group, start);
+            archive.IsConfirmed &= group.Unconfirmed is null;
+            cluster.Coverage.Count(group.Unconfirmed is null ? "backup confirmed" : "backup unconfirmed", group.Name);
+            cluster.Trace("backup", group.Unconfirmed ?? string.Empty);
+            if (group.Unconfirmed is null && archive.Divergences.Count > known)
+            {
+                cluster.Report($"a confirmed backup holds a diverged state; {group.Name}");
+            }
+        }
+
+        cluster.Archives.Add(archive);
+        return archive;
+    }
+
+    private async Task ReadAsync(ArchiveReader reader, Service service, BackupGroup group, TimeSpan start)
+    {
+        var keysByPart = service.Keys.GroupBy(
+            key => group.Parts.Where(part => !(part.Slot > Service.SlotOf(key))).MaxBy(static part => part.Slot ?? 0)!);
+        foreach (var keys in keysByPart.OrderBy(static keys => keys.Key.Number))
+        {
+            var blocks = await reader.BlocksOfAsync(keys.Key, default).Select(static block => block.ToArray()).ToListAsync();
+            foreach (var key in keys)
+            {
+                Lists[key] = service.Read(key, blocks, this);
+                key.Observe(Lists[key], keys.Key.IsStale ? TimeSpan.Zero : start, "an archive");
+            }
+        }
+    }
+}

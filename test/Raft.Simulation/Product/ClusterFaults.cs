@@ -1,0 +1,151 @@
+namespace Raft.Simulation.Product;
+
+/// <summary>The faults that a cluster must survive without losing anything. Most strike all groups of a server.</summary>
+internal static class ClusterFaults
+{
+    private static readonly TimeSpan RepairTime = TimeSpan.FromSeconds(10);
+
+    public static Task CrashAsync(StepRun run) => StopAsync(run, [run.PickServer()]);
+
+    public static Task LosePowerAsync(StepRun run) => StopAsync(run, [.. run.Cluster.Servers]);
+
+    public static async Task PauseAsync(StepRun run)
+    {
+        var server = run.PickServer();
+        var duration = run.PickDuration();
+        var withNodes = run.Random.Chance(0.7);
+        run.Begin($"{server}");
+        run.Cluster.ProcessesOf(server).ForEach(process => process.Pause(duration, withNodes));
+        await run.Cluster.DelayAsync(duration);
+    }
+
+    public static async Task CutAsync(StepRun run)
+    {
+        var server = run.PickServer();
+        run.Begin($"{server}");
+        await IsolateAsync(run, run.Cluster.Services, server, share: run.Random.Pick(1, 0.5));
+    }
+
+    /// <summary>Cuts a share of a server's links for a while.</summary>
+    public static async Task IsolateAsync(StepRun run, List<Service> services, ServerId server, double share)
+    {
+        var states = services.ConvertAll(static service => service.State);
+        var links = run.Cluster.Servers.Remove(server)
+            .SelectMany(other => new[] { (From: server, To: other), (From: other, To: server) })
+            .Where(_ => run.Random.Chance(share)).ToList();
+        states.ForEach(state => links.ForEach(link => state.Cut(link.From, link.To)));
+        await run.WaitAsync();
+        states.ForEach(state => links.ForEach(link => state.HealLink(link.From, link.To)));
+    }
+
+    public static async Task CutGroupAsync(StepRun run)
+    {
+        var group = run.Pick(run.Cluster.Groups)!;
+        var state = group.Service.State;
+        run.Begin(group.Name);
+        state.SetOutage(group.Id, isDown: true);
+        await run.WaitAsync();
+        state.SetOutage(group.Id, isDown: false);
+    }
+
+    public static async Task BreakDiskAsync(StepRun run)
+    {
+        var server = run.PickServer();
+        var duration = run.PickDuration();
+        var until = (run.Cluster.Now + duration).Ticks;
+        var hangs = run.Random.Chance(0.5);
+        run.Begin($"{server} {(hangs ? "hangs" : "fails")}");
+        foreach (var disk in run.Cluster.Groups.Select(group => group[server].Disk))
+        {
+            if (hangs)
+            {
+                disk.Stall(until);
+            }
+            else
+            {
+                disk.FailingUntil = until;
+            }
+        }
+
+        await run.Cluster.DelayAsync(duration);
+    }
+
+    public static async Task FillDisksAsync(StepRun run)
+    {
+        // Equal disks become full together.
+        var servers = run.Random.Chance(0.5) ? run.Cluster.Servers : [run.PickServer()];
+        var processes = servers.SelectMany(run.Cluster.ProcessesOf).ToList();
+        run.Begin(string.Join(' ', servers));
+        processes.ForEach(static process => process.IsDiskFull = true);
+        await run.WaitAsync();
+        processes.ForEach(static process => process.IsDiskFull = false);
+    }
+
+    public static async Task LoseDiskAsync(StepRun run)
+    {
+        var cluster = run.Cluster;
+        var server = cluster.Servers[0];
+        var services = cluster.Services.FindAll(service => service.Groups.TrueForAll(group => group.CanLose(server)));
+        if (cluster.Plan.FragileServers == 1 && services.Count > 0)
+        {
+            run.Begin($"{server}");
+            services.ForEach(service => service.ProcessOf(server).LoseDisk());
+            await run.WaitAsync();
+            cluster.Start(server);
+        }
+    }
+
+    public static async Task DamageAsync(StepRun run)
+    {
+        var cluster = run.Cluster;
+        var server = cluster.Servers[0];
+        var replica = run.Pick(cluster.Groups.Where(group => group.CanLose(server) && group[server].Node is not null))?[server];
+        if (cluster.Plan.FragileServers > 1 || replica is null)
+        {
+            return;
+        }
+
+        if (replica.Group is { Service.IsDurable: true, IsMap: false })
+        {
+            run.Begin($"state of {replica.Group.Name}");
+            replica.DamagedAt ??= cluster.Now;
+            await cluster.UntilAsync(() => replica.DamagedAt is null, RepairTime);
+        }
+        else if (replica.Disk.Snapshots.Chunks > 0)
+        {
+            run.Begin($"snapshot of {replica.Group.Name}");
+            replica.Disk.Snapshots.Damage(run.Random.Fraction(), isLost: run.Random.Chance(0.5));
+            await run.WaitAsync();
+        }
+    }
+
+    public static async Task DivergeAsync(StepRun run)
+    {
+        var cluster = run.Cluster;
+        var server = cluster.Servers[run.Random.Next(cluster.Plan.FragileServers)];
+        var replicas = cluster.Services.OfType<LedgerService>().SelectMany(static service => service.DataGroups)
+            .Select(group => group[server]).Where(static replica => replica.Node is not null).ToList();
+        if (replicas.Count == 0)
+        {
+            return;
+        }
+
+        run.Begin($"{server}");
+        foreach (var replica in replicas)
+        {
+            replica.Divergence = new Divergence(cluster.NextNumber(), replica.Group);
+            replica.Group.Service.Divergences.Add(replica.Divergence);
+        }
+
+        await run.WaitAsync();
+        replicas.ForEach(static replica => replica.Divergence = null);
+    }
+
+    private static async Task StopAsync(StepRun run, List<ServerId> servers)
+    {
+        run.Begin(string.Join(' ', servers));
+        servers.ForEach(run.Cluster.Kill);
+        await run.WaitAsync();
+        servers.ForEach(run.Cluster.Start);
+    }
+}

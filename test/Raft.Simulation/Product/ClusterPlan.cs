@@ -1,0 +1,93 @@
+using Raft.Actors.Settings;
+using Raft.Partitions.Model;
+using Raft.Simulation.Groups;
+using Raft.TestKit.Groups;
+using Raft.TestKit.Journal;
+using Raft.TestKit.Network;
+using Raft.TestKit.Partitioned;
+using Raft.TestKit.World;
+
+namespace Raft.Simulation.Product;
+
+/// <summary>The features and settings that a seed draws. Each seed omits many, so that the others meet more often.</summary>
+/// <param name="Servers">The number of initial members.</param>
+/// <param name="Group">The settings that all groups share.</param>
+/// <param name="Integrity">The settings of consistency checks and scrubs.</param>
+/// <param name="Features">The name of each group, and its initial number of partitions or 0.</param>
+internal sealed record ClusterPlan(
+    int Servers, PartitionPlan Group, IntegritySettings Integrity, IReadOnlyList<(string Name, int Partitions)> Features)
+{
+    /// <summary>
+    /// The number of servers whose states may diverge. Only if it is one, that server's disk is also damaged and lost: together
+    /// these faults could leave no state to repair from.
+    /// </summary>
+    public int FragileServers { get; init; } = 1;
+
+    public static ClusterPlan Draw(ulong seed)
+    {
+        var random = SeededRandom.Stream(seed, "plan");
+        var servers = random.Pick(3, 3, 3, 3, 4, 5);
+        var spare = random.Pick(0, 1, 1, servers);
+        var group = new PartitionPlan(servers + spare, 0)
+        {
+            Spare = spare,
+            Zones = random.Pick(1, 2, 3),
+            ChunkBytes = random.Pick(200, 1000, 32 * 1024),
+            LateRate = random.Pick(0, 0.01, 0.05),
+            QuiesceAfter = TimeSpan.FromMilliseconds(random.Pick(0, 1, 1, 2000)),
+            Network = new NetworkFaults
+            {
+                MaxDelay = TimeSpan.FromMilliseconds(random.Pick(2, 20)),
+                LossRate = random.Pick(0, 0, 0, 0.01),
+                DuplicationRate = random.Pick(0, 0.02),
+            },
+            Disk = new DiskFaults
+            {
+                WriteTime = TimeSpan.FromMilliseconds(random.Pick(0.3, 3)),
+                SlowWriteRate = random.Pick(0, 0.05),
+                LosesWritesInACrash = random.Chance(0.5),
+            },
+            Settings = new PartitionSettings
+            {
+                Interval = TimeSpan.FromMilliseconds(random.Pick(400, 1000)),
+                ReplaceAfter = TimeSpan.FromSeconds(random.Pick(2, 5, 300)),
+                MinLeadership = TimeSpan.FromSeconds(random.Pick(1, 5)),
+                RetireAfter = TimeSpan.FromSeconds(random.Pick(0.1, 5)),
+                MaxBytesPerSecond = random.Pick(200_000, 32_000_000),
+                SlotsPerMove = random.Pick(100, 200, 1024),
+            },
+            Snapshots = new SnapshotSettings
+            {
+                Plugin = GroupPlan.SnapshotPlugin,
+                Interval = TimeSpan.FromSeconds(1),
+                ThresholdEntries = random.Pick(5, 10, 40, 8192),
+                TrailingEntries = random.Pick(0, 0, 20),
+            },
+        };
+        var features = DrawFeatures(random);
+        var integrity = Swarm.DrawIntegrity(random) with { MaxRepairs = random.Pick(1, 3, 100) };
+        if (features.Exists(static feature => feature.Partitions > 0) && integrity.CheckInterval < TimeSpan.FromSeconds(2))
+        {
+            // Hashing a thousand slots more often would take most of the run's CPU time.
+            integrity = integrity with { CheckInterval = TimeSpan.FromSeconds(2) };
+        }
+
+        return new ClusterPlan(servers, group, integrity, features) { FragileServers = random.Pick(1, 1, servers - 1) };
+    }
+
+    private static List<(string Name, int Partitions)> DrawFeatures(SeededRandom random)
+    {
+        (string, int)[] all =
+        [
+            ("ledger", 0),
+            ("durable", 0),
+            ("sharded", random.Pick(1, 2, 2, 3)),
+            ("dictionary", random.Pick(0, 0, 1, 2)),
+            ("locks", random.Pick(0, 0, 1, 2)),
+            ("entities", random.Pick(0, 0, 1, 2)),
+        ];
+        var certain = random.Next(all.Length);
+        var share = random.Chance(0.03) ? 1 : 0.1;
+        return [.. all.Where((_, position) => random.Chance(share) || position == certain)];
+    }
+}

@@ -1,0 +1,205 @@
+using Raft.Actors.Client;
+using Raft.Partitions.Model;
+using Raft.Simulation.Faults;
+using Raft.TestKit.World;
+
+namespace Raft.Simulation.Product;
+
+/// <summary>Runs a schedule against a cluster, and then checks that the cluster recovers and that nothing was lost.</summary>
+internal sealed class ClusterRun(SimulatedCluster cluster)
+{
+    // This allows for an election, an attempt timeout, a lock's time to live, and some calls that lose a race.
+    private static readonly TimeSpan ProgressTime = TimeSpan.FromSeconds(40);
+
+    // An election, and one refresh of an idle client's server list.
+    private static readonly TimeSpan RefreshTime = TimeSpan.FromSeconds(10);
+
+    // The delay that a leader change may add to a timer: the default raft.log-time-interval plus a leadership transfer.
+    private static readonly TimeSpan DelayPerLeaderChange = TimeSpan.FromSeconds(3);
+
+    private readonly SeededRandom _random = SeededRandom.Stream(cluster.World.Seed, "ending");
+
+    private List<Service> Services => cluster.Services;
+
+    public void Run(Schedule schedule, TimeSpan until, TimeSpan recoveryTime)
+    {
+        var isOver = false;
+        foreach (var step in schedule.Faults.Cast<Step>().Where(step => step.At < until))
+        {
+            cluster.Spawn(new StepRun(cluster, step).RunAsync, step.At);
+        }
+
+        cluster.Spawn(async () =>
+        {
+            StartServices();
+            await cluster.DelayAsync(until);
+            await CheckRecoveryAsync(3 * recoveryTime);
+            isOver = true;
+        });
+        cluster.World.RunUntil(until + (15 * recoveryTime), () => isOver || cluster.Violations.Count > 0);
+        if (!isOver && cluster.Violations.Count == 0)
+        {
+            cluster.Report("liveness: a call never returned");
+        }
+    }
+
+    private static string? FindUnhealthy(Service service)
+    {
+        if (!Runbook.HasWantedMembers(service) || (service.IsPartitioned && !service.State.IsSettled))
+        {
+            return $"the members or partitions have not settled; {service.Name}";
+        }
+
+        var voters = service.Groups.SelectMany(static group => group.Voters);
+        return voters.FirstOrDefault(static one => one.Node is not { HasState: true, Integrity.Problem: null }) is { } faulty
+            ? $"a replica is not repaired; {faulty.Group.Name} {faulty.Id}"
+            : null;
+    }
+
+    private static string? FindLagging(Service service) => service.DataGroups.Exists(static group =>
+        group.Voters.Exists(one => one.Node!.Value.LastApplied != group.Leader!.Node!.Value.Log.LastIndex))
+        ? $"a replica has not caught up; {service.Name}"
+        : null;
+
+    private void StartServices()
+    {
+        foreach (var (name, partitions) in cluster.Plan.Features)
+        {
+            Service service = name switch
+            {
+                "dictionary" => new DictionaryService(cluster, name, partitions),
+                "locks" => new LockService(cluster, name, partitions),
+                "entities" => new EntityService(cluster, name, partitions),
+                "durable" => new LedgerService(cluster, name, partitions, LedgerKind.OnDisk),
+                _ => new LedgerService(cluster, name, partitions, LedgerKind.InMemory),
+            };
+            Services.Add(service);
+            service.Start();
+            cluster.Spawn(() => Runbook.ChangeMembersAsync(service));
+        }
+    }
+
+    private async Task CheckRecoveryAsync(TimeSpan bound)
+    {
+        cluster.World.RecordEvent(cluster.World.Outside, "the schedule ends");
+        cluster.IsHealed = true;
+        Services.ForEach(static service => service.State.Heal());
+        Services.ForEach(service => cluster.Spawn(() => Runbook.RespondToAlarmsAsync(service)));
+        await RequireAsync(bound, _ => cluster.Coverage.Running.FirstOrDefault() is { } step ? $"{step} has not ended" : null);
+        await RequireAsync(bound, FindUnhealthy);
+
+        // Damage that no read has touched waits for the next scrub, which may be hours away.
+        while (cluster.Groups.FirstOrDefault(static one => one.Voters.Exists(static voter => voter.DamagedAt is not null)) is { } group)
+        {
+            await cluster.TryAsync(RoutineActions.VerifyAsync(group));
+            await RequireAsync(bound, FindUnhealthy);
+        }
+
+        await CheckProgressAsync();
+        Services.ForEach(static service => service.IsClosed = true);
+        await RequireAsync(bound, static service => service.PendingCalls > 0 ? "a call never returned" : null);
+        foreach (var service in Services)
+        {
+            await CheckReplicasAsync(service, bound);
+        }
+
+        if (Services is [LedgerService { IsPartitioned: false } ledger])
+        {
+            await CheckTimerAsync(ledger);
+            await CheckIdleClientAsync(ledger, bound);
+        }
+
+        if (_random.Chance(0.3))
+        {
+            await CheckWithoutOneServerAsync(bound);
+        }
+    }
+
+    private Task CheckProgressAsync()
+    {
+        var since = cluster.Now;
+        Services.ForEach(static service => service.IsClosed = false);
+        return RequireAsync(ProgressTime, service => service.FindStalled(since));
+    }
+
+    private async Task CheckReplicasAsync(Service service, TimeSpan bound)
+    {
+        await RequireAsync(bound, _ => FindUnhealthy(service) ?? FindLagging(service) ?? service.FindUnfinished());
+        foreach (var key in service.Keys)
+        {
+            service.GroupOf(key).Voters.ForEach(replica => key.Observe(service.Peek(replica, key), cluster.Now, "a replica"));
+        }
+    }
+
+    /// <summary>Checks that a timer in an idle group never fires early, and that leader changes delay it only briefly.</summary>
+    private async Task CheckTimerAsync(LedgerService ledger)
+    {
+        await RequireAsync(ProgressTime, _ => ledger.HasTimer ? "a timer has not fired" : null);
+        var dueAt = cluster.Now + Ledger.TimerDelay;
+        await ledger.AppendAsync(ledger.Admin, ledger.Keys[0]);
+        var deadline = cluster.Now + Ledger.TimerDelay + (2 * DelayPerLeaderChange);
+        await cluster.DelayAsync(_random.Between(Ledger.TimerDelay / 4, Ledger.TimerDelay));
+        await cluster.TryAsync(ledger.Admin.RequestAsync<IRaftReply>(new TransferLeadership(default)));
+        await RequireAsync(deadline - cluster.Now, _ => ledger.HasTimer ? "a timer is late" : null);
+        if (cluster.Now < dueAt)
+        {
+            cluster.Report("a timer fired early");
+        }
+    }
+
+    /// <summary>Replaces every server that an idle client was given, if there are enough spares.</summary>
+    private async Task CheckIdleClientAsync(LedgerService ledger, TimeSpan bound)
+    {
+        var originals = cluster.Members.ToList();
+        var spares = cluster.Servers.Except(originals).ToList();
+        if (spares.Count < 3)
+        {
+            return;
+        }
+
+        cluster.Coverage.Count("all servers replaced");
+        var contacts = originals.ConvertAll(server => ledger.ProcessOf(server).Address);
+        var idle = RaftClient.Start(cluster.World.System, new() { Group = ledger.Name, Contacts = [.. contacts] }, "idle");
+        cluster.Members.AddRange(spares);
+        await RequireAsync(bound, FindUnhealthy);
+        await cluster.DelayAsync(RefreshTime);
+        cluster.Members.RemoveAll(originals.Contains);
+        await RequireAsync(bound, FindUnhealthy);
+        await cluster.DelayAsync(DelayPerLeaderChange);
+        originals.ForEach(cluster.Kill);
+        await ledger.AppendAsync(idle, ledger.Keys[0]);
+    }
+
+    /// <summary>Checks that clients, verification and backups work after a leader has died for good.</summary>
+    private async Task CheckWithoutOneServerAsync(TimeSpan bound)
+    {
+        await RequireAsync(bound, FindUnhealthy);
+        cluster.Coverage.Count("leader killed for good");
+        cluster.Kill(Services[0].Root.Leader!.Id);
+        await CheckProgressAsync();
+        await RoutineActions.VerifyAsync(Services[0].Root);
+        if (Services.FindAll(static service => service.Backup is not null) is [_, ..] services)
+        {
+            await Archive.WriteAsync(cluster, services);
+        }
+    }
+
+    private async Task RequireAsync(TimeSpan bound, Func<Service, string?> findProblem)
+    {
+        await cluster.UntilAsync(() => Services.TrueForAll(service => findProblem(service) is null), bound);
+        if (Services.Select(findProblem).FirstOrDefault(static problem => problem is not null) is { } remaining)
+        {
+            var maps = Services.Where(static service => service.IsPartitioned).Select(static service => Describe(service.State.Map));
+            cluster.Report($"liveness: {remaining};\n    {string.Join<object>("\n    ", [.. cluster.Groups, .. maps])}");
+
+            // The run stops at its first violation, before this pause ends.
+            await cluster.PauseAsync();
+        }
+    }
+
+    private static string Describe(PartitionMap map) =>
+        $"map: move {map.Move?.From}>{map.Move?.To} {map.Move?.IsCommitted}, reshaping {map.Reshaping?.From}>{map.Reshaping?.To}, "
+        + string.Join(", ", map.Partitions.Select(one =>
+            $"p{one.Id} has {map.SlotsOf(one.Id).Length} slots on [{string.Join(' ', one.Replicas)}] wants "
+            + $"[{string.Join(' ', one.Wanted)}] bootstrapped {one.IsBootstrapped} unfinished {one.UnfinishedMove?.Id}"));
+}

@@ -1,0 +1,113 @@
+using System.Text.Json;
+using Raft.Actors.Client;
+using Raft.Actors.StateMachine;
+using Raft.Actors.Watching;
+using Raft.Collections;
+using Raft.Collections.Client;
+using Raft.Collections.KeyValue;
+
+namespace Raft.Simulation.Product;
+
+/// <summary>Dictionaries whose only item is extended by compare-and-set, and followed by a watch that resumes.</summary>
+internal sealed class DictionaryService(SimulatedCluster cluster, string name, int partitions) : Service(cluster, name, partitions)
+{
+    private const string Item = "list";
+
+    private readonly List<Func<string, RaftClient>> _clients = [];
+    private readonly Dictionary<KeyHistory, IssuedNumbers> _versions = [];
+    private long[] _watched = [];
+
+    public override string? FindUnfinished() => Peek(GroupOf(Keys[0]).Leader!, Keys[0]).SequenceEqual(_watched)
+        ? null
+        : $"a watch is stalled or has missed a change; {Keys[0].Name} after {_watched.Length} writes";
+
+    protected override IStateMachine NewMachine(Replica? replica, ChangeFeed feed) => new KeyValueStateMachine(feed);
+
+    protected override void StartClients()
+    {
+        AddKeys();
+        Keys.ForEach(key => _versions[key] = new IssuedNumbers(Cluster, "key version"));
+        _clients.AddRange(Enumerable.Range(0, Callers).Select(_ => Connect(ClientSettings)));
+        Cluster.Spawn(async () =>
+        {
+            while (!await Cluster.TryAsync(WatchAsync(Keys[0])))
+            {
+                await Cluster.PauseAsync();
+            }
+        });
+    }
+
+    protected override async Task<bool> CallAsync(int caller)
+    {
+        var key = Random.Pick<KeyHistory>([.. Keys]);
+        var start = Cluster.Now;
+        var current = await DictionaryOf(caller, key).GetAsync(Item);
+        var list = current?.Value ?? [];
+        key.Observe(list, start, "a read");
+
+        // An application may hold a version for long, even across a restore.
+        if (!Cluster.IsHealed && Random.Chance(0.05))
+        {
+            await Cluster.DelayAsync(Random.Between(TimeSpan.Zero, TimeSpan.FromSeconds(10)));
+        }
+
+        await key.AppendAsync(async write =>
+        {
+            var sentAt = Cluster.Now;
+            var format = new DictionaryFormat<string, long[]>(key.Name);
+            var put = KeyValueCommand.Put(
+                format.WriteKey(Item), format.WriteValue([.. list, write]), KeyValueCondition.Of(current?.Version ?? 0));
+            var result = await new KeyValueClient(_clients[caller](key.Name)).ApplyAsync(KeyValueCommandCodec.Encode(put), default);
+            if (result.Kind != KeyValueResultKind.Written)
+            {
+                key.Refuse(write);
+                return null;
+            }
+
+            _versions[key].Record(result.Version, sentAt);
+            return [.. list, write];
+        });
+        return true;
+    }
+
+    protected override object QueryOf(KeyHistory key) =>
+        (ReadOnlyMemory<byte>)KeyValueQuery.Get(new DictionaryFormat<string, long[]>(key.Name).WriteKey(Item)).Encode();
+
+    protected override long[] Decode(object result) =>
+        KeyValueQueryResult.Decode(BytesOf(result)) is KeyValueQueryResult.Value { Exists: true } found
+            ? JsonSerializer.Deserialize<long[]>(found.Bytes.Span)!
+            : [];
+
+    private ReplicatedDictionary<string, long[]> DictionaryOf(int caller, KeyHistory key) =>
+        new(_clients[caller](key.Name), key.Name);
+
+    /// <summary>Reads the dictionary, and follows its changes until the watch reports that it cannot continue.</summary>
+    private async Task WatchAsync(KeyHistory key)
+    {
+        var dictionary = DictionaryOf(0, key);
+        var all = await dictionary.GetAllAsync();
+        var version = all.Version;
+        _watched = all.Value.GetValueOrDefault(Item, []);
+        while (true)
+        {
+            await foreach (var change in dictionary.WatchAfterAsync(version))
+            {
+                if (change.Value is not [.. var before, _] || !before.SequenceEqual(_watched))
+                {
+                    Cluster.Report($"a watch skipped a change; {key.Name} from version {version} to {change.Version}");
+                    return;
+                }
+
+                version = change.Version;
+                _watched = change.Value;
+                if (!Cluster.IsHealed && Random.Chance(0.15))
+                {
+                    break;
+                }
+            }
+
+            // The watcher is down for a while, and resumes from the version that it has stored.
+            await Cluster.DelayAsync(Random.Between(TimeSpan.Zero, TimeSpan.FromSeconds(20)));
+        }
+    }
+}

@@ -1,0 +1,144 @@
+using Akka.Configuration;
+using Akka.Event;
+using Akka.Persistence.Query;
+using Raft.Actors.Settings;
+using Raft.Actors.StateMachine;
+using Raft.Actors.Watching;
+using Raft.Backups;
+using Raft.Persistence;
+using Raft.Persistence.Backups;
+using Raft.Persistence.Client;
+using Raft.Persistence.Messages;
+using Raft.Persistence.Query;
+using Raft.Simulation.Entities;
+
+namespace Raft.Simulation.Product;
+
+/// <summary>Entities that recover and append events, and a projection that stops and resumes from its offset.</summary>
+internal sealed class EntityService(SimulatedCluster cluster, string name, int partitions)
+    : Service(cluster, EntitySettings.GroupOf(name, partitions), partitions)
+{
+    private const int PageBytes = 256 * 1024;
+
+    private static readonly Config ClientOnly = ConfigurationFactory
+        .ParseString("raft { client-only = on, persistence.page-bytes = 1KiB }")
+        .WithFallback(EntitySettings.Reference).WithFallback(RaftSettings.DefaultConfig());
+
+    private readonly EntitySettings _settings = new(ClientOnly, name, partitions);
+    private readonly Dictionary<(int Group, long Offset), long> _offsets = [];
+    private readonly List<long> _projected = [];
+    private EntityGroups _groups = null!;
+    private long _offset;
+
+    public override bool IsDurable => true;
+
+    public override GroupBackup Backup => new EntityGroupBackup(System, Admin, _groups);
+
+    public override string? FindUnfinished() =>
+        Peek(GroupOf(Keys[0]).Leader!, Keys[0]).SequenceEqual(_projected) ? null : "the projection is stalled";
+
+    public override long[] Read(KeyHistory key, List<byte[]> blocks, Archive archive) =>
+    [
+        .. blocks.SelectMany(static block => ((RestoreItems)EntityCodec.DecodeCommand(block)).Events)
+            .Where(stored => stored.Entity == key.Name).Select(WriteOf),
+    ];
+
+    protected override IStateMachine NewMachine(Replica? replica, ChangeFeed feed) => new EntityLog(new Store(replica!), feed);
+
+    protected override void StartClients()
+    {
+        AddKeys();
+        _groups = EntityGroups.Start(System, _settings, ClientSettings.Contacts);
+        Cluster.Spawn(async () =>
+        {
+            while (true)
+            {
+                await Cluster.DelayAsync(TimeSpan.FromSeconds(Cluster.IsHealed ? 1 : Random.Pick(0.5, 0.5, 2, 20)));
+                await Cluster.TryAsync(ProjectAsync(Keys[0]));
+            }
+        });
+    }
+
+    protected override async Task<bool> CallAsync(int caller)
+    {
+        var key = Random.Pick<KeyHistory>([.. Keys]);
+        var client = _groups.For(key.Name);
+        var start = Cluster.Now;
+        var page = await client.ReadAsync<HistoryPage>(HistoryOf(key));
+        long[] list = [.. page.Events.Select(WriteOf)];
+        key.Observe(list, start, "a recovery");
+        foreach (var stored in page.Events)
+        {
+            var offset = (_groups.IndexOf(key.Name), stored.Position);
+            if (!_offsets.TryAdd(offset, WriteOf(stored)) && _offsets[offset] != WriteOf(stored))
+            {
+                Cluster.Report($"an offset was issued twice; {stored.Position} in {Name}");
+            }
+        }
+
+        await key.AppendAsync(async write =>
+        {
+            var data = new EventData(page.Highest + 1, 0, 1, string.Empty, string.Empty, BitConverter.GetBytes(write), []);
+            var append = new AppendEvents([new EntityWrite(key.Name, $"writer-{write}", page.Highest, [data])]);
+            var appended = await client.ApplyAsync<EventsAppended>(append);
+            return appended.Results[0].Status == EntityWriteStatus.Stored ? [.. list, write] : null;
+        });
+        return true;
+    }
+
+    protected override object QueryOf(KeyHistory key) => EntityCodec.Encode(HistoryOf(key));
+
+    protected override long[] Decode(object result) => [.. EntityClient.DecodeResult<HistoryPage>(result).Events.Select(WriteOf)];
+
+    private static ReadHistory HistoryOf(KeyHistory key) => new(key.Name, 1, long.MaxValue, long.MaxValue, PageBytes);
+
+    private static long WriteOf(StoredEvent stored) => BitConverter.ToInt64(stored.Data.Payload.Span);
+
+    private async Task ProjectAsync(KeyHistory key)
+    {
+        var start = Cluster.Now;
+        var reader = new PageReader(_groups.For(key.Name), NoLogger.Instance, isLive: false);
+        try
+        {
+            await foreach (var page in reader.EventsAsync(null, new Sequence(_offset)))
+            {
+                _projected.AddRange(page.Where(stored => stored.Entity == key.Name).Select(WriteOf));
+                _offset = page.IsEmpty ? _offset : page[^1].Position;
+            }
+
+            key.Observe([.. _projected], start, "a projection");
+        }
+        catch (RaftPersistenceException refused) when (refused.Message.Contains("rebuild", StringComparison.OrdinalIgnoreCase))
+        {
+            if (Rewinds.Count == 0 && !Cluster.Coverage.Counts.ContainsKey("rebuild"))
+            {
+                Cluster.Report($"a projection must be rebuilt without a rewind; {refused.Message}");
+            }
+
+            Cluster.Coverage.Count("projection rebuilt");
+            _projected.Clear();
+            _offset = 0;
+        }
+    }
+
+    private sealed class Store(Replica replica) : MemoryEventStore
+    {
+        public override ReadOnlyMemory<byte> Open(string directory)
+        {
+            var commit = replica.Open();
+            Committed = commit?.Content as MemoryRows ?? MemoryRows.Empty;
+            Rollback();
+            return commit?.Bookmark ?? default;
+        }
+
+        public override void Commit(ReadOnlyMemory<byte> bookmark)
+        {
+            base.Commit(bookmark);
+            replica.Commit(bookmark, Committed);
+        }
+
+        public override void Sync() => replica.Sync();
+
+        public override IEnumerable<long> Scrub() => replica.Scrub();
+    }
+}

@@ -1,0 +1,154 @@
+using System.Globalization;
+using System.Text.Json;
+using Raft.Actors.StateMachine;
+using Raft.TestKit.World;
+
+namespace Raft.Simulation.Product;
+
+/// <summary>The state of a <see cref="Ledger"/>.</summary>
+/// <param name="Lists">Each key's writes.</param>
+/// <param name="Revision">The revision of the last command.</param>
+/// <param name="DueAt">The log time of the pending timer; null if there is none.</param>
+/// <param name="Divergence">The ID of the last fault that changed the state; 0 if it is correct.</param>
+internal sealed record LedgerState(ImmutableSortedDictionary<string, long[]> Lists, long Revision, long? DueAt, long Divergence)
+{
+    public static readonly LedgerState Empty = new(ImmutableSortedDictionary<string, long[]>.Empty, 0, null, 0);
+}
+
+/// <summary>What a query of a <see cref="Ledger"/> returns.</summary>
+internal sealed record LedgerPage(long[] List, long Revision, bool HasTimer, long Divergence);
+
+/// <summary>
+/// An application's own state machine. A command appends a number to a key's list, and starts a timer unless one is pending.
+/// </summary>
+internal class Ledger(LedgerService service, Replica? replica, SeededRandom random)
+    : IStateMachine, ITimedStateMachine, IVersionedStateMachine
+{
+    public static readonly TimeSpan TimerDelay = TimeSpan.FromSeconds(12);
+
+    public int SupportedVersion { get; } = replica?.Server.SupportedVersion ?? 0;
+
+    public TimedCommand? Next => State.DueAt is { } dueAt ? new TimedCommand(dueAt, new byte[1]) : null;
+
+    protected LedgerState State { get; set; } = LedgerState.Empty;
+
+    public object? Apply(in Command command)
+    {
+        CheckClock(command);
+        State = State with { Revision = command.Revision, Divergence = replica!.Divergence?.Id ?? State.Divergence };
+        service.OnHeld(replica, State.Divergence);
+        service.OnUsed(replica, State.Divergence);
+        if ((command.Value as string)?.Split(' ') is not [var key, var write])
+        {
+            State = State with { DueAt = State.DueAt <= command.LogTime ? null : State.DueAt };
+            return null;
+        }
+
+        State = State with
+        {
+            Lists = State.Lists.SetItem(key, [.. ListOf(key), long.Parse(write, CultureInfo.InvariantCulture)]),
+            DueAt = State.DueAt ?? command.LogTime + (long)TimerDelay.TotalMilliseconds,
+        };
+        replica.MayHitDamage(0.05);
+
+        // Sessions retain results, so a diverged result would outlive a restore of the state.
+        return JsonSerializer.Serialize(PageOf(key) with { Divergence = 0 });
+    }
+
+    public object? Query(object query)
+    {
+        replica?.Group.OnServed(replica, "a query");
+        replica?.MayHitDamage(0.3);
+        return JsonSerializer.Serialize(PageOf((string)query));
+    }
+
+    public IStateMachineSnapshot TakeSnapshot()
+    {
+        if (State.Divergence != 0 && replica is not null)
+        {
+            replica.DivergedViewAt = service.Cluster.Now;
+        }
+
+        // The padding differs between replicas, so that chunks of their snapshots cannot be combined.
+        return new View(State, State.Revision == 0 ? 0 : random.Next(200), service.Encoding, replica);
+    }
+
+    public IStateMachineRestore BeginRestore() => new StreamRestore(stream =>
+    {
+        replica?.MayHitDamage(0.3);
+        var state = stream.ReadByte() == service.Encoding
+            ? JsonSerializer.Deserialize<LedgerState>(stream)!
+            : throw new InvalidDataException("the snapshot has another release's encoding");
+        return () =>
+        {
+            State = state;
+            service.OnHeld(replica, state.Divergence);
+        };
+    });
+
+    private long[] ListOf(string key) => State.Lists.GetValueOrDefault(key, []);
+
+    private LedgerPage PageOf(string key) => new(ListOf(key), State.Revision, State.DueAt is not null, State.Divergence);
+
+    private void CheckClock(in Command command)
+    {
+        if (command.Revision <= State.Revision)
+        {
+            service.Cluster.Report($"a revision did not increase; {service.Name} {command.Revision} after {State.Revision}");
+        }
+
+        if (State.DueAt - command.LogTime > TimerDelay.TotalMilliseconds)
+        {
+            service.Cluster.Report($"log time went back, so a timer is late; {service.Name} {State.DueAt} at {command.LogTime}");
+        }
+    }
+
+    private sealed class View(LedgerState state, int padding, byte encoding, Replica? replica) : ICanonicalSnapshot
+    {
+        private static readonly byte[] EmptyBytes = JsonSerializer.SerializeToUtf8Bytes(LedgerState.Empty);
+
+        private byte[] Bytes => state.Revision == 0 ? EmptyBytes : JsonSerializer.SerializeToUtf8Bytes(state);
+
+        public IEnumerable<ReadOnlyMemory<byte>> Blocks()
+        {
+            replica?.MayHitDamage(1);
+            yield return (byte[])[encoding, .. Enumerable.Repeat((byte)' ', padding), .. Bytes];
+        }
+
+        // Like a stored hash, this finds no damage.
+        public IEnumerable<ReadOnlyMemory<byte>> CanonicalBlocks() => [Bytes];
+
+        public void Dispose()
+        {
+            // The state is immutable.
+        }
+    }
+}
+
+/// <summary>An unrelated state machine whose snapshots a <see cref="Ledger"/> happens to be able to read.</summary>
+internal sealed class Notebook(LedgerService service, Replica? replica, SeededRandom random) : Ledger(service, replica, random);
+
+/// <summary>A <see cref="Ledger"/> with its state on a simulated disk.</summary>
+internal sealed class DurableLedger(LedgerService service, Replica replica, SeededRandom random)
+    : Ledger(service, replica, random), IDurableStateMachine
+{
+    private readonly Replica _replica = replica;
+
+    public ReadOnlyMemory<byte> Open(string directory)
+    {
+        var commit = _replica.Open();
+        State = commit?.Content as LedgerState ?? LedgerState.Empty;
+        return commit?.Bookmark ?? default;
+    }
+
+    public void Commit(ReadOnlyMemory<byte> bookmark) => _replica.Commit(bookmark, State);
+
+    public void Sync() => _replica.Sync();
+
+    public IEnumerable<long> Scrub() => _replica.Scrub();
+
+    public void Dispose()
+    {
+        // The simulated disk has no handles.
+    }
+}

@@ -1,0 +1,122 @@
+using System.Text.Json;
+using Raft.Actors.Client;
+using Raft.Actors.StateMachine;
+using Raft.Actors.Watching;
+using Raft.Backups;
+
+namespace Raft.Simulation.Product;
+
+internal enum LedgerKind
+{
+    InMemory,
+    OnDisk,
+
+    /// <summary>The same state machine with a snapshot encoding that the others cannot read.</summary>
+    Incompatible,
+
+    /// <summary>A <see cref="Notebook"/>.</summary>
+    Unrelated,
+}
+
+/// <summary>A group with the application's own state machine, which has timers and can diverge.</summary>
+internal sealed class LedgerService(SimulatedCluster cluster, string name, int partitions, LedgerKind kind)
+    : Service(cluster, name, partitions)
+{
+    private readonly List<Func<string, RaftClient>> _clients = [];
+
+    public override bool IsDurable => kind == LedgerKind.OnDisk;
+
+    public override GroupBackup? Backup => IsDurable ? null : base.Backup;
+
+    public byte Encoding => kind == LedgerKind.Incompatible ? (byte)2 : (byte)1;
+
+    public bool HasTimer => Keys.Exists(key => GroupOf(key).Leader is not { } leader || PageOn(leader, key)?.HasTimer != false);
+
+    /// <summary>Returns whether a replica's state has a divergence that does not count as right.</summary>
+    public bool HasDiverged(Replica replica) => Keys.Exists(key => Find(PageOn(replica, key)?.Divergence) is { IsAccepted: false });
+
+    public void OnHeld(Replica? replica, long divergence)
+    {
+        if (Find(divergence) is { } found && found.Origin == replica?.Group)
+        {
+            found.Holders.Add(replica.Id);
+        }
+    }
+
+    public void OnUsed(Replica replica, long divergence)
+    {
+        if (Find(divergence) is { IsAccepted: false } found && found.Origin != replica.Group)
+        {
+            Cluster.Report($"a diverged state was moved; from {found.Origin.Name} to {replica.Group.Name}");
+        }
+    }
+
+    public override long[] Read(KeyHistory key, List<byte[]> blocks, Archive archive)
+    {
+        var page = PageOf(Load(blocks).Query(key.Name));
+        if (Find(page.Divergence) is { IsAccepted: false } divergence)
+        {
+            archive.Divergences.Add(divergence);
+        }
+
+        return page.List;
+    }
+
+    public override string? FindUnfinished()
+    {
+        var diverged = DataGroups.SelectMany(static group => group.Voters).FirstOrDefault(HasDiverged);
+        return diverged is null ? null : $"a diverged state is not repaired; {diverged.Group}";
+    }
+
+    public Task AppendAsync(RaftClient client, KeyHistory key) => key.AppendAsync(async write =>
+    {
+        var applied = await client.ApplyAsync(FormattableString.Invariant($"{key.Name} {write}"));
+        return PageOf(applied.Result).List;
+    });
+
+    protected override IStateMachine NewMachine(Replica? replica, ChangeFeed feed) => kind switch
+    {
+        LedgerKind.OnDisk => new DurableLedger(this, replica!, Random),
+        LedgerKind.Unrelated => new Notebook(this, replica, Random),
+        _ => new Ledger(this, replica, Random),
+    };
+
+    protected override void StartClients()
+    {
+        AddKeys();
+        for (var caller = 0; caller < Callers; caller++)
+        {
+            // Most clients never make a call that lasts as long as the attempt timeout.
+            var timeout = TimeSpan.FromSeconds(Random.Pick(0.5, 1, 1.5, 10));
+            _clients.Add(Connect(ClientSettings with { ExactlyOnce = Random.Chance(0.7), Timeout = timeout }));
+        }
+    }
+
+    protected override async Task<bool> CallAsync(int caller)
+    {
+        var key = Random.Pick<KeyHistory>([.. Keys]);
+        var client = _clients[caller](key.Name);
+        if (Random.Chance(0.65))
+        {
+            await AppendAsync(client, key);
+            return true;
+        }
+
+        var consistency = Random.Pick(ReadConsistency.Linearizable, ReadConsistency.Follower, ReadConsistency.Stale);
+        var start = consistency == ReadConsistency.Stale ? TimeSpan.Zero : Cluster.Now;
+        key.Observe(Decode((await client.ReadAsync(key.Name, consistency)).Result!), start, "a read");
+        return false;
+    }
+
+    protected override object QueryOf(KeyHistory key) => key.Name;
+
+    protected override long[] Decode(object result) => PageOf(result).List;
+
+    private static LedgerPage PageOf(object? result) => JsonSerializer.Deserialize<LedgerPage>((string)result!)!;
+
+    private LedgerPage? PageOn(Replica replica, KeyHistory key) =>
+        replica is { DamagedAt: null, Node: { HasState: true, Integrity.IsIsolated: false }, Server.StateMachine: not null }
+        && QueryOn(replica, key) is { } result ? PageOf(result) : null;
+
+    private Divergence? Find(long? id) => id == 0 ? null : Divergences.Find(one => one.Id == id);
+}

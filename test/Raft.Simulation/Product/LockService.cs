@@ -1,0 +1,87 @@
+using Raft.Actors.StateMachine;
+using Raft.Actors.Watching;
+using Raft.Coordination;
+using Raft.Coordination.Client;
+
+namespace Raft.Simulation.Product;
+
+/// <summary>Locks that two processes compete for, and sometimes hold for longer than their time to live.</summary>
+internal sealed class LockService(SimulatedCluster cluster, string name, int partitions) : Service(cluster, name, partitions)
+{
+    private const int Locks = 3;
+
+    private static readonly TimeSpan TimeToLive = TimeSpan.FromSeconds(10);
+
+    private readonly List<CoordinationClient> _clients = [];
+    private readonly List<IssuedNumbers> _tokens = [];
+    private readonly List<(int Caller, HeldResource Resource, TimeSpan RequestedAt)> _held = [];
+    private readonly TimeSpan[] _acquiredAt = new TimeSpan[Locks];
+
+    public override string? FindStalled(TimeSpan since) =>
+        _acquiredAt.Min() < since ? "a lock that nobody holds cannot be acquired" : base.FindStalled(since);
+
+    protected override IStateMachine NewMachine(Replica? replica, ChangeFeed feed) => new Coordinator();
+
+    protected override void StartClients()
+    {
+        _tokens.AddRange(Enumerable.Range(0, Locks).Select(_ => new IssuedNumbers(Cluster, "fencing token")));
+        for (var caller = 0; caller < Callers; caller++)
+        {
+            var clientFor = Connect(ClientSettings);
+            var buckets = Enumerable.Range(0, IsPartitioned ? CoordinationClient.PartitionedBucketCount : 1)
+                .Select(bucket => new CoordinationGroup(clientFor(CoordinationClient.KeyOfBucket(bucket))));
+            _clients.Add(new CoordinationClient(
+                buckets, new() { TimeToLive = TimeToLive }, Cluster.Time, () => $"owner-{Cluster.NextNumber()}"));
+        }
+    }
+
+    protected override async Task<bool> CallAsync(int caller)
+    {
+        var number = Cluster.IsHealed ? Array.IndexOf(_acquiredAt, _acquiredAt.Min()) : Random.Next(Locks);
+        var lockName = $"lock-{number}";
+        var start = Cluster.Now;
+        var wait = TimeSpan.FromSeconds(Random.Pick(0, 0.5));
+
+        // Without a cancelable token, the call would be a second awaiter of a pending release, which .NET resumes on the pool.
+        using var cancellation = new CancellationTokenSource();
+        if (_held.Exists(one => one.Caller == caller && one.Resource.Name == lockName)
+            || await _clients[caller].AcquireAsync(lockName, wait, permits: 1, cancellation.Token) is not { } resource)
+        {
+            return false;
+        }
+
+        _tokens[number].Record(resource.Token, start);
+        _acquiredAt[number] = start;
+        _held.Add((caller, resource, start));
+        Cluster.Spawn(() => HoldAsync(resource));
+        return true;
+    }
+
+    protected override object QueryOf(KeyHistory key) => throw new NotSupportedException("locks have no keys");
+
+    protected override long[] Decode(object result) => throw new NotSupportedException("locks have no keys");
+
+    private async Task HoldAsync(HeldResource resource)
+    {
+        var until = Cluster.Now + (Random.Chance(0.2) ? 3 * TimeToLive : TimeSpan.FromSeconds(Random.Fraction()));
+        do
+        {
+            CheckExclusive(resource.Name);
+            await Cluster.PauseAsync();
+        }
+        while (Cluster.Now < until && resource.IsHeld && !Cluster.IsHealed);
+
+        await resource.DisposeAsync();
+        _held.RemoveAll(one => one.Resource == resource);
+    }
+
+    // A holder whose grant was lost in a rewind learns of it within its time to live. Until then only its token protects.
+    private void CheckExclusive(string lockName)
+    {
+        if (_held.FindAll(one => one.Resource.Name == lockName && one.Resource.IsHeld) is [var first, var second]
+            && !Rewinds.Exists(rewind => rewind.End >= first.RequestedAt && rewind.End >= Cluster.Now - TimeToLive))
+        {
+            Cluster.Report($"two processes hold one lock; tokens {first.Resource.Token} and {second.Resource.Token}");
+        }
+    }
+}

@@ -1,0 +1,353 @@
+using Raft.Actors.Elections;
+using Raft.Actors.Maintenance;
+using Raft.Backups;
+using Raft.Partitions.Model;
+
+namespace Raft.Simulation.Product;
+
+/// <summary>Disasters, each with the operator's remedy. The model permits only the loss that its page documents.</summary>
+internal static class RecoveryActions
+{
+    private static readonly TimeSpan RetryTimeout = TimeSpan.FromSeconds(10);
+
+    public static async Task RestoreAsync(StepRun run)
+    {
+        if (PickService(run, static _ => true) is not { } service || PickArchive(run, service) is not { } archive)
+        {
+            return;
+        }
+
+        await ExclusivelyAsync(run, service, async () =>
+        {
+            var rewind = BeginRewind(service, service.Keys, key => archive.Lists[key]);
+            var outcome = await TryRestoreAsync(service, archive, new RestoreOptions());
+            if (outcome == Outcome.NotDone)
+            {
+                service.Rewinds.Remove(rewind);
+                return;
+            }
+
+            if (outcome == Outcome.Unknown)
+            {
+                await RepeatRestoreAsync(service, archive, new RestoreOptions());
+            }
+
+            await EndRestoreAsync(service, rewind, archive);
+        });
+    }
+
+    /// <summary>Restores a damaged archive, another state machine's, or one that the state machine cannot read.</summary>
+    public static async Task RestoreWrongArchiveAsync(StepRun run)
+    {
+        var cluster = run.Cluster;
+        if (PickService(run, static one => one.Backup is not null) is not { } service)
+        {
+            return;
+        }
+
+        run.Begin(service.Name);
+        var archive = PickArchive(run, service);
+        var options = new RestoreOptions { IsDryRun = run.Random.Chance(0.2) };
+        if (archive is not null && run.Random.Chance(0.3))
+        {
+            var position = run.Random.Next(archive.Bytes.Length);
+            var bytes = archive.Bytes.ToArray();
+            bytes[position] ^= 0x04;
+            archive = new Archive(run.Random.Chance(0.5) ? bytes : bytes[..position], []);
+        }
+        else
+        {
+            archive = await GetForeignArchiveAsync(run, service);
+            options = options with { SourceGroup = archive.Services[0].Name };
+        }
+
+        if (await TryRestoreAsync(service, archive, options) is var outcome && outcome != Outcome.NotDone)
+        {
+            cluster.Report($"a wrong archive was not refused; {outcome} for {service.Name} from {options.SourceGroup}");
+        }
+    }
+
+    public static async Task RestoreIntoNewClusterAsync(StepRun run)
+    {
+        if (PickService(run, static _ => true) is not { } service || PickArchive(run, service) is not { } archive)
+        {
+            return;
+        }
+
+        await ExclusivelyAsync(run, service, async () =>
+        {
+            await CloseAsync(service);
+            var rewind = BeginRewind(service, service.Keys, static _ => []);
+            service.Deploy();
+            await RepeatRestoreAsync(service, archive, new RestoreOptions());
+            await EndRestoreAsync(service, rewind, archive);
+        });
+    }
+
+    /// <summary>Loses all replicas of a group but one, which may lag, and recovers the group from that one.</summary>
+    public static async Task RecoverAsync(StepRun run)
+    {
+        if (PickService(run, static _ => true) is not { } service || run.Pick(service.DataGroups) is not { } group
+            || run.Pick(group.Voters) is not { } survivor)
+        {
+            return;
+        }
+
+        await ClusterFaults.IsolateAsync(run, [service], survivor.Id, share: run.Random.Pick(0, 1, 1));
+        if (service.IsRewinding || run.Cluster.IsHealed || !CanBeLost(group) || !survivor.IsIntact
+            || !group.Voters.Contains(survivor) || survivor.Node!.Value.Configuration.Voters.Length < 3)
+        {
+            return;
+        }
+
+        await ExclusivelyAsync(run, service, async () =>
+        {
+            var rewind = BeginRewind(service, KeysOf(group), key => service.Peek(survivor, key));
+            Lose(group, survivor);
+            await run.WaitAsync();
+            group.Accept(survivor.Id);
+            if (service.IsPartitioned)
+            {
+                await RecoverPartitionAsync(group);
+            }
+            else
+            {
+                RecoverOffline(survivor);
+            }
+
+            await run.Cluster.UntilAsync(() => group.Leader is not null || !service.Groups.Contains(group));
+            rewind.End = run.Cluster.Now;
+        });
+    }
+
+    /// <summary>Loses all replicas of a partition, gives its slots to a new one, and restores them if there is a backup.</summary>
+    public static async Task ResetAsync(StepRun run)
+    {
+        var cluster = run.Cluster;
+        if (PickService(run, static one => one.IsPartitioned) is not { } service
+            || run.Pick(service.DataGroups.Where(CanBeLost)) is not { } group)
+        {
+            return;
+        }
+
+        await ExclusivelyAsync(run, service, async () =>
+        {
+            var rewind = BeginRewind(service, KeysOf(group), static _ => []);
+            Lose(group, survivor: null);
+            await CloseAsync(service);
+            var slot = -1;
+            while (service.Groups.Contains(group))
+            {
+                slot = service.State.Map.Owners.IndexOf(group.Id);
+                await cluster.TryAsync(service.Partitions!.ResetAsync(group.Id));
+                await cluster.PauseAsync();
+            }
+
+            await cluster.UntilAsync(() => service.State.Map.Partitions.All(static one => one.IsBootstrapped));
+            rewind.End = cluster.Now;
+            if (slot >= 0 && PickArchive(run, service) is { } archive)
+            {
+                await RestorePartitionAsync(service, service.GroupOf(service.State.Map.Owners[slot]), archive);
+            }
+        });
+    }
+
+    /// <summary>Loses the partition map on all servers, and rebuilds it from the replicas. No write may be lost.</summary>
+    public static async Task RebuildMapAsync(StepRun run)
+    {
+        var cluster = run.Cluster;
+        if (PickService(run, static one => one.IsPartitioned && one.DataGroups.Count > 0 && one.DataGroups.TrueForAll(CanBeLost))
+            is not { } service)
+        {
+            return;
+        }
+
+        await ExclusivelyAsync(run, service, async () =>
+        {
+            var state = service.State;
+            var generation = state.Map.Generation;
+            state.InitialConfiguration = new([.. state.Map.Servers.Select(static one => new Server(new(one.Id), one.Address))]);
+            state.Processes.ForEach(static process => process.Kill());
+            state.ServersOf(Partition.MapId).ToList().ForEach(state.MountEmptyDisk);
+            service.ForgetGroup(Partition.MapId);
+            service.IsRecovering = true;
+            var identity = state.Map.Identity;
+            state.Processes.ForEach(static process => process.StartProcess());
+
+            // A real connection ends with its process, so no message of the lost map reaches the new one.
+            state.SetOutage(Partition.MapId, isDown: true);
+            await cluster.PauseAsync();
+            state.SetOutage(Partition.MapId, isDown: false);
+            var attemptsWithoutFaults = 0;
+            while (state.Map.Generation == generation || state.Map.Identity != identity || state.Map.IsRebuilding)
+            {
+                // The remains of a partition that was reset or retired never respond.
+                attemptsWithoutFaults += cluster.IsHealed && state.Map.IsRebuilding ? 1 : 0;
+                await cluster.TryAsync(service.Partitions!.RebuildMapAsync(force: attemptsWithoutFaults > 2));
+                await cluster.DelayAsync(TimeSpan.FromSeconds(1));
+            }
+        });
+    }
+
+    private static Service? PickService(StepRun run, Func<Service, bool> isSuitable) =>
+        run.Pick(run.Cluster.Services.Where(service => !service.IsRewinding && isSuitable(service)));
+
+    private static Archive? PickArchive(StepRun run, Service service) =>
+        run.Pick(run.Cluster.Archives.Where(archive => archive.Services.Contains(service)));
+
+    private static bool CanBeLost(ReplicaGroup group) => group.Voters.Count >= 3
+        && group.Service is { State.InitialConfiguration.IsEmpty: true } service && service.DataGroups.Contains(group)
+        && service.State.Map.Find(group.Id) is not { IsBootstrapped: false };
+
+    /// <summary>Returns the keys that a group has, or is about to get.</summary>
+    private static List<KeyHistory> KeysOf(ReplicaGroup group) => group.Service.Keys.FindAll(key =>
+        group.Service.GroupOf(key) == group
+        || (group.Service.State.Map.Move is { } move && move.To == group.Id && move.Slots.Contains(Service.SlotOf(key))));
+
+    private static async Task ExclusivelyAsync(StepRun run, Service service, Func<Task> action)
+    {
+        run.Begin(service.Name);
+        service.IsRewinding = true;
+        await action();
+        service.IsRewinding = false;
+        service.IsRecovering = false;
+        service.IsClosed = false;
+    }
+
+    private static Task CloseAsync(Service service)
+    {
+        service.IsClosed = true;
+        return service.Cluster.UntilAsync(() => service.PendingCalls == 0);
+    }
+
+    private static Rewind BeginRewind(Service service, List<KeyHistory> keys, Func<KeyHistory, long[]> kept)
+    {
+        service.Rewinds.Add(new Rewind(service.Cluster.Now, keys.ToDictionary(static key => key, kept)));
+        return service.Rewinds[^1];
+    }
+
+    private static void Lose(ReplicaGroup group, Replica? survivor)
+    {
+        var service = group.Service;
+        service.Cluster.Coverage.Count("majority lost", $"{group.Name}, survivor {survivor}");
+        service.IsRecovering = true;
+        foreach (var replica in group.Replicas.Where(one => one != survivor).ToList())
+        {
+            var process = service.ProcessOf(replica.Id);
+            process.Kill();
+            service.State.MountEmptyDisk(replica.Server);
+            process.StartProcess();
+        }
+    }
+
+    private static void RecoverOffline(Replica survivor)
+    {
+        var process = survivor.Group.Service.ProcessOf(survivor.Id);
+        process.Kill();
+        var alone = new Configuration([new Server(survivor.Id, process.Address)]);
+        survivor.Disk.Recover(RecoveryPlan.Create(survivor.Id, survivor.Disk.Audit(), alone));
+        process.StartProcess();
+    }
+
+    private static async Task RecoverPartitionAsync(ReplicaGroup group)
+    {
+        var service = group.Service;
+        var recoveries = CountRecoveries();
+        while (service.State.Map.Find(group.Id) is { } partition && (partition.IsRecovering || CountRecoveries() == recoveries))
+        {
+            if (!partition.IsRecovering)
+            {
+                await service.Cluster.TryAsync(service.Partitions!.RecoverAsync(group.Id));
+            }
+
+            await service.Cluster.PauseAsync();
+        }
+
+        long CountRecoveries() => group.Replicas.Max(static one => one.Disk.Durable.Term) >> TermLimits.ElectionBits;
+    }
+
+    private static async Task RestorePartitionAsync(Service service, ReplicaGroup group, Archive archive)
+    {
+        // Slots may move in before the restore begins, and are then restored too.
+        var rewind = BeginRewind(service, service.Keys, key => archive.Lists[key]);
+        var before = service.State.Map;
+        var options = new RestoreOptions { Partition = group.Id };
+        while (service.DataGroups.Contains(group) && await TryRestoreAsync(service, archive, options) != Outcome.Done)
+        {
+            await service.Cluster.DelayAsync(TimeSpan.FromSeconds(1));
+        }
+
+        rewind.End = service.Cluster.Now;
+        if (service.State.Map.LastId == before.LastId && service.State.Map.Owners.SequenceEqual(before.Owners))
+        {
+            service.Keys.FindAll(key => service.GroupOf(key) != group).ForEach(key => rewind.Kept.Remove(key));
+            await EndRestoreAsync(service, rewind, archive);
+        }
+    }
+
+    private static async Task RepeatRestoreAsync(Service service, Archive archive, RestoreOptions options)
+    {
+        while (await TryRestoreAsync(service, archive, options) != Outcome.Done)
+        {
+            await service.Cluster.DelayAsync(TimeSpan.FromSeconds(1));
+        }
+    }
+
+    private static async Task<Outcome> TryRestoreAsync(Service service, Archive archive, RestoreOptions options)
+    {
+        // The archive says that it is unconfirmed, and the operator takes it anyway.
+        archive.Divergences.ForEach(static divergence => divergence.IsAccepted = true);
+        var client = new BackupClient(service.Cluster.Services.Select(static one => one.Backup).OfType<GroupBackup>());
+        try
+        {
+            using var stream = new MemoryStream(archive.Bytes);
+            await client.RestoreAsync(stream, options with { Groups = [service.Name], RetryTimeout = RetryTimeout });
+            service.Cluster.Coverage.Count("restored", service.Name);
+            return Outcome.Done;
+        }
+        catch (InvalidDataException) when (archive.Services.Count == 0)
+        {
+            return Outcome.NotDone;
+        }
+        catch (BackupException failed)
+        {
+            service.Cluster.Trace("restore", failed.Message);
+
+            // The last attempt succeeded, but its response was lost.
+            var isDone = service.IsClosed && failed.Message.Contains("already been restored", StringComparison.Ordinal);
+            return isDone ? Outcome.Done : failed.Outcome;
+        }
+    }
+
+    private static async Task EndRestoreAsync(Service service, Rewind rewind, Archive archive)
+    {
+        rewind.End = service.Cluster.Now;
+        await service.Cluster.DelayAsync(TimeSpan.Zero);
+        rewind.Restored = archive.Lists;
+        foreach (var key in rewind.Kept.Keys)
+        {
+            key.Require(archive.Lists[key]);
+        }
+    }
+
+    private static async Task<Archive> GetForeignArchiveAsync(StepRun run, Service target)
+    {
+        var cluster = run.Cluster;
+        var foreign = cluster.ForeignServices.Find(one => one.IsPartitioned == target.IsPartitioned);
+        if (foreign is null)
+        {
+            var kind = run.Random.Pick(LedgerKind.Incompatible, LedgerKind.Unrelated);
+            foreign = new LedgerService(cluster, $"foreign{cluster.NextNumber()}", target.IsPartitioned ? 1 : 0, kind);
+            cluster.ForeignServices.Add(foreign);
+            foreign.Start();
+            foreign.State.Heal();
+            await cluster.UntilAsync(() => foreign.FindStalled(TimeSpan.FromTicks(1)) is null);
+            foreign.IsClosed = true;
+            await Archive.WriteAsync(cluster, [foreign]);
+            foreign.State.Processes.ForEach(static process => process.Kill());
+        }
+
+        await cluster.UntilAsync(() => PickArchive(run, foreign) is not null);
+        return PickArchive(run, foreign)!;
+    }
+}

@@ -1,0 +1,110 @@
+using Raft.Actors.Integrity;
+using Raft.Actors.Node;
+using Raft.Actors.StateMachine;
+using Raft.TestKit.Journal;
+using Raft.TestKit.Servers;
+using Raft.TestKit.World;
+
+namespace Raft.Simulation.Product;
+
+/// <summary>One server's data of one Raft group, with the faults that it keeps across restarts.</summary>
+internal sealed class Replica
+{
+    private readonly SeededRandom _random;
+
+    public Replica(ReplicaGroup group, SimulatedServer server)
+    {
+        Group = group;
+        Server = server;
+        Disk = server.Disk;
+        Files = new TransientReplicaFiles(Quarantine);
+        _random = SeededRandom.Stream((ulong)Cluster.NewId(), "damage");
+    }
+
+    public ReplicaGroup Group { get; }
+
+    public SimulatedServer Server { get; }
+
+    public SimulatedDisk Disk { get; }
+
+    public TransientReplicaFiles Files { get; }
+
+    public SimulatedCluster Cluster => Group.Service.Cluster;
+
+    public ServerId Id => Server.Id;
+
+    public NodeObservation? Node => Server.Disk == Disk ? Server.Observe() : null;
+
+    /// <summary>When the state on disk was damaged; null while it is intact.</summary>
+    public TimeSpan? DamagedAt { get; set; }
+
+    /// <summary>The fault that each command now writes into the state; null while the replica is deterministic.</summary>
+    public Divergence? Divergence { get; set; }
+
+    /// <summary>When the library last took a view of a diverged state of this replica.</summary>
+    public TimeSpan DivergedViewAt { get; set; } = TimeSpan.MinValue;
+
+    public TimeSpan? IsolatedSince { get; set; }
+
+    /// <summary>Whether the replica has a state, and would have one after a restart.</summary>
+    public bool IsIntact => Node is { HasState: true, Integrity.IsIsolated: false, LastApplied: > 0 }
+        && DamagedAt is null && !Disk.Snapshots.WasDamaged;
+
+    public void MayHitDamage(double rate)
+    {
+        if (DamagedAt is not null && _random.Chance(rate))
+        {
+            throw new StateDamagedException("a simulated checksum mismatch");
+        }
+    }
+
+    public StateCommit? Open()
+    {
+        MayHitDamage(0.3);
+        return Disk.State.Open();
+    }
+
+    public void Commit(ReadOnlyMemory<byte> bookmark, object content)
+    {
+        MayHitDamage(0.02);
+        Disk.State.Commit(new StateCommit(bookmark, content));
+    }
+
+    public void Sync()
+    {
+        MayHitDamage(0.1);
+        Disk.State.Sync();
+    }
+
+    public IEnumerable<long> Scrub()
+    {
+        yield return 1 << 18;
+        MayHitDamage(1);
+    }
+
+    public override string ToString() => Node is { } node
+        ? $"{Id} {node.Role} t{node.Term} log {node.Log.BaseIndex}-{node.Log.LastIndex} applied {node.LastApplied} "
+            + $"voters {string.Join(',', node.Configuration.Voters)} {(node.HasState ? null : "no state")} {node.Integrity.Problem}"
+        : $"{Id} down";
+
+    private void Quarantine()
+    {
+        Cluster.Coverage.Count("state quarantined");
+        Disk.State.Delete();
+        DamagedAt = null;
+    }
+}
+
+/// <summary>One fault that made a replica's state differ from the others'. Copies of that state carry its ID.</summary>
+internal sealed class Divergence(long id, ReplicaGroup origin)
+{
+    public long Id => id;
+
+    public ReplicaGroup Origin => origin;
+
+    /// <summary>The servers on which the state has been.</summary>
+    public HashSet<ServerId> Holders { get; } = [];
+
+    /// <summary>Whether the state counts as right: it reached all voters before a check, or the operator chose it.</summary>
+    public bool IsAccepted { get; set; }
+}

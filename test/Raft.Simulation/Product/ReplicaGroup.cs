@@ -1,0 +1,169 @@
+using Raft.Actors.Elections;
+using Raft.Actors.Node;
+using Raft.Actors.Serialization;
+using Raft.Partitions.Model;
+using Raft.TestKit.Journal;
+using Raft.TestKit.Partitioned;
+using Raft.TestKit.Servers;
+
+namespace Raft.Simulation.Product;
+
+/// <summary>
+/// The replicas of one Raft group, and the rules for isolating and repairing them. Unlike the library, it knows which have
+/// diverged.
+/// </summary>
+internal sealed class ReplicaGroup(Service service, PartitionedState state, int partition)
+{
+    // Stopping takes only a few messages, but a paused process handles none of them.
+    private static readonly TimeSpan StopTime = TimeSpan.FromSeconds(10);
+
+    private readonly Dictionary<SimulatedDisk, Replica> _replicas = [];
+    private readonly Dictionary<long, ServerId> _leaders = [];
+    private readonly Dictionary<long, TimeSpan> _checkStarts = [];
+    private long _inspectedTo;
+    private long _recoveries;
+    private bool _isDisputed;
+
+    public Service Service => service;
+
+    public int Id => partition;
+
+    public string Name => Partition.GroupOf(service.Name, partition);
+
+    public int Elections => _leaders.Count;
+
+    public bool IsMap => service.IsPartitioned && partition == Partition.MapId;
+
+    public IEnumerable<Replica> Replicas => state.ServersOf(partition).Select(ReplicaOn);
+
+    public Replica? Leader => state.LeaderOf(partition) is { } leader ? ReplicaOn(leader) : null;
+
+    /// <summary>The voters that still have the journal that the leader knows; empty without a leader.</summary>
+    public List<Replica> Voters => Leader?.Node is { } leader
+        ? [.. Replicas.Where(one => leader.Configuration.IsVoter(one.Id, one.Disk.Durable.Journal))]
+        : [];
+
+    private SimulatedCluster Cluster => service.Cluster;
+
+    public Replica this[ServerId server] => ReplicaOn(state.ServerOf(partition, server));
+
+    /// <summary>Returns whether the group needs no operator if a server loses its data now.</summary>
+    public bool CanLose(ServerId server) => !service.IsRecovering && Leader?.Node is { } leader
+        && leader.Configuration.Voters.Length >= 3
+        && leader.Configuration.Voters.All(id => id == server || (this[id].IsIntact && Voters.Contains(this[id])))
+        && Voters.TrueForAll(one => one.Id == server || one.Node!.Value.Configuration.Equals(leader.Configuration));
+
+    /// <summary>Records that the operator has chosen a server's state, right or wrong.</summary>
+    public void Accept(ServerId source)
+    {
+        foreach (var divergence in service.Divergences.Where(one => one.Origin == this && one.Holders.Contains(source)))
+        {
+            divergence.IsAccepted = true;
+        }
+    }
+
+    public void OnServed(Replica replica, string what)
+    {
+        if (Cluster.Now - replica.IsolatedSince > StopTime)
+        {
+            Cluster.Report($"an isolated replica served {what}; {Name} {replica}");
+        }
+    }
+
+    public void OnStepped(SimulatedServer server)
+    {
+        if (server.Observe() is not { } node)
+        {
+            return;
+        }
+
+        var replica = ReplicaOn(server);
+        replica.IsolatedSince = node.Integrity.IsIsolated ? replica.IsolatedSince ?? Cluster.Now : null;
+        if (node.Role == RaftRole.Leader && !_leaders.TryAdd(node.Term, server.Id) && _leaders[node.Term] != server.Id)
+        {
+            Cluster.Report($"two leaders in one term; {Name} {replica}");
+        }
+
+        if (node.BrokenSafety is { } broken)
+        {
+            Cluster.Report($"safety is broken; {Name} {server.Id}: {broken}");
+        }
+
+        InspectLog(node);
+        foreach (var divergence in service.Divergences)
+        {
+            divergence.IsAccepted |= divergence.Origin == this && node.Role == RaftRole.Leader && !_isDisputed
+                && divergence.Holders.IsSupersetOf(node.Configuration.Voters);
+        }
+    }
+
+    public override string ToString() => $"{Name}: {string.Join("; ", Replicas.Where(static one => one.Server.IsUp))}";
+
+    private Replica ReplicaOn(SimulatedServer server) =>
+        _replicas.TryGetValue(server.Disk, out var replica) ? replica : _replicas[server.Disk] = new Replica(this, server);
+
+    private void InspectLog(in NodeObservation node)
+    {
+        var recoveries = node.Log.LastTerm >> TermLimits.ElectionBits;
+        if (recoveries > _recoveries)
+        {
+            _recoveries = recoveries;
+            _inspectedTo = node.Log.LastIndex;
+            _isDisputed = false;
+        }
+
+        while (recoveries == _recoveries && Math.Max(_inspectedTo, node.Log.BaseIndex) < node.CommitIndex)
+        {
+            _inspectedTo = Math.Max(_inspectedTo, node.Log.BaseIndex) + 1;
+            var entry = node.Log[_inspectedTo];
+            if (entry.Kind == EntryKind.StartCheck)
+            {
+                _checkStarts[entry.Index] = Cluster.Now;
+            }
+            else if (entry.Kind == EntryKind.CheckResult)
+            {
+                Inspect((ConsistencyCheck)IntegrityFormat.Decode(entry));
+            }
+        }
+    }
+
+    private void Inspect(ConsistencyCheck check)
+    {
+        Cluster.Coverage.Count($"check {check.Outcome}", $"{Name} {check.Summary}");
+        Accept(check.Source);
+        if (FindViolation(check) is { } violation)
+        {
+            Cluster.Report($"{violation}; {Name}: {check.Summary}");
+        }
+
+        _isDisputed = check.Outcome == CheckOutcome.NoMajority;
+    }
+
+    private string? FindViolation(ConsistencyCheck check)
+    {
+        var hashes = check.Replicas.Select(static one => one.Hash).OfType<StateHash>().Distinct().ToList();
+        var differ = hashes.DistinctBy(static hash => hash.Format).Count() < hashes.Count;
+        if (differ && !check.Replicas.Any(HasDiverged))
+        {
+            return "false alarm: all states were correct";
+        }
+
+        if (differ && check.Outcome is not (CheckOutcome.Outvoted or CheckOutcome.NoMajority))
+        {
+            return "the hashes differed without an alarm";
+        }
+
+        if (_isDisputed && check.Source.IsNone && check.Outcome == CheckOutcome.Inconclusive && Voters.Count > 1)
+        {
+            return "the no-majority alarm ended without a decision";
+        }
+
+        var isCorrectOutvoted = check.Replicas.Any(one => one.Outcome == ReplicaOutcome.Outvoted && !HasDiverged(one));
+        return isCorrectOutvoted && !service.Divergences.Exists(static one => one.IsAccepted)
+            ? "a correct state was outvoted"
+            : null;
+
+        bool HasDiverged(ReplicaCheck listed) => _replicas.Values.Any(
+            one => one.Id == listed.ServerId && one.DivergedViewAt >= _checkStarts.GetValueOrDefault(check.Index));
+    }
+}

@@ -1,0 +1,96 @@
+using Raft.Partitions.Model;
+
+namespace Raft.Simulation.Product;
+
+/// <summary>What the operator keeps doing for a service: changes its members as planned, and responds to its alarms.</summary>
+internal static class Runbook
+{
+    public static bool HasWantedMembers(Service service) =>
+        service.State.HasFullMembership(Partition.MapId, service.Cluster.Members.Select(static member => member.Value));
+
+    public static async Task ChangeMembersAsync(Service service)
+    {
+        var cluster = service.Cluster;
+        while (true)
+        {
+            await cluster.PauseAsync();
+            if (service.Root.Leader?.Node is not { CommitIndex: > 1, Configuration: var configuration })
+            {
+                continue;
+            }
+
+            // The first servers may all have been replaced, and must not bootstrap again when they lose their disks.
+            service.State.InitialConfiguration = Configuration.Empty;
+            if (!service.IsRecovering && NextChange(service, configuration) is { } change)
+            {
+                if (change is RemoveServer removal
+                    && service.State.Map.FindServer(removal.Server.Value) is { Use: not ServerUse.None })
+                {
+                    await cluster.TryAsync(service.Partitions!.SetUseAsync(removal.Server.Value, ServerUse.None));
+                }
+
+                await cluster.TryAsync(service.Admin.RequestAsync<IRaftReply>(change));
+            }
+        }
+    }
+
+    public static async Task RespondToAlarmsAsync(Service service)
+    {
+        var cluster = service.Cluster;
+        while (true)
+        {
+            await cluster.DelayAsync(TimeSpan.FromSeconds(2));
+            var members = service.State.Map.Servers.Where(server => cluster.Members.Contains(new ServerId(server.Id)));
+            foreach (var drained in members.Where(static server => server.Use != ServerUse.Full))
+            {
+                await cluster.TryAsync(service.Partitions!.SetUseAsync(drained.Id, ServerUse.Full));
+            }
+
+            foreach (var group in service.Groups)
+            {
+                RestartSuspended(group);
+                await ChooseSourceAsync(group);
+            }
+        }
+    }
+
+    private static MembershipRequest? NextChange(Service service, Configuration configuration)
+    {
+        var members = service.Cluster.Members;
+        if (members.Find(member => !configuration.IsVoter(member)) is { IsNone: false } missing)
+        {
+            return new AddVoter(missing, service.ProcessOf(missing).Address);
+        }
+
+        return configuration.Servers.FirstOrDefault(one => !members.Contains(one.Id)) is { } extra
+            ? new RemoveServer(extra.Id)
+            : null;
+    }
+
+    private static void RestartSuspended(ReplicaGroup group)
+    {
+        foreach (var replica in group.Replicas)
+        {
+            if (replica.Node?.Integrity.Problem?.Contains("restart the server", StringComparison.Ordinal) == true)
+            {
+                replica.Cluster.Coverage.Count("restart after too many repairs", $"{replica.Id}");
+                replica.Cluster.Kill(replica.Id);
+                replica.Cluster.Start(replica.Id);
+            }
+        }
+    }
+
+    private static async Task ChooseSourceAsync(ReplicaGroup group)
+    {
+        if (group.Service is LedgerService service
+            && group.Leader?.Node is { Integrity.LastCheck.Outcome: CheckOutcome.NoMajority } leader
+            && group.Voters.Where(IsServing).MinBy(service.HasDiverged) is { } source)
+        {
+            service.Cluster.Coverage.Count("source chosen", $"{group.Name} {source.Id}");
+            await service.Cluster.TryAsync(RoutineActions.VerifyAsync(group, source.Id));
+        }
+
+        bool IsServing(Replica replica) => replica is { DamagedAt: null, Node: { HasState: true } node }
+            && !node.Integrity.IsIsolated && node.LastApplied >= leader.Log.BaseIndex;
+    }
+}

@@ -1,0 +1,124 @@
+using Raft.Simulation.Faults;
+using Raft.TestKit.World;
+
+namespace Raft.Simulation.Product;
+
+/// <summary>A kind of fault, or one of the operator's actions.</summary>
+internal sealed record StepKind(string Name, bool IsFault, Func<StepRun, Task> RunAsync);
+
+/// <summary>
+/// One fault or action in a schedule. It draws its parameters from its own seed, so shrinking can remove the steps around it.
+/// </summary>
+internal sealed record Step(StepKind Action, ulong Seed) : ScheduledEvent
+{
+    public static readonly ImmutableArray<StepKind> Kinds =
+    [
+        new("crash", IsFault: true, ClusterFaults.CrashAsync),
+        new("power loss", IsFault: true, ClusterFaults.LosePowerAsync),
+        new("pause", IsFault: true, ClusterFaults.PauseAsync),
+        new("cut", IsFault: true, ClusterFaults.CutAsync),
+        new("group outage", IsFault: true, ClusterFaults.CutGroupAsync),
+        new("bad disk", IsFault: true, ClusterFaults.BreakDiskAsync),
+        new("full disk", IsFault: true, ClusterFaults.FillDisksAsync),
+        new("lost disk", IsFault: true, ClusterFaults.LoseDiskAsync),
+        new("damage", IsFault: true, ClusterFaults.DamageAsync),
+        new("divergence", IsFault: true, ClusterFaults.DivergeAsync),
+        new("backup", IsFault: false, RoutineActions.BackUpAsync),
+        new("verify", IsFault: false, RoutineActions.VerifyAsync),
+        new("transfer", IsFault: false, RoutineActions.TransferAsync),
+        new("split", IsFault: false, RoutineActions.SplitAsync),
+        new("merge", IsFault: false, RoutineActions.MergeAsync),
+        new("cancel", IsFault: false, RoutineActions.CancelAsync),
+        new("drain", IsFault: false, RoutineActions.DrainAsync),
+        new("replace", IsFault: false, RoutineActions.ReplaceAsync),
+        new("scale", IsFault: false, RoutineActions.ScaleAsync),
+        new("deploy", IsFault: false, RoutineActions.DeployAsync),
+        new("restore", IsFault: false, RecoveryActions.RestoreAsync),
+        new("wrong restore", IsFault: false, RecoveryActions.RestoreWrongArchiveAsync),
+        new("new cluster", IsFault: false, RecoveryActions.RestoreIntoNewClusterAsync),
+        new("recover", IsFault: false, RecoveryActions.RecoverAsync),
+        new("reset", IsFault: false, RecoveryActions.ResetAsync),
+        new("rebuild", IsFault: false, RecoveryActions.RebuildMapAsync),
+    ];
+
+    // Until then the groups are still bootstrapping, and most steps would find nothing to act on.
+    private static readonly TimeSpan FirstAt = TimeSpan.FromSeconds(2);
+
+    protected override string Description => Action.Name;
+
+    /// <summary>Draws a third of the kinds, each with its own rate. The steps that others depend on are more common.</summary>
+    public static Schedule DrawSchedule(ulong seed, TimeSpan duration)
+    {
+        var steps = new List<Step>();
+        foreach (var kind in Kinds)
+        {
+            var random = SeededRandom.Stream(seed, $"step {kind.Name}");
+            var isCommon = kind.Name is "backup" or "split" or "merge" or "divergence";
+            var isDrawn = random.Chance(isCommon ? 0.6 : 0.3);
+            var interval = TimeSpan.FromSeconds(isCommon ? random.Pick(6, 15) : random.Pick(8, 20, 40));
+            for (var at = FirstAt + random.Around(interval); isDrawn && at < duration; at += random.Around(interval))
+            {
+                steps.Add(new Step(kind, random.NextBits()) { Kind = kind.Name, At = at });
+            }
+        }
+
+        return new([.. steps.OrderBy(static step => step.At).Select(static (step, index) => step with { Number = index + 1 })]);
+    }
+}
+
+/// <summary>A step in progress.</summary>
+internal sealed class StepRun(SimulatedCluster cluster, Step step)
+{
+    private bool _hasBegun;
+
+    public SimulatedCluster Cluster => cluster;
+
+    public SeededRandom Random { get; } = SeededRandom.Stream(step.Seed, "step");
+
+    public async Task RunAsync()
+    {
+        // The phases of a slot move are short, so some faults wait for the next one.
+        if (step.Action.IsFault && cluster.Services.Exists(static one => one.IsPartitioned) && Random.Chance(0.3))
+        {
+            await AwaitMoveAsync();
+        }
+
+        if (!cluster.IsHealed)
+        {
+            await step.Action.RunAsync(this);
+        }
+
+        if (_hasBegun)
+        {
+            cluster.Coverage.End(step.Action);
+        }
+    }
+
+    /// <summary>Records that the step has found something to act on.</summary>
+    public void Begin(string details = "")
+    {
+        _hasBegun = true;
+        cluster.Coverage.Begin(step.Action, details);
+    }
+
+    public T? Pick<T>(IEnumerable<T> choices) => choices.ToArray() is [_, ..] all ? Random.Pick<T>(all) : default;
+
+    /// <summary>Picks a member, and half of the time a leader.</summary>
+    public ServerId PickServer() => (Random.Chance(0.5) ? Pick(cluster.Groups)?.Leader?.Id : null) ?? Pick(cluster.Members);
+
+    public TimeSpan PickDuration() => Random.Between(TimeSpan.Zero, TimeSpan.FromSeconds(Random.Pick(1, 4, 8)));
+
+    public Task WaitAsync() => cluster.DelayAsync(PickDuration());
+
+    /// <summary>Waits for some seconds at most, until slots are moving.</summary>
+    public async Task AwaitMoveAsync()
+    {
+        var deadline = cluster.Now + TimeSpan.FromSeconds(5);
+        bool? decision = Random.Chance(0.5) ? true : null;
+        while (cluster.Now < deadline
+            && !cluster.Services.Exists(one => one.State.Map.Move is { } move && move.IsCommitted == decision))
+        {
+            await cluster.DelayAsync(TimeSpan.FromMilliseconds(10));
+        }
+    }
+}
