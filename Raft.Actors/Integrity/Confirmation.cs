@@ -19,6 +19,9 @@ internal enum CopyVerdict
 /// <summary>The replicas' reports on one <see cref="EntryKind.Witness"/> entry, and what follows for a copy.</summary>
 internal sealed record Confirmation(StateWitnessed Entry) : INoSerializationVerificationNeeded
 {
+    public const string NotHashableReason =
+        "the state machine has no canonical snapshot, or raft.integrity.check-interval is off";
+
     /// <summary>The final responses so far: a <see cref="WitnessReport"/> or a <see cref="RaftFailure"/>.</summary>
     public ImmutableList<(ServerId Server, IRaftReply Response)> Responses { get; init; } = [];
 
@@ -56,7 +59,7 @@ internal sealed record Confirmation(StateWitnessed Entry) : INoSerializationVeri
         var responses = string.Join("; ", Responses.Select(static one => $"{one.Server}: {Describe(one.Response)}"));
         return verdict switch
         {
-            CopyVerdict.NotHashable => "the state machine has no canonical snapshot, or raft.integrity.check-interval is off",
+            CopyVerdict.NotHashable => NotHashableReason,
             CopyVerdict.Outvoted => $"the copied state differs from the majority's at index {Entry.Index} ({responses})",
             _ => $"no majority confirmed the state at index {Entry.Index} ({responses}); run 'raftctl verify'",
         };

@@ -41,7 +41,9 @@ internal static class BackupCommands
         }.WithFile(async (parsed, file) =>
         {
             var query = Query(parsed.All(groups), ("stale", parsed.GetValue(stale) ? "true" : null));
-            return await PrintAsync(await BackUpAsync(options, parsed, file, query), $"{file}: written and verified", parsed);
+            var manifest = await BackUpAsync(options, parsed, file, query);
+            var isConfirmed = manifest.Groups.All(static group => group.Unconfirmed is null);
+            return await PrintAsync(manifest, $"{file}: written{(isConfirmed ? " and verified" : ", but unconfirmed")}", parsed);
         });
         yield return new Command("restore", "Replace the cluster's state with an archive's") { groups, from, partition, yes }
             .WithFile(RestoreAsync);
@@ -129,6 +131,11 @@ internal static class BackupCommands
         if (group.IsForeign)
         {
             yield return $"from another cluster or group (identity {group.Identity})";
+        }
+
+        if (group.Unconfirmed is { } reason)
+        {
+            yield return $"unconfirmed: {reason}";
         }
 
         if (IsStale(group))

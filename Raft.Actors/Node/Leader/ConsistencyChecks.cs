@@ -226,7 +226,7 @@ internal sealed class ConsistencyChecks(
         CheckedMember[] members =
         [
             MemberOf(state.Self, state.Identity.Journal, _local.Report, check.Index),
-            .. followers.Members.Select(follower => MemberOf(follower.Server.Id, follower.Journal, follower.Report, check.Index)),
+            .. followers.Members.Select(one => MemberOf(one.Server.Id, followers.JournalOf(one), one.Report, check.Index)),
         ];
         var result = CheckRules.Decide(
             check.Index,

@@ -29,6 +29,10 @@ internal sealed class Followers(NodeState state, Outbox outbox, LeaderState lead
     /// </summary>
     public FollowerActors? Find(ServerId follower) => Members.FirstOrDefault(known => known.Server.Id == follower);
 
+    /// <summary>Returns a follower's journal identity: the one that it has reported, or else the configuration's.</summary>
+    public JournalIdentity JournalOf(FollowerActors follower) =>
+        follower.KnownJournal.IsNone ? state.Configuration.Find(follower.Server.Id)?.Journal ?? default : follower.KnownJournal;
+
     /// <summary>Generates a unique, unguessable name for a follower's actor (see <see cref="ResponseEndpointActor"/>).</summary>
     public string NewName(ServerId follower) => $"{follower}-{outbox.NewSecret()}-{leadership.Term}";
 

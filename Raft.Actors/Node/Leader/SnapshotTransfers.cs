@@ -126,7 +126,7 @@ internal sealed class SnapshotTransfers(
     {
         // A follower that still replicates the log asks for a snapshot only if it has no usable state.
         var isWithheld = !(follower.Progress?.MatchIndex >= state.Log.BaseIndex)
-            && machine.Integrity.IsDisputedBy(follower.Server.Id, follower.Journal);
+            && machine.Integrity.IsDisputedBy(follower.Server.Id, followers.JournalOf(follower));
         if (isWithheld && outbox.ShouldLog(follower.Server.Id, nameof(IsWithheld)))
         {
             outbox.Logger.Warning(

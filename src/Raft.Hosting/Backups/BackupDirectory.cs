@@ -46,7 +46,11 @@ internal sealed class BackupDirectory(string directory, IReadOnlyDictionary<stri
         }
 
         var oldestKept = files.Where(MayBeValid).Take(keep).Last();
-        foreach (var file in files.Where(file => file.Time < oldestKept.Time).Concat(List(_suffix + WaitingExtension, now)))
+
+        // A long dispute between replicas must not rotate the last backup from before it away.
+        var confirmed = await FindValidAsync(files, cancellationToken, skipsDoubtful: true).ConfigureAwait(false);
+        var expired = files.Where(file => file.Time < oldestKept.Time && file != confirmed);
+        foreach (var file in expired.Concat(List(_suffix + WaitingExtension, now)))
         {
             File.Delete(file.Path);
         }
@@ -84,6 +88,13 @@ internal sealed class BackupDirectory(string directory, IReadOnlyDictionary<stri
         return true;
     }
 
+    /// <summary>Returns a group of the newest backup that no majority has confirmed, as far as it was verified.</summary>
+    public BackupGroup? FindDoubtful(DateTimeOffset now) =>
+        List(_suffix, now).Find(MayBeValid) is { } newest ? FindDoubtful(newest) : null;
+
+    private BackupGroup? FindDoubtful(Entry file) =>
+        _verified.GetValueOrDefault(file)?.Groups.FirstOrDefault(static group => group.IsDoubtful);
+
     private static string HashOf(IEnumerable<string> identities) => Convert.ToHexStringLower(
         SHA256.HashData(Encoding.ASCII.GetBytes(string.Concat(identities.Order(StringComparer.Ordinal)))), 0, 8);
 
@@ -92,7 +103,7 @@ internal sealed class BackupDirectory(string directory, IReadOnlyDictionary<stri
 
     private bool MayBeValid(Entry file) => _verified.TryGetValue(file, out var manifest) ? manifest is not null : file.Bytes > 0;
 
-    private async Task<Entry?> FindValidAsync(List<Entry> files, CancellationToken cancellationToken)
+    private async Task<Entry?> FindValidAsync(List<Entry> files, CancellationToken cancellationToken, bool skipsDoubtful = false)
     {
         foreach (var file in files)
         {
@@ -101,7 +112,7 @@ internal sealed class BackupDirectory(string directory, IReadOnlyDictionary<stri
                 _verified[file] = await VerifyAsync(file.Path, cancellationToken).ConfigureAwait(false);
             }
 
-            if (MayBeValid(file))
+            if (MayBeValid(file) && !(skipsDoubtful && FindDoubtful(file) is not null))
             {
                 return file;
             }

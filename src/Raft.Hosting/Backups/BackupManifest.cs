@@ -1,4 +1,5 @@
 using System.Text.Json.Serialization;
+using Raft.Actors.Integrity;
 using Raft.Actors.Snapshots;
 
 namespace Raft.Backups;
@@ -35,6 +36,9 @@ public sealed record BackupGroup(string Name, BackupGroupKind Kind, ImmutableArr
     /// null if it is confirmed.
     /// </summary>
     public string? Unconfirmed { get; init; }
+
+    /// <summary>Whether the state is unconfirmed, although the replicas of a healthy group would have confirmed it.</summary>
+    internal bool IsDoubtful => Unconfirmed is not (null or Confirmation.NotHashableReason);
 
     /// <summary>The size of the group's state in the archive, in bytes.</summary>
     [JsonIgnore]

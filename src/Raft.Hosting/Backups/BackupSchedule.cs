@@ -68,6 +68,7 @@ internal sealed class BackupSchedule(ActorSystem system, IActorRef server, Backu
         { Failure: { } failure } => $"the last backup to {_directory} failed: {failure}",
         { Newest: null } => $"{_directory} has no backup of this cluster yet; if it has others, the first waits an interval",
         { Newest: { } newest } when Age > 2 * settings.Interval => $"the newest backup in {_directory} is from {newest:u}",
+        { Doubtful: { } group } => $"the newest backup of group '{group.Name}' is unconfirmed: {group.Unconfirmed}",
         _ => null,
     };
 
@@ -148,7 +149,8 @@ internal sealed class BackupSchedule(ActorSystem system, IActorRef server, Backu
             failure = $"an old backup cannot be deleted: {exception.Message}";
         }
 
-        _observed = _observed with { Newest = files.FindNewest(DateTimeOffset.UtcNow) };
+        var now = DateTimeOffset.UtcNow;
+        _observed = _observed with { Newest = files.FindNewest(now), Doubtful = files.FindDoubtful(now) };
         return failure;
     }
 
@@ -216,5 +218,5 @@ internal sealed class BackupSchedule(ActorSystem system, IActorRef server, Backu
         }
     }
 
-    private sealed record Observation(bool IsLeader, DateTimeOffset? Newest, string? Failure);
+    private sealed record Observation(bool IsLeader, DateTimeOffset? Newest, string? Failure, BackupGroup? Doubtful = null);
 }
