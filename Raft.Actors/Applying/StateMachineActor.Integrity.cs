@@ -430,8 +430,8 @@ internal sealed partial class StateMachineActor
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
             Context.GetLogger().Error(
-                "{Server} failed to move its old state to the quarantine: {Reason}. Stop the server, empty its state "
-                    + "directory, and start it again",
+                "{Server} failed to move its old state to the quarantine: {Reason}. Stop the server, move its state "
+                    + "files elsewhere, and start it again",
                 settings.PersistenceId, exception.Message);
         }
     }

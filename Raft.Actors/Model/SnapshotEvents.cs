@@ -26,6 +26,9 @@ internal sealed record SnapshotCompleted(ImmutableArray<StoredSnapshot> Snapshot
     /// <summary>The group's identity, if this server knows it.</summary>
     public GroupIdentity Group { get; init; }
 
+    /// <summary>The log's last index. If it is above the snapshot's, earlier events hold entries beyond the snapshot.</summary>
+    public long LastLogIndex { get; init; }
+
     /// <summary>The snapshot that was completed.</summary>
     public StoredSnapshot Newest => Snapshots[0];
 }

@@ -12,11 +12,14 @@ namespace Raft.Actors.Node;
 /// </summary>
 internal sealed class JournalRecovery(NodeState state, Outbox outbox, RetainedSnapshots retained, LogCompactor compaction)
 {
-    private const string Remedy = "restore the journal, or remove this server's data and let it rejoin the group";
+    private const string Remedy = JournalDamage.Remedy;
 
     // The sequence numbers of the first and the latest replayed event. The first is above 1 if earlier events were deleted.
     private long _firstSequenceNr;
     private long _lastSequenceNr;
+
+    // The first entry of a journal whose beginning was deleted. It stands in as the log's base.
+    private LogEntry? _baseEntry;
 
     /// <summary>Replays one journal event.</summary>
     /// <exception cref="InvalidOperationException">The journal is corrupt, or was not written by this library.</exception>
@@ -66,6 +69,7 @@ internal sealed class JournalRecovery(NodeState state, Outbox outbox, RetainedSn
                 $"the journal of {state.Name} has the invalid term {state.Term}. Stop the group, and recover one server");
         }
 
+        RebaseOnSnapshot();
         CheckLogFollowsSnapshot();
         if (state.Log.LastIndex > 0 && (state.Identity.Journal.IsNone || state.Identity.Group.IsNone))
         {
@@ -129,6 +133,7 @@ internal sealed class JournalRecovery(NodeState state, Outbox outbox, RetainedSn
         {
             // The earlier entries were compacted into a snapshot whose event comes later in the journal. The first remaining
             // entry, which that snapshot also covers, becomes the log's base.
+            _baseEntry = appended.Entries[0];
             log.Reset(first, appended.Entries[0].Term);
             configurations.TruncateFrom(first);
             configurations.Append(appended.Entries[0]);
@@ -157,6 +162,28 @@ internal sealed class JournalRecovery(NodeState state, Outbox outbox, RetainedSn
         }
 
         state.Configurations.Install(content.Index, content.ConfigurationIndex, content.Configuration, completed.DiscardsLog);
+    }
+
+    /// <summary>
+    /// Makes the newest snapshot the log's base if the journal starts with the entry after it. Compaction keeps the snapshot's
+    /// own entry, but damage may have taken it.
+    /// </summary>
+    private void RebaseOnSnapshot()
+    {
+        var log = state.Log;
+        if (_baseEntry is not { } first || retained.Newest is not { } newest || log.BaseIndex != newest.Index + 1)
+        {
+            return;
+        }
+
+        List<LogEntry> entries = [first];
+        for (var index = log.FirstIndex; index <= log.LastIndex; index++)
+        {
+            entries.Add(log[index]);
+        }
+
+        log.Reset(newest.Index, newest.Content.Term);
+        entries.ForEach(log.Append);
     }
 
     /// <summary>Verifies that the log continues from the newest snapshot without a gap.</summary>

@@ -63,13 +63,13 @@ internal sealed partial class RaftNode
     /// <inheritdoc />
     protected override void OnRecoveryFailure(Exception reason, object? message = null)
     {
-        ReportJournalFailure($"the journal cannot be read: {reason.Message}");
+        ReportJournalFailure($"the journal cannot be read: {reason.Message}", JournalDamage.IsCauseOf(reason));
         _logger.Error(reason, "{Server} failed to read its journal and cannot participate in the group", PersistenceId);
     }
 
-    private void ReportJournalFailure(string reason)
+    private void ReportJournalFailure(string reason, bool isDamaged = false)
     {
-        var failure = new NodeFailed(reason, _ => new StorageFailed(reason, Outcome.Unknown));
+        var failure = new NodeFailed(reason, _ => new StorageFailed(reason, Outcome.Unknown)) { IsJournalDamaged = isDamaged };
         _termination.ReportFailure(failure, new StorageFailed(reason, Outcome.NotDone));
     }
 

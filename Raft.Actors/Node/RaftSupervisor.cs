@@ -34,6 +34,7 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
     private readonly DeadLetterResponder _deadLetters = new(Context.Self.Path / NodeName, Context.GetLogger());
     private bool _isStopping;
     private IActorRef? _journal;
+    private JournalRepair? _repair;
     private bool _staysUntilSystemStops;
     private bool _isShutDown;
 
@@ -113,12 +114,23 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
         {
             case NodeRecovered:
                 _health.OnRecovered();
+                _repair = null;
                 break;
             case NodeExcluded excluded:
                 _environment = _environment with { BrokenSafety = excluded.Reason };
                 break;
             case IntegrityChanged changed:
                 (_environment, _isolation) = (_environment with { IntegrityHistory = changed.History }, changed.Isolation);
+                break;
+            case NodeFailed { IsJournalDamaged: true } failed:
+                _repair ??= new JournalRepair(Settings, MayBeOutvoted());
+                _health.OnFailed(failed with { Reason = $"{failed.Reason}. {_repair.Status}" });
+                break;
+            case JournalQuarantined quarantined:
+                OnJournalQuarantined(quarantined);
+                break;
+            case JournalNotQuarantined refused:
+                _repair?.OnRefused(refused.Reason);
                 break;
             case NodeFailed failed:
                 _health.OnFailed(failed);
@@ -162,6 +174,7 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
             case RestartNode restart when _isShutDown:
                 _environment = restart.Environment with { Metrics = _environment.Metrics };
                 _isStopping = _isShutDown = false;
+                _repair = null;
                 _environment.Metrics.Begin(Context.System.Scheduler, _environment.HasGauges);
                 StartNode();
 
@@ -170,6 +183,13 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
                 break;
             case ForwardedRequest when _isStopping || _node is null || !_health.HasRecovered:
                 Sender.Tell(NotDoneFailure(), Self);
+                break;
+            case Heartbeat heartbeat when _repair is not null && !_isStopping:
+                if (_repair.OnHeartbeat(heartbeat, Now))
+                {
+                    _journal?.Tell(new QuarantineJournal(Settings.PersistenceId), Self);
+                }
+
                 break;
             case IPeerMessage peerMessage:
                 // Peers address the supervisor rather than the node; see RemotePeerResolver.
@@ -231,6 +251,32 @@ internal sealed class RaftSupervisor : UntypedActor, IWithTimers
         _logger.Warning("{Server} is down ({Reason}) and will restart in {Delay}", Settings.PersistenceId, _health.Reason, delay);
         _environment.Metrics.RecordRestart();
         Timers.StartSingleTimer(Tick.Restart, Tick.Restart, delay);
+    }
+
+    private bool MayBeOutvoted()
+    {
+        try
+        {
+            return _environment.Files.ReadMarks().Outvoted is not null;
+        }
+        catch (Exception error) when (error is IOException or UnauthorizedAccessException)
+        {
+            _logger.Warning("{Server} failed to read its integrity flags: {Reason}", Settings.PersistenceId, error.Message);
+            return true;
+        }
+    }
+
+    private void OnJournalQuarantined(JournalQuarantined quarantined)
+    {
+        _repair = null;
+        _logger.Warning(
+            "{Server} moved its damaged journal to {Path}, and fetches the log from its leader. Check the disk",
+            Settings.PersistenceId, quarantined.Path);
+        if (Timers.IsTimerActive(Tick.Restart))
+        {
+            Timers.Cancel(Tick.Restart);
+            StartNode();
+        }
     }
 
     private void OnReload(ReloadSettings reload)

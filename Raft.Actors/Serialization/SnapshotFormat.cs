@@ -63,6 +63,7 @@ internal static class SnapshotFormat
         writer.Server(message.VotedFor);
         writer.Journal(message.Journal);
         writer.Group(message.Group);
+        writer.Index(message.LastLogIndex);
         writer.Checksum();
     }
 
@@ -81,6 +82,7 @@ internal static class SnapshotFormat
         {
             Journal = body.Journal(),
             Group = body.Group(),
+            LastLogIndex = body.Index(),
         };
         body.End();
         return message.Snapshots.IsEmpty

@@ -49,7 +49,7 @@ internal sealed class DataOrigin(string directory, string journalFile)
                     $"{directory} is a copy: {fields[0]} was created at {creationTime}, "
                     + $"but this server's original was created at {fields[1]}. "
                     + "A copy may lack entries that this server has since acknowledged, and the group could lose "
-                    + "them. Start the server with an empty directory and let it catch up from the group; or, if the server "
+                    + "them. If the other voters have a leader, move the directory aside and let the server catch up; or, if it "
                     + $"was stopped before it was copied and has not run elsewhere since, remove {Path}");
             }
         }

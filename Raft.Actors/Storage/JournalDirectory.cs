@@ -28,8 +28,8 @@ internal static class JournalDirectory
         {
             throw new RaftConfigurationException(
                 $"{directory} contains two journals, {DatabaseFileName} and {Segment.Pattern}, and only the one that this server "
-                + "wrote last has everything it acknowledged: remove the other one; if you do not know which, empty the "
-                + "directory and let the server catch up from the group");
+                + "wrote last has everything it acknowledged: move the other one aside; if you do not know which and the other "
+                + "voters have a leader, move the directory aside and let the server catch up");
         }
 
         var existing = hasSql ? JournalKind.Sql : hasSegments ? JournalKind.Segments : JournalKind.Auto;

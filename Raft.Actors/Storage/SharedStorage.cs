@@ -74,6 +74,7 @@ internal sealed class SharedPlugin : UntypedActor
             WriteMessages write => write.Messages.OfType<AtomicWrite>().FirstOrDefault()?.PersistenceId,
             ReplayMessages replay => replay.PersistenceId,
             DeleteMessagesTo delete => delete.PersistenceId,
+            QuarantineJournal quarantine => quarantine.PersistenceId,
             SaveSnapshot save => save.Metadata.PersistenceId,
             LoadSnapshot load => load.PersistenceId,
             DeleteSnapshot delete => delete.Metadata.PersistenceId,

@@ -49,6 +49,7 @@ public sealed class RandomDamageTests(ITestOutputHelper output)
         var targets = (
             from subject in subjects
             from file in subject.Files.Keys.Where(subject.IsTarget).Order(StringComparer.Ordinal)
+            where subject.Files[file].Length > 0
             from turn in Enumerable.Range(0, WeightOf(file))
             select (subject, file)).ToList();
         var results = new List<(string Kind, Outcome Outcome, string Damage)>();

@@ -23,7 +23,7 @@ public sealed class DataOriginTests : IDisposable
         DirectoryCopy.Create(_directory["data"], _directory["copy"]);
         var refusal = Assert.Throws<RaftConfigurationException>(() => Start("copy", journal));
         Assert.Contains($"{_directory["copy", "kv", "n1"]} is a copy: ", refusal.Message, StringComparison.Ordinal);
-        Assert.Contains("Start the server with an empty directory", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains("move the directory aside", refusal.Message, StringComparison.Ordinal);
         Start("data", journal);
     }
 

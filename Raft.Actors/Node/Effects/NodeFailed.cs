@@ -13,4 +13,7 @@ internal sealed record NodeFailed(string Reason, Func<long, RaftFailure> Unknown
 
     /// <summary>Whether the node requested the restart itself, in which case the backoff is reset.</summary>
     public bool IsIntentional { get; init; }
+
+    /// <summary>Whether the journal reported <see cref="JournalDamage"/> when it was read.</summary>
+    public bool IsJournalDamaged { get; init; }
 }

@@ -299,6 +299,7 @@ internal sealed class SnapshotCoordinator(
         {
             Journal = state.Identity.Journal,
             Group = state.Identity.Group,
+            LastLogIndex = state.Log.LastIndex,
         };
         state.AddSnapshot(completed);
         state.Journal.WhenDurable(OnCompleted);

@@ -143,7 +143,7 @@ internal sealed class StorageRepair(
             damage,
             state.Settings.Snapshots.IsEnabled
                 ? "It is repairing this with a new snapshot; do not restart it before it logs the repair"
-                : "It cannot repair this, because raft.snapshots.plugin = none: remove its data and let it rejoin the group");
+                : "It cannot repair this, because raft.snapshots.plugin = none; restart it while the others have a quorum");
     }
 
     private void DeleteSegments(StoredSnapshot newest)

@@ -39,7 +39,7 @@ internal sealed class NodeIdentity(JournalQueue queue, GroupKind kind)
         {
             throw new InvalidOperationException(
                 $"the journal has two identities: journal {Journal} of group {Group}, and journal {journal} of group {group}; "
-                + "remove this server's data and let it rejoin the group");
+                + JournalDamage.Remedy);
         }
 
         (Journal, Group) = (journal, group);

@@ -7,7 +7,7 @@ namespace Raft.Actors.Storage.Chunks;
 /// <summary>Stores a server's snapshots as chunk files in a subdirectory.</summary>
 internal sealed class ChunkFiles(string directory, string persistenceId) : ISnapshotFiles
 {
-    private const string Folder = "snapshots";
+    public const string Folder = "snapshots";
 
     private readonly string _folder = Path.Combine(directory, Folder);
 

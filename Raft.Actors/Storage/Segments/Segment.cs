@@ -33,6 +33,9 @@ internal sealed class Segment : IDisposable
 
     public SegmentHeader Header { get; }
 
+    /// <summary>Whether the beginning of the file is ignored; see <see cref="OpenIntactEnd"/>.</summary>
+    public bool StartsAfterDamage { get; private set; }
+
     /// <summary>
     /// The sequence number of the last event. If the segment is empty, one less than its first sequence number.
     /// </summary>
@@ -89,7 +92,7 @@ internal sealed class Segment : IDisposable
         var bytes = ReadWhole(path);
         if (SegmentHeader.TryDecode(bytes, out var from) is not { } header)
         {
-            throw new InvalidDataException($"{path} has no valid segment header: it is damaged, or not a journal segment");
+            throw JournalDamage.Error($"{path} has no valid segment header: it is damaged, or not a journal segment");
         }
 
         var scan = SegmentScan.Of(bytes, header, from);
@@ -98,11 +101,41 @@ internal sealed class Segment : IDisposable
             var detail = scan.Tail == SegmentTail.FollowedByLaterWrite
                 ? "contains later events"
                 : "the damage is not a torn write";
-            throw new InvalidDataException(
-                $"{path} is damaged at byte {scan.End}, after event {scan.LastSequenceNr}, and {detail}: restore the file, or "
-                + "remove this server's data and let it rejoin");
+            throw JournalDamage.Error(
+                $"{path} is damaged at byte {scan.End}, after event {scan.LastSequenceNr}, and {detail}");
         }
 
+        return OpenScanned(path, ordinal, header, scan, isReadOnly);
+    }
+
+    /// <summary>
+    /// Opens the records after a segment's last damage, as a segment that starts with them. Returns null if no record is intact,
+    /// or if the newest segment ends with damage.
+    /// </summary>
+    public static Segment? OpenIntactEnd(string path, long ordinal, string persistenceId, bool isLast, bool isReadOnly)
+    {
+        var bytes = ReadWhole(path);
+        var stored = SegmentHeader.TryDecode(bytes, out var from);
+        var header = stored;
+        var scan = header is null ? null : SegmentScan.Of(bytes, header, from);
+        while (scan?.Tail != SegmentTail.Free && SegmentScan.FindEvent(bytes, (int)(scan?.End ?? 0) + 1) is { } next)
+        {
+            header = new SegmentHeader(stored?.PersistenceId ?? persistenceId, next.SequenceNr, scan?.DeletedTo ?? 0);
+            scan = SegmentScan.Of(bytes, header, (int)next.Offset);
+        }
+
+        if (scan is null || header?.PersistenceId != persistenceId || (isLast && scan.Tail != SegmentTail.Free))
+        {
+            return null;
+        }
+
+        var segment = OpenScanned(path, ordinal, header, scan, isReadOnly);
+        segment.StartsAfterDamage = !ReferenceEquals(header, stored);
+        return segment;
+    }
+
+    private static Segment OpenScanned(string path, long ordinal, SegmentHeader header, SegmentScan scan, bool isReadOnly)
+    {
         var file = File.OpenHandle(
             path, FileMode.Open, isReadOnly ? FileAccess.Read : FileAccess.ReadWrite, FileShare.Read | FileShare.Delete);
         try
@@ -241,15 +274,14 @@ internal sealed class Segment : IDisposable
             }
         }
 
-        throw new InvalidDataException(
-            $"{Path} is damaged at byte {position}: restore the file, or remove this server's data and let it rejoin");
+        throw JournalDamage.Error($"{Path} is damaged at byte {position}");
     }
 
     private void ReadExactly(Span<byte> buffer, long position)
     {
         if (RandomAccess.Read(_file, buffer, position) != buffer.Length)
         {
-            throw new InvalidDataException($"{Path} ends before byte {position + buffer.Length}");
+            throw JournalDamage.Error($"{Path} ends before byte {position + buffer.Length}");
         }
     }
 }

@@ -48,6 +48,14 @@ internal sealed class SegmentJournal : WriteJournalBase, IWithTimers
         try
         {
             _mark = ConfirmedMark.Create(_directory, _persistenceId, log.LastSequenceNr);
+            if (log.HasSkippedDamage)
+            {
+                _logger.Warning(
+                    "{Server} skipped damage in {Directory}, up to event {SequenceNr}. A snapshot covers those events, so "
+                        + "nothing is lost. Check the disk",
+                    _persistenceId, _directory, log.DeletedTo);
+            }
+
             return log;
         }
         catch
@@ -68,13 +76,7 @@ internal sealed class SegmentJournal : WriteJournalBase, IWithTimers
     protected override void PostStop()
     {
         SegmentJournals.Of(Context.System).TryRemove(KeyValuePair.Create(_persistenceId, Self));
-        if (_log is { } log)
-        {
-            UpdateMark(mark => mark.RecordAndSync(log.LastSequenceNr));
-            _mark?.Dispose();
-            log.Dispose();
-        }
-
+        Close();
         base.PostStop();
     }
 
@@ -98,12 +100,55 @@ internal sealed class SegmentJournal : WriteJournalBase, IWithTimers
             case SealSegment seal:
                 Sender.Tell(new SegmentSealed(_log?.Seal(seal.Path)), Self);
                 return true;
+            case QuarantineJournal:
+                Sender.Tell(Quarantine(), Self);
+                return true;
             case MarkIsDue:
                 _isMarkDue = false;
                 UpdateMark(mark => mark.Record(Log.LastSequenceNr));
                 return true;
             default:
                 return false;
+        }
+    }
+
+    private void Close()
+    {
+        if (_log is { } log)
+        {
+            UpdateMark(mark => mark.RecordAndSync(log.LastSequenceNr));
+            _mark?.Dispose();
+            _mark = null;
+            log.Dispose();
+            _log = null;
+        }
+    }
+
+    private object Quarantine()
+    {
+        try
+        {
+            // An operator may have put the original files back since the damage was reported.
+            return IsDamaged()
+                ? new JournalQuarantined(JournalQuarantine.Move(_directory))
+                : new JournalNotQuarantined("it is readable again");
+        }
+        catch (Exception exception)
+        {
+            return new JournalNotQuarantined(exception.Message);
+        }
+    }
+
+    private bool IsDamaged()
+    {
+        try
+        {
+            _log ??= Open();
+            return false;
+        }
+        catch (InvalidDataException error) when (JournalDamage.IsCauseOf(error))
+        {
+            return true;
         }
     }
 
@@ -223,6 +268,12 @@ internal sealed class SegmentJournal : WriteJournalBase, IWithTimers
         }
         catch (Exception exception)
         {
+            if (JournalDamage.IsCauseOf(exception))
+            {
+                // The damage may be newer than the open log. Opening it again decides whether a snapshot covers it.
+                Close();
+            }
+
             replay.PersistentActor.Tell(new ReplayMessagesFailure(exception), ActorRefs.NoSender);
         }
     }

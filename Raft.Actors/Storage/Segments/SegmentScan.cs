@@ -43,6 +43,22 @@ internal sealed record SegmentScan(long LastSequenceNr, long DeletedTo, long End
         return new SegmentScan(last, deletedTo, position, index, tail);
     }
 
+    /// <summary>Finds the first intact event from an offset on; null if there is none.</summary>
+    public static SegmentIndexEntry? FindEvent(ReadOnlySpan<byte> bytes, int from)
+    {
+        for (var position = from; position + RecordHeader.Size <= bytes.Length; position++)
+        {
+            // Test the kind and its padding first, because a checksum at every offset would take quadratic time.
+            if (bytes.Slice(position + 8, 4) is [(byte)RecordKind.Event, 0, 0, 0]
+                && TryReadIntact(bytes[position..], out var record))
+            {
+                return new SegmentIndexEntry(record.SequenceNr, position);
+            }
+        }
+
+        return null;
+    }
+
     /// <summary>
     /// Returns whether an intact event of a later write follows the last valid record. Each write is synced before the next,
     /// so a crash can tear only the last one. Within that write, records may have reached the disk out of order.

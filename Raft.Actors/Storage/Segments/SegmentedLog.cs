@@ -10,7 +10,7 @@ namespace Raft.Actors.Storage.Segments;
 /// </summary>
 /// <remarks>
 /// A crash can tear only the last write, which was not acknowledged, and opening the log truncates it. Damage anywhere else
-/// is an error.
+/// is an error, unless a later snapshot covers the damaged events. They then count as deleted.
 /// <para>After a failed write or sync, the content on disk is unknown. The next write therefore starts a new segment, whose
 /// header supersedes the uncertain events.</para>
 /// </remarks>
@@ -22,6 +22,9 @@ internal sealed class SegmentedLog : IDisposable
     private readonly List<Segment> _segments = [];
     private readonly ArrayBufferWriter<byte> _buffer = new();
     private readonly List<SegmentIndexEntry> _offsets = [];
+
+    // The files before covered damage. The next deletion removes them.
+    private readonly Queue<string> _ignoredFiles = [];
     private bool _isReadOnly;
     private bool _mustRoll;
 
@@ -35,6 +38,9 @@ internal sealed class SegmentedLog : IDisposable
 
     /// <summary>The sequence number up to which events are deleted.</summary>
     public long DeletedTo { get; private set; }
+
+    /// <summary>Whether the log was opened despite damage that a snapshot covers.</summary>
+    public bool HasSkippedDamage { get; private set; }
 
     /// <summary>The number of segment files.</summary>
     public int Segments => _segments.Count;
@@ -82,8 +88,7 @@ internal sealed class SegmentedLog : IDisposable
             var files = Directory.GetFiles(log._directory, Segment.Pattern).Order(StringComparer.Ordinal).ToList();
             var unfinished = files.Count > 0 && Segment.IsUnfinished(files[^1], log._persistenceId) ? files[^1] : null;
             files.Remove(unfinished!);
-            files.ForEach(file => log.Add(file, isLast: file == files[^1]));
-            log.CheckNoEventsMissing(confirmed);
+            log.Load(files, confirmed);
             if (!log._isReadOnly)
             {
                 log.CleanUpAfterCrash(unfinished);
@@ -146,7 +151,12 @@ internal sealed class SegmentedLog : IDisposable
         Buffer(new RecordHeader(RecordKind.Deletion, 0, 0, sequenceNr), default);
         Write(LastSequenceNr, sequenceNr);
 
-        var hasDeletedFile = false;
+        var hasDeletedFile = _ignoredFiles.Count > 0;
+        while (_ignoredFiles.TryDequeue(out var ignored))
+        {
+            File.Delete(ignored);
+        }
+
         while (_segments.Count > 1 && _segments[0].LastSequenceNr <= DeletedTo)
         {
             _segments[0].Delete();
@@ -193,20 +203,108 @@ internal sealed class SegmentedLog : IDisposable
 
     public void Dispose() => _segments.ForEach(static segment => segment.Dispose());
 
+    private static long OrdinalOf(string path)
+    {
+        var name = Path.GetFileNameWithoutExtension(path)["journal-".Length..];
+        return long.TryParse(name, NumberStyles.None, CultureInfo.InvariantCulture, out var ordinal)
+            ? ordinal
+            : throw new InvalidDataException($"{path} is not a valid name for a journal segment: move the file elsewhere");
+    }
+
+    private void Load(List<string> files, long confirmed)
+    {
+        try
+        {
+            files.ForEach(file => Add(file, isLast: file == files[^1]));
+            CheckNoEventsMissing(confirmed);
+        }
+        catch (InvalidDataException error) when (JournalDamage.IsCauseOf(error))
+        {
+            Dispose();
+            _segments.Clear();
+            if (!TryLoadAfterDamage(files, confirmed))
+            {
+                throw;
+            }
+        }
+    }
+
+    /// <summary>Loads the events after the last damage, and returns whether the earlier ones are unnecessary.</summary>
+    private bool TryLoadAfterDamage(List<string> files, long confirmed)
+    {
+        foreach (var file in Enumerable.Reverse(files))
+        {
+            if (!TryPrepend(file))
+            {
+                break;
+            }
+        }
+
+        if (_segments.Count == 0)
+        {
+            return false;
+        }
+
+        var lostTo = _segments[0].Header.FirstSequenceNr - 1;
+        var deletedTo = _segments.Max(static segment => segment.DeletedTo);
+        LastSequenceNr = _segments[^1].LastSequenceNr;
+        DeletedTo = Math.Max(deletedTo, lostTo);
+        var events = Read(1, long.MaxValue).Select(static record => EventCodec.ReadRow(record.SequenceNr, record.Body));
+        if (LastSequenceNr < confirmed || !SnapshotCoverage.SupersedesEarlierEvents(events))
+        {
+            return false;
+        }
+
+        files[..^_segments.Count].ForEach(_ignoredFiles.Enqueue);
+        HasSkippedDamage = true;
+        _mustRoll = true;
+        return true;
+    }
+
+    /// <summary>Adds the intact end of a file before the loaded segments, unless events between them are lost.</summary>
+    private bool TryPrepend(string path)
+    {
+        var next = _segments.FirstOrDefault();
+        var ordinal = OrdinalOf(path);
+        if (next is not null && (next.StartsAfterDamage || next.Ordinal != ordinal + 1))
+        {
+            return false;
+        }
+
+        var segment = Segment.OpenIntactEnd(path, ordinal, _persistenceId, isLast: next is null, _isReadOnly);
+        if (segment is null)
+        {
+            return false;
+        }
+
+        if (next is { Header.FirstSequenceNr: var first })
+        {
+            if (segment.Header.FirstSequenceNr > first || segment.LastSequenceNr < first - 1)
+            {
+                segment.Dispose();
+                return false;
+            }
+
+            segment.DiscardFrom(first);
+        }
+
+        _segments.Insert(0, segment);
+        return true;
+    }
+
     private void CheckNoEventsMissing(long confirmed)
     {
         if (_segments is [var first, ..] && first.Header.FirstSequenceNr > DeletedTo + 1)
         {
-            throw new InvalidDataException(
+            throw JournalDamage.Error(
                 $"{_directory} is missing events {DeletedTo + 1} to {first.Header.FirstSequenceNr - 1}, which were never "
-                + "deleted: restore the journal, or remove this server's data and let it rejoin");
+                + "deleted");
         }
 
         if (LastSequenceNr < confirmed)
         {
-            throw new InvalidDataException(
-                ConfirmedMark.DataLossMessage(_segments.Count == 0 ? _directory : _segments[^1].Path, LastSequenceNr, confirmed)
-                + ": restore the journal, or remove this server's data and let it rejoin");
+            throw JournalDamage.Error(ConfirmedMark.DataLossMessage(
+                _segments.Count == 0 ? _directory : _segments[^1].Path, LastSequenceNr, confirmed));
         }
     }
 
@@ -225,17 +323,10 @@ internal sealed class SegmentedLog : IDisposable
 
     private void Add(string path, bool isLast)
     {
-        var name = Path.GetFileNameWithoutExtension(path)["journal-".Length..];
-        if (!long.TryParse(name, NumberStyles.None, CultureInfo.InvariantCulture, out var ordinal))
-        {
-            throw new InvalidDataException($"{path} is not a valid name for a journal segment: remove the file");
-        }
-
+        var ordinal = OrdinalOf(path);
         if (_segments.Count > 0 && ordinal != _segments[^1].Ordinal + 1)
         {
-            throw new InvalidDataException(
-                $"{_directory} is missing {Segment.NameOf(_segments[^1].Ordinal + 1)}: restore it, or remove this server's "
-                + "data and let it rejoin");
+            throw JournalDamage.Error($"{_directory} is missing {Segment.NameOf(_segments[^1].Ordinal + 1)}");
         }
 
         var segment = Segment.Open(path, ordinal, isLast, _isReadOnly);
@@ -248,9 +339,9 @@ internal sealed class SegmentedLog : IDisposable
         var first = segment.Header.FirstSequenceNr;
         if (_segments.Count > 1 && first > LastSequenceNr + 1)
         {
-            throw new InvalidDataException(
+            throw JournalDamage.Error(
                 $"{_segments[^2].Path} ends with event {LastSequenceNr}, but the next segment starts with {first}: the file "
-                + "is damaged; restore it, or remove this server's data and let it rejoin");
+                + "is damaged");
         }
 
         _segments.ForEach(earlier => earlier.DiscardFrom(earlier == segment ? long.MaxValue : first));

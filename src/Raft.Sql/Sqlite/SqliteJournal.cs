@@ -1,5 +1,6 @@
 using LinqToDB;
 using Microsoft.Data.Sqlite;
+using Raft.Actors.Model;
 using Raft.Actors.Storage;
 using Raft.Actors.Storage.Files;
 using Raft.Sql.Tables;
@@ -9,7 +10,7 @@ namespace Raft.Sql.Sqlite;
 /// <summary>A Raft journal stored in a SQLite file and accessed through Akka.Persistence.Sql.</summary>
 internal sealed class SqliteJournal : IJournalFiles
 {
-    private const string Remedy = ": restore it, or remove this server's data and let it rejoin the group";
+    private const string Remedy = $": {JournalDamage.Remedy}";
 
     private readonly string _directory;
     private readonly string _persistenceId;
