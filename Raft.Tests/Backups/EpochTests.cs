@@ -8,12 +8,15 @@ using Raft.Actors.StateMachine;
 using Raft.Actors.Storage;
 using Raft.Collections;
 using Raft.Hosting;
+using Raft.Partitions;
 using Raft.Partitions.Messages;
+using Raft.Partitions.Model;
 using Raft.Partitions.State;
 using Raft.Persistence;
 using Raft.Persistence.Client;
 using Raft.Persistence.Messages;
 using Raft.Tests.Infrastructure;
+using Raft.Tests.Partitions;
 using Raft.Tests.Persistence.Store;
 using Raft.Tests.Processes;
 
@@ -131,6 +134,33 @@ public sealed class EpochTests : IAsyncLifetime
             .UseTemporaryServer()
             .AddHocon("akka { loglevel = OFF, stdout-loglevel = OFF }")
             .AddGroup("clock", static () => new Clock()));
+    }
+
+    [Fact]
+    [Trait("Category", LongTest.Category)]
+    public async Task Rebuilt_map_starts_an_epoch_that_stays_with_a_slot_when_it_moves()
+    {
+        Start("data", partitions: 2);
+        var before = await Dictionary.SetAsync("key", "value");
+        await Task.WhenAll(Keys().ForSlot(0).ApplyAsync(new byte[1]), Keys().ForSlot(Slots.Count - 1).ApplyAsync(new byte[1]));
+        await StopAsync();
+        Directory.Delete(_directory["data", "keys"], recursive: true);
+        Start("data", partitions: 2);
+
+        var map = await Repairs.RetryAsync(() => Keys().RebuildMapAsync());
+        var rebuilt = (await Dictionary.GetAsync("key"))!.Version;
+        var owner = map.Owners[Slots.Of("names")];
+        await Keys().MergeAsync(owner, 3 - owner);
+        using var timeout = new CancellationTokenSource(Store.WaitTimeout);
+        while ((await Keys().GetMapAsync(timeout.Token)).Owners.Contains(owner))
+        {
+            await Task.Delay(50, timeout.Token);
+        }
+
+        Assert.True(rebuilt > before);
+        Assert.True(await Dictionary.SetAsync("key", "moved") > rebuilt);
+
+        PartitionClient Keys() => _runtime!.GetPartitionClient("keys");
     }
 
     [Fact]

@@ -1,12 +1,14 @@
 using System.Security.Cryptography;
 using Akka.Configuration;
 using Raft.Actors.Maintenance;
+using Raft.Actors.Protocol;
 using Raft.Actors.Serialization;
 using Raft.Actors.Settings;
 using Raft.Actors.Snapshots;
 using Raft.Actors.StateMachine;
 using Raft.Actors.Storage;
 using Raft.Backups;
+using Raft.Hosting;
 using Raft.Persistence;
 using Raft.Persistence.Messages;
 using Raft.Persistence.Migration;
@@ -220,12 +222,10 @@ public sealed class RandomDamageTests(ITestOutputHelper output)
         }
 
         using TemporaryDirectory servers = new(), export = new();
-        var release = Path.Combine(RecordedRelease.Root, RecordedRelease.Versions[^1]);
-        await DataArchive.UnpackAsync(Path.Combine(release, "servers.tar.gz"), servers.Path);
-        foreach (var server in (string[])["n1", "n2"])
+        foreach (var provider in (string[])["files", "sqlite"])
         {
-            Directory.Delete(servers[server, "data", "locks"], recursive: true);
-            var host = await ExactAsync($"host {server}", servers[server, "data"], root => ReadSnapshotAsync(root, new(server)));
+            await WriteSnapshotAsync(servers[provider], provider);
+            var host = await ExactAsync(provider, servers[provider], static root => ReadSnapshotAsync(root, StoredFiles.Server));
             subjects.Add(host with { IsTarget = IsSnapshot });
         }
 
@@ -237,6 +237,26 @@ public sealed class RandomDamageTests(ITestOutputHelper output)
             return Digest([bytes]);
         }));
         return subjects;
+    }
+
+    private static async Task WriteSnapshotAsync(string root, string provider)
+    {
+        var hocon = $$"""
+            akka { loglevel = OFF, stdout-loglevel = OFF }
+            raft {
+              server-id = n1
+              servers = [{ id = n1, address = "akka.tcp://raft@127.0.0.1:{{HostGroup.FreePorts(1)[0]}}" }]
+              storage { provider = {{provider}}, directory = {{HoconText.Quote(root)}} }
+            }
+            """;
+        await using (var server = RaftRuntime.Start(raft => raft.AddHocon(hocon).AddDictionary<int, string>("d", "kv")))
+        {
+            await server.GetDictionary<int, string>("d").SetAsync(1, new string('x', 1000));
+            await server.GetClient("kv").RequestAsync<SnapshotTaken>(new TakeSnapshot());
+        }
+
+        // Each iteration works on a copy, which this file would reveal.
+        File.Delete(Path.Combine(StoredFiles.Folder(root), "origin"));
     }
 
     private static JournalReport Audit(string root, ServerId server)
