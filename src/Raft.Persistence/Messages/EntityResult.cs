@@ -92,7 +92,7 @@ internal sealed record EntityPage(ImmutableArray<string> Entities, long Total) :
 
 /// <summary>The statistics of a server's entity store.</summary>
 /// <param name="Entities">The number of persistence IDs.</param>
-/// <param name="LastPosition">The last event's position; see <see cref="OffsetEpoch"/>.</param>
+/// <param name="LastPosition">The last event's position; see <see cref="ImportRange"/>.</param>
 /// <param name="Bytes">The size of this server's database.</param>
 /// <param name="Changes">
 /// The number of changes other than appended events. Together with the last position, it measures the state's progress.

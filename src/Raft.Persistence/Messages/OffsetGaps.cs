@@ -13,7 +13,7 @@ internal readonly record struct OffsetGap(long After, long Before);
 /// </summary>
 internal readonly record struct OffsetGaps
 {
-    // 1 January 2025. Microseconds since then stay within one OffsetEpoch for 31 years, so that an import that is repeated after
+    // 1 January 2025. Microseconds since then stay within one ImportRange for 31 years, so that an import that is repeated after
     // a restore still recognizes the projections that it has moved.
     private const long ClockOrigin = 1_735_689_600_000;
 
@@ -39,7 +39,7 @@ internal readonly record struct OffsetGaps
     public OffsetGaps With(Epoch epoch, long lastPosition)
     {
         var known = Math.Max(lastPosition, End);
-        var start = OffsetEpoch.StartOf(OffsetEpoch.Of(known));
+        var start = ImportRange.StartOf(ImportRange.Of(known));
         var shifted = epoch with { Timestamp = epoch.Timestamp - ClockOrigin };
         return With(new OffsetGap(lastPosition, start + shifted.ContinueAfter(known - start)));
     }

@@ -18,7 +18,7 @@ internal interface IEntitySource
     /// <summary>Lists each entity once. Unlike the methods below, it may be called before <see cref="StartAsync"/>.</summary>
     IAsyncEnumerable<string> Entities();
 
-    /// <summary>Prepares the source for reading, and returns the <see cref="OffsetEpoch"/> of its offsets.</summary>
+    /// <summary>Prepares the source for reading, and returns the <see cref="ImportRange"/> of its offsets.</summary>
     Task<long> StartAsync(CancellationToken cancellationToken);
 
     /// <summary>Returns the highest sequence number that an entity ever stored.</summary>

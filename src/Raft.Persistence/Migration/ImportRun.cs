@@ -93,7 +93,7 @@ internal sealed class ImportRun
 
         foreach (var source in _sources)
         {
-            source.Epoch = await source.Reader.StartAsync(_cancellationToken).ConfigureAwait(false);
+            source.Range = await source.Reader.StartAsync(_cancellationToken).ConfigureAwait(false);
         }
 
         var duplicates = new EntitySample();
@@ -128,8 +128,8 @@ internal sealed class ImportRun
 
     private async Task CopyAsync()
     {
-        await ImportedOffsets.StartEpochAsync(
-            _target, [.. _sources.Select(static source => source.Epoch)], _options, _cancellationToken).ConfigureAwait(false);
+        await ImportedOffsets.StartRangeAsync(
+            _target, [.. _sources.Select(static source => source.Range)], _options, _cancellationToken).ConfigureAwait(false);
         await ForEachOwnedAsync(async (source, entity, stop) =>
         {
             var outcome = await new EntityImport(source, _target.For(entity), entity, _tracker, stop).RunAsync()
@@ -278,7 +278,7 @@ internal sealed class OpenSource(ImportSource settings, IEntitySource reader)
     public IEntitySource Reader => reader;
 
     /// <summary>The result of <see cref="IEntitySource.StartAsync"/>.</summary>
-    public long Epoch { get; set; }
+    public long Range { get; set; }
 
     public IAsyncEnumerable<string> Entities => reader.Entities().Where(settings.Includes);
 }

@@ -9,11 +9,11 @@ internal static class ImportedOffsets
     private const int EventsPerStep = 64;
 
     /// <summary>
-    /// Sets the starting offset of each empty target group to the start of the next <see cref="OffsetEpoch"/>, so that its
+    /// Sets the starting offset of each empty target group to the start of the next <see cref="ImportRange"/>, so that its
     /// offsets never overlap those of a source.
     /// </summary>
-    public static async Task StartEpochAsync(
-        EntityGroups target, long[] sourceEpochs, ImportOptions options, CancellationToken cancellationToken)
+    public static async Task StartRangeAsync(
+        EntityGroups target, long[] sourceRanges, ImportOptions options, CancellationToken cancellationToken)
     {
         // The servers may be starting together with this process.
         var deadline = target.Now + options.Timeout;
@@ -25,7 +25,7 @@ internal static class ImportedOffsets
             {
                 empty.Add(group);
             }
-            else if (!options.AllowOverlappingOffsets && sourceEpochs.Contains(OffsetEpoch.Of(statistics.LastPosition)))
+            else if (!options.AllowOverlappingOffsets && sourceRanges.Contains(ImportRange.Of(statistics.LastPosition)))
             {
                 throw new RaftPersistenceException(
                     $"Group {group.Name} already has {statistics.Entities} entities "
@@ -37,7 +37,7 @@ internal static class ImportedOffsets
         }
 
         // Restoring an empty backup sets the last position.
-        var start = new RestoreItems(Guid.NewGuid(), 0, [], [], [], OffsetEpoch.StartOf(sourceEpochs.Max() + 1))
+        var start = new RestoreItems(Guid.NewGuid(), 0, [], [], [], ImportRange.StartOf(sourceRanges.Max() + 1))
         {
             IsImport = true,
         };
@@ -54,7 +54,7 @@ internal static class ImportedOffsets
             }
             catch (RaftPersistenceException)
             {
-                // The group refuses the command if a concurrent run has started the epoch first.
+                // The group refuses the command if a concurrent run has started the range first.
                 if ((await ReadStatisticsAsync(group, null).ConfigureAwait(false)).LastPosition < start.EndPosition)
                 {
                     throw;
@@ -92,7 +92,7 @@ internal static class ImportedOffsets
             to = after;
         }
 
-        return OffsetEpoch.StartOf(OffsetEpoch.Of(last));
+        return ImportRange.StartOf(ImportRange.Of(last));
 
         Task<T> ReadAsync<T>(EntityQuery query)
             where T : EntityResult => group.ReadAsync<T>(query, null, cancellationToken);

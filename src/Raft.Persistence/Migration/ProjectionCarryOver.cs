@@ -24,7 +24,7 @@ internal sealed class ProjectionCarryOver(
     /// <summary>Throws unless the projection can be moved, or has been.</summary>
     public async Task CheckAsync()
     {
-        if (EpochOf(end) == 0 || EpochOf(end) == source.Epoch)
+        if (RangeOf(end) == 0 || RangeOf(end) == source.Range)
         {
             throw Failure(
                 $"the group had data before the import, so its offset {FormatOffset(end)} cannot be distinguished "
@@ -62,7 +62,7 @@ internal sealed class ProjectionCarryOver(
         }
     }
 
-    private static long EpochOf(Offset offset) => OffsetEpoch.Of(offset switch
+    private static long RangeOf(Offset offset) => ImportRange.Of(offset switch
     {
         Sequence sequence => sequence.Value,
         RaftOffset partitions => partitions.Positions.Max(),
@@ -73,7 +73,7 @@ internal sealed class ProjectionCarryOver(
     private async Task<Checkpoint?> FindUnmovedAsync()
     {
         var checkpoint = await FindCheckpointAsync().ConfigureAwait(false);
-        if (EpochOf(checkpoint.Offset) == EpochOf(end))
+        if (RangeOf(checkpoint.Offset) == RangeOf(end))
         {
             return null;
         }

@@ -23,7 +23,7 @@ internal sealed class SourceGroups(EntityGroups groups) : IEntitySource
 
     public async Task<long> StartAsync(CancellationToken cancellationToken) =>
         (await groups.ReadStatisticsAsync(cancellationToken).ConfigureAwait(false))
-        .Max(static group => OffsetEpoch.Of(group.LastPosition));
+        .Max(static group => ImportRange.Of(group.LastPosition));
 
     public async Task<long> HighestAsync(string entity, CancellationToken cancellationToken) =>
         (await groups.For(entity).ReadAsync<EntityState>(new ReadEntity(entity), null, cancellationToken).ConfigureAwait(false))

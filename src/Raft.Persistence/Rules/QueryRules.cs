@@ -44,7 +44,7 @@ internal static class QueryRules
 
     private static NotAccepted RefuseOffset(long offset, OffsetGap gap)
     {
-        if (gap.Before == OffsetEpoch.StartOf(OffsetEpoch.Of(gap.Before)))
+        if (gap.Before == ImportRange.StartOf(ImportRange.Of(gap.Before)))
         {
             return new(
                 $"offset {offset} does not belong to this group, whose offsets have started at {gap.Before} since its import. It "
