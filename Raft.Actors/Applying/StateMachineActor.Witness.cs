@@ -2,7 +2,6 @@ using Raft.Actors.Dispatch;
 using Raft.Actors.Durable;
 using Raft.Actors.Integrity;
 using Raft.Actors.Serialization;
-using Raft.Actors.StateMachine;
 
 namespace Raft.Actors.Applying;
 

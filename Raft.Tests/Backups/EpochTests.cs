@@ -1,7 +1,5 @@
 using Raft.Actors.Client;
 using Raft.Actors.Maintenance;
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
 using Raft.Actors.Serialization;
 using Raft.Actors.Settings;
 using Raft.Actors.StateMachine;
@@ -23,7 +21,7 @@ using Raft.Tests.Processes;
 namespace Raft.Tests.Backups;
 
 /// <summary>Tests that nothing from a lost history is mistaken for current (docs/internals/architecture.md, Epochs).</summary>
-public sealed class EpochTests : IAsyncLifetime
+public sealed class EpochTests : IAsyncLifetime, IDisposable
 {
     private const long Now = 1_800_000_000_000;
 
@@ -212,11 +210,9 @@ public sealed class EpochTests : IAsyncLifetime
 
     public Task InitializeAsync() => Task.CompletedTask;
 
-    public async Task DisposeAsync()
-    {
-        await StopAsync();
-        _directory.Dispose();
-    }
+    public Task DisposeAsync() => StopAsync();
+
+    public void Dispose() => _directory.Dispose();
 
     private static Epoch At(long timestamp) => new(EpochCause.Recovery, 1, timestamp, 0);
 

@@ -1,7 +1,6 @@
 using System.Security.Cryptography;
 using Akka.Configuration;
 using Raft.Actors.Maintenance;
-using Raft.Actors.Protocol;
 using Raft.Actors.Serialization;
 using Raft.Actors.Settings;
 using Raft.Actors.Snapshots;
@@ -11,7 +10,6 @@ using Raft.Backups;
 using Raft.Hosting;
 using Raft.Persistence;
 using Raft.Persistence.Messages;
-using Raft.Persistence.Migration;
 using Raft.Persistence.Store.Sqlite;
 using Raft.TestKit.World;
 using Raft.Tests.Backups;

@@ -8,7 +8,6 @@ using Raft.Actors.Client;
 using Raft.AspNetCore;
 using Raft.Collections;
 using Raft.Hosting;
-using Raft.Persistence.Migration;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Persistence.Migration;
 using Raft.Tests.Persistence.Plugin;

@@ -1,4 +1,3 @@
-using Raft.Actors.Model;
 using Raft.Actors.Node;
 using Raft.Actors.Serialization;
 using Raft.Actors.Storage.Files;

@@ -1,11 +1,7 @@
 using System.Text;
-using Akka.Actor;
 using Raft.Actors.Client;
 using Raft.Actors.Maintenance;
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
 using Raft.Actors.Settings;
-using Raft.Actors.Storage;
 using Raft.Collections;
 using Raft.Hosting;
 using Raft.Persistence;
@@ -18,7 +14,7 @@ namespace Raft.Tests.Storage;
 
 /// <summary>Tests three servers that start with damaged segment files.</summary>
 [Trait("Category", LongTest.Category)]
-public sealed class DamagedJournalTests : IAsyncLifetime
+public sealed class DamagedJournalTests : IAsyncLifetime, IDisposable
 {
     private const int Keys = 10;
 
@@ -83,11 +79,9 @@ public sealed class DamagedJournalTests : IAsyncLifetime
 
     public Task InitializeAsync() => Task.CompletedTask;
 
-    public async Task DisposeAsync()
-    {
-        await StopAsync();
-        _directory.Dispose();
-    }
+    public Task DisposeAsync() => StopAsync();
+
+    public void Dispose() => _directory.Dispose();
 
     private IReplicatedDictionary<int, string> DictionaryOf(int server) => _servers[server].GetDictionary<int, string>("names");
 

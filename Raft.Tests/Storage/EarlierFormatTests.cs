@@ -1,5 +1,4 @@
 using Raft.Actors.Maintenance;
-using Raft.Actors.Model;
 using Raft.Actors.Settings;
 using Raft.Actors.Storage;
 using Raft.Tests.Documentation;

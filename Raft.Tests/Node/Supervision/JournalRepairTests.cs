@@ -1,6 +1,4 @@
-using Raft.Actors.Model;
 using Raft.Actors.Node.Supervision;
-using Raft.Actors.Protocol;
 using Raft.Actors.Settings;
 
 namespace Raft.Tests.Node.Supervision;

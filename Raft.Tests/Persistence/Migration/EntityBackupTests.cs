@@ -1,8 +1,6 @@
 using Raft.Actors.Integrity;
 using Raft.Backups;
-using Raft.Persistence.Client;
 using Raft.Persistence.Messages;
-using Raft.Persistence.Migration;
 using Raft.Simulation.Entities;
 using Raft.Tests.Persistence.Store;
 using static Raft.Tests.Persistence.Store.Replica;

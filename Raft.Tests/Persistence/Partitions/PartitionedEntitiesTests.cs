@@ -13,7 +13,6 @@ using Raft.Persistence.Query;
 using Raft.Tests.Infrastructure;
 using Raft.Tests.Persistence.Migration;
 using Raft.Tests.Persistence.Plugin;
-using Raft.Tests.Persistence.Store;
 
 namespace Raft.Tests.Persistence.Partitions;
 

@@ -1,7 +1,6 @@
 using Raft.Actors.StateMachine;
 using Raft.Persistence;
 using Raft.Persistence.Messages;
-using Raft.Persistence.Migration;
 using Raft.Persistence.Store.Sqlite;
 using Raft.Simulation.Entities;
 using Raft.TestKit.World;

@@ -1,5 +1,4 @@
 using Raft.Persistence.Messages;
-using Raft.Persistence.Migration;
 using Raft.Persistence.Store.Sqlite;
 using Raft.TestKit.World;
 

@@ -1,4 +1,3 @@
-using Raft.Persistence.Store.Sqlite;
 using SQLitePCL;
 
 namespace Raft.Tests.Persistence.Store;

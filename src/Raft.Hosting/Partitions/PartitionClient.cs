@@ -7,7 +7,6 @@ using Raft.Partitions.Client;
 using Raft.Partitions.Messages;
 using Raft.Partitions.Model;
 using Raft.Partitions.Planning;
-using Raft.Partitions.State;
 
 namespace Raft.Partitions;
 

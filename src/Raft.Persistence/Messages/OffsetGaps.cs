@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using Raft.Actors.Serialization;
 using Raft.Actors.StateMachine;
 
