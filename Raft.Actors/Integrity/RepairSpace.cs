@@ -53,7 +53,7 @@ internal sealed class RepairSpace(long configured, Func<(long Free, long Total)?
             return null;
         }
 
-        var needed = Math.Max(received, _freeAtStart - free) + required;
+        var needed = BytesOfCommit(received, free) + required;
         _shortage = (needed + (margin / 4), now);
         return DescribeShortage(needed, _freeAtStart);
     }
