@@ -406,6 +406,18 @@ internal sealed record Mutation(string Name, string File, string Original, strin
             "true, _stateMachine is IDurableStateMachine)", "true, false)"),
         ForProduct("integrity: state damage is blamed on the command", "Applying/StateMachineActor.cs",
             "fault.Cause is StateDamagedException damage", "_version < 0 && fault.Cause is StateDamagedException damage"),
+        ForPartitions("recovery: a move commits a diverged leader's copy", "Serving/MoverActor.cs",
+            "verdict is CopyVerdict.Confirmed or", "verdict is CopyVerdict.Confirmed or CopyVerdict.Outvoted or"),
+        ForHosting("recovery: a backup ignores the replicas' verdict", "Backups/StateExport.cs",
+            "confirmation.Judge(confirmation.HashOf(exporter))", "CopyVerdict.Confirmed"),
+        ForProduct("recovery: the no-majority alarm clears itself", "Integrity/CheckRules.cs",
+            "confirmed is null ? dispute : null", "default(ConsistencyCheck)"),
+        ForProduct("recovery: verify compares only stored hashes", "Node/Leader/ConsistencyChecks.cs",
+            "Scrubs: true", "Scrubs: false"),
+        ForProduct("recovery: verify waits for a server that is down", "Client/RaftClientActor.Probes.cs",
+            "return mayResend && _probes", "return false && _probes"),
+        ForPartitions("recovery: a replica without its journal counts toward a majority", "Planning/LostPartition.cs",
+            "status.ServerId, status.Journal", "status.ServerId"),
         new("writes admitted into the disk reserve", "Node/Leader/AdmissionController.cs",
             "disks.GetRejection(proposal) is { } full", "disks.GetRejection(proposal) is InvalidRequest full"),
         new("follower does not report its low disk", "Node/Follower/AppendEntriesHandler.cs",
@@ -422,11 +434,10 @@ internal sealed record Mutation(string Name, string File, string Original, strin
         new(name, file, original, replacement) { Kind = SimulationKind.Product };
 
     private static Mutation ForPartitions(string name, string file, string original, string replacement) =>
-        new(name, $"Partitions/{file}", original, replacement)
-        {
-            Project = "src/Raft.Hosting",
-            Kind = SimulationKind.Product,
-        };
+        ForHosting(name, $"Partitions/{file}", original, replacement);
+
+    private static Mutation ForHosting(string name, string file, string original, string replacement) =>
+        ForProduct(name, file, original, replacement) with { Project = "src/Raft.Hosting" };
 
     private static Mutation ForDurableState(string name, string file, string original, string replacement) =>
         new(name, file, original, replacement) { Kind = SimulationKind.Durable };
