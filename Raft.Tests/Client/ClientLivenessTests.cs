@@ -4,7 +4,6 @@ using Raft.Partitions.Client;
 using Raft.Partitions.Messages;
 using Raft.Partitions.Model;
 using Raft.Partitions.State;
-using Raft.Simulation.Liveness;
 using Raft.TestKit.Groups;
 using Raft.TestKit.Network;
 using Raft.TestKit.World;

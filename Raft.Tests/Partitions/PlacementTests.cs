@@ -2,7 +2,6 @@ using Raft.Actors.Client;
 using Raft.Partitions.Client;
 using Raft.Partitions.Messages;
 using Raft.Partitions.Model;
-using Raft.Simulation.Partitioned;
 using Raft.TestKit.Partitioned;
 using Raft.TestKit.World;
 

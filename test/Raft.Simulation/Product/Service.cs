@@ -9,7 +9,6 @@ using Raft.Partitions.Hosting;
 using Raft.Partitions.Messages;
 using Raft.Partitions.Model;
 using Raft.Partitions.State;
-using Raft.Simulation.Partitioned;
 using Raft.TestKit.Partitioned;
 using Raft.TestKit.Servers;
 using Raft.TestKit.World;

@@ -1,7 +1,7 @@
 using Raft.Actors.StateMachine;
 using Raft.TestKit.World;
 
-namespace Raft.Simulation.Partitioned;
+namespace Raft.Tests.Partitions;
 
 /// <summary>
 /// The register that serves as the state machine of one key slot in a partitioned group. A write returns the previous value,

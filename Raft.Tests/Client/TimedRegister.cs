@@ -1,7 +1,7 @@
 using Raft.Actors.StateMachine;
 using Raft.Actors.Watching;
 
-namespace Raft.Simulation.Liveness;
+namespace Raft.Tests.Client;
 
 /// <summary>A watchable register. A write returns the previous value.</summary>
 /// <param name="feed">The server's change feed.</param>

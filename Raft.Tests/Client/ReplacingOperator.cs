@@ -1,7 +1,7 @@
 using Raft.TestKit.Servers;
 using Raft.TestKit.World;
 
-namespace Raft.Simulation.Liveness;
+namespace Raft.Tests.Client;
 
 /// <summary>
 /// A simulated operator that replaces the group's original servers with spare servers, one at a time. Some removed servers

@@ -3,13 +3,14 @@ using Raft.Actors.Settings;
 using Raft.Actors.StateMachine;
 using Raft.Partitions.Model;
 using Raft.Partitions.State;
+using Raft.Simulation.Product;
 using Raft.TestKit.Groups;
 using Raft.TestKit.Network;
 using Raft.TestKit.Partitioned;
 using Raft.TestKit.Servers;
 using Raft.TestKit.World;
 
-namespace Raft.Simulation.Partitioned;
+namespace Raft.Tests.Partitions;
 
 /// <summary>A partitioned group of registers, whose <see cref="PartitionRules"/> are checked after each step.</summary>
 internal sealed class CheckedPartitions

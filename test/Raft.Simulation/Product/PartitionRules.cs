@@ -2,7 +2,7 @@ using Raft.Partitions.Model;
 using Raft.Partitions.State;
 using Raft.TestKit.World;
 
-namespace Raft.Simulation.Partitioned;
+namespace Raft.Simulation.Product;
 
 /// <summary>
 /// The partitioning invariants, which must hold after every step. They are checked against the most up-to-date replica of

@@ -7,7 +7,7 @@ using Raft.TestKit.Network;
 using Raft.TestKit.Servers;
 using Raft.TestKit.World;
 
-namespace Raft.Simulation.Liveness;
+namespace Raft.Tests.Client;
 
 /// <summary>
 /// The fixture of the clients' liveness tests: a group with one spare per server, and the library's real client actors.
