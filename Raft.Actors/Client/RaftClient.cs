@@ -282,7 +282,8 @@ public sealed partial class RaftClient
         var batcher = request.Request is ReadChanges ? new RequestBatcher() : _batcher;
         try
         {
-            var pending = new ResponseTask(Actor, static response => response is not (RaftFailure or MalformedMessage), Environment);
+            var pending = new ResponseTask(
+                Actor, static response => response is not (RaftFailure or MalformedMessage), Environment);
             batcher.Send(Actor, request, pending, isUrgent: request.IsIdempotent || Environment.IsSingleThreaded);
             response = await pending.Response.WaitAsync(request.Timeout!.Value + GracePeriod, Time, linked?.Token ?? stopped)
                 .ConfigureAwait(false);

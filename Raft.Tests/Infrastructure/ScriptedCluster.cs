@@ -46,7 +46,7 @@ internal static class ScriptedCluster
         service.Divergences.Add(replica.Divergence);
         foreach (var key in service.Keys)
         {
-            await service.AppendAsync(service.Partitions?.For(key.Name) ?? service.Admin, key);
+            await LedgerService.AppendAsync(service.Partitions?.For(key.Name) ?? service.Admin, key);
         }
 
         await replica.Cluster.UntilAsync(() => service.HasDiverged(replica));

@@ -18,7 +18,8 @@ internal sealed class Archive(byte[] bytes, IReadOnlyList<Service> services)
 
     /// <summary>Writes a backup, and judges its contents like the result of a read.</summary>
     /// <exception cref="BackupException">The backup failed.</exception>
-    public static async Task<Archive> WriteAsync(SimulatedCluster cluster, IReadOnlyList<Service> services, bool allowsStale = false)
+    public static async Task<Archive> WriteAsync(
+        SimulatedCluster cluster, IReadOnlyList<Service> services, bool allowsStale = false)
     {
         var start = cluster.Now;
         using var stream = new MemoryStream();

@@ -89,9 +89,9 @@ internal sealed class ClusterRun(SimulatedCluster cluster)
         await RequireAsync(bound, FindUnhealthy);
 
         // Damage that no read has touched waits for the next scrub, which may be hours away.
-        while (cluster.Groups.FirstOrDefault(static one => one.Voters.Exists(static voter => voter.DamagedAt is not null)) is { } group)
+        while (FindDamaged() is { } damaged)
         {
-            await cluster.TryAsync(RoutineActions.VerifyAsync(group));
+            await cluster.TryAsync(RoutineActions.VerifyAsync(damaged.Group));
             await RequireAsync(bound, FindUnhealthy);
         }
 
@@ -115,6 +115,9 @@ internal sealed class ClusterRun(SimulatedCluster cluster)
         }
     }
 
+    private Replica? FindDamaged() =>
+        cluster.Groups.SelectMany(static group => group.Voters).FirstOrDefault(static voter => voter.DamagedAt is not null);
+
     private Task CheckProgressAsync()
     {
         var since = cluster.Now;
@@ -136,7 +139,7 @@ internal sealed class ClusterRun(SimulatedCluster cluster)
     {
         await RequireAsync(ProgressTime, _ => ledger.HasTimer ? "a timer has not fired" : null);
         var dueAt = cluster.Now + Ledger.TimerDelay;
-        await ledger.AppendAsync(ledger.Admin, ledger.Keys[0]);
+        await LedgerService.AppendAsync(ledger.Admin, ledger.Keys[0]);
         var deadline = cluster.Now + Ledger.TimerDelay + (2 * DelayPerLeaderChange);
         await cluster.DelayAsync(_random.Between(Ledger.TimerDelay / 4, Ledger.TimerDelay));
         await cluster.TryAsync(ledger.Admin.RequestAsync<IRaftReply>(new TransferLeadership(default)));
@@ -167,7 +170,7 @@ internal sealed class ClusterRun(SimulatedCluster cluster)
         await RequireAsync(bound, FindUnhealthy);
         await cluster.DelayAsync(DelayPerLeaderChange);
         originals.ForEach(cluster.Kill);
-        await ledger.AppendAsync(idle, ledger.Keys[0]);
+        await LedgerService.AppendAsync(idle, ledger.Keys[0]);
     }
 
     /// <summary>Checks that clients, verification and backups work after a leader has died for good.</summary>
@@ -189,7 +192,7 @@ internal sealed class ClusterRun(SimulatedCluster cluster)
         await cluster.UntilAsync(() => Services.TrueForAll(service => findProblem(service) is null), bound);
         if (Services.Select(findProblem).FirstOrDefault(static problem => problem is not null) is { } remaining)
         {
-            var maps = Services.Where(static service => service.IsPartitioned).Select(static service => Describe(service.State.Map));
+            var maps = Services.Where(static one => one.IsPartitioned).Select(static one => Describe(one.State.Map));
             cluster.Report($"liveness: {remaining};\n    {string.Join<object>("\n    ", [.. cluster.Groups, .. maps])}");
 
             // The run stops at its first violation, before this pause ends.
@@ -198,7 +201,8 @@ internal sealed class ClusterRun(SimulatedCluster cluster)
     }
 
     private static string Describe(PartitionMap map) =>
-        $"map: move {map.Move?.From}>{map.Move?.To} {map.Move?.IsCommitted}, reshaping {map.Reshaping?.From}>{map.Reshaping?.To}, "
+        $"map: move {map.Move?.From}>{map.Move?.To} {map.Move?.IsCommitted}, "
+        + $"reshaping {map.Reshaping?.From}>{map.Reshaping?.To}, "
         + string.Join(", ", map.Partitions.Select(one =>
             $"p{one.Id} has {map.SlotsOf(one.Id).Length} slots on [{string.Join(' ', one.Replicas)}] wants "
             + $"[{string.Join(' ', one.Wanted)}] bootstrapped {one.IsBootstrapped} unfinished {one.UnfinishedMove?.Id}"));

@@ -9,7 +9,8 @@ using Raft.Collections.KeyValue;
 namespace Raft.Simulation.Product;
 
 /// <summary>Dictionaries whose only item is extended by compare-and-set, and followed by a watch that resumes.</summary>
-internal sealed class DictionaryService(SimulatedCluster cluster, string name, int partitions) : Service(cluster, name, partitions)
+internal sealed class DictionaryService(SimulatedCluster cluster, string name, int partitions)
+    : Service(cluster, name, partitions)
 {
     private const string Item = "list";
 
@@ -57,7 +58,8 @@ internal sealed class DictionaryService(SimulatedCluster cluster, string name, i
             var format = new DictionaryFormat<string, long[]>(key.Name);
             var put = KeyValueCommand.Put(
                 format.WriteKey(Item), format.WriteValue([.. list, write]), KeyValueCondition.Of(current?.Version ?? 0));
-            var result = await new KeyValueClient(_clients[caller](key.Name)).ApplyAsync(KeyValueCommandCodec.Encode(put), default);
+            var store = new KeyValueClient(_clients[caller](key.Name));
+            var result = await store.ApplyAsync(KeyValueCommandCodec.Encode(put), default);
             if (result.Kind != KeyValueResultKind.Written)
             {
                 key.Refuse(write);

@@ -33,7 +33,8 @@ internal sealed class LedgerService(SimulatedCluster cluster, string name, int p
     public bool HasTimer => Keys.Exists(key => GroupOf(key).Leader is not { } leader || PageOn(leader, key)?.HasTimer != false);
 
     /// <summary>Returns whether a replica's state has a divergence that does not count as right.</summary>
-    public bool HasDiverged(Replica replica) => Keys.Exists(key => Find(PageOn(replica, key)?.Divergence) is { IsAccepted: false });
+    public bool HasDiverged(Replica replica) =>
+        Keys.Exists(key => Find(PageOn(replica, key)?.Divergence) is { IsAccepted: false });
 
     public void OnHeld(Replica? replica, long divergence)
     {
@@ -68,7 +69,7 @@ internal sealed class LedgerService(SimulatedCluster cluster, string name, int p
         return diverged is null ? null : $"a diverged state is not repaired; {diverged.Group}";
     }
 
-    public Task AppendAsync(RaftClient client, KeyHistory key) => key.AppendAsync(async write =>
+    public static Task AppendAsync(RaftClient client, KeyHistory key) => key.AppendAsync(async write =>
     {
         var applied = await client.ApplyAsync(FormattableString.Invariant($"{key.Name} {write}"));
         return PageOf(applied.Result).List;

@@ -105,6 +105,11 @@ internal static class RecoveryActions
             var rewind = BeginRewind(service, KeysOf(group), key => service.Peek(survivor, key));
             Lose(group, survivor);
             await run.WaitAsync();
+            if (service.Backup is not null && run.Random.Chance(0.2))
+            {
+                await run.Cluster.TryAsync(Archive.WriteAsync(run.Cluster, [service], allowsStale: true));
+            }
+
             group.Accept(survivor.Id);
             if (service.IsPartitioned)
             {
@@ -120,7 +125,7 @@ internal static class RecoveryActions
         });
     }
 
-    /// <summary>Loses all replicas of a partition, gives its slots to a new one, and restores them if there is a backup.</summary>
+    /// <summary>Loses all replicas of a partition, gives its slots to a new one, and restores them from any backup.</summary>
     public static async Task ResetAsync(StepRun run)
     {
         var cluster = run.Cluster;

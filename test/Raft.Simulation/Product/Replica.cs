@@ -84,7 +84,8 @@ internal sealed class Replica
 
     public override string ToString() => Node is { } node
         ? $"{Id} {node.Role} t{node.Term} log {node.Log.BaseIndex}-{node.Log.LastIndex} applied {node.LastApplied} "
-            + $"voters {string.Join(',', node.Configuration.Voters)} {(node.HasState ? null : "no state")} {node.Integrity.Problem}"
+            + $"voters {string.Join(',', node.Configuration.Voters)} "
+            + $"{(node.HasState ? null : "no state")} {node.Integrity.Problem}"
         : $"{Id} down";
 
     private void Quarantine()

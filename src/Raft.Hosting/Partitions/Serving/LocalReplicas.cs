@@ -1,5 +1,4 @@
 using Raft.Actors;
-using Raft.Actors.Maintenance;
 using Raft.Actors.Node;
 using Raft.Actors.Serialization;
 using Raft.Actors.Settings;
@@ -7,7 +6,6 @@ using Raft.Actors.Snapshots;
 using Raft.Actors.StateMachine;
 using Raft.Actors.Storage;
 using Raft.Actors.Watching;
-using Raft.Partitions.Messages;
 using Raft.Partitions.Model;
 
 namespace Raft.Partitions.Serving;
