@@ -217,7 +217,7 @@ internal sealed partial class StateMachineActor
             return;
         }
 
-        _disk!.Commit(fetch.State.Bookmark);
+        // The whole state has been received and verified. The commit may copy it at once, so the room must be there first.
         if (space.NeedsRoomOfQuarantine(fetch.State.Offset))
         {
             files.DeleteQuarantine();
@@ -226,6 +226,7 @@ internal sealed partial class StateMachineActor
                 settings.PersistenceId);
         }
 
+        _disk!.Commit(fetch.State.Bookmark);
         (_invalidReason, _isolation) = (null, null);
         ResumeFrom(fetch.State.Bookmark);
         Sync(fetch.Request.Checkpoint);

@@ -41,8 +41,9 @@ public sealed class BackupProcessTests(ITestOutputHelper output)
             Assert.True(restored.ExitCode == 0, restored.Text);
             leader.Kill();
             leader.Start();
-            var last = await WriteAsync(group);
-            var listing = await group.ConvergedAsync(last.Index);
+            await WriteAsync(group);
+            var status = await (await group.LeaderAsync()).Client.StatusAsync();
+            var listing = await group.ConvergedAsync(status!.CommitIndex);
             Assert.Equal([.. Enumerable.Range(0, 20).Select(static i => $"k{i:D2}"), "last"], listing.Keys.Keys);
             Assert.Equal($"7 {value}", (await group.Hosts[0].Client.GetAsync("k07")).Text);
         }
@@ -52,14 +53,6 @@ public sealed class BackupProcessTests(ITestOutputHelper output)
         }
     }
 
-    private static async Task<HostResponse> WriteAsync(HostGroup group)
-    {
-        HostResponse? response = null;
-        await group.EventuallyAsync(async () =>
-        {
-            response = await (await group.LeaderAsync()).Client.PutAsync("last", "1");
-            Assert.Equal(KnownOutcome.Done, response.Outcome);
-        });
-        return response!;
-    }
+    private static Task WriteAsync(HostGroup group) => group.EventuallyAsync(async () =>
+        Assert.Equal(KnownOutcome.Done, (await (await group.LeaderAsync()).Client.PutAsync("last", "1")).Outcome));
 }

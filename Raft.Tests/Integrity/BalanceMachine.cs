@@ -9,6 +9,8 @@ namespace Raft.Tests.Integrity;
 /// </summary>
 internal sealed class BalanceMachineBuild
 {
+    public Action? BeforeCommit { get; set; }
+
     public long Fee { get; set; }
 
     /// <summary>The format of the canonical snapshot; null for a snapshot that is not canonical.</summary>
@@ -104,11 +106,16 @@ internal sealed class DurableBalanceMachine(BalanceMachineBuild build) : Balance
         return base.TakeSnapshot();
     }
 
-    public void Commit(ReadOnlyMemory<byte> bookmark) => File.WriteAllBytes(
-        _file,
-        _build.IsDiskBad
-            ? throw new StateDamagedException("the page that was just written is wrong")
-            : [.. BitConverter.GetBytes(Balance), .. bookmark.Span]);
+    public void Commit(ReadOnlyMemory<byte> bookmark)
+    {
+        _build.BeforeCommit?.Invoke();
+        if (_build.IsDiskBad)
+        {
+            throw new StateDamagedException("the page that was just written is wrong");
+        }
+
+        File.WriteAllBytes(_file, [.. BitConverter.GetBytes(Balance), .. bookmark.Span]);
+    }
 
     public IEnumerable<long> Scrub()
     {

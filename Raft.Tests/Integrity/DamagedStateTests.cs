@@ -55,17 +55,19 @@ public sealed class DamagedStateTests(ITestOutputHelper output) : IntegrityTest(
     }
 
     [Fact]
-    public async Task Repair_deletes_the_quarantine_rather_than_leave_less_than_the_reserve()
+    public async Task Repair_deletes_the_quarantine_before_a_commit_that_would_take_the_reserve()
     {
         var follower = (await StartWithState()).Follower;
         FreeBytes[follower.Id] = follower.Settings.Admission.DiskReserve + 1;
+        var hasCommittedBesideIt = false;
+        BuildOf(follower.Id).BeforeCommit = () => hasCommittedBesideIt |= File.Exists(QuarantinedFile(follower));
         BuildOf(follower.Id).IsDamaged = true;
         await ReadStale(follower);
 
         await AwaitStatus(follower, static status => status.Integrity.Repairs == 1);
 
         await AwaitConsistent(100);
-        Assert.False(File.Exists(QuarantinedFile(follower)));
+        Assert.False(hasCommittedBesideIt);
     }
 
     [Fact]
