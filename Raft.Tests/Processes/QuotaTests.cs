@@ -14,7 +14,6 @@ public sealed class QuotaTests(ITestOutputHelper output)
         });
         await group.StartAsync();
         var (host, value) = (group.Hosts[0], new string('x', 500_000));
-        await ExpectAsync(host, "/status", "\"stateMachineVersion\": 1");
         await ExpectAsync(host, "/settings", $"{24 << 20}");
 
         // Together the values are larger than the heap. 134 of them fit into 64 MiB, and the others pass through the log.

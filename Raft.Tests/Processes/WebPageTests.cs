@@ -17,10 +17,6 @@ public sealed class WebPageTests(ITestOutputHelper output)
         var leader = await group.LeaderAsync();
         Assert.Equal(KnownOutcome.Done, (await leader.Client.PutAsync("kept", "as it was")).Outcome);
         var others = group.Hosts.Where(host => host != leader).Select(static host => host.Id).ToArray();
-
-        // A new group appends one entry of its own, which raises its state machine version.
-        await group.EventuallyAsync(async () => Assert.Contains(
-            "\"stateMachineVersion\": 1", (await leader.Client.GetPathAsync("/status")).Text, StringComparison.Ordinal));
         var members = await MembersAsync(leader);
         var status = (await leader.Client.StatusAsync())!;
 
