@@ -31,7 +31,7 @@ public sealed class CopiedDiskTests(ITestOutputHelper output)
         host.Start();
         Assert.NotEqual(0, await host.ExitAsync());
         var line = Assert.Single(host.Error.Split('\n'), static line => line.Contains(" is a copy: ", StringComparison.Ordinal));
-        Assert.Contains("Start the server with an empty directory", line, StringComparison.Ordinal);
+        Assert.Contains("move the directory aside", line, StringComparison.Ordinal);
 
         Directory.Delete(host.Options.DataDirectory, recursive: true);
         host.Start();

@@ -205,7 +205,7 @@ internal sealed class HostGroup : IDisposable
     }
 
     /// <summary>
-    /// Waits until the given hosts (by default all) have the same applied index, at least <paramref name="atLeast"/>, and the
+    /// Waits until the given hosts (by default all) have the same revision, at least <paramref name="atLeast"/>, and the
     /// same keys. Returns those keys.
     /// </summary>
     public async Task<HostListing> ConvergedAsync(long atLeast = 0, string prefix = "", params HostProcess[] among)
@@ -218,9 +218,9 @@ internal sealed class HostGroup : IDisposable
             Assert.All(statuses, static status => Assert.NotNull(status));
             var applied = Assert.Single(statuses.Select(static status => status!.LastApplied).Distinct());
             Assert.Equal(applied, statuses.Max(static status => status!.CommitIndex));
-            Assert.True(applied >= atLeast, $"the applied index is {applied}, expected at least {atLeast}");
             var listings = await Task.WhenAll(among.Select(host => host.Client.ListAsync(prefix)));
-            Assert.Single(listings.Select(static listing => listing.AppliedIndex).Distinct());
+            var revision = Assert.Single(listings.Select(static listing => listing.AppliedIndex).Distinct());
+            Assert.True(revision >= atLeast, $"the revision is {revision}, expected at least {atLeast}");
             common = listings[0];
             Assert.All(listings, listing => Assert.Equal(common.Keys, listing.Keys));
         });

@@ -36,7 +36,10 @@ public sealed class RecoverTests(ITestOutputHelper output)
         Run(group, survivor, 0, "recover", "--servers", Server(group, survivor), "--yes");
         survivor.Start();
         await group.LeaderAsync(survivor);
-        load.Check(await group.ConvergedAsync(load.LastIndex, "", survivor));
+        var recovered = await group.ConvergedAsync(load.LastIndex, "", survivor);
+        load.Check(written);
+        Assert.Equal(written.Keys.Keys, recovered.Keys.Keys);
+        Assert.True(recovered.Keys.Values.Min() > written.Keys.Values.Max());
         Assert.Equal(KnownOutcome.Done, (await survivor.Client.PutAsync("after", "the loss")).Outcome);
         // Add two empty servers, which belong to no group until the leader contacts them.
         HostProcess[] fresh = [group["n4"], group["n5"]];
@@ -55,12 +58,10 @@ public sealed class RecoverTests(ITestOutputHelper output)
         var response = await fresh[0].Client.PutAsync("after", "all");
         Assert.Equal(KnownOutcome.Done, response.Outcome);
         var state = await group.ConvergedAsync(response.Index, "", [survivor, .. fresh]);
-        Assert.All(written.Keys, key => Assert.Equal(key.Value, state.Keys[key.Key]));
+        Assert.All(recovered.Keys, key => Assert.Equal(key.Value, state.Keys[key.Key]));
         await survivor.TerminateAsync();
         var after = JsonDocument.Parse(Run(group, survivor, 0, "inspect", "--json")).RootElement;
-
-        // One of them raised the state machine version.
-        Assert.Equal(7, after.GetProperty("configurations").GetArrayLength());
+        Assert.Equal(6, after.GetProperty("configurations").GetArrayLength());
     }
 
     private static string Server(HostGroup group, HostProcess host)
