@@ -1,5 +1,4 @@
 using System.Text;
-using Raft.Actors.Client;
 using Raft.Actors.Maintenance;
 using Raft.Actors.Settings;
 using Raft.Collections;
