@@ -1,7 +1,6 @@
 using Akka.Event;
 using Raft.Actors.Client;
 using Raft.Actors.Watching;
-using Raft.Simulation.Registers;
 using Raft.TestKit.Groups;
 using Raft.TestKit.Network;
 using Raft.TestKit.Servers;

@@ -1,10 +1,8 @@
 using Akka.Event;
-using Raft.Actors.Settings;
 using Raft.Actors.StateMachine;
 using Raft.Partitions.Model;
 using Raft.Partitions.State;
 using Raft.Simulation.Product;
-using Raft.TestKit.Groups;
 using Raft.TestKit.Network;
 using Raft.TestKit.Partitioned;
 using Raft.TestKit.Servers;
