@@ -13,8 +13,8 @@ internal sealed record ReplicaMarks(bool IsCopy, StateIsolated? Outvoted, bool I
 
 /// <summary>
 /// Stores a replica's integrity flags (<see cref="ReplicaMarks"/>), and the state that its latest repair has replaced. The
-/// flags are not in the journal, because release 0.1.0 refuses a journal with an unknown event, so an upgrade could not be
-/// rolled back.
+/// flags are not in the journal, because a quarantine must write them synchronously between two steps on its files, and
+/// because they must outlast a damaged journal.
 /// </summary>
 internal interface IReplicaFiles
 {

@@ -201,8 +201,10 @@ public sealed class StateMachineTests(ITestOutputHelper output) : GroupTest(outp
     }
 
     /// <summary>Simulates a fault local to one replica, such as a full disk.</summary>
-    private sealed class ThrowsAt(string text, IStateMachine inner) : IStateMachine
+    private sealed class ThrowsAt(string text, IStateMachine inner) : IStateMachine, IStateMachineWrapper
     {
+        public IStateMachine Inner => inner;
+
         public object? Apply(in Command command) =>
             Text(command.Bytes) == text ? throw new IOException("the test's replica has a local fault") : inner.Apply(in command);
 
