@@ -17,6 +17,9 @@ internal sealed record Mutation(string Name, string File, string Original, strin
     /// <summary>The simulation that can expose the bug.</summary>
     public SimulationKind Kind { get; init; }
 
+    /// <summary>The features, faults and actions without which a product seed cannot expose the bug, and is skipped.</summary>
+    public string Needs { get; init; } = string.Empty;
+
     /// <summary>All mutations. Each breaks a guarantee, and the simulation must detect it.</summary>
     public static IReadOnlyList<Mutation> All { get; } =
     [
@@ -354,80 +357,99 @@ internal sealed record Mutation(string Name, string File, string Original, strin
             "Math.Max(_lastToken + 1, revision)", "revision % 1_000_000"),
         ForPartitions("partitions: the map changes before the data is copied", "Serving/MoverActor.cs",
             "Copy(freezing.Move, 0, length: 0);",
-            "Change(new DecideMove(freezing.Move.Id, true), Step.Continue);"),
+            "Change(new DecideMove(freezing.Move.Id, true), Step.Continue);") with { Needs = "sharded,split,merge" },
         ForPartitions(
-            "partitions: a move commits after a failed copy", "Serving/MoverActor.cs", "Commits: false", "Commits: true"),
+            "partitions: a move commits after a failed copy", "Serving/MoverActor.cs", "Commits: false", "Commits: true")
+            with { Needs = "sharded,split,merge,divergence" },
         ForPartitions("partitions: a command routed by a stale map is not rejected", "State/PartitionMachine.cs",
-            "if (!Serves(number))", "if (number < 0)"),
+            "if (!Serves(number))", "if (number < 0)") with { Needs = "sharded,split,merge" },
         ForPartitions("partitions: a frozen slot is read", "State/PartitionMachine.cs",
-            "return Serves(slot)", "return _slots[slot] is not null"),
+            "return Serves(slot)", "return _slots[slot] is not null") with { Needs = "sharded,split,merge" },
         ForPartitions("partitions: an id is used twice", "State/MapRules.cs",
-            "id = map.LastId + 1;", "id = (map.Partitions.LastOrDefault()?.Id ?? 0) + 1;"),
+            "id = map.LastId + 1;", "id = (map.Partitions.LastOrDefault()?.Id ?? 0) + 1;")
+            with { Needs = "sharded,split,merge" },
         ForPartitions(
             "partitions: a stale freeze takes effect", "State/PartitionMachine.Moves.cs",
-            "freeze.Move > _lastConcludedMove && ", ""),
-        ForPartitions("partitions: a stale move decision takes effect", "State/MapRules.cs", " && move.Id == decide.Move", ""),
+            "freeze.Move > _lastConcludedMove && ", "") with { Needs = "sharded,split,merge" },
+        ForPartitions("partitions: a stale move decision takes effect", "State/MapRules.cs", " && move.Id == decide.Move", "")
+            with { Needs = "sharded,split,merge,pause" },
         ForPartitions("partitions: a cancellation commits an undecided move", "State/MapRules.cs",
-            "move.IsCommitted ?? false", "move.IsCommitted ?? true"),
+            "move.IsCommitted ?? false", "move.IsCommitted ?? true") with { Needs = "sharded,split,merge,cancel" },
         ForPartitions("partitions: a cancellation aborts a committed move", "State/MapRules.cs",
-            "move.IsCommitted ?? false", "false"),
+            "move.IsCommitted ?? false", "false") with { Needs = "sharded,split,merge,cancel" },
         ForPartitions("partitions: a cancellation leaves the source frozen", "State/MapRules.cs",
-            "move.From, decided)", "move.From, null)"),
-        ForPartitions("partitions: a slot's index decreases", "State/Slot.cs", "IndexOffset + index", "IndexOffset"),
+            "move.From, decided)", "move.From, null)") with { Needs = "sharded,split,merge,cancel" },
+        ForPartitions("partitions: a slot's index decreases", "State/Slot.cs", "IndexOffset + index", "IndexOffset")
+            with { Needs = "sharded,split,merge" },
         ForProduct("liveness: only a long request detects a dead leader", "Client/RaftClientActor.Probes.cs",
             "        _probes.Remove(probe.Address);\n",
             "        _probes.Remove(probe.Address);\n"
-                + "if (response is null || (_servers.Leader ?? probe.Address) != probe.Address) { return; }\n"),
+                + "if (response is null || (_servers.Leader ?? probe.Address) != probe.Address) { return; }\n")
+            with { Needs = "ledger" },
         ForProduct(
-            "liveness: a client never updates its contacts", "Client/KnownServers.cs", "if (FollowsMembership)", "if (false)"),
+            "liveness: a client never updates its contacts", "Client/KnownServers.cs", "if (FollowsMembership)", "if (false)")
+            with { Needs = "ledger" },
         ForProduct("liveness: an idle client does not refresh", "Client/RaftClientActor.cs",
-            "            case Tick.Refresh:\n                Refresh();\n", "            case Tick.Refresh:\n"),
+            "            case Tick.Refresh:\n                Refresh();\n", "            case Tick.Refresh:\n")
+            with { Needs = "ledger" },
         ForProduct("liveness: a new leader restarts a timer", "Applying/StateMachineActor.Time.cs",
-            ": settings.LogTimeInterval;", ": TimeSpan.FromMilliseconds(next.LogTime - _sessions.Time);"),
+            ": settings.LogTimeInterval;", ": TimeSpan.FromMilliseconds(next.LogTime - _sessions.Time);")
+            with { Needs = "ledger" },
         ForProduct("integrity: a minority outvotes a replica", "Integrity/CheckRules.cs",
-            "Witnesses(state) >= Quorum.SizeOf(voters) && 2 * state.Count() > compared", "Witnesses(state) >= 1"),
+            "Witnesses(state) >= Quorum.SizeOf(voters) && 2 * state.Count() > compared", "Witnesses(state) >= 1")
+            with { Needs = "ledger,divergence" },
         ForProduct(
-            "integrity: a copied state counts as an independent vote", "Integrity/CheckRules.cs", " && !member.Check.IsCopy", ""),
+            "integrity: a copied state counts as an independent vote", "Integrity/CheckRules.cs", " && !member.Check.IsCopy", "")
+            with { Needs = "ledger,divergence" },
         ForProduct("integrity: the majority is outvoted", "Integrity/CheckRules.cs",
-            "return state.Key;", "return StatesOf(members)[0].Key;"),
+            "return state.Key;", "return StatesOf(members)[0].Key;") with { Needs = "ledger,divergence" },
         ForProduct("integrity: no periodic check", "Node/Leader/ConsistencyChecks.cs",
-            "waiting.Count > 0 || _lastCommand > _local.LastCheck!.Index", "waiting.Count > 0"),
+            "waiting.Count > 0 || _lastCommand > _local.LastCheck!.Index", "waiting.Count > 0")
+            with { Needs = "ledger,divergence" },
         ForProduct("integrity: a hash before the batch is applied", "Applying/StateMachineActor.cs",
-            "(lastIndex > _lastApplied || !TryCheck(entry, committed))", "!TryCheck(entry, committed)"),
+            "(lastIndex > _lastApplied || !TryCheck(entry, committed))", "!TryCheck(entry, committed)")
+            with { Needs = "ledger,divergence" },
         ForProduct("integrity: an outvoted replica keeps serving", "Applying/StateMachineActor.Integrity.cs",
-            "                    Isolate(outvoted);\n                    SaveToQuarantine(committed.Group);", ""),
+            "                    Isolate(outvoted);\n                    SaveToQuarantine(committed.Group);", "")
+            with { Needs = "ledger,divergence" },
         ForProduct("integrity: a restart forgets that a state is a copy", "Applying/StateMachineActor.Integrity.cs",
-            "if (_marks.IsCopy)", "if (false)"),
+            "if (_marks.IsCopy)", "if (false)") with { Needs = "ledger,divergence,power loss" },
         ForProduct("integrity: an isolated leader sends its snapshot", "Node/Leader/SnapshotTransfers.cs",
-            "isTooOld || !maySend ||", "retained.Newest is null ||"),
+            "isTooOld || !maySend ||", "retained.Newest is null ||") with { Needs = "ledger,divergence" },
         ForProduct("integrity: an isolated leader keeps leading", "Node/Leader/LeadershipTransferInitiator.cs",
-            "!machine.Integrity.IsTrusted &&", "false &&"),
+            "!machine.Integrity.IsTrusted &&", "false &&") with { Needs = "ledger,divergence" },
         ForProduct("integrity: a damaged state is not moved aside", "Applying/StateMachineActor.Integrity.cs",
-            "true, _stateMachine is IDurableStateMachine)", "true, false)"),
+            "true, _stateMachine is IDurableStateMachine)", "true, false)") with { Needs = "durable,damage" },
         ForProduct("integrity: state damage is blamed on the command", "Applying/StateMachineActor.cs",
-            "fault.Cause is StateDamagedException damage", "_version < 0 && fault.Cause is StateDamagedException damage"),
+            "fault.Cause is StateDamagedException damage", "_version < 0 && fault.Cause is StateDamagedException damage")
+            with { Needs = "durable,damage" },
         ForPartitions("recovery: a move commits a diverged leader's copy", "Serving/MoverActor.cs",
-            "verdict is CopyVerdict.Confirmed or", "verdict is CopyVerdict.Confirmed or CopyVerdict.Outvoted or"),
+            "verdict is CopyVerdict.Confirmed or", "verdict is CopyVerdict.Confirmed or CopyVerdict.Outvoted or")
+            with { Needs = "sharded,split,merge,divergence" },
         ForHosting("recovery: a backup ignores the replicas' verdict", "Backups/StateExport.cs",
-            "confirmation.Judge(confirmation.HashOf(exporter))", "CopyVerdict.Confirmed"),
+            "confirmation.Judge(confirmation.HashOf(exporter))", "CopyVerdict.Confirmed")
+            with { Needs = "ledger,backup,divergence" },
         ForProduct("recovery: the no-majority alarm clears itself", "Integrity/CheckRules.cs",
-            "confirmed is null ? dispute : null", "default(ConsistencyCheck)"),
+            "confirmed is null ? dispute : null", "default(ConsistencyCheck)") with { Needs = "ledger,divergence,crash" },
         ForProduct("recovery: verify compares only stored hashes", "Node/Leader/ConsistencyChecks.cs",
-            "Scrubs: true", "Scrubs: false"),
+            "Scrubs: true", "Scrubs: false") with { Needs = "entities,damage,verify" },
         ForProduct("recovery: verify waits for a server that is down", "Client/RaftClientActor.Probes.cs",
-            "return mayResend && _probes", "return false && _probes"),
+            "return mayResend && _probes", "return false && _probes") with { Needs = "ledger" },
         ForPartitions("recovery: a replica without its journal counts toward a majority", "Planning/LostPartition.cs",
-            "status.ServerId, status.Journal", "status.ServerId"),
-        ForProduct("recovery: an unreadable archive is restored", "Snapshots/PreparedState.cs", "_restore.Check();", ""),
+            "status.ServerId, status.Journal", "status.ServerId") with { Needs = "sharded,recover" },
+        ForProduct("recovery: an unreadable archive is restored", "Snapshots/PreparedState.cs", "_restore.Check();", "")
+            with { Needs = "ledger,wrong restore" },
         ForProduct("recovery: a forced recovery starts no epoch", "Applying/StateMachineActor.cs",
-            "(previousTerm, entry.Term)", "(previousTerm, previousTerm)"),
-        ForHosting("recovery: lock owners outlive a rewind", "Coordination/Coordinator.cs", "State = State.RevokeOwners();", ""),
+            "(previousTerm, entry.Term)", "(previousTerm, previousTerm)") with { Needs = "locks,recover" },
+        ForHosting("recovery: lock owners outlive a rewind", "Coordination/Coordinator.cs", "State = State.RevokeOwners();", "")
+            with { Needs = "locks,recover" },
         ForProduct("recovery: a projection resumes from a lost offset", "Rules/QueryRules.cs",
-            "Gaps.Find(read.After)", "Gaps.Find(0)") with { Project = "src/Raft.Persistence" },
+            "Gaps.Find(read.After)", "Gaps.Find(0)")
+            with { Project = "src/Raft.Persistence", Needs = "entities,recover" },
         ForPartitions("recovery: a restored slot's timers are late", "State/PartitionMachine.Backup.cs",
-            "Math.Max(slot.TimeOffset, backupOffset)", "slot.TimeOffset"),
+            "Math.Max(slot.TimeOffset, backupOffset)", "slot.TimeOffset") with { Needs = "sharded,backup,reset" },
         ForProduct("recovery: a restored group's timers are late", "Applying/StateMachineActor.Snapshots.cs",
-            "SkipTo(backupTime)", "SkipTo(0 * backupTime)"),
+            "SkipTo(backupTime)", "SkipTo(0 * backupTime)") with { Needs = "ledger,backup,new cluster" },
         new("writes admitted into the disk reserve", "Node/Leader/AdmissionController.cs",
             "disks.GetRejection(proposal) is { } full", "disks.GetRejection(proposal) is InvalidRequest full"),
         new("follower does not report its low disk", "Node/Follower/AppendEntriesHandler.cs",

@@ -77,12 +77,17 @@ internal static partial class MutationsCommand
             Build(copy, $"'{mutation.Name}'", mutation.Project, "--no-restore", "--no-dependencies");
             File.Copy(Path.Combine(copy, mutation.Project, Output, assembly), library, overwrite: true);
 
+            if (mutation.Kind == SimulationKind.Product)
+            {
+                return DetectWithSeeds(copy, mutation, 1, seeds);
+            }
+
             // Run the cheapest detectors first: a few seeds, then the scenario files (which cover situations that random
             // seeds rarely produce), then the remaining seeds.
             var first = Math.Min(seeds, FirstSeeds);
-            return DetectWithSeeds(copy, mutation.Kind, 1, first)
-                ?? (mutation.Kind != SimulationKind.Product ? DetectWithScenarios(copy) : null)
-                ?? DetectWithSeeds(copy, mutation.Kind, 1 + first, seeds - first);
+            return DetectWithSeeds(copy, mutation, 1, first)
+                ?? DetectWithScenarios(copy)
+                ?? DetectWithSeeds(copy, mutation, 1 + first, seeds - first);
         }
         finally
         {
@@ -91,13 +96,12 @@ internal static partial class MutationsCommand
         }
     }
 
-    private static string? DetectWithSeeds(string copy, SimulationKind kind, long from, long seeds)
+    private static string? DetectWithSeeds(string copy, Mutation mutation, long from, long seeds)
     {
+        string[] selection = ["--kind", $"{mutation.Kind}", "--with", mutation.Needs, "--from", $"{from}", "--seeds", $"{seeds}"];
         var found = seeds == 0
             ? Match.Empty
-            : FirstViolation().Match(
-                Dotnet(copy, Program, "run", "--until-violation", "--kind", $"{kind}", "--from", $"{from}", "--seeds", $"{seeds}")
-                .Output);
+            : FirstViolation().Match(Dotnet(copy, [Program, "run", "--until-violation", .. selection]).Output);
         return found.Success
             ? $"{found.Groups["seed"].Value} | "
                 + Shorten(found.Groups["violation"].Value)

@@ -13,7 +13,7 @@ internal static class RunCommand
     public static int Run(string[] args)
     {
         var arguments = new Arguments(
-            args, "--kind", "--from", "--seeds", "--time", "--parallel", "--seconds", "--until-violation!", "--overlaps!");
+            args, "--kind", "--with", "--from", "--seeds", "--time", "--parallel", "--seconds", "--until-violation!", "--overlaps!");
         var from = (ulong)(arguments.Number("--from") ?? 1);
         var time = arguments.Seconds("--time");
         var seeds = arguments.Number("--seeds") ?? (time is null ? 1000 : long.MaxValue);
@@ -26,7 +26,9 @@ internal static class RunCommand
 
         // Print the first seed now, because a run that runs out of memory prints nothing more.
         Console.WriteLine($"starting at seed {from}, {parallel} at a time");
-        SeedThreads.Run((int)parallel, SeedThreads.From(from).TakeWhile((_, started) => MayStart(started)), seed =>
+        var required = ParseRequired(arguments.Text("--with"));
+        var selected = SeedThreads.From(from).Where(seed => required.Length == 0 || HasDrawn(seed, options, required));
+        SeedThreads.Run((int)parallel, selected.TakeWhile((_, started) => MayStart(started)), seed =>
         {
             total.Begin(seed);
             var ofSeed = options with { Kind = kinds[seed % (ulong)kinds.Length] };
@@ -42,6 +44,20 @@ internal static class RunCommand
 
         bool MayStart(int started) => started < seeds && !(clock.Elapsed > time) && !(stopsEarly && total.HasViolations);
     }
+
+    private static string[] ParseRequired(string? text)
+    {
+        var names = text?.Split(',', StringSplitOptions.RemoveEmptyEntries) ?? [];
+        string[] known = [.. ClusterPlan.FeatureNames, .. Step.Kinds.Select(static kind => kind.Name)];
+        return names.Except(known).FirstOrDefault() is { } unknown
+            ? throw new UsageException($"no seed draws '{unknown}'; use {string.Join(", ", known)}")
+            : names;
+    }
+
+    private static bool HasDrawn(ulong seed, SimulationOptions options, string[] names) => !names
+        .Except(ClusterPlan.Draw(seed).Features.Select(static feature => feature.Name))
+        .Except(Step.DrawSchedule(seed, options.Duration).Faults.Select(static step => step.Kind))
+        .Any();
 
     private static SimulationResult RunOne(ulong seed, SimulationOptions options)
     {

@@ -135,6 +135,13 @@ internal static class ClusterFaults
         {
             replica.Divergence = new Divergence(cluster.NextNumber(), replica.Group);
             replica.Group.Service.Divergences.Add(replica.Divergence);
+
+            // Copies are mostly taken from the leader.
+            if (run.Random.Chance(0.5) && replica.Group.Leader is { } leader)
+            {
+                replica.Group.Service.State.NetworkOf(replica.Group.Id)
+                    .Tell(leader.Server.Incarnation!, new TransferLeadership(server), ActorRefs.Nobody);
+            }
         }
 
         await run.WaitAsync();

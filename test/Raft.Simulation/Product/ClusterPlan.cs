@@ -23,6 +23,9 @@ internal sealed record ClusterPlan(
     /// </summary>
     public int FragileServers { get; init; } = 1;
 
+    public static ImmutableArray<string> FeatureNames { get; } =
+        ["ledger", "durable", "sharded", "dictionary", "locks", "entities"];
+
     public static ClusterPlan Draw(ulong seed)
     {
         var random = SeededRandom.Stream(seed, "plan");
@@ -77,15 +80,12 @@ internal sealed record ClusterPlan(
 
     private static List<(string Name, int Partitions)> DrawFeatures(SeededRandom random)
     {
-        (string, int)[] all =
-        [
-            ("ledger", 0),
-            ("durable", 0),
-            ("sharded", random.Pick(1, 2, 2, 3)),
-            ("dictionary", random.Pick(0, 0, 1, 2)),
-            ("locks", random.Pick(0, 0, 1, 2)),
-            ("entities", random.Pick(0, 0, 1, 2)),
-        ];
+        var all = FeatureNames.Select(name => (name, name switch
+        {
+            "ledger" or "durable" => 0,
+            "sharded" => random.Pick(1, 2, 2, 3),
+            _ => random.Pick(0, 0, 1, 2),
+        })).ToArray();
         var certain = random.Next(all.Length);
         var share = random.Chance(0.03) ? 1 : 0.1;
         return [.. all.Where((_, position) => random.Chance(share) || position == certain)];
