@@ -53,6 +53,6 @@ public sealed class BackupProcessTests(ITestOutputHelper output)
         }
     }
 
-    private static Task WriteAsync(HostGroup group) => group.EventuallyAsync(async () =>
+    private static async Task WriteAsync(HostGroup group) => await group.EventuallyAsync(async () =>
         Assert.Equal(KnownOutcome.Done, (await (await group.LeaderAsync()).Client.PutAsync("last", "1")).Outcome));
 }

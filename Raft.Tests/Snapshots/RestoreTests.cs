@@ -237,6 +237,22 @@ public sealed class RestoreTests(ITestOutputHelper output) : GroupTest(output)
         await Apply(leader, "meanwhile");
     }
 
+    [Fact]
+    public async Task Large_restore_is_followed_by_a_snapshot_so_that_a_restart_loads_only_one_state()
+    {
+        _snapshots = _snapshots with { ThresholdBytes = 4000 };
+        StartGroup(1);
+        var leader = await Leader();
+        var content = ContentOf(new string('x', 5000));
+        var id = (await Ask<RestoreBegun>(leader, new BeginRestore(content.Length, Crc32C.Of(content)))).RestoreId;
+        await Ask<RestoreBlockAccepted>(leader, new RestoreBlock(id, 0, content));
+        await Eventually(async () => Assert.True((await StatusOf(leader)).Snapshot.Index > id));
+
+        var restored = await Ask<SnapshotRestored>(leader, new CompleteRestore(id));
+
+        await Eventually(async () => Assert.True((await StatusOf(leader)).Snapshot.Index >= restored.Index));
+    }
+
     private static byte[] ContentOf(params string[] commands) =>
         [.. SnapshotFrames.Write([], [], commands.Select(static command => (ReadOnlyMemory<byte>)Bytes(command))).SelectMany(
             static chunk => chunk.ToArray())];

@@ -127,7 +127,10 @@ internal sealed class SnapshotCoordinator(
             return;
         }
 
-        if (_policy.IsDue(machine.LastApplied, state.Now) || (state.IsLogFull && !IsBackingOff))
+        // After a restore, the newest snapshot has the old state and the upload. It wastes disk space, and a restart would have
+        // to build both states again.
+        var isUrgent = state.IsLogFull || machine.LargeUploadEndedAt > retained.NewestIndex;
+        if (_policy.IsDue(machine.LastApplied, state.Now) || (isUrgent && !IsBackingOff))
         {
             BeginTaking();
         }

@@ -48,6 +48,9 @@ internal sealed class StateMachineProxy(
     /// <summary>The manual restore in progress as of <see cref="LastApplied"/>; null if there is none.</summary>
     public RestoreStatus? ManualRestore { get; private set; }
 
+    /// <summary>The index by which the last large upload was completed or discarded; 0 if there was none.</summary>
+    public long LargeUploadEndedAt { get; private set; }
+
     /// <summary>
     /// A function that returns the reason why a server must not be removed as of <see cref="LastApplied"/>, or null if it may
     /// be. The property is null if the state machine does not restrict removals.
@@ -181,6 +184,11 @@ internal sealed class StateMachineProxy(
     /// <summary>Records the state machine's progress.</summary>
     public void OnApplied(AppliedUpTo applied)
     {
+        if (applied.Restore is null && ManualRestore?.BytesReceived >= state.Settings.Snapshots.ThresholdBytes)
+        {
+            LargeUploadEndedAt = applied.Index;
+        }
+
         (LastApplied, ManualRestore, RemovalCheck) = (applied.Index, applied.Restore, applied.RemovalCheck);
         state.Metrics.LastApplied = applied.Index;
         state.Configurations.CompactTo(applied.Index);
