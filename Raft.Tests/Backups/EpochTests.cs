@@ -58,6 +58,9 @@ public sealed class EpochTests : IAsyncLifetime, IDisposable
                 DirectoryCopy.Create(_directory["survivor"], _directory[name]);
                 await RecoverAsync(name);
                 Start(name, partitions);
+                var maps = new DirectoryInfo(_directory[name]).GetDirectories("*.p1")
+                    .Select(group => _runtime.GetPartitionClient(Partition.ParentOf(group.Name)!));
+                await Task.WhenAll(maps.Select(static map => Repairs.RetryAsync(() => map.RebuildMapAsync())));
             }
             else
             {

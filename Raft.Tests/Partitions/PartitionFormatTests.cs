@@ -61,6 +61,7 @@ public sealed class PartitionFormatTests
     public void Partition_commands_keep_their_serialized_format() => AssertRoundTrips<PartitionCommand>(
         """{"$type":"open","Slots":[1]}""",
         """{"$type":"epoch"}""",
+        """{"$type":"close"}""",
         """{"$type":"freeze","Move":1,"Slots":[2]}""",
         """{"$type":"take","Chunk":{"Copy":{"Move":1,"Length":2,"Hash":"AB","Version":3},"Offset":1,"Bytes":"AQ=="}}""",
         """{"$type":"conclude","Move":1,"IsCommitted":true}""",

@@ -22,7 +22,7 @@ public sealed class RebuildPlanTests
     public void Interrupted_move_is_committed_only_if_the_target_has_taken_over(bool hasTakenOver)
     {
         var plan = Plan(
-            (1, hasTakenOver ? Claim(0, 513, concluded: 9) : Claim(0, 512) with { OpenMove = 9 }),
+            (1, hasTakenOver ? Claim(0, 513, concluded: 9) : Claim(0, 512) with { OpenMove = 9, Received = [512] }),
             (2, Claim(513, 1024, concluded: 5) with { Frozen = [512], OpenMove = 9 }),
             (3, Claim(0, 0)));
 
@@ -30,9 +30,32 @@ public sealed class RebuildPlanTests
 
         Assert.Null(plan.Gap);
         Assert.Equal(hasTakenOver ? 1 : 2, command.Owners[512]);
-        Assert.Equal(
-            [hasTakenOver ? null : false, hasTakenOver, null],
-            command.Partitions.Select(static partition => partition.UnfinishedMove?.IsCommitted));
+        Assert.Equal(hasTakenOver, ((OpenPartition)plan.AlignmentOf(1)).Slots.Contains(512));
+        Assert.Equal(!hasTakenOver, ((OpenPartition)plan.AlignmentOf(2)).Slots.Contains(512));
+    }
+
+    [Theory]
+    [InlineData(512, 5, 1)]
+    [InlineData(513, 9, 1)]
+    [InlineData(512, 9, 2)]
+    public void Complete_copy_is_kept_if_the_source_has_an_older_state_or_none(int firstOfSource, long concluded, int owner)
+    {
+        var target = Claim(0, 512) with { OpenMove = 9, Received = [512] };
+
+        var plan = Plan((1, target), (2, Claim(firstOfSource, 1024, concluded)), (3, Claim(0, 0)));
+
+        Assert.Equal(owner, plan.ToCommand().Owners[512]);
+    }
+
+    [Fact]
+    public void Server_that_joins_during_a_rebuild_starts_it_again()
+    {
+        var joined = new Configuration([new Server(new ServerId("a"), "address"), new Server(new ServerId("b"), "other")]);
+
+        var map = MapRules.ApplyConfiguration(Map with { Identity = "map" }, joined);
+
+        Assert.True(map is { IsRecovered: true, IsRebuilding: false, Partitions: [] });
+        Assert.NotNull(MapRules.Apply(map, new SetZone("a", "late") { Map = "map" }).Refusal);
     }
 
     [Fact]

@@ -63,8 +63,8 @@ public sealed partial class PartitionClient
     }
 
     /// <summary>
-    /// Rebuilds a partition map that was lost on all servers from the partitions' replicas. Start the servers without the map's
-    /// directories first. After a failure, call this method again.
+    /// Rebuilds a partition map from the partitions' replicas, after its group was recovered or it was lost on all servers. All
+    /// servers with replicas must be members of the map's group. After a failure, call this method again.
     /// </summary>
     /// <param name="force">
     /// Whether to finish although partitions do not respond or slots are missing. If exactly one partition does not respond,
@@ -84,18 +84,20 @@ public sealed partial class PartitionClient
             map, claims.Where(static one => one.Claim is not null).ToDictionary(static one => one.Id, static one => one.Claim!));
         if (!force && plan.Gap is not null)
         {
-            throw Refused($"the rebuild is unfinished: {plan.Gap}. Start the missing servers or wait for their replicas, and "
-                + "try again; force the rebuild only if they are gone for good");
+            throw Refused($"the rebuild is unfinished: {plan.Gap}. Start the missing servers and add them to the map's group, "
+                + "or run 'raftctl partitions recover' for each partition that has lost its majority. Then try again; force the "
+                + "rebuild only if no replica of the missing slots is left");
         }
 
         // Only the lost map knew whether a partition's slots had since moved to, or been reset in, a partition that is lost too.
-        var responding = claims.Where(static one => one.Claim is not null);
-        await Task.WhenAll(responding.Select(one => StartEpochAsync(one.Id))).ConfigureAwait(false);
-        return await ChangeAsync(plan.ToCommand(), cancellationToken).ConfigureAwait(false);
+        var rebuild = plan.ToCommand();
+        var responding = claims.Where(one => one.Claim is not null && rebuild.Partitions.Any(kept => kept.Id == one.Id));
+        await Task.WhenAll(responding.Select(one => AlignAsync(one.Id))).ConfigureAwait(false);
+        return await ChangeAsync(rebuild, cancellationToken).ConfigureAwait(false);
 
-        async Task StartEpochAsync(int partition)
+        async Task AlignAsync(int partition)
         {
-            var command = PartitionJson.Write<PartitionCommand>(new StartPartitionEpoch());
+            var command = PartitionJson.Write(plan.AlignmentOf(partition));
             using var group = Connect(map, partition);
             await group.Client.ApplyAsync(command, cancellationToken: cancellationToken).ConfigureAwait(false);
         }

@@ -450,6 +450,9 @@ internal sealed record Mutation(string Name, string File, string Original, strin
             "Math.Max(slot.TimeOffset, backupOffset)", "slot.TimeOffset") with { Needs = "sharded,backup,reset" },
         ForProduct("recovery: a restored group's timers are late", "Applying/StateMachineActor.Snapshots.cs",
             "SkipTo(backupTime)", "SkipTo(0 * backupTime)") with { Needs = "ledger,backup,new cluster" },
+        ForPartitions("recovery: a rolled-back map keeps giving orders", "State/MapMachine.cs",
+            "MapRules.Forget(Map, epoch.Timestamp)", "Map with { Generation = epoch.Timestamp, LastId = Map.LastId + 100 }")
+            with { Needs = "sharded,split,merge,recover map" },
         new("writes admitted into the disk reserve", "Node/Leader/AdmissionController.cs",
             "disks.GetRejection(proposal) is { } full", "disks.GetRejection(proposal) is InvalidRequest full"),
         new("follower does not report its low disk", "Node/Follower/AppendEntriesHandler.cs",

@@ -94,8 +94,7 @@ internal static class RecoveryActions
         }
 
         await ClusterFaults.IsolateAsync(run, [service], survivor.Id, share: run.Random.Pick(0, 1, 1));
-        if (service.IsRewinding || run.Cluster.IsHealed || !CanBeLost(group) || !survivor.IsIntact
-            || !group.Voters.Contains(survivor) || survivor.Node!.Value.Configuration.Voters.Length < 3)
+        if (service.IsRewinding || run.Cluster.IsHealed || !CanBeLost(group) || !CanSurvive(survivor))
         {
             return;
         }
@@ -193,6 +192,72 @@ internal static class RecoveryActions
             }
         });
     }
+
+    /// <summary>Recovers the map's group from a survivor that may lag. Half of the time the partitions are lost too.</summary>
+    public static async Task RecoverMapAsync(StepRun run)
+    {
+        if (PickService(run, static one => one.IsPartitioned) is not { } service
+            || run.Pick(service.Root.Voters) is not { } survivor)
+        {
+            return;
+        }
+
+        await run.AwaitMoveAsync();
+        await ClusterFaults.IsolateAsync(run, [service], survivor.Id, share: run.Random.Pick(0, 1, 1));
+        if (!service.IsRewinding && !run.Cluster.IsHealed && CanSurvive(survivor) && service.Root == survivor.Group
+            && service.DataGroups is [_, ..] groups && groups.TrueForAll(CanBeLost))
+        {
+            var lost = run.Random.Chance(0.5) ? groups.FindAll(group => CanSurvive(group[survivor.Id])) : [];
+            await ExclusivelyAsync(run, service, () => RecoverMapAsync(survivor, lost));
+        }
+    }
+
+    /// <summary>Loses the other replicas of the map and of some partitions. Only those partitions may lose writes.</summary>
+    public static async Task RecoverMapAsync(Replica survivor, List<ReplicaGroup> lost)
+    {
+        var service = survivor.Group.Service;
+        var cluster = service.Cluster;
+        var servers = service.State.Map.Servers;
+        var rewind = BeginRewind(service, [.. lost.SelectMany(KeysOf).Distinct()], PeekSurvivor);
+        lost.ForEach(group => group.Accept(survivor.Id));
+        lost.ForEach(group => Lose(group, group[survivor.Id]));
+        Lose(service.Root, survivor);
+        RecoverOffline(survivor);
+        await cluster.UntilAsync(() => survivor.Node is { Role: RaftRole.Leader } node && node.LastApplied == node.Log.LastIndex);
+        foreach (var server in servers)
+        {
+            var add = new AddVoter(new ServerId(server.Id), server.Address);
+            while (service.State.Map.FindServer(server.Id) is not { IsMember: true })
+            {
+                await cluster.TryAsync(service.Admin.RequestAsync<IRaftReply>(add));
+                await cluster.PauseAsync();
+            }
+        }
+
+        var attemptsWithoutFaults = 0;
+        while (service.State.Map.NeedsRebuild || lost.Count > 0)
+        {
+            await cluster.TryAsync(service.Partitions!.RebuildMapAsync(force: attemptsWithoutFaults > 2));
+            if (!service.State.Map.IsRecovered)
+            {
+                await Task.WhenAll(lost.Select(RecoverPartitionAsync));
+                lost = [];
+                attemptsWithoutFaults += cluster.IsHealed ? 1 : 0;
+            }
+
+            await cluster.DelayAsync(TimeSpan.FromSeconds(1));
+        }
+
+        await cluster.UntilAsync(() => service.State.Map.Partitions.All(static one => one.IsBootstrapped));
+        rewind.End = cluster.Now;
+        service.IsRecovering = false;
+
+        long[] PeekSurvivor(KeyHistory key) =>
+            service.GroupOf(key)[survivor.Id] is { IsIntact: true } replica ? service.Peek(replica, key) : [];
+    }
+
+    private static bool CanSurvive(Replica replica) =>
+        replica.IsIntact && replica.Group.Voters.Contains(replica) && replica.Node!.Value.Configuration.Voters.Length >= 3;
 
     private static Service? PickService(StepRun run, Func<Service, bool> isSuitable) =>
         run.Pick(run.Cluster.Services.Where(service => !service.IsRewinding && isSuitable(service)));

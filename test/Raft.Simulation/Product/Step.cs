@@ -39,6 +39,7 @@ internal sealed record Step(StepKind Action, ulong Seed) : ScheduledEvent
         new("recover", IsFault: false, RecoveryActions.RecoverAsync),
         new("reset", IsFault: false, RecoveryActions.ResetAsync),
         new("rebuild", IsFault: false, RecoveryActions.RebuildMapAsync),
+        new("recover map", IsFault: false, RecoveryActions.RecoverMapAsync),
     ];
 
     // Until then the groups are still bootstrapping, and most steps would find nothing to act on.

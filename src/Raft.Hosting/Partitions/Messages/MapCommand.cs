@@ -47,7 +47,12 @@ internal abstract record ServerChange(string Server) : MapCommand;
 
 internal sealed record SetUse(string Server, ServerUse Use) : ServerChange(Server);
 
-internal sealed record SetZone(string Server, string Zone) : ServerChange(Server);
+internal sealed record SetZone(string Server, string Zone) : ServerChange(Server)
+{
+    /// <summary>The identity of the map to which all of the server's replicas belong.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Map { get; init; }
+}
 
 internal sealed record ConfirmDiscards(string Server, long Ordered) : ServerChange(Server);
 

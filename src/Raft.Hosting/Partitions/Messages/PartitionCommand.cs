@@ -9,6 +9,7 @@ namespace Raft.Partitions.Messages;
 /// </summary>
 [JsonDerivedType(typeof(OpenPartition), "open")]
 [JsonDerivedType(typeof(StartPartitionEpoch), "epoch")]
+[JsonDerivedType(typeof(ClosePartition), "close")]
 [JsonDerivedType(typeof(FreezeSlots), "freeze")]
 [JsonDerivedType(typeof(InstallSlotChunk), "take")]
 [JsonDerivedType(typeof(ConcludeMove), "conclude")]
@@ -41,6 +42,9 @@ internal sealed record OpenPartition(ImmutableArray<int> Slots) : PartitionComma
 
 /// <summary>Starts an epoch in all slots of a partition, because another partition may have had a later state of them.</summary>
 internal sealed record StartPartitionEpoch : PartitionCommand;
+
+/// <summary>Stops serving the slots, but keeps them, until an <see cref="OpenPartition"/> with a fence.</summary>
+internal sealed record ClosePartition : PartitionCommand;
 
 /// <summary>Stops the source partition from serving these slots until the move is concluded.</summary>
 internal sealed record FreezeSlots(long Move, ImmutableArray<int> Slots) : PartitionCommand;
@@ -108,7 +112,11 @@ internal sealed record ReadOwnership : PartitionQuery;
 /// <param name="Concluded">The ID of the last move that it has concluded.</param>
 /// <param name="Members">Its committed configuration.</param>
 internal sealed record Ownership(
-    ImmutableArray<int> Served, ImmutableArray<int> Frozen, long? OpenMove, long Concluded, Members Members);
+    ImmutableArray<int> Served, ImmutableArray<int> Frozen, long? OpenMove, long Concluded, Members Members)
+{
+    /// <summary>The slots of which the partition has a complete copy, as the target of the open move.</summary>
+    public ImmutableArray<int> Received { get; init; } = [];
+}
 
 /// <summary>
 /// Identifies a serialized copy of the slots that are frozen for a move. The hash is needed because two replicas may

@@ -11,6 +11,9 @@ public sealed record PartitionMap
     /// <summary>The maximum number of partitions in a partitioned group.</summary>
     public const int MaxPartitions = 256;
 
+    internal const string RebuildAdvice = "the map was lost or recovered; add all servers that have replicas to its group, and "
+        + "run 'raftctl partitions rebuild'";
+
     /// <summary>The identity of the Raft group that replicates this map.</summary>
     public string Identity { get; init; } = string.Empty;
 
@@ -58,6 +61,13 @@ public sealed record PartitionMap
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public int RebuildingFrom { get; init; }
+
+    /// <summary>Whether the map's group was recovered, so that the map places no partition until it is rebuilt.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsRecovered { get; init; }
+
+    /// <summary>Whether nothing is served until an operator has rebuilt the map.</summary>
+    internal bool NeedsRebuild => IsRecovered || IsRebuilding || Servers.Any(static server => server.Found is not null);
 
     /// <summary>Whether the partitions of a lost map are running again, but the owners of the slots are unknown.</summary>
     internal bool IsRebuilding => RebuildingFrom > 0;

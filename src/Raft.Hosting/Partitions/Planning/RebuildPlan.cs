@@ -9,6 +9,7 @@ internal sealed class RebuildPlan
     private readonly PartitionMap _map;
     private readonly IReadOnlyDictionary<int, Ownership> _claims;
     private readonly int[] _owners = new int[Slots.Count];
+    private readonly int _unclaimed;
 
     /// <summary>Assigns the slots that a partition claims.</summary>
     /// <param name="map">The map that is being rebuilt.</param>
@@ -26,10 +27,19 @@ internal sealed class RebuildPlan
                 _owners[slot] = id;
             }
         }
+
+        _unclaimed = _owners.Count(static owner => owner == Partition.MapId);
+        foreach (var (id, claim) in claims.OrderBy(static pair => pair.Value.OpenMove))
+        {
+            foreach (var slot in claim.Received.Where(slot => IsNewestCopy(slot, claim.OpenMove)))
+            {
+                _owners[slot] = id;
+            }
+        }
     }
 
     /// <summary>Describes what is missing for a rebuild that certainly loses nothing; null if nothing is.</summary>
-    public string? Gap => (Silent, _owners.Count(static owner => owner == Partition.MapId)) switch
+    public string? Gap => (Silent, _unclaimed) switch
     {
         ([], 0) => null,
         ([], var unclaimed) => $"no server has a replica with {unclaimed} of the slots",
@@ -67,6 +77,22 @@ internal sealed class RebuildPlan
         return new CompleteRebuild([.. owners], [.. partitions.OrderBy(static partition => partition.Id)]);
     }
 
+    /// <summary>
+    /// Returns the command that starts a new epoch in a partition that has responded. It also settles an interrupted move, and
+    /// drops the slots that a recovered partition has not seen leave.
+    /// </summary>
+    public PartitionCommand AlignmentOf(int partition) => _map.IsFixed
+        ? new StartPartitionEpoch()
+        : new OpenPartition([.. Enumerable.Range(0, Slots.Count).Where(slot => _owners[slot] == partition)])
+        {
+            Fence = _map.Generation,
+        };
+
+    // A recovered source may have lost the freeze of a move, and a recovered target its conclusion.
+    private bool IsNewestCopy(int slot, long? move) => _claims.TryGetValue(_owners[slot], out var holder)
+        ? (holder.OpenMove ?? holder.Concluded) < move
+        : Silent is [];
+
     // A partition whose slots all belong to others was replaced by a reset. In the map, it would be retired and deleted.
     private bool IsCurrent(Partition partition) =>
         _claims.TryGetValue(partition.Id, out var claim) && (claim.Served.IsEmpty || _owners.Contains(partition.Id));
@@ -75,16 +101,10 @@ internal sealed class RebuildPlan
     {
         var claim = _claims[partition.Id];
         var members = claim.Members.All.Select(static member => member.Id).Where(id => _map.FindServer(id) is not null).ToList();
-
-        // The move was committed only if its target serves the slots. Otherwise the source has their latest state.
-        var target = claim.Frozen is [var slot, ..] ? _owners[slot] : partition.Id;
         return partition with
         {
             Replicas = [.. partition.Replicas.Union(members)],
             Wanted = members is [] ? partition.Wanted : [.. members],
-            UnfinishedMove = claim.OpenMove is { } move
-                ? new SlotMove(move, partition.Id, target, claim.Frozen, IsCommitted: target != partition.Id)
-                : null,
         };
     }
 }

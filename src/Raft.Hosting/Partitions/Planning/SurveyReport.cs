@@ -73,7 +73,7 @@ internal static class SurveyReport
     }
 
     private static string? PlanOf(PartitionMap map, Partition partition, ReplicaPlan replicas) =>
-        map.IsRebuilding || map.Servers.Any(static server => server.Found is not null)
+        map.NeedsRebuild && !partition.IsRecovering
             ? "waiting for 'partitions rebuild': the servers have replicas of a lost map"
         : partition.IsRecovering ? $"recover from the replica on {partition.Wanted[0]}"
         : map.IsUnused(partition.Id) ? "retire"

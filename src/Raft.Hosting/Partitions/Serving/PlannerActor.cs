@@ -145,7 +145,7 @@ internal sealed class PlannerActor(ServerEnvironment environment) : MapActor(env
 
     private void Plan(Survey survey)
     {
-        if (Map.IsRebuilding)
+        if (Map.IsRebuilding || Map is { IsRecovered: true, Owners.IsEmpty: false })
         {
             return;
         }

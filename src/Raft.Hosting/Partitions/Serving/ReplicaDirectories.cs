@@ -82,6 +82,7 @@ internal sealed class ReplicaDirectories(RaftSettings server, RaftStorageSetting
         var group = Partition.GroupOf(server.Group, partition);
         var directory = DurableDirectory.Create(_root, group, server.ServerId.Value);
         VerifyOwnership(map, directory);
+        _orphanTerms.Remove(partition);
         WriteMarker(directory, MarkerPrefix + map.Identity);
         return DirectoryStorage.Open(storage with { Journal = JournalKind.Segments }, new Databases(), group, server.ServerId);
     }

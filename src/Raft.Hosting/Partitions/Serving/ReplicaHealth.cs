@@ -32,9 +32,9 @@ internal sealed class ReplicaHealth(ActorSystem system, RaftSettings settings)
             return "the server cannot read the map yet";
         }
 
-        if (map.IsRebuilding || map.Servers.Any(static server => server.Found is not null))
+        if (map.NeedsRebuild)
         {
-            return "the servers have replicas of a lost map; run 'raftctl partitions rebuild'";
+            return PartitionMap.RebuildAdvice;
         }
 
         if (map.Owners.IsEmpty || map.Partitions.Any(candidate => !candidate.IsBootstrapped && map.Owners.Contains(candidate.Id)))
@@ -69,6 +69,11 @@ internal sealed class ReplicaHealth(ActorSystem system, RaftSettings settings)
         if (await ReadOwnMapAsync(timeout / 2, cancellationToken).ConfigureAwait(false) is not { } map)
         {
             return null;
+        }
+
+        if (map.NeedsRebuild)
+        {
+            return PartitionMap.RebuildAdvice;
         }
 
         var stranded = map.Partitions.Where(partition => partition.IsBootstrapped && !map.IsUnused(partition.Id)

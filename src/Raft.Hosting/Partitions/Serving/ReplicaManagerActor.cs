@@ -65,7 +65,7 @@ internal sealed class ReplicaManagerActor(ServerEnvironment environment) : MapAc
 
     private void Reconcile()
     {
-        foreach (var id in environment.Replicas.Started.Where(IsSuperseded))
+        foreach (var id in environment.Replicas.Started.Where(id => Map.IsRecovered || IsSuperseded(id)))
         {
             Try("stop", id, () => environment.Replicas.Stop(id));
         }
@@ -92,7 +92,7 @@ internal sealed class ReplicaManagerActor(ServerEnvironment environment) : MapAc
         var deleted = self.Discards.Count(id => Try("delete", id, () => environment.Replicas.Discard(Map, id)));
         if (self.Zone != environment.Settings.Zone)
         {
-            Change(new SetZone(self.Id, environment.Settings.Zone), Step.Wait);
+            Change(new SetZone(self.Id, environment.Settings.Zone) { Map = Map.Identity }, Step.Wait);
         }
         else if (deleted > 0 && deleted == self.Discards.Length)
         {

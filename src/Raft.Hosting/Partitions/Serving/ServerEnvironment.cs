@@ -70,14 +70,17 @@ internal interface IReplicaRepairs
     static RecoveryPlan PlanRecovery(ServerId server, JournalReport journal, PartitionMap map, Partition partition)
     {
         var self = new Server(server, map.FindServer(server.Value)!.Address);
+        var plan = RecoveryPlan.Create(server, journal, new Configuration([self]));
+        if (map.IsRebuilding)
+        {
+            // The replica may have missed that slots have left it, and so may a client. Only the rebuild will find out.
+            return plan with { Commands = [PartitionJson.Write<PartitionCommand>(new ClosePartition())] };
+        }
 
         // The commands are part of the same write, so that the replica never serves slots that the map has given away.
         PartitionCommand[] commands = partition.UnfinishedMove is { IsCommitted: { } isCommitted } move
             ? [new ConcludeMove(move.Id, isCommitted), OpenPartition.Of(map, partition)]
             : [OpenPartition.Of(map, partition)];
-        return RecoveryPlan.Create(server, journal, new Configuration([self])) with
-        {
-            Commands = [.. commands.Select(PartitionJson.Write)],
-        };
+        return plan with { Commands = [.. commands.Select(PartitionJson.Write)] };
     }
 }

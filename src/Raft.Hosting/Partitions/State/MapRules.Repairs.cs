@@ -10,12 +10,24 @@ internal static partial class MapRules
     // Partitions that were retired, or whose servers are absent, may have had higher IDs than any that was found.
     private const int IdsSkippedByRebuild = 100;
 
-    /// <summary>Skips the IDs of moves and partitions that a map may have issued before it was rolled back.</summary>
-    public static PartitionMap SkipLostIds(PartitionMap map, long timestamp) => map with
+    /// <summary>
+    /// Turns a map that may have been rolled back into a new one that awaits a rebuild. It may have missed slot moves, replica
+    /// moves and repairs, so any of its orders could destroy the only copy of some data.
+    /// </summary>
+    public static PartitionMap Forget(PartitionMap map, long timestamp = 0)
     {
-        Generation = Math.Max(map.Generation, timestamp),
-        LastId = map.LastId + IdsSkippedByRebuild,
-    };
+        var generation = Math.Max(map.Generation + 1, timestamp);
+        var members = map.Servers.Where(static server => server.IsMember);
+        return new PartitionMap
+        {
+            // Under another identity, the servers report their replicas as those of a lost map.
+            Identity = FormattableString.Invariant($"recovered-{generation}"),
+            Generation = generation,
+            LastId = map.LastId,
+            Servers = [.. members.Select(static server => new PartitionServer(server.Id, server.Address) { Use = server.Use })],
+            IsRecovered = true,
+        };
+    }
 
     private static PartitionMap Recover(PartitionMap map, int id, string survivor)
     {
@@ -46,7 +58,7 @@ internal static partial class MapRules
         var silent = map.Servers.Where(static server => server is { Zone: null, Found: null }).Select(static server => server.Id);
         if (map.Partitions.Any(static partition => !partition.Replicas.IsEmpty))
         {
-            return Refuse("this map is in use; only a map that was lost on all servers can be rebuilt");
+            return Refuse("this map is in use; only a map that was recovered, or lost on all servers, can be rebuilt");
         }
 
         if (map.Owners.IsEmpty)
@@ -58,6 +70,12 @@ internal static partial class MapRules
         {
             return Refuse($"not all servers have reported their replicas yet ({string.Join(", ", silent)}); try again in a "
                 + "moment, and start or remove those that are down");
+        }
+
+        if (identities is [])
+        {
+            return Refuse("no member of the map's group has a replica; add the servers that have them. If none is left, start "
+                + "all servers with empty directories, and restore a backup");
         }
 
         if (identities is not [var identity])
@@ -94,7 +112,8 @@ internal static partial class MapRules
         {
             Identity = identity,
             Generation = generation,
-            LastId = partitions[^1].Id + IdsSkippedByRebuild,
+            IsRecovered = false,
+            LastId = Math.Max(map.LastId, partitions[^1].Id) + IdsSkippedByRebuild,
             Servers =
             [
                 .. map.Servers.Select(server => server with

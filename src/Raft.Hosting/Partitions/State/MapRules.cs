@@ -23,6 +23,9 @@ internal static partial class MapRules
         {
             InitializeMap { Partitions: > 0 and <= PartitionMap.MaxPartitions } begin when map.Partitions.IsEmpty =>
                 new(Initialize(map, begin.Partitions) with { IsFixed = begin.IsFixed }),
+            PartitionChange when map.IsRecovered => Refuse(PartitionMap.RebuildAdvice),
+            ResetPartition when map.IsRebuilding =>
+                Refuse("the map is being rebuilt; recover the partition, or force the rebuild without it"),
             SplitPartition or MergePartitions when map.IsFixed =>
                 Refuse("these partitions are fixed, because each keeps one state on disk; copy the data into a new state"),
             SplitPartition or MergePartitions when map.Reshaping is not null || map.Move is not null =>
@@ -59,6 +62,12 @@ internal static partial class MapRules
     /// </summary>
     public static PartitionMap ApplyConfiguration(PartitionMap map, Configuration configuration)
     {
+        // A server that joins during a rebuild may bring replicas, so the rebuild starts again.
+        if (map.IsRebuilding && configuration.Servers.Any(server => map.FindServer(server.Id.Value) is null))
+        {
+            map = Forget(map);
+        }
+
         var members = configuration.Servers.Select(server => map.FindServer(server.Id.Value) is { } existing
             ? existing with { Address = server.Address, IsMember = true }
             : new PartitionServer(server.Id.Value, server.Address));
@@ -96,7 +105,7 @@ internal static partial class MapRules
 
     private static PartitionMap Initialize(PartitionMap map, int count) => map with
     {
-        LastId = count,
+        LastId = Math.Max(map.LastId, count),
         Partitions = [.. Enumerable.Range(1, count).Select(static id => new Partition(id))],
         Owners = [.. Enumerable.Range(0, Slots.Count).Select(slot => 1 + SlotRange.PositionOf(slot, count))],
     };
@@ -166,7 +175,8 @@ internal static partial class MapRules
         var changed = change switch
         {
             SetUse set when Enum.IsDefined(set.Use) => server with { Use = set.Use },
-            SetZone { Zone.Length: <= 64 } set => server with { Zone = set.Zone, Found = null },
+            SetZone { Zone.Length: <= 64 } set when (set.Map ?? map.Identity) == map.Identity =>
+                server with { Zone = set.Zone, Found = null },
             ReportReplicas { Found.Partitions: [_, ..] ids } report when server.Zone is null && ids.Min() > Partition.MapId =>
                 server with { Found = report.Found },
             ConfirmDiscards confirm when confirm.Ordered == server.Ordered => server with { Discards = [] },
@@ -190,7 +200,8 @@ internal static partial class MapRules
             }),
         RecoverPartition recover when map.FindServer(recover.Server) is not { IsMember: true } =>
             Refuse($"{recover.Server} is not a member of the map's group; add it again first"),
-        RecoverPartition recover when CheckServing(map, partition.Id) is null && partition.Replicas.Contains(recover.Server) =>
+        RecoverPartition recover
+            when (map.IsRebuilding || CheckServing(map, partition.Id) is null) && partition.Replicas.Contains(recover.Server) =>
             new(Recover(map, partition.Id, recover.Server)),
         ResetPartition when CheckServing(map, partition.Id) is null => new(Reset(map, partition.Id)),
         RetirePartition when map.IsUnused(partition.Id) => new(Replace(map, partition, null)),

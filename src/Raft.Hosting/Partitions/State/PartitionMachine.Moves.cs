@@ -136,8 +136,8 @@ internal sealed partial class PartitionMachine
     }
 
     /// <summary>
-    /// Aligns a recovered or reset partition with the map. Its log may lack moves, and commands whose indexes were handed out
-    /// as versions or fencing tokens.
+    /// Aligns the partition with the map after a repair of either. Its log may lack moves, and commands whose indexes were handed
+    /// out as versions or fencing tokens.
     /// </summary>
     private bool Reopen(OpenPartition open, in Command command)
     {
@@ -161,15 +161,25 @@ internal sealed partial class PartitionMachine
         return open.Fence <= _lastConcludedMove;
     }
 
-    private StepResult StartEpoch(in Command command)
-    {
-        Epoch.RecoveryAt(command).StartIn(this);
-        return new StepResult(IsDone: true);
-    }
-
     private Ownership GetOwnership() => new(
-        [.. Enumerable.Range(0, Slots.Count).Where(Serves)], _frozen?.Slots ?? [], _frozen?.Move ?? _incoming?.Id.Move,
-        _lastConcludedMove, _members);
+        [.. Enumerable.Range(0, Slots.Count).Where(Holds)], _frozen?.Slots ?? [], _frozen?.Move ?? _incoming?.Id.Move,
+        _lastConcludedMove, _members)
+    {
+        Received = GetReceivedSlots(),
+    };
+
+    private ImmutableArray<int> GetReceivedSlots()
+    {
+        try
+        {
+            return _incoming is { IsComplete: true } copy ? [.. Numbered(copy.GetSlots()).Select(static one => one.Number)] : [];
+        }
+        catch (Exception failure) when (failure is not (IOException or OutOfMemoryException))
+        {
+            // The application cannot restore the copy, so the move was never committed and the source has the slots.
+            return [];
+        }
+    }
 
     private void DropCopies()
     {

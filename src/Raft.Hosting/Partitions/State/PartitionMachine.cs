@@ -72,7 +72,7 @@ internal sealed partial class PartitionMachine
         }
     }
 
-    public bool Serves(int slot) => Slots.Exists(slot) && _slots[slot] is not null && _frozen?.Slots.Contains(slot) != true;
+    public bool Serves(int slot) => _isOpen && Holds(slot);
 
     public object? Apply(in Command command) => SlotEnvelope.SlotOf(command.Extensions.Span) is { } slot
         ? ApplyTo(slot, command with { Extensions = command.Extensions[SlotEnvelope.Length..] })
@@ -81,7 +81,7 @@ internal sealed partial class PartitionMachine
             RunTimedCommand timed => ApplyTo(timed.Slot, command with { Bytes = timed.Bytes }),
             OpenPartition { Fence: > 0 } open => PartitionJson.Write(new StepResult(Reopen(open, command))),
             OpenPartition open => PartitionJson.Write(new StepResult(Open(open))),
-            StartPartitionEpoch => PartitionJson.Write(StartEpoch(command)),
+            ClosePartition => PartitionJson.Write(Close()),
             FreezeSlots freeze => PartitionJson.Write(new StepResult(Freeze(freeze, command))),
             InstallSlotChunk install => PartitionJson.Write(InstallChunk(install, command.Version)),
             ConcludeMove conclude => PartitionJson.Write(new StepResult(Conclude(conclude, command))),
@@ -122,6 +122,8 @@ internal sealed partial class PartitionMachine
     private static IEnumerable<(int Number, Slot Slot)> Numbered(Slot?[] slots) =>
         Enumerable.Range(0, slots.Length).Where(number => slots[number] is not null).Select(number => (number, slots[number]!));
 
+    private bool Holds(int slot) => Slots.Exists(slot) && _slots[slot] is not null && _frozen?.Slots.Contains(slot) != true;
+
     private object? ApplyTo(int number, in Command command)
     {
         if (!Serves(number))
@@ -140,7 +142,7 @@ internal sealed partial class PartitionMachine
 
     private bool Open(OpenPartition open)
     {
-        if (!_isOpen && open.Slots.All(Slots.Exists))
+        if (!_isOpen && !Numbered(_slots).Any() && open.Slots.All(Slots.Exists))
         {
             _isOpen = true;
             foreach (var number in open.Slots)
@@ -150,6 +152,12 @@ internal sealed partial class PartitionMachine
         }
 
         return _isOpen;
+    }
+
+    private StepResult Close()
+    {
+        _isOpen = false;
+        return new StepResult(IsDone: true);
     }
 
     private TimedCommand? FindNext()

@@ -1,0 +1,56 @@
+using Raft.Partitions.Model;
+using Raft.Simulation.Product;
+using static Raft.Tests.Infrastructure.ScriptedCluster;
+
+namespace Raft.Tests.Partitions;
+
+/// <summary>Tests that the forced recovery of a map's group loses nothing that the partitions hold.</summary>
+public sealed class MapRecoveryTests
+{
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Map_recovered_from_before_a_split_keeps_the_moved_slots(bool losesPartitions) =>
+        Run("sharded", 1, async (cluster, service) =>
+        {
+            await service.Partitions!.SplitAsync(1);
+            await cluster.UntilAsync(() => service.State.Map.Find(2)!.IsBootstrapped);
+            await MissMovesAsync(service.Root);
+            var owners = service.State.Map.Owners;
+
+            await RecoveryActions.RecoverMapAsync(service.Root[N3], losesPartitions ? service.DataGroups : []);
+
+            Assert.Contains(service.Keys, key => service.GroupOf(key).Id == 2);
+            Assert.Equal(owners.ToArray(), service.State.Map.Owners.ToArray());
+        });
+
+    [Fact]
+    public void Source_recovered_from_before_a_split_never_serves_the_moved_slots() =>
+        Run("sharded", 1, async (cluster, service) =>
+        {
+            var source = service.GroupOf(1);
+            await service.Partitions!.SplitAsync(1);
+            await MissMovesAsync(source);
+            var moved = service.Keys.First(key => service.GroupOf(key).Id == 2);
+
+            var recovery = RecoveryActions.RecoverMapAsync(service.Root[N3], [source]);
+
+            await cluster.UntilAsync(() => source.Leader is { IsIntact: true } && service.State.Map.Find(1)!.Replicas is [_]);
+            Assert.Empty(service.Peek(source[N3], moved));
+            await recovery;
+            Assert.Empty(service.Peek(source[N3], moved));
+            Assert.Equal(Slots.Count / 2, service.State.Map.SlotsOf(2).Length);
+        });
+
+    /// <summary>Cuts the third server's replica of a group off until the split has ended.</summary>
+    private static async Task MissMovesAsync(ReplicaGroup group)
+    {
+        var state = group.Service.State;
+        var network = state.NetworkOf(group.Id);
+        network.Cut(N1, N3);
+        network.Cut(N2, N3);
+        await group.Service.Cluster.UntilAsync(() => state.Map is { Reshaping: null, Move: null });
+        network.Heal(N1, N3);
+        network.Heal(N2, N3);
+    }
+}
