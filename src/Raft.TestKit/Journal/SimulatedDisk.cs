@@ -69,7 +69,10 @@ internal sealed class SimulatedDisk
     /// <summary>The point in the next write, if any, at which the process crashes.</summary>
     public CrashPoint CrashAtNextWrite { get; set; }
 
-    public DurableLog Durable { get; } = new();
+    public DurableLog Durable { get; private set; } = new();
+
+    /// <summary>Whether the journal has lost events that no snapshot covers, so that every replay fails.</summary>
+    public bool IsJournalDamaged { get; set; }
 
     /// <summary>
     /// Whether the disk holds another group's data, in which case whatever the server does with it must not be attributed to
@@ -78,7 +81,7 @@ internal sealed class SimulatedDisk
     public bool IsForeign { get; init; }
 
     /// <summary>The server's snapshot store, modeled as a separate file.</summary>
-    public required SimulatedSnapshots Snapshots { get; init; }
+    public required SimulatedSnapshots Snapshots { get; set; }
 
     /// <summary>The on-disk state of a durable state machine.</summary>
     public SimulatedState State { get; }
@@ -172,6 +175,16 @@ internal sealed class SimulatedDisk
 
     /// <summary>Forces a new configuration on a stopped server.</summary>
     public void Recover(RecoveryPlan plan) => Preload(plan.Events(_world.System.Scheduler.Now.ToUnixTimeMilliseconds()));
+
+    /// <summary>Moves the journal and its snapshots aside. The state of a durable state machine stays.</summary>
+    public void QuarantineJournal()
+    {
+        _rows.Clear();
+        HighestSequenceNr = 0;
+        Durable = new DurableLog();
+        Snapshots = new SimulatedSnapshots(_world, _name);
+        IsJournalDamaged = false;
+    }
 
     /// <summary>Starts an atomic write of journal events, and schedules its completion and any injected crash.</summary>
     public PendingWrite Write(

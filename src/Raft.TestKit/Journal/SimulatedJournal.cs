@@ -27,6 +27,9 @@ internal sealed class SimulatedJournal : WriteJournalBase
             case DeleteMessagesTo delete:
                 Delete(delete);
                 return true;
+            case QuarantineJournal:
+                Quarantine();
+                return true;
             default:
                 return false;
         }
@@ -147,6 +150,29 @@ internal sealed class SimulatedJournal : WriteJournalBase
         }
     }
 
+    private void Quarantine()
+    {
+        var supervisor = Sender;
+        var incarnation = _world.IncarnationOf(supervisor.Path);
+        if (!incarnation.IsAlive)
+        {
+            return;
+        }
+
+        var disk = _disks.Of(incarnation);
+        _world.Schedule(disk.ReadableIn + disk.DrawDelay(), incarnation, () =>
+        {
+            if (disk.IsFailing || !disk.IsJournalDamaged)
+            {
+                supervisor.Tell(new JournalNotQuarantined(disk.IsFailing ? "the disk fails" : "the journal is intact"));
+                return;
+            }
+
+            disk.QuarantineJournal();
+            supervisor.Tell(new JournalQuarantined("quarantine"));
+        });
+    }
+
     private void Replay(ReplayMessages replay)
     {
         var incarnation = _world.IncarnationOf(replay.PersistentActor.Path);
@@ -162,6 +188,12 @@ internal sealed class SimulatedJournal : WriteJournalBase
             if (disk.IsFailing)
             {
                 node.Tell(new ReplayMessagesFailure(new SimulatedFaultException("the disk cannot be read")));
+                return;
+            }
+
+            if (disk.IsJournalDamaged)
+            {
+                node.Tell(new ReplayMessagesFailure(JournalDamage.Error("a simulated checksum mismatch")));
                 return;
             }
 
@@ -187,5 +219,5 @@ internal sealed class SimulatedFaultException(string message) : Exception(messag
     /// in a process that was frozen during replay (seed 731015718). The supervisor restarts such a node.
     /// </summary>
     public static bool IsInjected(Exception cause) =>
-        cause.GetBaseException() is SimulatedFaultException or RecoveryTimedOutException;
+        cause.GetBaseException() is SimulatedFaultException or RecoveryTimedOutException || JournalDamage.IsCauseOf(cause);
 }

@@ -225,6 +225,13 @@ internal sealed class SimulatedNetwork(SimulatedWorld world)
             ? sender
             : new Link(this, to, incarnation, from, new Target(sender, senderIncarnation));
         var receiver = message is CoalescedHeartbeat ? incarnation.CoalescedHeartbeat! : target?.Actor ?? NodeOf(incarnation);
+
+        // Real peers always address the supervisor. That extra step matters only while it repairs the journal.
+        if (message is Heartbeat && to.Disk.IsJournalDamaged)
+        {
+            receiver = SupervisorOf(incarnation);
+        }
+
         receiver.Tell(message, replyTo);
     }
 

@@ -105,7 +105,17 @@ internal static class ClusterFaults
             return;
         }
 
-        if (replica.Group is { Service.IsDurable: true, IsMap: false })
+        // An outvoted replica leaves a damaged journal to the operator.
+        if (run.Random.Chance(0.3) && replica.Files.ReadMarks().Outvoted is null)
+        {
+            run.Begin($"journal of {replica.Group.Name}");
+            var process = replica.Group.Service.ProcessOf(server);
+            process.Kill();
+            replica.Disk.IsJournalDamaged = true;
+            process.StartProcess();
+            await cluster.UntilAsync(() => !replica.Disk.IsJournalDamaged, RepairTime);
+        }
+        else if (replica.Group is { Service.IsDurable: true, IsMap: false })
         {
             run.Begin($"state of {replica.Group.Name}");
             replica.DamagedAt ??= cluster.Now;

@@ -50,6 +50,11 @@ internal sealed class ClusterRun(SimulatedCluster cluster)
             return $"the members or partitions have not settled; {service.Name}";
         }
 
+        if (service.Groups.Find(static group => group.Voters.Count < group.Leader?.Node?.Configuration.Voters.Length) is { } weak)
+        {
+            return $"a journal is not repaired; {weak.Name}";
+        }
+
         var voters = service.Groups.SelectMany(static group => group.Voters);
         return voters.FirstOrDefault(static one => one.Node is not { HasState: true, Integrity.Problem: null }) is { } faulty
             ? $"a replica is not repaired; {faulty.Group.Name} {faulty.Id}"

@@ -40,7 +40,7 @@ internal sealed class ReplicaGroup(Service service, PartitionedState state, int 
 
     /// <summary>The voters that still have the journal that the leader knows; empty without a leader.</summary>
     public List<Replica> Voters => Leader?.Node is { } leader
-        ? [.. Replicas.Where(one => leader.Configuration.IsVoter(one.Id, one.Disk.Durable.Journal))]
+        ? [.. Replicas.Where(one => !one.Disk.IsJournalDamaged && leader.Configuration.IsVoter(one.Id, one.Disk.Durable.Journal))]
         : [];
 
     private SimulatedCluster Cluster => service.Cluster;
