@@ -121,6 +121,19 @@ public sealed class PlacementTests
     }
 
     [Fact]
+    public void Surplus_replica_is_drained_without_a_replacement()
+    {
+        Start(new PartitionPlan(4, 1));
+        var surplus = new WantReplicas(1, _state.Map.Find(1)!.Changed, ["n1", "n2", "n3", "n4"]);
+        Request(new Apply(PartitionJson.Write<MapCommand>(surplus)));
+        RunUntilWithin(20, () => _state.IsSettled && Replicas.Count() == 4);
+
+        Request(new Apply(PartitionJson.Write<MapCommand>(new SetUse("n1", ServerUse.None))));
+
+        RunUntilWithin(20, () => _state.IsSettled && !Replicas.Contains("n1"));
+    }
+
+    [Fact]
     public void Forcibly_removed_server_leaves_all_partitions()
     {
         Start(new PartitionPlan(4, 3));

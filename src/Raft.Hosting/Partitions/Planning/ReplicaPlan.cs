@@ -84,6 +84,13 @@ internal sealed class ReplicaPlan(PartitionMap map, Survey survey, PartitionSett
     {
         var leaving = partition.Wanted.Where(server => GetEvictionReason(server) is not null).MinBy(survey.IsUp);
         var staying = partition.Wanted.RemoveAll(server => server == leaving);
+
+        // A map that was rebuilt during a replica move has adopted both the old and the new replica.
+        if (leaving is not null && staying.Length >= settings.Replicas)
+        {
+            return new Placement(partition, staying, GetEvictionReason(leaving)!);
+        }
+
         return (leaving is not null || staying.Length < ReplicationFactor) && BestAdditionalServer(staying, partition) is { } next
             ? new Placement(
                 partition, staying.Add(next), leaving is null ? "it has too few replicas" : GetEvictionReason(leaving)!)
