@@ -452,7 +452,7 @@ internal sealed record Mutation(string Name, string File, string Original, strin
             "SkipTo(backupTime)", "SkipTo(0 * backupTime)") with { Needs = "ledger,backup,new cluster" },
         ForPartitions("recovery: a rolled-back map keeps giving orders", "State/MapMachine.cs",
             "MapRules.Forget(Map, epoch.Timestamp)", "Map with { Generation = epoch.Timestamp, LastId = Map.LastId + 100 }")
-            with { Needs = "sharded,split,merge,recover map" },
+            with { Needs = "sharded,recover map" },
         new("writes admitted into the disk reserve", "Node/Leader/AdmissionController.cs",
             "disks.GetRejection(proposal) is { } full", "disks.GetRejection(proposal) is InvalidRequest full"),
         new("follower does not report its low disk", "Node/Follower/AppendEntriesHandler.cs",

@@ -202,8 +202,18 @@ internal static class RecoveryActions
             return;
         }
 
-        await run.AwaitMoveAsync();
-        await ClusterFaults.IsolateAsync(run, [service], survivor.Id, share: run.Random.Pick(0, 1, 1));
+        // The survivor lags in the map's group, or in all groups, while slots move.
+        var network = service.State.NetworkOf(Partition.MapId);
+        var others = run.Cluster.Servers.Remove(survivor.Id).ToList();
+        others.ForEach(other => network.Cut(other, survivor.Id));
+        if (service is { IsDurable: false, DataGroups: [var first, .. var rest], Partitions: { } client })
+        {
+            await run.Cluster.TryAsync(rest is [] ? client.SplitAsync(first.Id) : client.MergeAsync(first.Id, rest[0].Id));
+            await run.AwaitMoveAsync();
+        }
+
+        await ClusterFaults.IsolateAsync(run, [service], survivor.Id, share: run.Random.Pick(0, 1));
+        others.ForEach(other => network.Heal(other, survivor.Id));
         if (!service.IsRewinding && !run.Cluster.IsHealed && CanSurvive(survivor) && service.Root == survivor.Group
             && service.DataGroups is [_, ..] groups && groups.TrueForAll(CanBeLost))
         {
