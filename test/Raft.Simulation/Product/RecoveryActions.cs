@@ -102,7 +102,7 @@ internal static class RecoveryActions
         await ExclusivelyAsync(run, service, async () =>
         {
             var rewind = BeginRewind(service, KeysOf(group), key => service.Peek(survivor, key));
-            Lose(group, survivor);
+            var lost = Lose(group, survivor);
             await run.WaitAsync();
             if (service.Backup is not null && run.Random.Chance(0.2))
             {
@@ -112,7 +112,7 @@ internal static class RecoveryActions
             group.Accept(survivor.Id);
             if (service.IsPartitioned)
             {
-                await RecoverPartitionAsync(group);
+                await Task.WhenAll(RecoverPartitionAsync(group), MayReturnAsync(run, group, lost));
             }
             else
             {
@@ -137,7 +137,7 @@ internal static class RecoveryActions
         await ExclusivelyAsync(run, service, async () =>
         {
             var rewind = BeginRewind(service, KeysOf(group), static _ => []);
-            Lose(group, survivor: null);
+            var returning = MayReturnAsync(run, group, Lose(group, survivor: null));
             await CloseAsync(service);
             var slot = -1;
             while (service.Groups.Contains(group))
@@ -147,6 +147,7 @@ internal static class RecoveryActions
                 await cluster.PauseAsync();
             }
 
+            await returning;
             await cluster.UntilAsync(() => service.State.Map.Partitions.All(static one => one.IsBootstrapped));
             rewind.End = cluster.Now;
             if (slot >= 0 && PickArchive(run, service) is { } archive)
@@ -306,16 +307,42 @@ internal static class RecoveryActions
         return service.Rewinds[^1];
     }
 
-    private static void Lose(ReplicaGroup group, Replica? survivor)
+    private static List<(Replica Old, Replica Empty)> Lose(ReplicaGroup group, Replica? survivor)
     {
         var service = group.Service;
         service.Cluster.Coverage.Count("majority lost", $"{group.Name}, survivor {survivor}");
         service.IsRecovering = true;
-        foreach (var replica in group.Replicas.Where(one => one != survivor).ToList())
+        var lost = group.Replicas.Where(one => one != survivor).ToList();
+        foreach (var replica in lost)
         {
             var process = service.ProcessOf(replica.Id);
             process.Kill();
             service.State.MountEmptyDisk(replica.Server);
+            process.StartProcess();
+        }
+
+        return lost.ConvertAll(old => (old, group[old.Id]));
+    }
+
+    /// <summary>Half of the time, restarts the lost servers with their old disks once the map has recorded the repair.</summary>
+    private static async Task MayReturnAsync(StepRun run, ReplicaGroup group, List<(Replica Old, Replica Empty)> lost)
+    {
+        if (run.Random.Chance(0.5))
+        {
+            return;
+        }
+
+        var service = group.Service;
+        await run.Cluster.UntilAsync(
+            () => service.State.Map.Find(group.Id) is null or { IsRecovering: true } or { Replicas.Length: 1 });
+
+        // A server that has deleted the empty replica would have deleted the old one.
+        foreach (var (old, _) in lost.Where(one => group[one.Old.Id] == one.Empty))
+        {
+            run.Cluster.Coverage.Count("old disk returned", $"{group.Name} {old.Id}");
+            var process = service.ProcessOf(old.Id);
+            process.Kill();
+            old.Server.Mount(old.Disk, run.Cluster.World.Now);
             process.StartProcess();
         }
     }
