@@ -25,7 +25,8 @@ internal sealed class JournalRepair(RaftSettings settings, bool isOutvoted)
     /// <summary>Describes what the repair waits for.</summary>
     public string Status => (FindObstacle() ?? _refusal) is { } obstacle
         ? $"The server cannot repair itself: {obstacle}"
-        : "The server repairs itself once the other voters have a leader with an intact state";
+        : "The server repairs itself once the other voters have a leader with an intact state. If it is not a member of the "
+            + "group, move its directory aside before you add it";
 
     /// <summary>Records a heartbeat, and returns whether to quarantine the journal now.</summary>
     public bool OnHeartbeat(Heartbeat heartbeat, TimeSpan now)

@@ -49,6 +49,7 @@ internal static class Runbook
             foreach (var group in service.Groups)
             {
                 RestartSuspended(group);
+                EmptyDamagedOutsiders(group);
                 await ChooseSourceAsync(group);
             }
         }
@@ -75,6 +76,20 @@ internal static class Runbook
             {
                 replica.Cluster.Coverage.Count("restart after too many repairs", $"{replica.Id}");
                 replica.Cluster.Kill(replica.Id);
+                replica.Cluster.Start(replica.Id);
+            }
+        }
+    }
+
+    // No leader sends heartbeats to a server that is not a member, so it cannot repair its journal.
+    private static void EmptyDamagedOutsiders(ReplicaGroup group)
+    {
+        foreach (var replica in group.Replicas.Where(static one => one.Disk.IsJournalDamaged))
+        {
+            if (group.Leader?.Node is { } leader && !leader.Configuration.Contains(replica.Id))
+            {
+                replica.Cluster.Kill(replica.Id);
+                group.Service.State.MountEmptyDisk(replica.Server);
                 replica.Cluster.Start(replica.Id);
             }
         }
