@@ -1,9 +1,7 @@
 using Akka.Event;
-using Raft.Actors.StateMachine;
 using Raft.Partitions.Model;
 using Raft.Partitions.State;
 using Raft.Simulation.Product;
-using Raft.TestKit.Network;
 using Raft.TestKit.Partitioned;
 using Raft.TestKit.Servers;
 using Raft.TestKit.World;
