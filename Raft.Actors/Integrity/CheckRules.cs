@@ -13,7 +13,7 @@ internal sealed record CheckedMember(ReplicaCheck Check, bool IsVoter, bool IsIs
     /// <summary>Whether the member has found damage in its stored state.</summary>
     public bool IsDamaged { get; init; }
 
-    /// <summary>Whether the member responds, but can catch up only by installing another replica's state.</summary>
+    /// <summary>Whether the member can catch up only by installing another replica's state.</summary>
     public bool IsBehindLog { get; init; }
 }
 

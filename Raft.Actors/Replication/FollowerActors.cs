@@ -30,6 +30,9 @@ internal sealed class FollowerActors(Server server, IActorRef replicator, IActor
     /// <summary>The journal identity in the follower's last heartbeat response; none before the first response.</summary>
     public JournalIdentity Journal { get; private set; }
 
+    /// <summary>Whether the follower was last refused a snapshot because its state is one side of a dispute.</summary>
+    public bool IsSnapshotWithheld { get; set; }
+
     /// <summary>The follower's journal identity from heartbeats or, failing that, from replication.</summary>
     public JournalIdentity KnownJournal => Journal.IsNone ? Progress?.Journal ?? default : Journal;
 

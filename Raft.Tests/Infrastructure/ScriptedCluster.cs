@@ -15,7 +15,8 @@ internal static class ScriptedCluster
     public static readonly ServerId N3 = new("n3");
 
     /// <summary>Runs the script on three servers with one feature, once the first consistency check is over.</summary>
-    public static void Run(string feature, int partitions, Func<SimulatedCluster, Service, Task> script, int seconds = 40)
+    public static void Run(
+        string feature, int partitions, Func<SimulatedCluster, Service, Task> script, int seconds = 40, int spare = 0)
     {
         var snapshots = new SnapshotSettings
         {
@@ -24,7 +25,8 @@ internal static class ScriptedCluster
             ThresholdEntries = 10,
             TrailingEntries = 5,
         };
-        var plan = new ClusterPlan(3, new PartitionPlan(3, 0) { Snapshots = snapshots }, new(), [(feature, partitions)]);
+        var group = new PartitionPlan(3 + spare, 0) { Spare = spare, Snapshots = snapshots };
+        var plan = new ClusterPlan(3, group, new(), [(feature, partitions)]);
         var cluster = new SimulatedCluster(plan, seed: 1, new Trace(keepsText: false));
         var kind = new StepKind("the script", IsFault: false, run =>
         {
@@ -59,6 +61,7 @@ internal static class ScriptedCluster
         var last = replica.Node!.Value.Log.LastIndex;
         replica.Cluster.Kill(replica.Id);
         return replica.Cluster.UntilAsync(
-            () => replica.Group.Replicas.All(other => other == replica || other.Node?.Log.BaseIndex > last));
+            () => replica.Group.Voters is [_, ..] voters
+                && voters.TrueForAll(other => other == replica || other.Node?.Log.BaseIndex > last));
     }
 }

@@ -80,6 +80,42 @@ public sealed class ConfirmationTests
         });
 
     [Fact]
+    public void Draining_deletes_no_replica_while_its_partition_has_no_majority() =>
+        Run("sharded", 1, seconds: 70, spare: 1, script: async (cluster, service) =>
+        {
+            var group = service.GroupOf(1);
+            var good = group[N3];
+            await DivergeAsync(group[N1]);
+            await DivergeAsync(group[N2]);
+            Assert.Equal(CheckOutcome.NoMajority, (await RoutineActions.VerifyAsync(group)).Outcome);
+
+            cluster.Members[2] = cluster.Servers[3];
+            await cluster.DelayAsync(TimeSpan.FromSeconds(40));
+
+            Assert.Contains(good, group.Voters);
+            Assert.Equal(4, group.Voters.Count);
+        });
+
+    [Fact]
+    public void Source_can_be_chosen_although_a_withheld_replica_does_not_know_the_leader() =>
+        Run("ledger", 0, seconds: 90, spare: 1, script: async (cluster, service) =>
+        {
+            var group = service.Root;
+            var added = cluster.Servers[3];
+            await DivergeAsync(group[N1]);
+            await DivergeAsync(group[N2]);
+            await RoutineActions.VerifyAsync(group);
+            await FallBehindAsync(group[N3]);
+            cluster.Members.Add(added);
+            await cluster.UntilAsync(() => Runbook.HasWantedMembers(service));
+            await service.Admin.RequestAsync<IRaftReply>(new TransferLeadership(added));
+            cluster.Start(N3);
+            await cluster.DelayAsync(TimeSpan.FromSeconds(10));
+
+            Assert.Equal(added, (await RoutineActions.VerifyAsync(group, added)).Source);
+        });
+
+    [Fact]
     public async Task Retention_keeps_the_newest_confirmed_backup_behind_unconfirmed_ones()
     {
         List<Archive> archives = [];

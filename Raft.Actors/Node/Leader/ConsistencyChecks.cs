@@ -279,7 +279,7 @@ internal sealed class ConsistencyChecks(
         return new CheckedMember(check, state.Configuration.IsVoter(server, journal), report?.IsolatedAt is not null)
         {
             IsDamaged = report?.IsDamaged == true,
-            IsBehindLog = server != state.Self && followers.HasRecentContact(server) && !CanLeadRepair(server),
+            IsBehindLog = followers.Find(server) is { IsSnapshotWithheld: true } && !CanLeadRepair(server),
         };
     }
 

@@ -31,7 +31,8 @@ internal sealed class SnapshotTransfers(
         // A leader whose state is damaged verifies what it sends, so it may still catch up a lagging follower. It does not
         // try to repair another replica, because that transfer would probably fail halfway.
         var maySend = !machine.Integrity.IsIsolated && (machine.Integrity.IsTrusted || isolatedAt is null);
-        if (isTooOld || !maySend || IsWithheld(follower) || state.Now < follower.NoTransferBefore)
+        follower.IsSnapshotWithheld = IsWithheld(follower);
+        if (isTooOld || !maySend || follower.IsSnapshotWithheld || state.Now < follower.NoTransferBefore)
         {
             if (isTooOld)
             {

@@ -437,6 +437,8 @@ internal sealed record Mutation(string Name, string File, string Original, strin
             "return mayResend && _probes", "return false && _probes") with { Needs = "ledger" },
         ForPartitions("recovery: a replica without its journal counts toward a majority", "Planning/LostPartition.cs",
             "status.ServerId, status.Journal", "status.ServerId") with { Needs = "sharded,recover" },
+        ForProduct("recovery: another state machine's archive is restored", "Applying/StateMachineActor.Replacement.cs",
+            "name != StateMachineName", "name.Length < 0") with { Needs = "ledger,wrong restore" },
         ForProduct("recovery: an unreadable archive is restored", "Snapshots/PreparedState.cs", "_restore.Check();", "")
             with { Needs = "ledger,wrong restore" },
         ForProduct("recovery: a forced recovery starts no epoch", "Applying/StateMachineActor.cs",

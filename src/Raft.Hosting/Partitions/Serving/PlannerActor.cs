@@ -269,6 +269,7 @@ internal sealed class PlannerActor(ServerEnvironment environment) : MapActor(env
             && plan.NextMembershipChange(candidate, Members.Of(0, leader.Status.Configuration)) switch
             {
                 null => candidate.Replicas.Length > candidate.Wanted.Length,
+                RemoveServer remove => !IsKeptForDispute(survey, candidate.Id, remove.Server),
                 AddVoter add => survey.IsRunning(candidate.Id, add.Server.Value),
                 _ => true,
             };
@@ -287,6 +288,9 @@ internal sealed class PlannerActor(ServerEnvironment environment) : MapActor(env
             case null:
                 Change(new ConfirmReplicas(partition.Id, partition.Changed), new LastStep(job));
                 break;
+            case RemoveServer remove when IsKeptForDispute(survey, partition.Id, remove.Server):
+                _runningJobs.Remove(job);
+                break;
             case RemoveServer remove when survey.LeaderOf(partition.Id)?.Server == remove.Server.Value:
                 // Transfer leadership first. If a leader removed itself, its clients would have to wait for an election.
                 var target = partition.Wanted.MaxBy(server => survey.CouldLead(partition.Id, server))!;
@@ -297,6 +301,12 @@ internal sealed class PlannerActor(ServerEnvironment environment) : MapActor(env
                 break;
         }
     }
+
+    // A removed replica is deleted, and while no state has a majority, it may be the only correct one. An operator can still
+    // give it up, by removing its server.
+    private bool IsKeptForDispute(Survey survey, int partition, ServerId server) =>
+        survey.LeaderOf(partition)?.Status.Integrity.LastCheck?.Outcome == CheckOutcome.NoMajority
+        && Map.FindServer(server.Value) is { IsMember: true };
 
     private void FinishCancelledMoves(Survey survey)
     {
