@@ -3,6 +3,7 @@ using Raft.Actors.Client;
 using Raft.Actors.StateMachine;
 using Raft.Actors.Watching;
 using Raft.Backups;
+using Raft.Partitions.Model;
 
 namespace Raft.Simulation.Product;
 
@@ -85,11 +86,27 @@ internal sealed class LedgerService(SimulatedCluster cluster, string name, int p
     protected override void StartClients()
     {
         AddKeys();
-        for (var caller = 0; caller < Callers; caller++)
+        for (var caller = 0; caller < Callers + (IsPartitioned ? 1 : 0); caller++)
         {
             // Most clients never make a call that lasts as long as the attempt timeout.
             var timeout = TimeSpan.FromSeconds(Random.Pick(0.5, 1, 1.5, 10));
             _clients.Add(Connect(ClientSettings with { ExactlyOnce = Random.Chance(0.7), Timeout = timeout }));
+        }
+    }
+
+    // For a moment the target serves the slots while the source still has them. A client that only reads keeps the old map.
+    protected override void OnMoveChanged(SlotMove move)
+    {
+        if (move.IsCommitted == true && !IsClosed && Keys.Find(key => move.Slots.Contains(SlotOf(key))) is { } moved)
+        {
+            Cluster.Spawn(() => CountAsync(WriteAndReadAsync()));
+        }
+
+        async Task WriteAndReadAsync()
+        {
+            await AppendAsync(Partitions!.For(moved.Name), moved);
+            var start = Cluster.Now;
+            moved.Observe(Decode((await _clients[^1](moved.Name).ReadAsync(moved.Name)).Result!), start, "a read");
         }
     }
 

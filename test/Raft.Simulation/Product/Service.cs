@@ -115,6 +115,7 @@ internal abstract class Service(SimulatedCluster cluster, string name, int parti
         State?.Processes.ForEach(static process => process.Kill());
         _groups.Clear();
         Rules = new PartitionRules(cluster.World) { Violations = cluster.Violations, Counts = cluster.Coverage.Counts };
+        Rules.OnMoveChanged = OnMoveChanged;
         var mapKind = IsDurable ? GroupKind.FixedMap : GroupKind.Map;
         var plan = cluster.Plan.Group with
         {
@@ -178,6 +179,17 @@ internal abstract class Service(SimulatedCluster cluster, string name, int parti
         return SlotEnvelope.IsRefusal(result) ? null : SlotEnvelope.ResultOf(result);
     }
 
+    /// <summary>Waits for a call of the workload, and returns whether it succeeded.</summary>
+    protected async Task<bool> CountAsync(Task call)
+    {
+        PendingCalls++;
+        var isDone = await cluster.TryAsync(call);
+        PendingCalls--;
+        cluster.Coverage.Calls++;
+        cluster.Coverage.CallsDone += isDone ? 1 : 0;
+        return isDone;
+    }
+
     protected void AddKeys()
     {
         var count = IsPartitioned ? 5 : 2;
@@ -202,6 +214,10 @@ internal abstract class Service(SimulatedCluster cluster, string name, int parti
 
     protected abstract void StartClients();
 
+    protected virtual void OnMoveChanged(SlotMove move)
+    {
+    }
+
     /// <summary>Runs one step of the workload, and returns whether it was a successful write.</summary>
     protected abstract Task<bool> CallAsync(int caller);
 
@@ -217,16 +233,11 @@ internal abstract class Service(SimulatedCluster cluster, string name, int parti
             await cluster.DelayAsync(Random.Between(TimeSpan.Zero, 2 * thinkTime));
             await cluster.UntilAsync(() => !IsClosed);
             var start = cluster.Now;
-            PendingCalls++;
-            cluster.Coverage.Calls++;
             var call = CallAsync(caller);
-            if (await cluster.TryAsync(call))
+            if (await CountAsync(call) && await call)
             {
-                cluster.Coverage.CallsDone++;
-                _succeededAt[caller] = await call ? start : _succeededAt[caller];
+                _succeededAt[caller] = start;
             }
-
-            PendingCalls--;
         }
     }
 
