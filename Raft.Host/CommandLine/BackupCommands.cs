@@ -94,7 +94,9 @@ internal static class BackupCommands
         '&',
         parameters.Append((Name: "groups", Value: string.Join(',', groups)))
             .Where(static parameter => !string.IsNullOrEmpty(parameter.Value))
-            .Select(static parameter => $"{parameter.Name}={Uri.EscapeDataString(parameter.Value!)}"));
+            .Select(static parameter => $"{parameter.Name}={EscapeList(parameter.Value!)}"));
+
+    private static string EscapeList(string list) => string.Join(',', list.Split(',').Select(Uri.EscapeDataString));
 
     /// <summary>Returns the groups to restore; empty for all. The URL of one group never changes another.</summary>
     private static string[] TargetsOf(IEnumerable<Uri> urls, string[] named)

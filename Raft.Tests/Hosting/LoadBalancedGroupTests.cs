@@ -34,7 +34,8 @@ public sealed class LoadBalancedGroupTests(LoadBalancedGroupTests.Deployment dep
         {
             await days.SetAsync("today", day);
 
-            var (code, _, error) = await RunAsync("collections", "backup", _directory[day], "--group", "collections");
+            var (code, _, error) = await RunAsync(
+                "collections", "backup", _directory[day], "--group", "collections", "--group", "notes");
 
             Assert.Equal((0, string.Empty), (code, error));
             Assert.Contains(day, await File.ReadAllTextAsync(_directory[day]), StringComparison.Ordinal);
