@@ -8,6 +8,9 @@ internal sealed record KeyValueEntry(ReadOnlyMemory<byte> Key, ReadOnlyMemory<by
 {
     /// <summary>Creates a placeholder entry for looking up a key.</summary>
     public static KeyValueEntry Probe(ReadOnlyMemory<byte> key) => new(key, default, 0);
+
+    /// <summary>Returns the entry with a version that is not below the given one.</summary>
+    public KeyValueEntry AtLeast(long version) => Version < version ? this with { Version = version } : this;
 }
 
 /// <summary>Orders entries by the bytes of their keys, so that each replica iterates in the same order.</summary>

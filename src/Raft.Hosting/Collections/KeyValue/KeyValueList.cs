@@ -4,18 +4,19 @@ namespace Raft.Collections.KeyValue;
 internal static class KeyValueList
 {
     /// <summary>Lists the keys that have the query's prefix and sort after its start key, up to the size limits.</summary>
-    public static KeyValueQueryResult.KeyList Keys(ImmutableSortedSet<KeyValueEntry> entries, KeyValueQuery query)
+    public static KeyValueQueryResult.KeyList Keys(ImmutableSortedSet<KeyValueEntry> entries, KeyValueQuery query, long minVersion)
     {
         var (listed, truncated) = Take(entries, query, KeyValueLimits.MaxListedBytes, static entry => entry.Key.Length);
-        return new([.. listed.Select(static entry => new ListedKey(entry.Key, entry.Version))], truncated);
+        return new([.. listed.Select(entry => new ListedKey(entry.Key, entry.AtLeast(minVersion).Version))], truncated);
     }
 
     /// <summary>Lists keys like <see cref="Keys"/>, but includes their values.</summary>
-    public static KeyValueQueryResult.Page Page(ImmutableSortedSet<KeyValueEntry> entries, KeyValueQuery query, long lastCommand)
+    public static KeyValueQueryResult.Page Page(
+        ImmutableSortedSet<KeyValueEntry> entries, KeyValueQuery query, long minVersion, long lastCommand)
     {
         var (listed, truncated) =
             Take(entries, query, KeyValueLimits.MaxPageBytes, static entry => entry.Key.Length + entry.Value.Length);
-        return new([.. listed], truncated, lastCommand);
+        return new([.. listed.Select(entry => entry.AtLeast(minVersion))], truncated, lastCommand);
     }
 
     private static (List<KeyValueEntry> Listed, bool Truncated) Take(

@@ -10,7 +10,9 @@ namespace Raft.Collections.KeyValue;
 /// </summary>
 /// <param name="entries">The entries.</param>
 /// <param name="quota">The quota, in bytes.</param>
-internal sealed class KeyValueSnapshot(ImmutableSortedSet<KeyValueEntry> entries, long quota) : ICanonicalSnapshot
+/// <param name="minVersion">The version that is written for older entries.</param>
+internal sealed class KeyValueSnapshot(ImmutableSortedSet<KeyValueEntry> entries, long quota, long minVersion)
+    : ICanonicalSnapshot
 {
     public const byte FormatVersion = 3;
     public const int HeaderBytes = 4 + sizeof(long) + sizeof(long);
@@ -30,7 +32,7 @@ internal sealed class KeyValueSnapshot(ImmutableSortedSet<KeyValueEntry> entries
         WriteHeader(block);
         yield return block.WrittenMemory;
         block.ResetWrittenCount();
-        foreach (var entry in entries)
+        foreach (var entry in entries.Select(stored => stored.AtLeast(minVersion)))
         {
             Write(block, entry);
             if (block.WrittenCount >= BlockBytes)

@@ -20,6 +20,9 @@ public sealed class KeyValueStateMachine : IStateMachine, IRestoreObserver, IDis
     private long _bytes;
     private long _quota = KeyValueQuota.DefaultBytes;
 
+    // The lowest version that any key shows. Rewriting the entries instead would need memory that a restore has not checked.
+    private long _minVersion;
+
     /// <summary>Initializes an empty store.</summary>
     /// <param name="feed">The feed to which every change is published. Start the server with the same feed.</param>
     public KeyValueStateMachine(ChangeFeed feed) => _feed = feed ?? throw new ArgumentNullException(nameof(feed));
@@ -81,8 +84,8 @@ public sealed class KeyValueStateMachine : IStateMachine, IRestoreObserver, IDis
                 : new KeyValueQueryResult.Value(0, default),
             KeyValueQueryKind.Count => new KeyValueQueryResult.Count(_entries.Count, _bytes),
             KeyValueQueryKind.Usage => new KeyValueQueryResult.Usage(_entries.Count, UsedBytes, _quota),
-            KeyValueQueryKind.Page => KeyValueList.Page(_entries.ToImmutable(), decoded, _feed?.Last ?? 0),
-            _ => KeyValueList.Keys(_entries.ToImmutable(), decoded),
+            KeyValueQueryKind.Page => KeyValueList.Page(_entries.ToImmutable(), decoded, _minVersion, _feed?.Last ?? 0),
+            _ => KeyValueList.Keys(_entries.ToImmutable(), decoded, _minVersion),
         };
         return result.Encode();
     }
@@ -105,18 +108,19 @@ public sealed class KeyValueStateMachine : IStateMachine, IRestoreObserver, IDis
     /// as in a backup of another group, so no conditional write with such a version may succeed.
     /// </summary>
     /// <inheritdoc />
-    public void OnEpochStarted(Epoch epoch)
+    public void OnEpochStarted(Epoch epoch) => _minVersion = epoch.Revision;
+
+    /// <inheritdoc />
+    public IStateMachineSnapshot TakeSnapshot() => new KeyValueSnapshot(_entries.ToImmutable(), _quota, _minVersion);
+
+    /// <inheritdoc />
+    public IStateMachineRestore BeginRestore() => new KeyValueRestore((entries, bytes, quota) =>
     {
-        var entries = _entries.Select(entry => entry with { Version = epoch.Revision });
-        _entries = entries.ToImmutableSortedSet(KeyOrder.Instance).ToBuilder();
-    }
-
-    /// <inheritdoc />
-    public IStateMachineSnapshot TakeSnapshot() => new KeyValueSnapshot(_entries.ToImmutable(), _quota);
-
-    /// <inheritdoc />
-    public IStateMachineRestore BeginRestore() =>
-        new KeyValueRestore((entries, bytes, quota) => (_entries, _bytes, _quota) = (entries, bytes, quota));
+        _entries = entries;
+        _bytes = bytes;
+        _quota = quota;
+        _minVersion = 0;
+    });
 
     private static KeyValueResult Malformed(string reason) =>
         new(KeyValueResultKind.Malformed, Existed: false, Version: 0, reason);
@@ -233,5 +237,5 @@ public sealed class KeyValueStateMachine : IStateMachine, IRestoreObserver, IDis
     }
 
     private KeyValueEntry? Find(ReadOnlyMemory<byte> key) =>
-        _entries.TryGetValue(KeyValueEntry.Probe(key), out var found) && found.Version > 0 ? found : null;
+        _entries.TryGetValue(KeyValueEntry.Probe(key), out var found) && found.Version > 0 ? found.AtLeast(_minVersion) : null;
 }
