@@ -134,6 +134,12 @@ internal sealed partial class StateMachineActor
                     StopHashing();
                 }
 
+                // This replica may be down or behind when the operator decides against it, and then never learns of that.
+                if (check.Outcome == CheckOutcome.NoMajority && _sessions.Dispute is null)
+                {
+                    SaveToQuarantine(committed.Group);
+                }
+
                 _sessions.Dispute = check.Outcome == CheckOutcome.NoMajority ? new Dispute(entry.Term, check) : null;
                 Context.Parent.Tell(new CheckConcluded(check));
                 if (check.Find(settings.ServerId, committed.Journal) is { Outcome: ReplicaOutcome.Outvoted })
@@ -187,6 +193,11 @@ internal sealed partial class StateMachineActor
             PublishDispute();
         }
     }
+
+    private bool DiffersFrom(ServerId leader) => DisputedHashOf(settings.ServerId) is { } own && own != DisputedHashOf(leader);
+
+    private StateHash? DisputedHashOf(ServerId server) =>
+        _sessions.Dispute?.Check.Replicas.FirstOrDefault(replica => replica.ServerId == server)?.Hash;
 
     private void PublishDispute() => Context.Parent.Tell(new DisputeChanged(_sessions.Dispute?.Check));
 
@@ -388,7 +399,7 @@ internal sealed partial class StateMachineActor
     }
 
     /// <summary>
-    /// Saves an outvoted in-memory state to the quarantine directory. An on-disk state is moved there later, just before the
+    /// Saves a disputed or outvoted in-memory state to the quarantine directory. An on-disk state is moved there later, just before the
     /// leader's state is fetched.
     /// </summary>
     private void SaveToQuarantine(GroupIdentity group)

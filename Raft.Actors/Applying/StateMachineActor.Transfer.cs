@@ -111,6 +111,12 @@ internal sealed partial class StateMachineActor
     {
         var (number, content) = (request.Checkpoint.Number, request.Checkpoint.Content);
         EndFetch();
+        if (_disk is not null && _isolation is null && _lastApplied < content.Index && DiffersFrom(request.Header.To))
+        {
+            // The leader sends its state only once the dispute is decided. Isolation quarantines the losing state first.
+            Isolate(new StateIsolated("its state differs from the one that ended a dispute", 0));
+        }
+
         if (_disk is null || _restoration is not null || !TryReachCommitBoundary())
         {
             Context.Parent.Tell(new SnapshotFailed(number, _disk is null ? NotDurable : "the state machine is busy"));

@@ -32,6 +32,9 @@ internal sealed class GroupRestore(
     /// <inheritdoc cref="BeginRestore.LogTime"/>
     public long LogTime { get; init; }
 
+    /// <inheritdoc cref="BeginRestore.IsDryRun" />
+    public bool IsDryRun { get; init; }
+
     /// <summary>Requires that the replicas have this state machine, unless its name is null, and room for the state.</summary>
     public async Task CheckAsync(string? stateMachine)
     {
@@ -104,7 +107,7 @@ internal sealed class GroupRestore(
 
     private async Task<RestoreBegun> BeginAsync()
     {
-        var begin = new BeginRestore(_content.Bytes, _content.Checksum) { LogTime = LogTime };
+        var begin = new BeginRestore(_content.Bytes, _content.Checksum) { LogTime = LogTime, IsDryRun = IsDryRun };
         var startedAt = client.Time.GetTimestamp();
         while (true)
         {

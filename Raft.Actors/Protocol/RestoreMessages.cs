@@ -26,6 +26,9 @@ public sealed record BeginRestore(long Bytes, uint Checksum) : RestoreRequest
 {
     /// <summary>The log time that the state's deadlines refer to. A group whose log time is lower continues from it.</summary>
     internal long LogTime { get; init; }
+
+    /// <summary>Whether the upload will be cancelled, so that a real restore of the same content must not resume it.</summary>
+    internal bool IsDryRun { get; init; }
 }
 
 /// <summary>Uploads the next chunk of the snapshot content. The request is idempotent.</summary>

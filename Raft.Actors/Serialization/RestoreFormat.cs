@@ -10,10 +10,11 @@ internal static class RestoreFormat
         writer.Index(message.Bytes);
         writer.Index(message.Checksum);
         writer.Index(message.LogTime);
+        writer.Bool(message.IsDryRun);
     }
 
     public static BeginRestore ReadBegin(ref WireReader reader) =>
-        new(reader.Index(), SnapshotFormat.ReadChecksum(ref reader)) { LogTime = reader.Index() };
+        new(reader.Index(), SnapshotFormat.ReadChecksum(ref reader)) { LogTime = reader.Index(), IsDryRun = reader.Bool() };
 
     public static void Write(ref WireWriter writer, RestoreBlock message)
     {

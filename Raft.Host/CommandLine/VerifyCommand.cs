@@ -65,7 +65,7 @@ internal static class VerifyCommand
         var unverified = replicas.Where(static replica => (string?)replica!["outcome"] != "agrees").ToList();
         return source is not null
                 ? $"{source} was not used as the source: that requires a consistency check in which all voters take part and "
-                    + "no majority agrees, and a source that has caught up"
+                    + "no majority agrees, and a source that has caught up. One that is behind the log needs 'recover'"
             : unverified.Count > 0 ? $"not verified: {string.Join(", ", unverified.Select(static replica => replica!["id"]))}"
             : (string?)result["outcome"] == "consistent" ? null
             : (string?)result["summary"];

@@ -77,6 +77,8 @@ public sealed class ConfirmationTests
             Assert.DoesNotContain(good.Id, service.Divergences[0].Holders);
             Assert.False(service.Backup is not null && (await Archive.WriteAsync(cluster, [service])).IsConfirmed);
             Assert.Equal(diverged.Id, (await RoutineActions.VerifyAsync(group, diverged.Id)).Source);
+            await cluster.UntilAsync(() => service.Divergences[0].Holders.Contains(good.Id));
+            Assert.Equal(service.IsDurable, cluster.Coverage.Counts.ContainsKey("state quarantined"));
         });
 
     [Fact]
@@ -111,6 +113,9 @@ public sealed class ConfirmationTests
             await service.Admin.RequestAsync<IRaftReply>(new TransferLeadership(added));
             cluster.Start(N3);
             await cluster.DelayAsync(TimeSpan.FromSeconds(10));
+            cluster.Kill(N3);
+            cluster.Start(N3);
+            await cluster.DelayAsync(TimeSpan.FromSeconds(10));
 
             Assert.Equal(added, (await RoutineActions.VerifyAsync(group, added)).Source);
         });
@@ -137,6 +142,19 @@ public sealed class ConfirmationTests
         Assert.Equal([paths[1], paths[3]], Directory.GetFiles(directory.Path).Order(StringComparer.Ordinal));
         Assert.Equal("ledger", files.FindDoubtful(now)?.Name);
     }
+
+    [Fact]
+    public void Dry_run_does_not_cancel_a_concurrent_restore_of_the_same_archive() => Run("locks", 2, async (cluster, service) =>
+    {
+        var archive = await Archive.WriteAsync(cluster, [service]);
+        var client = new BackupClient([service.Backup!]);
+        var dryRun = client.RestoreAsync(new MemoryStream(archive.Bytes), new RestoreOptions { IsDryRun = true });
+        await cluster.DelayAsync(TimeSpan.FromMilliseconds(50));
+
+        await client.RestoreAsync(new MemoryStream(archive.Bytes));
+
+        await dryRun;
+    });
 
     [Fact]
     public void Verify_reports_damage_that_the_stored_hashes_hide() => Run("entities", 0, async (cluster, service) =>

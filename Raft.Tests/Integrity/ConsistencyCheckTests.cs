@@ -7,6 +7,21 @@ namespace Raft.Tests.Integrity;
 public sealed class ConsistencyCheckTests(ITestOutputHelper output) : IntegrityTest(output)
 {
     [Fact]
+    public async Task Each_side_of_a_dispute_saves_its_state_in_the_quarantine()
+    {
+        var (_, follower, other) = await StartThree();
+
+        await Diverge(follower, other);
+
+        await Eventually(() =>
+        {
+            var quarantines = Servers.Select(server => new DirectoryInfo(PathOf(server.Id, "quarantine")));
+            Assert.All(quarantines, static one => Assert.True(one.Exists && one.GetFiles("*.raftbackup").Length == 1));
+            return Task.CompletedTask;
+        });
+    }
+
+    [Fact]
     public async Task Outvoted_follower_is_repaired_and_its_old_state_is_kept_as_an_archive()
     {
         var (_, follower, _) = await StartThree();

@@ -56,6 +56,7 @@ internal sealed class RestoreRun(BackupManifest manifest, RestoreOptions options
             uploads.Add(parts.Key, new GroupRestore(parts.Key, digest, Checks, options.RetryTimeout, token)
             {
                 LogTime = parts.Max(static part => part.LogTime),
+                IsDryRun = options.IsDryRun,
             });
         }
 
