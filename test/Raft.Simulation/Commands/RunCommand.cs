@@ -13,7 +13,8 @@ internal static class RunCommand
     public static int Run(string[] args)
     {
         var arguments = new Arguments(
-            args, "--kind", "--with", "--from", "--seeds", "--time", "--parallel", "--seconds", "--until-violation!", "--overlaps!");
+            args, "--kind", "--with", "--from", "--seeds", "--time", "--parallel", "--seconds",
+            "--until-violation!", "--overlaps!");
         var from = (ulong)(arguments.Number("--from") ?? 1);
         var time = arguments.Seconds("--time");
         var seeds = arguments.Number("--seeds") ?? (time is null ? 1000 : long.MaxValue);

@@ -55,6 +55,12 @@ internal sealed class ClusterRun(SimulatedCluster cluster)
             return $"a journal is not repaired; {weak.Name}";
         }
 
+        // A partition that was just recovered has settled with one replica.
+        if (service.DataGroups.Find(static group => group.Voters.Count < 3) is { } small)
+        {
+            return $"a group has too few replicas; {small.Name}";
+        }
+
         var voters = service.Groups.SelectMany(static group => group.Voters);
         return voters.FirstOrDefault(static one => one.Node is not { HasState: true, Integrity.Problem: null }) is { } faulty
             ? $"a replica is not repaired; {faulty.Group.Name} {faulty.Id}"
