@@ -157,7 +157,7 @@ internal sealed partial class StateMachineActor
                 {
                     // This replica was not outvoted, so clear the flag of any unfinished repair: the state may have been
                     // rebuilt from the log instead.
-                    SaveMarks(_marks with { IsQuarantined = false });
+                    SaveMarks(_marks with { IsQuarantined = false, IsDisputed = _sessions.Dispute is not null });
                 }
 
                 break;
@@ -193,11 +193,6 @@ internal sealed partial class StateMachineActor
             PublishDispute();
         }
     }
-
-    private bool DiffersFrom(ServerId leader) => DisputedHashOf(settings.ServerId) is { } own && own != DisputedHashOf(leader);
-
-    private StateHash? DisputedHashOf(ServerId server) =>
-        _sessions.Dispute?.Check.Replicas.FirstOrDefault(replica => replica.ServerId == server)?.Hash;
 
     private void PublishDispute() => Context.Parent.Tell(new DisputeChanged(_sessions.Dispute?.Check));
 
@@ -399,7 +394,7 @@ internal sealed partial class StateMachineActor
     }
 
     /// <summary>
-    /// Saves a disputed or outvoted in-memory state to the quarantine directory. An on-disk state is moved there later, just before the
+    /// Saves a differing in-memory state to the quarantine directory. An on-disk state is moved there later, just before the
     /// leader's state is fetched.
     /// </summary>
     private void SaveToQuarantine(GroupIdentity group)

@@ -111,10 +111,10 @@ internal sealed partial class StateMachineActor
     {
         var (number, content) = (request.Checkpoint.Number, request.Checkpoint.Content);
         EndFetch();
-        if (_disk is not null && _isolation is null && _lastApplied < content.Index && DiffersFrom(request.Header.To))
+        if (_disk is not null && _isolation is null && _lastApplied < content.Index && _marks.IsDisputed)
         {
-            // The leader sends its state only once the dispute is decided. Isolation quarantines the losing state first.
-            Isolate(new StateIsolated("its state differs from the one that ended a dispute", 0));
+            // This replica has missed the end of the dispute. Isolation quarantines its side before that is replaced.
+            Isolate(new StateIsolated("its state was disputed, and has fallen behind the log", 0));
         }
 
         if (_disk is null || _restoration is not null || !TryReachCommitBoundary())
@@ -235,6 +235,7 @@ internal sealed partial class StateMachineActor
         _disk!.Commit(fetch.State.Bookmark);
         (_invalidReason, _isolation) = (null, null);
         ResumeFrom(fetch.State.Bookmark);
+        SaveMarks(_marks with { IsDisputed = false });
         Sync(fetch.Request.Checkpoint);
         EndFetch();
     }

@@ -9,6 +9,9 @@ namespace Raft.Actors.Integrity;
 internal sealed record ReplicaMarks(bool IsCopy, StateIsolated? Outvoted, bool IsQuarantined)
 {
     public static readonly ReplicaMarks None = new(false, null, false);
+
+    /// <summary>Whether the last check found no majority. A crash can roll an on-disk state back to before its result.</summary>
+    public bool IsDisputed { get; init; }
 }
 
 /// <summary>

@@ -15,7 +15,7 @@ internal sealed class ReplicaFiles(string directory) : IReplicaFiles
     public const string SnapshotName = "state.raftbackup";
 
     private const string StateName = "state";
-    private const byte Format = 1;
+    private const byte Format = 2;
 
     private string MarksPath => Path.Combine(directory, "marks");
 
@@ -36,7 +36,10 @@ internal sealed class ReplicaFiles(string directory) : IReplicaFiles
                 reader.Bool()
                     ? new StateIsolated(reader.Text(), reader.Index()) { Term = reader.Index(), Journal = reader.Journal() }
                     : null,
-                reader.Bool());
+                reader.Bool())
+            {
+                IsDisputed = reader.Bool(),
+            };
         }
         catch (MalformedMessageException)
         {
@@ -61,6 +64,7 @@ internal sealed class ReplicaFiles(string directory) : IReplicaFiles
         }
 
         writer.Bool(marks.IsQuarantined);
+        writer.Bool(marks.IsDisputed);
         writer.Checksum();
         var bytes = writer.ToArray();
         Directory.CreateDirectory(directory);

@@ -463,8 +463,7 @@ internal sealed record Mutation(string Name, string File, string Original, strin
             "_machine.DiskReserveRule = found.Rule;", "_ = found.Rule;"),
         ForKeys("transactions ignore the quota",
             "if (RefusalOf(commands.Sum(", "if (index < 0 && RefusalOf(commands.Sum("),
-        ForKeys("quota omitted from snapshots", "_entries.ToImmutable(), _quota);",
-            "_entries.ToImmutable(), KeyValueQuota.DefaultBytes);"),
+        ForKeys("quota omitted from snapshots", "_quota, _minVersion", "KeyValueQuota.DefaultBytes, _minVersion"),
     ];
 
     private static Mutation ForProduct(string name, string file, string original, string replacement) =>

@@ -4,7 +4,8 @@ namespace Raft.Collections.KeyValue;
 internal static class KeyValueList
 {
     /// <summary>Lists the keys that have the query's prefix and sort after its start key, up to the size limits.</summary>
-    public static KeyValueQueryResult.KeyList Keys(ImmutableSortedSet<KeyValueEntry> entries, KeyValueQuery query, long minVersion)
+    public static KeyValueQueryResult.KeyList Keys(
+        ImmutableSortedSet<KeyValueEntry> entries, KeyValueQuery query, long minVersion)
     {
         var (listed, truncated) = Take(entries, query, KeyValueLimits.MaxListedBytes, static entry => entry.Key.Length);
         return new([.. listed.Select(entry => new ListedKey(entry.Key, entry.AtLeast(minVersion).Version))], truncated);
