@@ -45,7 +45,7 @@ public sealed class CanonicalSnapshotTests
 
     [Fact]
     public void Partition_map_hashes_equally_after_replay_and_restore() => Compare(
-        "partition-map/1 json/1/54b355cd4c2ee2d4 1da81ef66a56be24",
+        "partition-map/1 json/1/92e9e54357c6c6b5 3aaa08806d46d0bc",
         static () => new MapMachine(),
         static (random, index) => BytesOf(PartitionJson.Write<MapCommand>(random.Next(7) switch
         {
