@@ -1,3 +1,5 @@
+using Raft.Actors.Client;
+using Raft.Partitions.Messages;
 using Raft.Partitions.Model;
 using Raft.Simulation.Product;
 using static Raft.Tests.Infrastructure.ScriptedCluster;
@@ -7,6 +9,25 @@ namespace Raft.Tests.Partitions;
 /// <summary>Tests that the forced recovery of a map's group loses nothing that the partitions hold.</summary>
 public sealed class MapRecoveryTests
 {
+    [Fact]
+    public void Late_response_of_a_partition_that_was_reset_is_not_a_success() => Run("sharded", 1, async (cluster, service) =>
+    {
+        var pause = TimeSpan.FromSeconds(8);
+        var key = service.Keys[0].Name;
+        var rewind = new Rewind(cluster.Now, service.Keys.ToDictionary(static one => one, static _ => Array.Empty<long>()));
+        service.Rewinds.Add(rewind);
+        service.State.Processes.ForEach(process => process.Pause(2 * pause, withNodes: false));
+        service.GroupOf(1).Voters.ForEach(replica => replica.Server.Incarnation!.PausedUntil = (cluster.Now + pause).Ticks);
+        var read = service.Partitions!.For(key).ReadAsync(key, ReadConsistency.Stale);
+
+        var reset = new ResetPartition(1, service.State.Map.Find(1)!.Changed);
+        await service.Admin.ApplyAsync(PartitionJson.Write<MapCommand>(reset));
+
+        var refused = await Assert.ThrowsAsync<RaftRequestException>(() => read);
+        Assert.Contains("no longer gives it any slots", refused.Message, StringComparison.Ordinal);
+        rewind.End = cluster.Now;
+    });
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]

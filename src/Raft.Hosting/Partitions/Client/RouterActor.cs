@@ -101,6 +101,9 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
     private Partition? BootstrappedPartitionOf(int slot) =>
         !Map.Owners.IsEmpty && Map.Find(Map.Owners[slot]) is { IsBootstrapped: true } partition ? partition : null;
 
+    private bool IsSuperseded(int partition, int slot) =>
+        Map.Owners.IsEmpty || (Map.Owners[slot] != partition && Map.Find(partition) is null);
+
     private void Forward(ReplicaRequest request)
     {
         if (BootstrappedPartitionOf(request.Slot) is { } partition && request.Position < partition.Replicas.Length)
@@ -162,6 +165,15 @@ internal sealed class RouterActor(GroupAccess groups, PayloadCodec codec) : MapA
         if (SlotEnvelope.IsRefusal((response as Applied)?.Result ?? (response as ReadResult)?.Result))
         {
             ScheduleRetry(call with { Refusals = call.Refusals + 1 });
+            return;
+        }
+
+        // A rebuild starts the remains of a partition that was reset, and a request from before the reset can reach them.
+        if (response is not RaftFailure && IsSuperseded(partition, call.Slot))
+        {
+            var outcome = response is Applied ? Outcome.Unknown : Outcome.NotDone;
+            var reason = $"partition {partition} responded, but the map no longer gives it any slots";
+            Finish(call, new Unavailable(reason) { Outcome = outcome });
             return;
         }
 
