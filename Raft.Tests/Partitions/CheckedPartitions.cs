@@ -1,5 +1,4 @@
 using Akka.Event;
-using Raft.Partitions.Model;
 using Raft.Partitions.State;
 using Raft.Simulation.Product;
 using Raft.TestKit.Partitioned;
