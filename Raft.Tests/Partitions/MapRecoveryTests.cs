@@ -1,6 +1,7 @@
 using Raft.Actors.Client;
 using Raft.Partitions.Messages;
 using Raft.Partitions.Model;
+using Raft.Partitions.State;
 using Raft.Simulation.Product;
 using static Raft.Tests.Infrastructure.ScriptedCluster;
 
@@ -9,6 +10,19 @@ namespace Raft.Tests.Partitions;
 /// <summary>Tests that the forced recovery of a map's group loses nothing that the partitions hold.</summary>
 public sealed class MapRecoveryTests
 {
+    [Fact]
+    public void Server_of_a_lost_map_cannot_be_removed_before_the_rebuild() => Run("sharded", 1, static (_, service) =>
+    {
+        var empty = service.State.Map with { Partitions = [new Partition(1)] };
+        var silent = empty.Servers[0] with { Zone = null };
+        var holder = silent with { Found = new FoundReplicas("lost", [1]) };
+
+        Assert.Null(MapRules.GetRemovalRejection(empty, silent.Id));
+        Assert.NotNull(MapRules.GetRemovalRejection(empty with { Servers = [silent] }, silent.Id));
+        Assert.NotNull(MapRules.GetRemovalRejection(empty with { Servers = [holder] }, silent.Id));
+        return Task.CompletedTask;
+    });
+
     [Fact]
     public void Late_response_of_a_partition_that_was_reset_is_not_a_success() => Run("sharded", 1, async (cluster, service) =>
     {

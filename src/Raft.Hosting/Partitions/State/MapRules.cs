@@ -87,6 +87,15 @@ internal static partial class MapRules
     /// </summary>
     public static string? GetRemovalRejection(PartitionMap map, string server)
     {
+        // Until a lost map is rebuilt, it lists no replicas, although its servers hold them.
+        var listsNoReplicas = map.Partitions.All(static partition => partition.Replicas.IsEmpty);
+        if (listsNoReplicas && map.FindServer(server) is { Found: not null } or { Zone: null })
+        {
+            return $"server {server} may hold replicas that this map does not list yet, and their partitions could lose their "
+                + "majority. If the map was lost, run 'partitions rebuild' first. Force the removal only if the server is gone "
+                + "for good";
+        }
+
         var held = map.Partitions.Where(partition => partition.Replicas.Contains(server) && !map.IsUnused(partition.Id)).ToList();
         if (held.Count == 0)
         {
