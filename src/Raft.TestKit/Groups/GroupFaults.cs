@@ -23,9 +23,6 @@ internal sealed class GroupFaults
         ScheduleNextFault();
     }
 
-    /// <summary>Whether the faults include killing servers.</summary>
-    public bool KillsServers { get; init; } = true;
-
     /// <summary>Human-readable descriptions of the faults injected so far.</summary>
     public IReadOnlyList<string> Injected => _injected;
 
@@ -82,7 +79,7 @@ internal sealed class GroupFaults
         var until = _world.Now + duration.Ticks;
         switch (_random.Next(6))
         {
-            case 0 when KillsServers:
+            case 0:
                 Record($"{server.Id} is killed", duration);
                 _group.Kill(server);
                 ScheduleRecovery(duration, () => _group.Start(server));
@@ -100,7 +97,7 @@ internal sealed class GroupFaults
                 Record($"the disk of {server.Id} hangs", duration);
                 server.Disk.Stall(until);
                 break;
-            case 4 when KillsServers && _random.Chance(0.3):
+            case 4 when _random.Chance(0.3):
                 Record("all servers are killed", duration);
                 _group.Servers.ForEach(_group.Kill);
                 ScheduleRecovery(duration, () => _group.Servers.ForEach(_group.Start));

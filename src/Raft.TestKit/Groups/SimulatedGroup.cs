@@ -28,12 +28,6 @@ internal sealed record GroupPlan
 
     public IntegritySettings Integrity { get; init; } = new() { ScrubInterval = TimeSpan.Zero };
 
-    /// <summary>
-    /// A callback that deletes the simulated files of a server's durable state machine. Null if durable state machines use
-    /// real directories.
-    /// </summary>
-    public Action<SimulatedServer>? DeleteState { get; init; }
-
     public NetworkFaults Network { get; init; } = new();
 
     public DiskFaults Disk { get; init; } = new();
@@ -110,7 +104,7 @@ internal sealed class SimulatedGroup
             SeededRandom.Stream(_world.Seed, incarnation.Name).Next(int.MaxValue))
         {
             Changes = _plan.NewFeed(server),
-            StateDirectory = () => _plan.DeleteState is null ? CreateStateDirectory(server) : "simulated",
+            StateDirectory = () => CreateStateDirectory(server),
             Files = _files[server],
         });
     }
@@ -195,7 +189,7 @@ internal sealed class SimulatedGroup
                 CommittedUpTo = static _ => [],
             },
             _world.Now);
-        _files[server] = new TransientReplicaFiles(() => (_plan.DeleteState ?? DeleteStateDirectory)(server));
+        _files[server] = new TransientReplicaFiles(() => DeleteStateDirectory(server));
         Network.Add(server);
         return server;
     }
