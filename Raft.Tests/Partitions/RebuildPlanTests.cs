@@ -105,6 +105,26 @@ public sealed class RebuildPlanTests
     }
 
     [Fact]
+    public void Second_rebuild_from_the_same_replicas_skips_the_IDs_issued_after_the_first()
+    {
+        var now = new DateTimeOffset(2027, 1, 1, 0, 0, 0, TimeSpan.Zero);
+        var empty = new PartitionMap { Owners = [1], Servers = [new("a", "address") { Found = new("map", [4]) }] };
+
+        var first = MapRules.Apply(empty, new AdoptReplicas(), now.ToUnixTimeMilliseconds()).Map!;
+        var second = MapRules.Apply(empty, new AdoptReplicas(), now.AddMinutes(1).ToUnixTimeMilliseconds()).Map!;
+
+        Assert.InRange(second.LastId, first.LastId + 10, int.MaxValue);
+    }
+
+    [Fact]
+    public void Recovered_map_keeps_its_last_ID_when_it_is_initialized_again()
+    {
+        var recovered = MapRules.Forget(Map with { LastId = 500 });
+
+        Assert.Equal(500, MapRules.Apply(recovered, new InitializeMap(2)).Map!.LastId);
+    }
+
+    [Fact]
     public void Recovery_is_fenced_above_the_moves_that_a_rolled_back_map_has_forgotten()
     {
         var rolledBack = Map with { Owners = [1], Partitions = [Map.Partitions[0] with { IsBootstrapped = true }] };

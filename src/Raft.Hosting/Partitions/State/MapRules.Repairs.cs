@@ -7,8 +7,9 @@ namespace Raft.Partitions.State;
 /// <summary>The transitions that repair a lost partition or a lost map.</summary>
 internal static partial class MapRules
 {
-    // Partitions that were retired, or whose servers are absent, may have had higher IDs than any that was found.
-    private const int IdsSkippedByRebuild = 100;
+    private const int IdsSkippedWithoutClock = 100;
+
+    private static readonly long IdClockOrigin = new DateTimeOffset(2025, 1, 1, 0, 0, 0, TimeSpan.Zero).ToUnixTimeMilliseconds();
 
     /// <summary>
     /// Turns a map that may have been rolled back into a new one that awaits a rebuild. It may have missed slot moves, replica
@@ -113,7 +114,7 @@ internal static partial class MapRules
             Identity = identity,
             Generation = generation,
             IsRecovered = false,
-            LastId = Math.Max(map.LastId, partitions[^1].Id) + IdsSkippedByRebuild,
+            LastId = SkipLostIds(Math.Max(map.LastId, partitions[^1].Id), timestamp),
             Servers =
             [
                 .. map.Servers.Select(server => server with
@@ -128,6 +129,16 @@ internal static partial class MapRules
             Reshaping = null,
             RebuildingFrom = map.Owners.Distinct().Count(),
         });
+    }
+
+    /// <summary>
+    /// Returns an ID above all that a lost map issued, also to partitions that were retired or whose servers are absent. It
+    /// comes from the clock, because two rebuilds that find the same replicas must not continue with the same IDs.
+    /// </summary>
+    private static int SkipLostIds(int highestFound, long timestamp)
+    {
+        var seconds = (int)Math.Clamp((timestamp - IdClockOrigin) / 1000, 0, int.MaxValue / 2);
+        return seconds > highestFound ? seconds : highestFound + IdsSkippedWithoutClock;
     }
 
     private static MapResult Complete(PartitionMap map, CompleteRebuild rebuild)
