@@ -23,6 +23,7 @@ internal static partial class MutationsCommand
         var root = Root();
         var copy = Directory.CreateTempSubdirectory("raft-mutations-").FullName;
         var missed = 0;
+        var cleanRuns = new HashSet<string>();
         try
         {
             Copy(root, copy);
@@ -31,10 +32,11 @@ internal static partial class MutationsCommand
             foreach (var mutation in Mutation.All.Where(
                 mutation => only.Any(part => mutation.Name.Contains(part, StringComparison.OrdinalIgnoreCase))))
             {
-                string? verdict;
+                Detection? detection;
                 try
                 {
-                    verdict = RunMutation(mutation, copy, seeds);
+                    detection = RunMutation(mutation, copy, seeds);
+                    RequireCleanBaseline(copy, mutation, detection, cleanRuns);
                 }
                 catch (InvalidOperationException exception)
                 {
@@ -44,8 +46,8 @@ internal static partial class MutationsCommand
                     continue;
                 }
 
-                missed += verdict is null ? 1 : 0;
-                Console.WriteLine($"| {mutation.Name} | {verdict ?? $"NOT FOUND in {seeds} |"} |");
+                missed += detection is null ? 1 : 0;
+                Console.WriteLine($"| {mutation.Name} | {detection?.By ?? $"NOT FOUND in {seeds}"} | {detection?.Violation} |");
             }
         }
         finally
@@ -57,7 +59,7 @@ internal static partial class MutationsCommand
         return missed > 0 ? 1 : 0;
     }
 
-    private static string? RunMutation(Mutation mutation, string copy, long seeds)
+    private static Detection? RunMutation(Mutation mutation, string copy, long seeds)
     {
         var file = Path.Combine(copy, mutation.Project, mutation.File);
         var assembly = $"{Path.GetFileName(mutation.Project)}.dll";
@@ -96,22 +98,37 @@ internal static partial class MutationsCommand
         }
     }
 
-    private static string? DetectWithSeeds(string copy, Mutation mutation, long from, long seeds)
+    private static Detection? DetectWithSeeds(string copy, Mutation mutation, long from, long seeds)
     {
         string[] selection = ["--kind", $"{mutation.Kind}", "--with", mutation.Needs, "--from", $"{from}", "--seeds", $"{seeds}"];
         var found = seeds == 0
             ? Match.Empty
             : FirstViolation().Match(Dotnet(copy, [Program, "run", "--until-violation", .. selection]).Output);
-        return found.Success
-            ? $"{found.Groups["seed"].Value} | "
-                + Shorten(found.Groups["violation"].Value)
-            : null;
+        var seed = found.Groups["seed"].Value;
+        var command = $"run --kind {mutation.Kind} --from {seed} --seeds 1";
+        return found.Success ? new Detection(seed, Shorten(found.Groups["violation"].Value), command) : null;
     }
 
-    private static string? DetectWithScenarios(string copy)
+    private static Detection? DetectWithScenarios(string copy)
     {
         var found = FailedScenario().Match(Dotnet(copy, Program, "scenario").Output);
-        return found.Success ? $"{found.Groups["file"].Value} | {Shorten(found.Groups["what"].Value)}" : null;
+        return found.Success ? new Detection(found.Groups["file"].Value, Shorten(found.Groups["what"].Value), "scenario") : null;
+    }
+
+    /// <summary>Repeats the failed run with the unmodified library. A run that fails anyway has not detected the bug.</summary>
+    private static void RequireCleanBaseline(string copy, Mutation mutation, Detection? detection, HashSet<string> cleanRuns)
+    {
+        if (detection is null || cleanRuns.Contains(detection.Command))
+        {
+            return;
+        }
+
+        if (Dotnet(copy, [Program, .. detection.Command.Split(' ')]).Code != 0)
+        {
+            throw new InvalidOperationException($"'{mutation.Name}': '{detection.Command}' also fails unmutated; fix that first");
+        }
+
+        cleanRuns.Add(detection.Command);
     }
 
     private static void Build(string copy, string description, string project, params string[] options)
@@ -140,6 +157,9 @@ internal static partial class MutationsCommand
         };
         start.Environment["MSBUILDDISABLENODEREUSE"] = "1";
         start.Environment["DOTNET_CLI_USE_MSBUILD_SERVER"] = "0";
+
+        // Most runs take seconds, which is too short for profile-guided compilation to pay.
+        start.Environment["DOTNET_TieredPGO"] = "0";
         using var process = Process.Start(start)!;
         process.ErrorDataReceived += static (_, _) => { };
         process.BeginErrorReadLine();
@@ -189,4 +209,7 @@ internal static partial class MutationsCommand
 
     [GeneratedRegex(@"FAILED (?<file>[\w-]+)\.scenario:\d+: (?<what>[^\n]*)")]
     private static partial Regex FailedScenario();
+
+    /// <summary>The seed or scenario that detected a bug, its violation, and the arguments that repeat the run.</summary>
+    private sealed record Detection(string By, string Violation, string Command);
 }

@@ -181,7 +181,12 @@ internal sealed class ClusterRun(SimulatedCluster cluster)
         await RequireAsync(bound, FindUnhealthy);
         await cluster.DelayAsync(DelayPerLeaderChange);
         originals.ForEach(cluster.Kill);
+
+        // A client that has only followed the leader now knows no running server.
+        var leader = ledger.Root.Leader!.Id;
+        cluster.Kill(leader);
         await LedgerService.AppendAsync(idle, ledger.Keys[0]);
+        cluster.Start(leader);
     }
 
     /// <summary>Checks that clients, verification and backups work after a leader has died for good.</summary>
