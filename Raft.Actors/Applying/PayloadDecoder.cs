@@ -52,7 +52,7 @@ internal sealed class PayloadDecoder(PayloadCodec codec)
         try
         {
             return response is Applied { Result: EncodedPayload retained } applied
-                ? applied with { Result = codec.Decode(retained) }
+                ? applied with { Result = codec.DecodeResult(retained) }
                 : response;
         }
         catch (PayloadException)

@@ -141,6 +141,7 @@ internal sealed partial class StateMachineActor
                 }
 
                 _sessions.Dispute = check.Outcome == CheckOutcome.NoMajority ? new Dispute(entry.Term, check) : null;
+                _sessions.ConfirmedBuild = check.ConfirmedBuild;
                 Context.Parent.Tell(new CheckConcluded(check));
                 if (check.Find(settings.ServerId, committed.Journal) is { Outcome: ReplicaOutcome.Outvoted })
                 {
@@ -194,7 +195,7 @@ internal sealed partial class StateMachineActor
         }
     }
 
-    private void PublishDispute() => Context.Parent.Tell(new DisputeChanged(_sessions.Dispute?.Check));
+    private void PublishDispute() => Context.Parent.Tell(new DisputeChanged(_sessions.Dispute?.Check, _sessions.ConfirmedBuild));
 
     private bool? IsHashable()
     {

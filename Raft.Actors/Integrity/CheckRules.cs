@@ -1,3 +1,5 @@
+using System.Text;
+
 namespace Raft.Actors.Integrity;
 
 /// <summary>A member's input to a consistency check.</summary>
@@ -15,6 +17,9 @@ internal sealed record CheckedMember(ReplicaCheck Check, bool IsVoter, bool IsIs
 
     /// <summary>Whether the member can catch up only by installing another replica's state.</summary>
     public bool IsBehindLog { get; init; }
+
+    /// <summary>The build of the member's state machine.</summary>
+    public string Build { get; init; } = string.Empty;
 }
 
 /// <summary>
@@ -28,17 +33,34 @@ internal static class CheckRules
     /// <param name="voters">The number of voters in the configuration.</param>
     /// <param name="source">The server that the operator chose to trust; none in an automatic check.</param>
     /// <param name="dispute">The previous check if it found no majority. Only a majority or a source resolves it.</param>
+    /// <param name="confirmedBuild">The previous check's <see cref="ConsistencyCheck.ConfirmedBuild"/>.</param>
     public static ConsistencyCheck Decide(
-        long index, IReadOnlyList<CheckedMember> members, int voters, ServerId source, ConsistencyCheck? dispute = null)
+        long index,
+        IReadOnlyList<CheckedMember> members,
+        int voters,
+        ServerId source,
+        ConsistencyCheck? dispute = null,
+        ulong confirmedBuild = 0)
     {
         var quorum = Quorum.SizeOf(voters);
         var states = StatesOf(members);
-        var majority = FindConfirmed(members, voters, isDisputed: dispute is not null);
+        var build = CommonBuild(members) ?? confirmedBuild;
+
+        // Suppose that n1 is upgraded first, and stores something that the old build on n2 and n3 drops. They would outvote the
+        // only complete state, even after their own upgrade. A majority therefore repairs nothing until all have agreed again.
+        var isAfterDeploy = build == ConsistencyCheck.NoBuild || (confirmedBuild != 0 && confirmedBuild != build);
+        var needsOperator = isAfterDeploy && HasDissenter(members, dispute);
+        var majority = needsOperator ? null : FindConfirmed(members, voters, isDisputed: dispute is not null);
         var chosen = majority is null && (states.Count > 1 || dispute is not null) ? FindChosen(members, voters, source) : null;
         var confirmed = majority ?? chosen;
         var unresolved = confirmed is null ? dispute : null;
         ImmutableArray<ReplicaCheck> replicas = [.. members.Select(Judge)];
-        return new ConsistencyCheck(index, Summarize(), replicas) { Source = chosen is null ? default : source };
+        var areAllSettled = chosen is not null || states.Exists(state => state.Key == majority && CountVoters(state) == voters);
+        return new ConsistencyCheck(index, Summarize(), replicas)
+        {
+            Source = chosen is null ? default : source,
+            ConfirmedBuild = isAfterDeploy && !areAllSettled ? ConsistencyCheck.NoBuild : build,
+        };
 
         ReplicaCheck Judge(CheckedMember member)
         {
@@ -136,6 +158,31 @@ internal static class CheckRules
         return CountVoters(present) == voters
             ? members.FirstOrDefault(member => member.IsVoter && member.Check.ServerId == source)?.Check.Hash
             : null;
+    }
+
+    /// <summary>Returns the hash of the build that all compared members run, or null if none was compared.</summary>
+    private static ulong? CommonBuild(IEnumerable<CheckedMember> members)
+    {
+        var builds = members.Where(static member => member.Check.Hash is not null).Select(static member => member.Build);
+        return builds.Distinct().ToList() switch
+        {
+            [] => null,
+            [var only] => Capabilities.Hash(Encoding.UTF8.GetBytes(only)),
+            _ => ConsistencyCheck.NoBuild,
+        };
+    }
+
+    /// <summary>Returns whether comparable states differ, or a party to the dispute cannot be compared now.</summary>
+    private static bool HasDissenter(IReadOnlyList<CheckedMember> members, ConsistencyCheck? dispute)
+    {
+        var states = StatesOf(members);
+        if (dispute is null)
+        {
+            return states.CountBy(static state => state.Key.Format).Any(static format => format.Value > 1);
+        }
+
+        return states.Count > 1 || members.Any(member => member.Check.Hash is null
+            && dispute.Find(member.Check.ServerId, member.Check.Journal) is { Outcome: ReplicaOutcome.Differs });
     }
 
     private static List<IGrouping<StateHash, CheckedMember>> StatesOf(IEnumerable<CheckedMember> members) =>

@@ -92,7 +92,7 @@ internal sealed record IntegrityChanged(IntegrityHistory History, string? Isolat
 internal sealed record WitnessRequested(ReadWitness Request, IActorRef Client);
 
 /// <summary>To the node: a restored state or a forced recovery has changed the unresolved check, which may be none.</summary>
-internal sealed record DisputeChanged(ConsistencyCheck? Check);
+internal sealed record DisputeChanged(ConsistencyCheck? Check, ulong ConfirmedBuild);
 
 /// <summary>To the node: the disk has no room for the leader's state.</summary>
 internal sealed record RepairBlocked(string Reason);

@@ -11,8 +11,9 @@ using System.Text.Json.Serialization.Metadata;
 namespace Raft.Actors.Json;
 
 /// <summary>
-/// The JSON serialization rules that let different releases of an application read each other's objects: unknown properties
-/// are ignored, and missing ones get their default values. Types that would lose data in a round trip are rejected.
+/// The JSON serialization rules that let different releases of an application read each other's objects: missing properties
+/// get their default values, and <see cref="JsonUsage"/> finds the unknown ones that hold data. Types that would lose data in
+/// a round trip are rejected.
 /// </summary>
 /// <remarks>
 /// The metadata comes from reflection, not from a source generator. With generated metadata, a missing <c>init</c> property
@@ -35,7 +36,10 @@ internal sealed class JsonContract
     {
         TypeInfoResolver = new DefaultJsonTypeInfoResolver
         {
-            Modifiers = { AllowMissingProperties, JsonRules.RejectUndeclaredDerivedTypes, JsonRules.SortStringsByOrdinal },
+            Modifiers =
+            {
+                AllowMissingProperties, StateDefaults, JsonRules.RejectUndeclaredDerivedTypes, JsonRules.SortStringsByOrdinal,
+            },
         },
         Converters = { new UniversalTimeConverter(), new OffsetTimeConverter(), new EnumerationConverters() },
         IncludeFields = true,
@@ -68,6 +72,9 @@ internal sealed class JsonContract
 
     /// <summary>Returns the message of a System.Text.Json exception without its path and position.</summary>
     public static string ReasonOf(Exception cause) => cause.Message.Split(" Path: ")[0];
+
+    /// <summary>Returns whether a type belongs to .NET, so that no release of the application can change it.</summary>
+    public static bool IsFrameworkType(Type type) => $"{type.Namespace}.".StartsWith("System.", StringComparison.Ordinal);
 
     /// <summary>Returns the serialization metadata of a type.</summary>
     public JsonTypeInfo GetTypeInfo(Type type) => _options.GetTypeInfo(type);
@@ -118,7 +125,7 @@ internal sealed class JsonContract
         [
             .. (info.PolymorphismOptions?.DerivedTypes ?? [])
                 .Select(static derived => (derived.DerivedType, derived.DerivedType.ToString())),
-            .. info.Properties.Select(property => (property.PropertyType, $"{type}.{property.Name}")),
+            .. JsonDefaults.DeclaredProperties(info).Select(property => (property.PropertyType, $"{type}.{property.Name}")),
             .. new[] { info.KeyType, info.ElementType, Nullable.GetUnderlyingType(type) }.OfType<Type>()
                 .Select(part => (part, path)),
         ];
@@ -227,8 +234,6 @@ internal sealed class JsonContract
         }
     }
 
-    private static bool IsFrameworkType(Type type) => $"{type.Namespace}.".StartsWith("System.", StringComparison.Ordinal);
-
     /// <summary>
     /// Returns the reason why a field would be lost, or null if every field is serialized or explicitly ignored.
     /// </summary>
@@ -306,6 +311,17 @@ internal sealed class JsonContract
 
             previousCallback?.Invoke(read);
         };
+    }
+
+    private static void StateDefaults(JsonTypeInfo info)
+    {
+        if (info.Kind == JsonTypeInfoKind.Object && !IsFrameworkType(info.Type))
+        {
+            JsonDefaults.AddTo(info, ReplaceMissing);
+        }
+
+        static object? ReplaceMissing(JsonPropertyInfo property, object? value) =>
+            !MayBeNull(property) && IsMissing(value) ? GetEmptyValue(property.PropertyType, property.Options) : value;
     }
 
     private static bool MayBeNull(JsonPropertyInfo property) =>

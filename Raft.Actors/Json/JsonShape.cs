@@ -1,6 +1,7 @@
 using System.Collections;
 using System.Collections.Concurrent;
 using System.Globalization;
+using System.Reflection;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json.Serialization;
@@ -62,6 +63,22 @@ internal sealed class JsonShape
 
     public JsonShapeKind Kind { get; }
 
+    /// <summary>The type that this release reads the JSON as. It is not part of the fingerprint.</summary>
+    public Type Type { get; private init; } = typeof(object);
+
+    /// <summary>The members of an application's enum; null for other types, and for an enum that is a bare number.</summary>
+    public EnumShape? Enum { get; private init; }
+
+    /// <summary>The names that a record declares with <see cref="RemovedPropertyAttribute"/>.</summary>
+    public HashSet<string> RemovedProperties { get; private init; } = [];
+
+    /// <summary>Whether a record keeps the properties that it does not know, with <c>JsonExtensionData</c>.</summary>
+    public bool KeepsUnknownProperties { get; private init; }
+
+    /// <summary>The properties and enum members of this type that this release accepts.</summary>
+    public IEnumerable<JsonMember> Members =>
+        Enum?.Members ?? Properties.Keys.Concat(RemovedProperties).Select(name => new JsonMember(Type, name));
+
     /// <summary>The shape of a dictionary's keys; otherwise <see cref="Opaque"/>.</summary>
     public JsonShape Key { get; private set; }
 
@@ -90,7 +107,8 @@ internal sealed class JsonShape
     /// </summary>
     public static string Fingerprint<T>() => OfType<T>.Fingerprint.Value;
 
-    private static JsonShape Build(JsonTypeInfo info, Dictionary<Type, JsonShape> shapes)
+    /// <summary>Returns the shape of a type, and adds it and the shapes that it contains to those already built.</summary>
+    public static JsonShape Build(JsonTypeInfo info, Dictionary<Type, JsonShape> shapes)
     {
         if (Nullable.GetUnderlyingType(info.Type) is { } underlying)
         {
@@ -102,12 +120,19 @@ internal sealed class JsonShape
             return shape;
         }
 
-        shape = shapes[info.Type] = new JsonShape(KindOf(info));
+        var hasMembers = info.Type.IsEnum && !JsonContract.IsFrameworkType(info.Type) && info.Type.GetEnumNames().Length > 0;
+        shape = shapes[info.Type] = new JsonShape(KindOf(info))
+        {
+            Type = info.Type,
+            Enum = hasMembers ? new EnumShape(info.Type) : null,
+            RemovedProperties = [.. info.Type.GetCustomAttributes<RemovedPropertyAttribute>().Select(static one => one.Name)],
+            KeepsUnknownProperties = info.Properties.Any(static property => property.IsExtensionData),
+        };
         shape.Key = info.KeyType is { } key ? ShapeOf(key) : Opaque;
         shape.Element = info.ElementType is { } element ? ShapeOf(element) : Opaque;
 
         // Extension data is left out: a replica has it only if it restored a snapshot of another release.
-        foreach (var property in info.Properties.Where(static property => !property.IsExtensionData))
+        foreach (var property in JsonDefaults.DeclaredProperties(info).Where(static property => !property.IsExtensionData))
         {
             shape.Properties[property.Name] = property.CustomConverter is null ? ShapeOf(property.PropertyType) : Opaque;
             if (property.AttributeProvider?.IsDefined(typeof(JsonIgnoreAttribute), inherit: true) == true)

@@ -39,7 +39,7 @@ internal sealed partial class RaftNode
                 integrity.OnHashCancelled(cancelled);
                 break;
             case DisputeChanged changed:
-                integrity.OnDisputeChanged(changed.Check);
+                integrity.OnDisputeChanged(changed.Check, changed.ConfirmedBuild);
                 break;
             case CheckConcluded concluded:
                 OnCheckConcluded(concluded.Check);

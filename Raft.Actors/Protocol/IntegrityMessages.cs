@@ -126,11 +126,19 @@ public sealed record ReplicaCheck(ServerId ServerId, ReplicaOutcome Outcome, Sta
 /// <param name="Replicas">The result for each member.</param>
 public sealed record ConsistencyCheck(long Index, CheckOutcome Outcome, ImmutableArray<ReplicaCheck> Replicas)
 {
+    internal const ulong NoBuild = 1;
+
     /// <summary>
     /// The repair source that the operator chose (<see cref="VerifyReplicas.Source"/>), if it decided this consistency check;
     /// otherwise none.
     /// </summary>
     public ServerId Source { get; init; }
+
+    /// <summary>
+    /// The hash of the build under which a majority may repair a replica; 0 before the first check. From the start of a deploy
+    /// until all voters agree under one build, it is <see cref="NoBuild"/>.
+    /// </summary>
+    internal ulong ConfirmedBuild { get; init; }
 
     /// <summary>A description of the result, including the range of entries whose results may have been wrong.</summary>
     public string Summary => Outcome switch
@@ -140,12 +148,16 @@ public sealed record ConsistencyCheck(long Index, CheckOutcome Outcome, Immutabl
             $"the state of {Names(ReplicaOutcome.Outvoted)} differed from that of {Names(ReplicaOutcome.Agrees)} "
             + Range(ReplicaOutcome.Outvoted),
         CheckOutcome.NoMajority =>
-            $"the states of {Names(ReplicaOutcome.Differs)} differed {Range(ReplicaOutcome.Differs)}. No state has a majority, "
+            $"the states of {Names(ReplicaOutcome.Differs)} differed {Range(ReplicaOutcome.Differs)}. {WhyNotRepaired}, "
             + "so none is repaired: fix the cause, then run raftctl verify --source SERVER "
             + "(docs/operations/troubleshooting.md, Damaged or diverged state)",
         CheckOutcome.Damaged => $"the state of {Names(ReplicaOutcome.Damaged)} was damaged at index {Index}",
         _ => $"too few replicas could be compared at index {Index}",
     };
+
+    private string WhyNotRepaired => ConfirmedBuild == NoBuild
+        ? "Different builds have computed them, and the majority's build may have dropped data"
+        : "No state has a majority";
 
     internal ReplicaCheck? Find(ServerId server, JournalIdentity journal) =>
         Replicas.FirstOrDefault(replica => replica.ServerId == server && replica.Journal == journal);

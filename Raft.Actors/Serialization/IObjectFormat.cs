@@ -2,7 +2,7 @@ using System.Text;
 
 namespace Raft.Actors.Serialization;
 
-/// <summary>Identifies a payload type that is serialized by name.</summary>
+/// <summary>Identifies a payload type that is serialized by name, or one of its properties or enum members.</summary>
 /// <param name="Name">The type's name in serialized payloads.</param>
 /// <param name="Hash">
 /// The hash that represents the type when servers announce their capabilities. It covers everything on which reader and

@@ -173,6 +173,7 @@ internal static class IntegrityFormat
         }
 
         writer.Server(check.Source);
+        writer.Hash(check.ConfirmedBuild);
     }
 
     public static ConsistencyCheck ReadCheck(ref WireReader reader)
@@ -195,6 +196,7 @@ internal static class IntegrityFormat
         return new ConsistencyCheck(index, outcome, ImmutableCollectionsMarshal.AsImmutableArray(replicas))
         {
             Source = reader.Server(),
+            ConfirmedBuild = reader.Hash(),
         };
     }
 

@@ -17,6 +17,7 @@ internal sealed class JsonFormat : IObjectFormat
     private const int MaxNameLength = 512;
 
     private readonly FrozenDictionary<Type, JsonType> _byType;
+    private readonly FrozenDictionary<JsonMember, CarriedType> _members;
     private readonly FrozenDictionary<string, JsonType>.AlternateLookup<ReadOnlySpan<char>> _byName;
 
     /// <summary>Creates the format.</summary>
@@ -30,6 +31,7 @@ internal sealed class JsonFormat : IObjectFormat
         var elements = listed.Concat(listed.SelectMany(JsonContract.DerivedTypes)).Concat(JsonContract.SimpleTypes).Distinct();
         var types = new List<JsonType>();
         var carried = new HashSet<CarriedType>();
+        var shapes = new Dictionary<Type, JsonShape>();
         foreach (var element in elements)
         {
             // Simple types need no validation. Their metadata is created on first use, because it takes 400 JIT compilations.
@@ -37,6 +39,7 @@ internal sealed class JsonFormat : IObjectFormat
             if (!isSimple)
             {
                 contract.Require(element);
+                JsonShape.Build(contract.GetTypeInfo(element), shapes);
             }
 
             var name = new CarriedType(NameOf(element));
@@ -57,7 +60,9 @@ internal sealed class JsonFormat : IObjectFormat
                 + $"name, '{duplicates.Key}'; rename one of them with [PayloadName]");
         }
 
-        Types = [.. carried];
+        _members = shapes.Values.SelectMany(static shape => shape.Members).Distinct()
+            .ToFrozenDictionary(static member => member, ToCarried);
+        Types = [.. carried.Union(_members.Values)];
         _byType = types.ToFrozenDictionary(static type => type.Type);
         _byName = types.ToFrozenDictionary(static type => type.Name, StringComparer.Ordinal)
             .GetAlternateLookup<ReadOnlySpan<char>>();
@@ -115,10 +120,40 @@ internal sealed class JsonFormat : IObjectFormat
             return [new CarriedType(Text(name))];
         }
 
-        return type.HasDerived
-            ? [type.Element, .. DiscriminatorsIn(bytes[type.Prefix.Length..]).Select(found => Derived(type.Element, found))]
-            : type.ElementOnly;
+        var json = bytes[type.Prefix.Length..];
+        var discriminators = type.HasDerived ? DiscriminatorsIn(json) : [];
+        return
+        [
+            type.Element,
+            .. discriminators.Select(found => Derived(type.Element, found)),
+            .. JsonUsage.FindAll(json, type.Shape).Select(member => _members.GetValueOrDefault(member) ?? ToCarried(member)),
+        ];
     }
+
+    /// <summary>Verifies that this release has every property and enum member that a readable object uses.</summary>
+    /// <exception cref="PayloadException">It lacks one; the message names it.</exception>
+    public void RequireKnownMembers(ReadOnlySpan<byte> bytes)
+    {
+        var type = Find(NameIn(bytes))!;
+        JsonMember? unknown;
+        try
+        {
+            unknown = JsonUsage.FindUnknown(bytes[type.Prefix.Length..], type.Shape);
+        }
+        catch (Exception cause) when (cause is JsonException or InvalidOperationException)
+        {
+            // The deserializer skips unknown properties without decoding their names.
+            throw new PayloadException($"{type.Name} is not valid JSON ({cause.Message})", cause);
+        }
+
+        if (unknown is { } member)
+        {
+            throw new PayloadException(member.DescribeUnknown());
+        }
+    }
+
+    private static CarriedType ToCarried(JsonMember member) =>
+        new($"{NameOf(member.Owner)}{(member.Owner.IsEnum ? " = " : ".")}{member.Name}");
 
     /// <summary>Returns a type's payload name. It omits the assembly, so that the type can move to another one.</summary>
     private static string NameOf(Type type)
@@ -187,6 +222,6 @@ internal sealed class JsonFormat : IObjectFormat
 
         public byte[] Prefix { get; } = [.. Encoding.UTF8.GetBytes(Name), NameSeparator];
 
-        public IReadOnlyList<CarriedType> ElementOnly { get; } = [Element];
+        public JsonShape Shape => field ??= JsonShape.Build(Info, []);
     }
 }

@@ -41,8 +41,8 @@ internal sealed class PayloadCodec
             if (Types.Length > Capabilities.MaxTypes)
             {
                 throw new NotSupportedException(
-                    $"{listed.Length} types are listed, or {Types.Length} including implicit types, but a server can announce "
-                    + $"at most {Capabilities.MaxTypes}");
+                    $"{listed.Length} types are listed, or {Types.Length} including implicit types, properties and enum "
+                    + $"members, but a server can announce at most {Capabilities.MaxTypes}");
             }
         }
         catch (Exception cause) when (cause is not RaftConfigurationException)
@@ -137,8 +137,25 @@ internal sealed class PayloadCodec
     /// <summary>
     /// Decodes the output of <see cref="Encode"/> into null, a <c>ReadOnlyMemory&lt;byte&gt;</c> or an object.
     /// </summary>
+    /// <exception cref="PayloadException">
+    /// The data is malformed, contains a type that is not listed, or uses a property or enum member that this release lacks.
+    /// </exception>
+    public object? Decode(EncodedPayload payload)
+    {
+        var value = DecodeResult(payload);
+        if (payload.Format == PayloadFormat.Json)
+        {
+            ((JsonFormat)Find(payload.Format)!).RequireKnownMembers(payload.Bytes.Span);
+        }
+
+        return value;
+    }
+
+    /// <summary>
+    /// Decodes a result. Unlike <see cref="Decode"/>, it ignores what this release lacks, because the group keeps the data.
+    /// </summary>
     /// <exception cref="PayloadException">The data is malformed or contains a type that is not listed.</exception>
-    public object? Decode(EncodedPayload payload) => payload.Format switch
+    public object? DecodeResult(EncodedPayload payload) => payload.Format switch
     {
         PayloadFormat.Null => null,
         PayloadFormat.Bytes => payload.Bytes,

@@ -250,7 +250,7 @@ internal static class ReplyFormat
 
         try
         {
-            result = codec.Decode(reader.Payload());
+            result = codec.DecodeResult(reader.Payload());
             return null;
         }
         catch (PayloadException failure)

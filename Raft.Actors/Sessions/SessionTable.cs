@@ -47,7 +47,7 @@ internal sealed class SessionTable(PayloadCodec codec)
     // Keeps session ids below 2^53, the largest exact integer in JavaScript, until the year 2039.
     private const long IdsPerMillisecond = 4096;
 
-    private const byte Version = 2;
+    private const byte Version = 3;
 
     // One byte each for the id, timeout, expiry time, lowest pending sequence number and result count.
     private const int MinimumSessionSize = 5;
@@ -71,6 +71,9 @@ internal sealed class SessionTable(PayloadCodec codec)
     /// and transferred with every state, so neither a restart nor a compaction ends the alarm.
     /// </summary>
     public Dispute? Dispute { get; set; }
+
+    /// <summary>The last <see cref="ConsistencyCheck.ConfirmedBuild"/>, kept here for the same reason.</summary>
+    public ulong ConfirmedBuild { get; set; }
 
     /// <summary>
     /// The current log time in milliseconds: a replicated clock that is derived from the timestamps of log entries.
@@ -183,6 +186,7 @@ internal sealed class SessionTable(PayloadCodec codec)
         writer.Index(_time);
         writer.Index(RevisionOffset);
         _limits.Write(ref writer);
+        writer.Hash(ConfirmedBuild);
         writer.Bool(Dispute is not null);
         if (Dispute is not null)
         {
@@ -237,6 +241,7 @@ internal sealed class SessionTable(PayloadCodec codec)
             _time = reader.Index(),
             RevisionOffset = reader.Index(),
             _limits = SessionLimits.Read(ref reader),
+            ConfirmedBuild = reader.Hash(),
             Dispute = reader.Bool() ? new Dispute(reader.Index(), IntegrityFormat.ReadCheck(ref reader)) : null,
         };
         for (var count = reader.Count(MinimumSessionSize); count > 0; count--)

@@ -32,7 +32,10 @@ public static class JsonSnapshot
         new View<TState>(
             new StreamSnapshot(stream => JsonSerializer.Serialize(stream, state, JsonContract.GetTypeInfo<TState>())));
 
-    /// <summary>Creates a restore that deserializes the state from JSON.</summary>
+    /// <summary>
+    /// Creates a restore that deserializes the state from JSON. It fails if an unknown property holds data, unless that is a
+    /// <see cref="RemovedPropertyAttribute">removed property</see>.
+    /// </summary>
     /// <typeparam name="TState">The type of the state.</typeparam>
     /// <param name="install">A callback that installs the deserialized state in the state machine.</param>
     /// <returns>The object to return from <see cref="IStateMachine.BeginRestore"/>.</returns>
@@ -43,8 +46,17 @@ public static class JsonSnapshot
         where TState : notnull
     {
         var info = JsonContract.GetTypeInfo<TState>();
-        return StreamRestore.Of(
-            stream => (TState?)JsonSerializer.Deserialize(stream, info) ?? throw new JsonException("the state is null"), install);
+        return StreamRestore.Of(Read, install);
+
+        TState Read(Stream stream)
+        {
+            var json = new byte[stream.Length];
+            stream.ReadExactly(json);
+            var state = (TState?)JsonSerializer.Deserialize(json, info) ?? throw new JsonException("the state is null");
+            return JsonUsage.FindLost(json, JsonShape.Of<TState>()) is { } lost
+                ? throw new JsonException(lost.DescribeUnknown())
+                : state;
+        }
     }
 
     private sealed class View<TState>(StreamSnapshot json) : ICanonicalSnapshot

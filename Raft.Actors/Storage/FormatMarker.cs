@@ -10,7 +10,7 @@ namespace Raft.Actors.Storage;
 /// </summary>
 internal static class FormatMarker
 {
-    public const string FileName = "format-4";
+    public const string FileName = "format-5";
 
     /// <summary>Verifies that a directory has this version's format or no journal, without changing anything.</summary>
     /// <exception cref="RaftConfigurationException">The directory has another format.</exception>

@@ -32,7 +32,7 @@ public sealed class UpgradeTests(ITestOutputHelper output) : GroupTest(output)
 
         var refused = Assert.IsType<Unavailable>(await SendTypedCommand(leader, new Transfer(5)));
         Assert.Equal((Outcome.NotDone, false), (refused.Outcome, refused.IsPermanent));
-        Assert.Contains($"server {older.Id} does not support the type", refused.Message, StringComparison.Ordinal);
+        Assert.Contains($"server {older.Id} does not support", refused.Message, StringComparison.Ordinal);
         Assert.Contains(nameof(Transfer), refused.Message, StringComparison.Ordinal);
 
         // Types that all servers support still work. Once the server is upgraded, the new type is accepted within the same
@@ -73,7 +73,7 @@ public sealed class UpgradeTests(ITestOutputHelper output) : GroupTest(output)
         })
         {
             var refused = Assert.IsType<Unavailable>(await SendTypedCommand(leader, new Envelope(content)));
-            Assert.Contains($"server {behind.Id} does not support the type", refused.Message, StringComparison.Ordinal);
+            Assert.Contains($"server {behind.Id} does not support", refused.Message, StringComparison.Ordinal);
             Assert.Contains(nameof(Transfer), refused.Message, StringComparison.Ordinal);
         }
 
@@ -91,7 +91,7 @@ public sealed class UpgradeTests(ITestOutputHelper output) : GroupTest(output)
 
         var last = await Leader();
         var unread = Assert.IsType<Unavailable>(await SendTypedCommand(last, newer.Encode(new Envelope(new Transfer(5)))));
-        Assert.Contains("the leader, does not support the type", unread.Message, StringComparison.Ordinal);
+        Assert.Contains("the leader, does not support", unread.Message, StringComparison.Ordinal);
         Assert.All(
             Servers,
             static server => Assert.DoesNotContain(
@@ -110,7 +110,7 @@ public sealed class UpgradeTests(ITestOutputHelper output) : GroupTest(output)
             Assert.Equal((leaderMember.Software, leaderMember.HighestEntryKind), (other.Software, other.HighestEntryKind));
             Assert.Equal((0, 0), (leaderMember.UnsupportedTypeCount, leaderMember.UnsupportedTypes.Length));
             Assert.InRange(other.UnsupportedTypeCount, 1, 5);
-            Assert.EndsWith($"+{nameof(Transfer)}", Assert.Single(other.UnsupportedTypes), StringComparison.Ordinal);
+            Assert.Equal([$"{typeof(Transfer)}", $"{typeof(Transfer)}.Amount"], other.UnsupportedTypes.Order());
         });
         var atFollower = await Ask<ConfigurationInfo>(behind, new GetConfiguration());
         Assert.Equal([behind.Id], atFollower.Members.Select(static member => member.ServerId));

@@ -1,3 +1,4 @@
+using Raft.Actors.Json;
 using Raft.Actors.Serialization;
 using Raft.TestKit;
 
@@ -46,14 +47,13 @@ public sealed class ReleaseCheckTests : IDisposable
     public void Breaking_payload_change_is_reported_with_a_remedy()
     {
         Check(new Reserve("nail", 2, Size.Large), new Reserved(98));
-        Assert.Contains("Shop.Reserve.Count is not read", FailureOf(new Renamed("nail", 2, Size.Large), new Reserved(98)));
-        Assert.Contains("[JsonPropertyName]", FailureOf(new Renamed("nail", 2, Size.Large), new Reserved(98)));
+        Assert.Contains("'Renamed.Count' holds data", FailureOf(new Renamed("nail", 2, Size.Large), new Reserved(98)));
+        Assert.Contains("[JsonPropertyName(", FailureOf(new Renamed("nail", 2, Size.Large), new Reserved(98)));
         Assert.Contains("Shop.Reserve.Item does not match its type", FailureOf(new Retyped(1, 2), new Reserved(98)));
         Assert.Contains("'Shop.Reserved' is not listed", FailureOf(new Reserve("nail", 2, Size.Large)));
         Assert.Contains(
             "Shop.Reserve.Address is null", FailureOf(new Stricter("nail", 2, Size.Large, new Address("x")), new Reserved(98)));
-        new ReleaseCheck(_file) { Removed = ["Shop.Reserve.Count"], AddsSamples = true }
-            .Run(new Renamed("nail", 2, Size.Large), new Reserved(98));
+        Check(new Reduced("nail", Size.Large), new Reserved(98));
     }
 
     [Fact]
@@ -91,6 +91,10 @@ public sealed class ReleaseCheckTests : IDisposable
 
     [PayloadName("Shop.Reserve")]
     public sealed record Renamed(string Item, int Quantity, Size Size);
+
+    [PayloadName("Shop.Reserve")]
+    [RemovedProperty("Count")]
+    public sealed record Reduced(string Item, Size Size);
 
     [PayloadName("Shop.Reserve")]
     public sealed record Retyped(int Item, int Count);

@@ -25,12 +25,6 @@ public sealed class ReleaseCheck(string file)
     private const string Title = "# What releases have written. ReleaseCheck adds lines. Change none.";
 
     /// <summary>
-    /// The properties that earlier releases wrote and this release intentionally ignores, such as <c>Shop.Reserve.Colour</c>.
-    /// Empty by default.
-    /// </summary>
-    public IReadOnlyCollection<string> Removed { get; init; } = [];
-
-    /// <summary>
     /// Whether new samples are appended to the file. If false, a new sample fails the check. The default is true unless the
     /// <c>CI</c> environment variable is set, because a CI build would not commit the file.
     /// </summary>
@@ -141,11 +135,8 @@ public sealed class ReleaseCheck(string file)
         }
 
         var (name, before) = JsonShapes.Parse(line);
-        var lost = JsonShapes.FindLostProperties(name, before, JsonShapes.Parse(Serialize(codec, read)).Json)
-            .Where(path => !Removed.Contains(path))
-            .Select(static path =>
-                $"{path} is not read. If the property was renamed, keep its old JSON name with [JsonPropertyName]; if its "
-                + "type changed, give the new property a new name; if it is no longer needed, list it in Removed");
+        var lost = JsonShapes.FindChangedProperties(name, before, JsonShapes.Parse(Serialize(codec, read)).Json)
+            .Select(static path => $"{path} is read as another value. If its type changed, give the new property a new name");
         return lost.Concat(shapes.FindUnexpectedNulls(name, read).Select(static path =>
             $"{path} is null, although it is declared non-nullable: give it a default value or declare it with ?"));
     }

@@ -6,22 +6,22 @@ using Raft.Actors.Serialization;
 namespace Raft.Actors.Node.Leader;
 
 /// <summary>
-/// Protects rolling upgrades (docs/operations/maintenance.md). Servers announce the types that they can deserialize, and the
-/// leader rejects a command with a type that a voter is known not to support. A partly upgraded group therefore commits
-/// nothing that would stop some of its servers.
+/// Protects rolling upgrades (docs/operations/maintenance.md). Servers announce the types, properties and enum members that
+/// they can read, and the leader rejects a command that uses one that a member is known to lack. A partly upgraded group
+/// therefore commits nothing that would stop some of its servers.
 /// </summary>
 internal sealed class CommandTypeValidator(NodeState state, StateMachineProxy machine, Followers followers)
 {
     // Limits one scan of the log, which can hold a gigabyte. Scanning this much blocks the leader for some tens of
     // milliseconds.
-    private const long MaxBytesPerScan = 16 * 1024 * 1024;
+    private const long MaxBytesPerScan = 4 * 1024 * 1024;
 
     // The log scan pauses until this time after it reaches its byte limit, so that the leader can process its mailbox.
     private TimeSpan _pausedUntil;
 
     /// <summary>
-    /// Returns a rejection reason if the leader or a voter is known not to support a type in the command, or null. A voter
-    /// that has not responded in this term has announced nothing, and does not block the command.
+    /// Returns a rejection reason if a member is known to lack something that the command uses, or null. A member that
+    /// has not responded in this term has announced nothing, and does not block the command; it stops at the entry instead.
     /// </summary>
     public string? GetRejection(Proposal proposal)
     {
@@ -33,16 +33,17 @@ internal sealed class CommandTypeValidator(NodeState state, StateMachineProxy ma
         var payloadTypes = machine.Codec.TypesIn(proposal.Data);
         if (FirstUnsupported(payloadTypes, machine.Version.Capabilities) is { } unsupported)
         {
-            return $"server {state.Self}, the leader, does not support the type '{unsupported}'";
+            return $"server {state.Self}, the leader, does not support '{unsupported}'";
         }
 
         foreach (var follower in followers.Members)
         {
-            if (state.Configuration.IsVoter(follower.Server.Id) && follower.Capabilities is { } capabilities
-                && FirstUnsupported(payloadTypes, capabilities) is { } name)
+            // A nonvoter that has already stopped serving has nothing to lose.
+            var isProtected = follower.NotServing is null || state.Configuration.IsVoter(follower.Server.Id);
+            if (isProtected && follower.Capabilities is { } known && FirstUnsupported(payloadTypes, known) is { } name)
             {
-                return $"server {follower.Server.Id} does not support the type '{name}' yet: upgrade it, or list the type in "
-                    + "its raft.types; until then, commands with that type are rejected";
+                return $"server {follower.Server.Id} does not support '{name}' yet: upgrade it, or list the type in its "
+                    + "raft.types; until then, commands that use it are rejected";
             }
         }
 
@@ -75,7 +76,7 @@ internal sealed class CommandTypeValidator(NodeState state, StateMachineProxy ma
 
         change.Types = new CheckedTypes(capabilities.Digest, index, unsupported);
         return unsupported is not null
-                ? $"it does not support the type '{unsupported}', which is in the log; list the type in its raft.types"
+                ? $"it does not support '{unsupported}', which is in the log; upgrade it, or list the type in its raft.types"
             : index < log.LastIndex
                 ? $"its supported types are being checked against the log: {index} of {log.LastIndex} entries"
             : null;

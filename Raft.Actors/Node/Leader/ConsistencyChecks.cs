@@ -233,7 +233,8 @@ internal sealed class ConsistencyChecks(
             [.. members.OrderBy(static member => member.Check.ServerId.Value, StringComparer.Ordinal)],
             state.Configuration.Voters.Length,
             CanLeadRepair(check.Source) ? check.Source : default,
-            _local.Dispute);
+            _local.Dispute,
+            _local.ConfirmedBuild);
         state.Append(admission.NewEntry(EntryKind.CheckResult, IntegrityFormat.Encode(result)));
         (_startedIndex, _concludedIndex) = (state.Log.LastIndex, check.Index);
         _comparedIncarnations =
@@ -278,6 +279,7 @@ internal sealed class ConsistencyChecks(
         };
         return new CheckedMember(check, state.Configuration.IsVoter(server, journal), report?.IsolatedAt is not null)
         {
+            Build = report?.Build?.Build ?? string.Empty,
             IsDamaged = report?.IsDamaged == true,
             IsBehindLog = followers.Find(server) is { IsSnapshotWithheld: true } && !CanLeadRepair(server),
         };

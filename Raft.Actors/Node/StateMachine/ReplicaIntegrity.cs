@@ -50,6 +50,9 @@ internal sealed class ReplicaIntegrity(NodeState state, Outbox outbox, Integrity
 
     public ConsistencyCheck? LastCheck { get; private set; }
 
+    /// <inheritdoc cref="ConsistencyCheck.ConfirmedBuild" />
+    public ulong ConfirmedBuild { get; private set; }
+
     /// <summary>The last check if it found no majority; otherwise null. Only another check can resolve it.</summary>
     public ConsistencyCheck? Dispute =>
         state.Settings.AreChecksEnabled && LastCheck is { Outcome: CheckOutcome.NoMajority } ? LastCheck : null;
@@ -125,6 +128,7 @@ internal sealed class ReplicaIntegrity(NodeState state, Outbox outbox, Integrity
     public void OnConcluded(ConsistencyCheck result)
     {
         (LastCheck, LastCheckAt, _report) = (result, state.Now, null);
+        ConfirmedBuild = result.ConfirmedBuild;
 
         // Accept the result only if it lists the hash that this incarnation computed. After a restart, the log also replays
         // results that concern an earlier incarnation's state.
@@ -137,8 +141,9 @@ internal sealed class ReplicaIntegrity(NodeState state, Outbox outbox, Integrity
         }
     }
 
-    public void OnDisputeChanged(ConsistencyCheck? dispute)
+    public void OnDisputeChanged(ConsistencyCheck? dispute, ulong confirmedBuild)
     {
+        ConfirmedBuild = confirmedBuild;
         if (state.Settings.AreChecksEnabled && (dispute is not null || Dispute is not null))
         {
             LastCheck = dispute;

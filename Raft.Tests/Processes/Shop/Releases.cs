@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Raft.Actors.Json;
 using Raft.Actors.Serialization;
 using Raft.Actors.StateMachine;
 
@@ -71,6 +72,7 @@ internal static class Release2
 internal static class Release3
 {
     [PayloadName("Shop.Reserve")]
+    [RemovedProperty("Customer")]
     internal sealed record Reserve(int Count, string Item);
 
     [PayloadName("Shop.Cancel")]
@@ -79,6 +81,7 @@ internal static class Release3
     [PayloadName("Shop.Reserved")]
     internal sealed record Reserved(long Total);
 
+    [RemovedProperty("Customers")]
     internal sealed record State(Dictionary<string, long> Totals);
 
     internal sealed class Machine : ShopMachine<State>

@@ -21,6 +21,9 @@ public sealed class DictionaryTransaction<TKey, TValue>
 
     internal DictionaryTransaction(DictionaryFormat<TKey, TValue> format) => _format = format;
 
+    /// <summary>The keys that the transaction sets, with their expected versions.</summary>
+    internal List<(TKey Key, long? Version)> Writes { get; } = [];
+
     /// <summary>Adds a write to the transaction.</summary>
     /// <param name="key">The key to set.</param>
     /// <param name="value">The new value.</param>
@@ -29,8 +32,12 @@ public sealed class DictionaryTransaction<TKey, TValue>
     /// </param>
     /// <returns>This transaction, for chaining.</returns>
     /// <exception cref="ArgumentException">The transaction already contains the key, or already has 1,000 keys.</exception>
-    public DictionaryTransaction<TKey, TValue> Set(TKey key, TValue value, long? ifVersion = null) =>
+    public DictionaryTransaction<TKey, TValue> Set(TKey key, TValue value, long? ifVersion = null)
+    {
         Add(key, KeyValueCommand.Put(_format.WriteKey(key), _format.WriteValue(value), KeyValueCondition.Of(ifVersion)));
+        Writes.Add((key, ifVersion));
+        return this;
+    }
 
     /// <summary>Adds a removal to the transaction.</summary>
     /// <param name="key">The key to remove.</param>

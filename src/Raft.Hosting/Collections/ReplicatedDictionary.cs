@@ -57,7 +57,7 @@ public sealed class ReplicatedDictionary<TKey, TValue> : IReplicatedDictionary<T
 
     /// <inheritdoc />
     public async Task<long> SetAsync(TKey key, TValue value, CancellationToken cancellationToken = default) =>
-        (await PutAsync(key, value, null, cancellationToken).ConfigureAwait(false)).Version;
+        (await PutAsync(key, value, null, wasRead: false, cancellationToken).ConfigureAwait(false)).Version;
 
     /// <inheritdoc />
     public Task<bool> TryAddAsync(TKey key, TValue value, CancellationToken cancellationToken = default) =>
@@ -65,7 +65,8 @@ public sealed class ReplicatedDictionary<TKey, TValue> : IReplicatedDictionary<T
 
     /// <inheritdoc />
     public async Task<bool> TryUpdateAsync(TKey key, TValue value, long version, CancellationToken cancellationToken = default) =>
-        (await PutAsync(key, value, version, cancellationToken).ConfigureAwait(false)).Kind == KeyValueResultKind.Written;
+        (await PutAsync(key, value, version, wasRead: false, cancellationToken).ConfigureAwait(false)).Kind
+        == KeyValueResultKind.Written;
 
     /// <inheritdoc />
     public async Task<TValue> AddOrUpdateAsync(
@@ -85,7 +86,9 @@ public sealed class ReplicatedDictionary<TKey, TValue> : IReplicatedDictionary<T
             // out during its turn, some with an unknown outcome.
             var current = await GetAsync(key, ReadConsistency.Linearizable, cancellationToken).ConfigureAwait(false);
             var value = current is null ? added : ticket.Run(update, current.Value);
-            if (await TryUpdateAsync(key, value, current?.Version ?? 0, cancellationToken).ConfigureAwait(false))
+            var result = await PutAsync(key, value, current?.Version ?? 0, wasRead: true, cancellationToken)
+                .ConfigureAwait(false);
+            if (result.Kind == KeyValueResultKind.Written)
             {
                 return value;
             }
@@ -119,7 +122,11 @@ public sealed class ReplicatedDictionary<TKey, TValue> : IReplicatedDictionary<T
         ArgumentNullException.ThrowIfNull(build);
         var transaction = new DictionaryTransaction<TKey, TValue>(_format);
         build(transaction);
-        var result = await _store.ApplyAsync(transaction.Encode(), cancellationToken).ConfigureAwait(false);
+        var command = transaction.Encode();
+        var checks = transaction.Writes.Select(
+            write => RefuseLossyRewriteAsync(write.Key, write.Version, wasRead: false, cancellationToken));
+        await Task.WhenAll(checks).ConfigureAwait(false);
+        var result = await _store.ApplyAsync(command, cancellationToken).ConfigureAwait(false);
         return result.Kind == KeyValueResultKind.Committed;
     }
 
@@ -176,9 +183,32 @@ public sealed class ReplicatedDictionary<TKey, TValue> : IReplicatedDictionary<T
         return found.Exists ? new(_format.ReadValue(stored, found.Bytes), found.Version) : null;
     }
 
-    private Task<KeyValueResult> PutAsync(TKey key, TValue value, long? version, CancellationToken cancellationToken)
+    private async Task<KeyValueResult> PutAsync(
+        TKey key, TValue value, long? version, bool wasRead, CancellationToken cancellationToken)
     {
         var put = KeyValueCommand.Put(_format.WriteKey(key), _format.WriteValue(value), KeyValueCondition.Of(version));
-        return _store.ApplyAsync(KeyValueCommandCodec.Encode(put), cancellationToken);
+        var command = KeyValueCommandCodec.Encode(put);
+        await RefuseLossyRewriteAsync(key, version, wasRead, cancellationToken).ConfigureAwait(false);
+        return await _store.ApplyAsync(command, cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>
+    /// Refuses to replace a value with one that may stem from an incomplete reading of it. That is possible if this process has
+    /// read an incomplete value, or if the version comes from a read that another process may have done.
+    /// </summary>
+    private async Task RefuseLossyRewriteAsync(TKey key, long? version, bool wasRead, CancellationToken cancellationToken)
+    {
+        var mayBeIncomplete = DictionaryFormat<TKey, TValue>.HasReadIncompleteValue || (version is not null && !wasRead);
+        if (!_format.MayHaveProperties || version == 0 || !mayBeIncomplete)
+        {
+            return;
+        }
+
+        var read = new Read(KeyValueQuery.Get(_format.WriteKey(key)).Encode());
+        var (stored, _) = await _store.ReadAsync<KeyValueQueryResult.Value>(read, cancellationToken).ConfigureAwait(false);
+        if (stored.Exists && (version ?? stored.Version) == stored.Version && _format.FindLostProperty(stored.Bytes) is { } lost)
+        {
+            throw new RaftRequestException(new InvalidRequest($"the key '{key}' was not written: {lost.DescribeUnknown()}"));
+        }
     }
 }

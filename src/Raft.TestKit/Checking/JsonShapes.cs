@@ -51,14 +51,16 @@ internal sealed class JsonShapes
     /// <param name="path">The path of the object.</param>
     /// <param name="before">The object as an earlier release wrote it.</param>
     /// <param name="now">The object as the current release writes it after reading it.</param>
-    public static IEnumerable<string> FindLostProperties(string path, JsonElement before, JsonElement? now) =>
+    public static IEnumerable<string> FindChangedProperties(string path, JsonElement before, JsonElement? now) =>
         before.ValueKind == JsonValueKind.Null ? []
         : now is not { } kept || kept.ValueKind != before.ValueKind ? [path]
         : before.ValueKind switch
         {
-            JsonValueKind.Object => before.EnumerateObject().SelectMany(property => FindLostProperties(
-                $"{path}.{property.Name}", property.Value, kept.TryGetProperty(property.Name, out var same) ? same : null)),
-            JsonValueKind.Array => before.EnumerateArray().SelectMany((element, index) => FindLostProperties(
+            JsonValueKind.Object => DeclaredProperties(before).SelectMany(property =>
+                kept.TryGetProperty(property.Name, out var same)
+                    ? FindChangedProperties($"{path}.{property.Name}", property.Value, same)
+                    : []),
+            JsonValueKind.Array => before.EnumerateArray().SelectMany((element, index) => FindChangedProperties(
                 path, element, index < kept.GetArrayLength() ? kept[index] : null)),
             _ => JsonElement.DeepEquals(before, kept) || IsSameInstant(before, kept) ? [] : [path],
         };
@@ -76,7 +78,8 @@ internal sealed class JsonShapes
             return many.Cast<object?>().OfType<object>().SelectMany(element => FindUnexpectedNulls(path, element));
         }
 
-        return _contract.GetTypeInfo(value.GetType()).Properties.SelectMany(property => property.Get!(value) switch
+        var properties = JsonDefaults.DeclaredProperties(_contract.GetTypeInfo(value.GetType()));
+        return properties.SelectMany(property => property.Get!(value) switch
         {
             { } content => FindUnexpectedNulls($"{path}.{property.Name}", content),
             null when property.AssociatedParameter?.IsNullable ?? property.IsSetNullable => [],
@@ -115,13 +118,16 @@ internal sealed class JsonShapes
         before.ValueKind == JsonValueKind.String
         && before.TryGetDateTimeOffset(out var was) && now.TryGetDateTimeOffset(out var moment) && was == moment;
 
+    private static IEnumerable<JsonProperty> DeclaredProperties(JsonElement json) =>
+        json.EnumerateObject().Where(static property => property.Name != JsonDefaults.PropertyName);
+
     private static Dictionary<string, decimal> NumbersOf(Type type) => Enum.GetNames(type).ToDictionary(
         static name => name, name => Convert.ToDecimal(Enum.Parse(type, name), CultureInfo.InvariantCulture));
 
     private static IEnumerable<string> PropertyPaths(string path, JsonElement json) => json.ValueKind switch
     {
         JsonValueKind.Object =>
-            json.EnumerateObject().SelectMany(property => PropertyPaths($"{path}.{property.Name}", property.Value)),
+            DeclaredProperties(json).SelectMany(property => PropertyPaths($"{path}.{property.Name}", property.Value)),
         JsonValueKind.Array => json.EnumerateArray().SelectMany(element => PropertyPaths(path, element)),
         _ => [path],
     };

@@ -37,6 +37,9 @@ internal sealed record GroupPlan
     /// directory.
     /// </summary>
     public Func<string?> StateDirectory { get; init; } = static () => null;
+
+    /// <summary>Adjusts what a server starts with, for example to run another release than the others.</summary>
+    public Func<SimulatedServer, RaftEnvironment, RaftEnvironment> Configure { get; init; } = static (_, same) => same;
 }
 
 /// <summary>The servers of a simulated Raft group, running the state machine under test.</summary>
@@ -89,7 +92,7 @@ internal sealed class SimulatedGroup
         }
 
         var incarnation = new Incarnation($"{server.Id}-{++server.IncarnationCount}", server.ClockRate, server.ClockOffset);
-        server.Start(_world, incarnation, new RaftEnvironment(
+        var environment = new RaftEnvironment(
             new RaftSettings
             {
                 Group = "test",
@@ -106,7 +109,8 @@ internal sealed class SimulatedGroup
             Changes = _plan.NewFeed(server),
             StateDirectory = () => CreateStateDirectory(server),
             Files = _files[server],
-        });
+        };
+        server.Start(_world, incarnation, _plan.Configure(server, environment));
     }
 
     /// <summary>Kills a server's process immediately. Its disk keeps all acknowledged writes.</summary>

@@ -18,6 +18,9 @@ internal sealed class DictionaryFormat<TKey, TValue>
     // The default UTF-8 encoding maps all unpaired surrogates to the same bytes, so two different keys would collide.
     private static readonly UTF8Encoding Utf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
+    // Static, because a value that was read through one dictionary object may be written through another.
+    private static volatile bool _hasReadIncompleteValue;
+
     private readonly string _name;
     private readonly Func<string, object> _parseKey;
     private readonly JsonTypeInfo? _json;
@@ -48,6 +51,26 @@ internal sealed class DictionaryFormat<TKey, TValue>
     }
 
     public ReadOnlyMemory<byte> Prefix { get; }
+
+    /// <summary>Whether values may contain records, to which another release may have added properties.</summary>
+    public bool MayHaveProperties => _json is { Kind: not JsonTypeInfoKind.None };
+
+    /// <summary>Whether this process has read a value of this type without a property that held data.</summary>
+    public static bool HasReadIncompleteValue => _hasReadIncompleteValue;
+
+    /// <summary>Returns a property whose data would be lost if this release rewrote a stored value, or null.</summary>
+    public JsonMember? FindLostProperty(ReadOnlyMemory<byte> value)
+    {
+        try
+        {
+            return MayHaveProperties ? JsonUsage.FindLost(value.Span, JsonShape.Of<TValue>()) : null;
+        }
+        catch (Exception cause) when (cause is JsonException or InvalidOperationException)
+        {
+            // No release wrote this value, and overwriting it is the way to correct it.
+            return null;
+        }
+    }
 
     public byte[] WriteKey(TKey key)
     {
@@ -80,6 +103,11 @@ internal sealed class DictionaryFormat<TKey, TValue>
     /// <exception cref="InvalidDataException">The value was written with a different type.</exception>
     public TValue ReadValue(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte> value)
     {
+        if (!_hasReadIncompleteValue && FindLostProperty(value) is not null)
+        {
+            _hasReadIncompleteValue = true;
+        }
+
         try
         {
             return _json is not null
