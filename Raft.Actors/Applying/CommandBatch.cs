@@ -6,25 +6,29 @@ namespace Raft.Actors.Applying;
 /// A reusable batch of commands and their results. The commands are applied in one call, or one at a time if the state
 /// machine does not implement ApplyBatch.
 /// </summary>
-internal sealed class CommandBatch
+/// <param name="capture">Copies a result before the next command can change it.</param>
+internal sealed class CommandBatch(Func<object?, object?> capture)
 {
     // The arrays start small and grow on demand, because a process may host a thousand idle groups.
     private Command[] _commands = new Command[4];
     private object?[] _results = new object?[4];
+    private bool[] _isResultNeeded = new bool[4];
     private int _count;
     private bool? _supportsBatching;
 
     /// <summary>The results in command order. Valid after <see cref="ApplyTo"/>.</summary>
     public ReadOnlySpan<object?> Results => _results.AsSpan(0, _count);
 
-    public void Add(in Command command)
+    public void Add(in Command command, bool isResultNeeded = true)
     {
         if (_count == _commands.Length)
         {
             Array.Resize(ref _commands, 2 * _count);
             Array.Resize(ref _results, 2 * _count);
+            Array.Resize(ref _isResultNeeded, 2 * _count);
         }
 
+        _isResultNeeded[_count] = isResultNeeded;
         _commands[_count++] = command;
     }
 
@@ -52,6 +56,11 @@ internal sealed class CommandBatch
             {
                 var last = _commands[first + length - 1].Index;
                 return new StateMachineFault(_commands[first].Index, _commands[first].Term, last, exception);
+            }
+
+            for (var position = first; position < first + length; position++)
+            {
+                _results[position] = _isResultNeeded[position] ? capture(_results[position]) : null;
             }
         }
 

@@ -37,7 +37,7 @@ internal sealed partial class StateMachineActor
         {
             try
             {
-                return response with { Result = work() };
+                return response with { Result = _decoder.CopyResult(work()) };
             }
             catch (Exception exception)
             {
@@ -105,7 +105,7 @@ internal sealed partial class StateMachineActor
             var query = _decoder.DecodeQuery(request.Query);
             if (_disk?.BeginQuery(query) is not { } work)
             {
-                return ResponseTo(request, _stateMachine.Query(query));
+                return ResponseTo(request, _decoder.CopyResult(_stateMachine.Query(query)));
             }
 
             _startedQueries.Add(CreateQueryWork(work, ResponseTo(request, null), request.Client));

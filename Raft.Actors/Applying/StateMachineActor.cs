@@ -36,7 +36,7 @@ internal sealed partial class StateMachineActor(
     : UntypedActor, IWithTimers
 {
     private readonly PayloadDecoder _decoder = new(codec);
-    private readonly CommandBatch _batch = new();
+    private readonly CommandBatch _batch = new(new PayloadDecoder(codec).CaptureResult);
     private readonly IRaftReply?[] _responses = new IRaftReply?[settings.StateMachineMaxBatchSize];
     private IStateMachine _stateMachine = factory();
     private SessionTable _sessions = new(codec);
@@ -251,9 +251,8 @@ internal sealed partial class StateMachineActor(
         for (lastIndex = _lastApplied; lastIndex < end; lastIndex++)
         {
             var entry = committed.Log[lastIndex + 1];
-            var decoded = nextReply < committed.Replies.Length && committed.Replies[nextReply].Index == entry.Index
-                ? committed.Replies[nextReply++].Decoded
-                : null;
+            var hasClient = nextReply < committed.Replies.Length && committed.Replies[nextReply].Index == entry.Index;
+            var decoded = hasClient ? committed.Replies[nextReply++].Decoded : null;
             if (committed.IsSkipped(entry))
             {
                 if (!TrySkip(entry, out _responses[lastIndex - _lastApplied]))
@@ -319,7 +318,7 @@ internal sealed partial class StateMachineActor(
 
             var verdict = Decide(entry);
             if (verdict.Kind == SessionVerdictKind.Wait
-                || (verdict.Kind == SessionVerdictKind.Apply && !TryDecode(entry, decoded)))
+                || (verdict.Kind == SessionVerdictKind.Apply && !TryDecode(entry, decoded, hasClient)))
             {
                 break;
             }
@@ -425,15 +424,16 @@ internal sealed partial class StateMachineActor(
         return new Applied(entry.Index, entry.Term, result);
     }
 
-    private bool TryDecode(LogEntry entry, object? decoded)
+    private bool TryDecode(LogEntry entry, object? decoded, bool hasClient)
     {
         try
         {
-            _batch.Add(_decoder.DecodeCommand(entry, _version, decoded) with
+            var command = _decoder.DecodeCommand(entry, _version, decoded) with
             {
                 LogTime = _sessions.Time,
                 RevisionOffset = _sessions.RevisionOffset,
-            });
+            };
+            _batch.Add(command, isResultNeeded: hasClient || entry.Session is not null);
             return true;
         }
         catch (PayloadException exception)

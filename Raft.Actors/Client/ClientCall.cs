@@ -38,8 +38,8 @@ internal sealed class ClientCall(long number, IRaftRequest request, SendMode mod
     /// </summary>
     public bool IsLocalRead => _request is Read && !IsForLeader;
 
-    /// <summary>The size of the command if it is raw bytes; otherwise 0.</summary>
-    public long CommandBytes => _request is Apply { Command: byte[] or ReadOnlyMemory<byte> } ? _rules.Bytes : 0;
+    /// <summary>The size of the command if it is raw bytes or already serialized; otherwise 0.</summary>
+    public long CommandBytes => _request is Apply ? _rules.Bytes : 0;
 
     /// <summary>Whether only a leader can respond successfully, so that a success identifies the leader.</summary>
     public bool ProvesLeader => _rules.ServedBy == ServedBy.Log;

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Raft.Actors.Dispatch;
 using Raft.Actors.Membership.Discovery;
+using Raft.Actors.Model;
 using Raft.Actors.Node;
 using Raft.Actors.Serialization;
 using Raft.Actors.Settings;
@@ -41,6 +42,7 @@ public sealed partial class RaftClient
 
     private readonly Lazy<CancellationToken> _stopped;
     private readonly RequestBatcher _batcher = new();
+    private PayloadCodec? _codec;
 
     /// <summary>
     /// Creates a client that wraps an existing client actor. To start a new client, use <see cref="Start"/>.
@@ -130,7 +132,8 @@ public sealed partial class RaftClient
     /// 3.5 and 6.3).
     /// </summary>
     /// <param name="command">
-    /// The command: bytes, a string, a number, a boolean, or an object of a type listed in <c>raft.types</c>.
+    /// The command: bytes, a string, a number, a boolean, or an object of a type listed in <c>raft.types</c>. It is copied
+    /// before this method returns its task, so the caller may reuse it.
     /// </param>
     /// <param name="timeout">
     /// The time limit, including retries. The default is <see cref="RaftClientSettings.Timeout"/>.
@@ -267,6 +270,7 @@ public sealed partial class RaftClient
             throw new RaftRequestException(new ClientStopped(Outcome.NotDone));
         }
 
+        request = CaptureObjects(request);
         using var span = request.Request is Apply ? Traces.Source.StartActivity("raft.request", ActivityKind.Client) : null;
         if (request.Request is Apply { TraceParent: null } apply && Traces.Current is { } cause)
         {
@@ -313,6 +317,36 @@ public sealed partial class RaftClient
             _ => throw new InvalidOperationException(
                 $"{request.Request.GetType().Name} received an unexpected response: {response}"),
         };
+    }
+
+    /// <summary>
+    /// Serializes a request's object on the caller's thread. A retry may be sent after the call has ended, when the caller
+    /// owns the object again. A slow serializer also delays only this caller.
+    /// </summary>
+    private ClientRequest CaptureObjects(ClientRequest request) => request.Request switch
+    {
+        Apply apply when PayloadCodec.IsLiveObject(apply.Command) =>
+            request with { Request = apply with { Command = Capture(apply.Command) } },
+        Read read when PayloadCodec.IsLiveObject(read.Query) =>
+            request with { Request = read with { Query = Capture(read.Query) } },
+        _ => request,
+    };
+
+    private object Capture(object value)
+    {
+        // Without a codec the actor is a test double, which expects the object.
+        _codec ??= RaftSerialization.FindCodecOf(Actor);
+        try
+        {
+            return _codec is null ? value : new CapturedObject(_codec.Encode(value));
+        }
+        catch (PayloadException cause)
+        {
+            RaftFailure failure = cause.Size is { } size
+                ? new TooLarge(size, _codec!.MaxBytes)
+                : new InvalidRequest(cause.Message);
+            throw new RaftRequestException(failure, cause);
+        }
     }
 
     /// <summary>

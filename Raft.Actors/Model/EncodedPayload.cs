@@ -35,3 +35,9 @@ internal readonly record struct EncodedPayload(PayloadFormat Format, ReadOnlyMem
     /// <summary>The payload's size, in bytes.</summary>
     public int Length => Bytes.Length;
 }
+
+/// <summary>
+/// A command or query that was serialized when its caller submitted it, so that the caller may change the object afterwards.
+/// Unlike a bare <see cref="EncodedPayload"/> in a request, it has not been shown to be readable.
+/// </summary>
+internal sealed record CapturedObject(EncodedPayload Payload);

@@ -8,4 +8,7 @@ public sealed record KeyChange(long Index, ReadOnlyMemory<byte> Key, ReadOnlyMem
 {
     /// <summary>The approximate size in memory, in bytes.</summary>
     internal int Size => 64 + Key.Length + (Value?.Length ?? 0);
+
+    internal KeyChange Copy() =>
+        new(Index, Key.ToArray(), Value is { } value ? new ReadOnlyMemory<byte>(value.ToArray()) : Value);
 }

@@ -1,3 +1,5 @@
+using Raft.Actors.Model;
+
 namespace Raft.Actors.Protocol;
 
 /// <summary>
@@ -14,15 +16,30 @@ public interface IRaftReply;
 /// it may still be applied.
 /// </summary>
 /// <param name="Command">
-/// The command: bytes (<c>byte[]</c> or <c>ReadOnlyMemory&lt;byte&gt;</c>), which must not be modified after sending, or an
-/// object of a type listed in <c>raft.types</c>.
+/// The command: bytes (<c>byte[]</c> or <c>ReadOnlyMemory&lt;byte&gt;</c>), which are copied, or an object of a type listed in
+/// <c>raft.types</c>. Like any message, an object must not change after it is sent to an actor. The methods of
+/// <see cref="Client.RaftClient"/> copy it.
 /// </param>
 public sealed record Apply(object Command) : IRaftRequest
 {
+    private readonly object _command = OwnedBytes.TryCopy(Command) ?? Command;
+
+    /// <summary>The command. Bytes are a copy of those that were given.</summary>
+    public object Command
+    {
+        get => _command;
+        init => _command = OwnedBytes.TryCopy(value) ?? value;
+    }
+
     /// <summary>
-    /// Opaque bytes that are stored with the command in its log entry and passed to the state machine. Empty by default.
+    /// Opaque bytes that are stored with the command in its log entry and passed to the state machine. They are copied. Empty
+    /// by default.
     /// </summary>
-    public ReadOnlyMemory<byte> Extensions { get; init; }
+    public ReadOnlyMemory<byte> Extensions
+    {
+        get;
+        init => field = value.IsEmpty ? ReadOnlyMemory<byte>.Empty : value.ToArray();
+    }
 
     /// <summary>
     /// How long the command may wait to be <b>accepted</b> into the log while the leader is at its in-flight limit, measured
@@ -55,6 +72,12 @@ public sealed record Apply(object Command) : IRaftRequest
 
     /// <summary>The command as an object, if it is small and came from another process.</summary>
     internal DecodedCommand? Decoded { get; init; }
+
+    /// <summary>Sets the command without copying it, for bytes that nobody will change.</summary>
+    internal object OwnedCommand
+    {
+        init => _command = value;
+    }
 
     /// <summary>
     /// Returns a description with the command's type but not its content, because dead letter logs print messages.
@@ -125,6 +148,9 @@ public enum ReadConsistency : byte
 /// <param name="Consistency">The consistency level. The default is <see cref="ReadConsistency.Linearizable"/>.</param>
 public sealed record Read(object Query, ReadConsistency Consistency = ReadConsistency.Linearizable) : IRaftRequest
 {
+    /// <summary>The query. Bytes are a copy of those that were given.</summary>
+    public object Query { get; init => field = OwnedBytes.TryCopy(value) ?? value; } = OwnedBytes.TryCopy(Query) ?? Query;
+
     /// <summary>
     /// The maximum staleness of a <see cref="ReadConsistency.Bounded"/> read, measured on the serving node's clock. Null uses
     /// <c>raft.reads.max-staleness</c>. Must not be negative.

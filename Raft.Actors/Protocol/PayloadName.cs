@@ -13,6 +13,7 @@ internal static class PayloadName
         ReadOnlyMemory<byte> bytes => $"{bytes.Length} bytes",
         Memory<byte> bytes => $"{bytes.Length} bytes",
         Model.EncodedPayload encoded => $"{encoded.Length} encoded bytes",
+        Model.CapturedObject captured => Of(captured.Payload),
         _ => payload.GetType().ToString(),
     };
 }

@@ -62,6 +62,7 @@ internal readonly record struct RequestRules(
         byte[] bytes => bytes.Length,
         ReadOnlyMemory<byte> bytes => bytes.Length,
         EncodedPayload encoded => encoded.Length,
+        CapturedObject captured => captured.Payload.Length,
         _ => 0,
     };
 }

@@ -78,6 +78,10 @@ internal sealed class PayloadCodec
         : Find(payload.Format) is { } format ? format.TypesIn(payload.Bytes.Span)
         : [AnyIn(payload.Format)];
 
+    /// <summary>Returns whether a payload is an application's object that has not been serialized, and so may change.</summary>
+    public static bool IsLiveObject(object? value) => value is not (null or byte[] or ReadOnlyMemory<byte> or Memory<byte>
+        or string or long or int or double or bool or EncodedPayload or CapturedObject);
+
     /// <summary>Resolves the types listed in <c>raft.types</c>.</summary>
     /// <param name="assemblyQualifiedNames">The assembly-qualified type names, such as <c>Bank.Deposit, Bank</c>.</param>
     /// <exception cref="RaftConfigurationException">A type was not found; the message names it.</exception>
@@ -113,6 +117,7 @@ internal sealed class PayloadCodec
     {
         null => new EncodedPayload(PayloadFormat.Null, ReadOnlyMemory<byte>.Empty),
         EncodedPayload encoded => encoded,
+        CapturedObject captured => captured.Payload,
         byte[] bytes => new EncodedPayload(PayloadFormat.Bytes, bytes),
         ReadOnlyMemory<byte> bytes => new EncodedPayload(PayloadFormat.Bytes, bytes),
         Memory<byte> bytes => new EncodedPayload(PayloadFormat.Bytes, bytes),

@@ -15,6 +15,13 @@ internal static class RaftSerialization
     public static PayloadCodec CodecOf(ActorSystem system) =>
         ((RaftMessageSerializer)system.Serialization.FindSerializerForType(typeof(IJournalEvent))).Codec;
 
+    /// <summary>Returns the codec of an actor's system, or null if that system lacks the library's configuration.</summary>
+    public static PayloadCodec? FindCodecOf(IActorRef actor)
+    {
+        var system = actor is IInternalActorRef known && !actor.IsNobody() ? known.Provider.Guardian.Underlying.System : null;
+        return (system?.Serialization.FindSerializerForType(typeof(IJournalEvent)) as RaftMessageSerializer)?.Codec;
+    }
+
     /// <summary>Checks that no other serializer replaces the library's, and that local messages are not serialized.</summary>
     /// <exception cref="RaftConfigurationException">A setting conflicts with the library; the message names it.</exception>
     public static void Require(ActorSystem system)

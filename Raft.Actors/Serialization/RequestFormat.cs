@@ -51,8 +51,9 @@ internal static class RequestFormat
 
         var decoded = codec.Decode(payload);
         object command = payload.Format == PayloadFormat.Bytes ? payload.Bytes : payload;
-        return new Apply(command)
+        return new Apply(string.Empty)
         {
+            OwnedCommand = command,
             Extensions = reader.Bytes(),
             EnqueueTimeout = reader.Duration(),
             Session = SessionFormat.ReadOptional(ref reader),

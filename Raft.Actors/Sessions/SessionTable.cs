@@ -397,7 +397,7 @@ internal sealed class SessionTable(PayloadCodec codec)
 
     /// <summary>
     /// Encodes a result for retention, or returns null if it is too large or cannot be encoded. Raw bytes are copied, because
-    /// the state machine may reuse the array.
+    /// the client receives the array.
     /// </summary>
     private EncodedPayload? EncodeForRetention(object? result)
     {

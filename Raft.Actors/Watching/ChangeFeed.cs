@@ -67,8 +67,10 @@ public sealed class ChangeFeed(long maxBytes)
     /// <param name="command">The command. Its changes get its <see cref="Command.Revision"/> as their index.</param>
     /// <param name="changes">
     /// The changes, if any. A watcher receives them in one response, so together they must fit into an Akka.Remote frame.
+    /// Their bytes are copied.
     /// </param>
-    public void Applied(in Command command, params ReadOnlySpan<KeyChange> changes) => AppliedTogether(command.Revision, changes);
+    public void Applied(in Command command, params ReadOnlySpan<KeyChange> changes) =>
+        AppliedTogether(command.Revision, Array.ConvertAll(changes.ToArray(), static change => change.Copy()));
 
     internal void Applied(long index, KeyChange? change) => AppliedTogether(index, change is null ? [] : [change]);
 

@@ -54,7 +54,7 @@ public sealed class CommandBatchTests
     {
         var machine = new BatchingMachine();
 
-        Assert.Null(new CommandBatch().ApplyTo(machine));
+        Assert.Null(new CommandBatch(static result => result).ApplyTo(machine));
 
         Assert.Empty(machine.BatchSizes);
     }
@@ -77,7 +77,7 @@ public sealed class CommandBatchTests
 
     private static CommandBatch BatchOf(params long[] indexes)
     {
-        var batch = new CommandBatch();
+        var batch = new CommandBatch(static result => result);
         foreach (var index in indexes)
         {
             batch.Add(CommandAt(index));

@@ -23,6 +23,9 @@ internal sealed class EntityPayloadSerializer(ActorSystem system, Config? plugin
         // With the transport information set, actor references in the payload are serialized with their full address.
         var bytes = Serialization.WithTransport(
             (ExtendedActorSystem)system, (serializer, payload), static work => work.serializer.ToBinary(work.payload));
+
+        // Akka's serializer for byte arrays returns the caller's own array, which a retry would read after it was reused.
+        bytes = ReferenceEquals(bytes, payload) ? [.. bytes] : bytes;
         return (serializer.Identifier, Serialization.ManifestFor(serializer, payload) ?? string.Empty, bytes);
     }
 

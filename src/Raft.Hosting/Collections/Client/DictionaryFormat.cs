@@ -82,7 +82,7 @@ internal sealed class DictionaryFormat<TKey, TValue>
     {
         ArgumentNullException.ThrowIfNull(value);
         return _json is not null ? JsonSerializer.SerializeToUtf8Bytes(value, _json)
-            : value as byte[] ?? Utf8.GetBytes((string)(object)value);
+            : (value as byte[])?.ToArray() ?? Utf8.GetBytes((string)(object)value);
     }
 
     /// <summary>Deserializes a key.</summary>
