@@ -181,12 +181,43 @@ public sealed class HyperionPayloadTests
     }
 
     [Fact]
-    public void Cyclic_object_is_rejected_without_a_stack_overflow()
+    public void Number_of_values_is_limited_before_serialization()
     {
-        var list = new List<object>();
-        list.Add(list);
-        var codec = new PayloadCodec([typeof(List<object>)], int.MaxValue, PayloadFormat.Hyperion);
-        Assert.Throws<PayloadException>(() => codec.Encode(list));
+        var types = new PayloadTypes([]);
+
+        ObjectGraph.Describe(new List<int> { 1, 2 }, types, maxValues: 3);
+        var failure = Assert.Throws<PayloadException>(() => ObjectGraph.Describe(new List<int> { 1, 2, 3 }, types, maxValues: 3));
+
+        Assert.Contains("more than 3 values", failure.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Serialization_ends_at_the_size_limit()
+    {
+        var codec = new PayloadCodec([], 200, PayloadFormat.Hyperion);
+
+        var failure = Assert.Throws<PayloadException>(() => codec.Encode(Enumerable.Range(0, 100).ToList()));
+
+        Assert.InRange(failure.Size!.Value, 201, 210);
+    }
+
+    [Fact]
+    public void Object_that_would_change_in_a_round_trip_is_refused()
+    {
+        var codec = CodecOf(typeof(Holder), typeof(HashSet<string>), typeof(SortedSet<string>), typeof(Dictionary<string, int>));
+        object[] changing =
+        [
+            new HashSet<string>(StringComparer.OrdinalIgnoreCase) { "a" },
+            new SortedSet<string>(StringComparer.Ordinal) { "a", "B" },
+            new Dictionary<string, int>(StringComparer.OrdinalIgnoreCase) { ["a"] = 1 },
+        ];
+
+        codec.Encode(new Dictionary<string, int>(StringComparer.Ordinal) { ["a"] = 1 });
+        foreach (var value in changing)
+        {
+            var failure = Assert.Throws<PayloadException>(() => codec.Encode(new Holder(value)));
+            Assert.Contains($"would change a '{value.GetType()}'", failure.Message, StringComparison.Ordinal);
+        }
     }
 
     [Fact]
@@ -239,6 +270,8 @@ public sealed class HyperionPayloadTests
     [InlineData(typeof(List<>))]
     [InlineData(typeof(int[,]))]
     [InlineData(typeof(Span<int>))]
+    [InlineData(typeof(System.Collections.Concurrent.ConcurrentStack<int>))]
+    [InlineData(typeof(PageWithTotal))]
     public void Unsupported_type_is_a_configuration_error(Type type)
     {
         var failure = Assert.Throws<RaftConfigurationException>(() => CodecOf(type));
@@ -287,5 +320,10 @@ public sealed class HyperionPayloadTests
         {
             return false;
         }
+    }
+
+    private sealed class PageWithTotal : List<int>
+    {
+        public int Total { get; set; }
     }
 }

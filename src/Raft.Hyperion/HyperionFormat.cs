@@ -16,10 +16,13 @@ internal sealed class HyperionFormats : IObjectFormats
 /// <summary>
 /// Serializes objects of the types listed in <c>raft.types</c> with Hyperion. Every payload is validated before Hyperion
 /// reads it. A header lists the types that a reader needs, each as a hash that covers its fields, because Hyperion writes no
-/// field names and would silently assign values to the wrong fields.
+/// field names and would silently assign values to the wrong fields. An object that does not survive a round trip is refused.
 /// </summary>
 internal sealed class HyperionFormat : IObjectFormat
 {
+    // Bounds the time and the memory that one object costs. A command of the default maximum size has a tenth as many.
+    private const int MaxValues = 1_000_000;
+
     private readonly PayloadTypes _types;
     private readonly Serializer _hyperion;
 
@@ -43,24 +46,22 @@ internal sealed class HyperionFormat : IObjectFormat
         using var stream = new PayloadStream(maxBytes);
         try
         {
+            var original = ObjectGraph.Describe(value, _types, MaxValues);
             _hyperion.Serialize(value, stream);
-        }
-        catch (Exception cause)
-        {
-            throw new PayloadException($"failed to serialize an object of the type '{value.GetType()}': {cause.Message}", cause);
-        }
 
-        if (stream.Written > maxBytes)
+            // Allocate the exact size, because the payload may stay in the log for a long time.
+            byte[] bytes = [.. HyperionHeader.Of(PayloadInspector.Inspect(stream.Bytes.Span, _types)), .. stream.Bytes.Span];
+            return ObjectGraph.FindDifference(original, ObjectGraph.Describe(Read(bytes), _types, MaxValues)) is { } changed
+                ? throw new PayloadException(
+                    $"Hyperion would change a '{changed}' in it (its value, order or comparer); use a list, an array, or a "
+                    + "collection with the default comparer")
+                : bytes;
+        }
+        catch (Exception) when (stream.Written > maxBytes)
         {
             throw new PayloadException(stream.Written, maxBytes);
         }
-
-        try
-        {
-            // Allocate the exact size, because the payload may stay in the log for a long time.
-            return [.. HyperionHeader.Of(PayloadInspector.Inspect(stream.Bytes.Span, _types)), .. stream.Bytes.Span];
-        }
-        catch (PayloadException cause)
+        catch (Exception cause)
         {
             throw new PayloadException($"an object of the type '{value.GetType()}' cannot be serialized: {cause.Message}", cause);
         }

@@ -1,4 +1,5 @@
 using System.Collections;
+using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Reflection;
 using Hyperion;
@@ -23,6 +24,9 @@ internal sealed record PayloadShape(Type Type, string Name, ImmutableArray<Paylo
 
     /// <summary>Whether the type is written as a count followed by that many values.</summary>
     public bool IsCounted => Fields.IsDefault;
+
+    /// <summary>The fields that must survive a round trip: all that are not explicitly ignored.</summary>
+    public ImmutableArray<FieldInfo> Members { get; } = [.. DeclaredFields(Type)];
 
     /// <summary>Computes the serialized layout of a type that is neither a primitive nor an array of primitives.</summary>
     /// <exception cref="NotSupportedException">The type cannot be serialized; the message gives the reason.</exception>
@@ -63,6 +67,24 @@ internal sealed record PayloadShape(Type Type, string Name, ImmutableArray<Paylo
     private static ulong HashOf(Type type, string name) => CarriedType.HashOf(
         $"{name}({string.Join(',', FieldsOf(type).Select(static field => $"{field.Name} {NameOf(field.FieldType)}"))})");
 
+    private static IEnumerable<FieldInfo> DeclaredFields(Type? type) => type is null
+        ? []
+        : type.GetFields(Instance | BindingFlags.DeclaredOnly)
+            .Where(static field => !field.IsDefined(typeof(IgnoreAttribute)) && field.Name != "_syncRoot")
+            .Concat(DeclaredFields(type.BaseType));
+
+    private static bool IsReadInReverse(Type type) =>
+        type.IsGenericType && type.GetGenericTypeDefinition() == typeof(ConcurrentStack<>);
+
+    /// <summary>Returns whether a collection has a field besides the one, or the base class, that holds its elements.</summary>
+    private static bool AddsFieldsToCollection(Type type)
+    {
+        var fields = DeclaredFields(type).ToLookup(
+            static field => $"{field.DeclaringType!.Namespace}.".StartsWith("System.", StringComparison.Ordinal));
+        var inheritsStorage = fields[true].Any();
+        return fields[false].Count() > (inheritsStorage ? 0 : 1);
+    }
+
     private static void ThrowIfUnsupported(Type type)
     {
         var reason = type switch
@@ -78,6 +100,10 @@ internal sealed record PayloadShape(Type Type, string Name, ImmutableArray<Paylo
             _ when type.FullName!.StartsWith("Microsoft.FSharp.Collections.", StringComparison.Ordinal) =>
                 "it is an F# collection; use an array",
             _ when type.IsArray && !type.IsSZArray => "it is a multidimensional array",
+            _ when IsCollection(type) && IsReadInReverse(type) => "it would be deserialized in reverse order; use a list",
+            _ when IsCollection(type) && AddsFieldsToCollection(type) =>
+                "only the elements of a collection are serialized, but it has additional fields; use an object that holds the "
+                + "collection in a property",
             _ => null,
         };
         if (reason is not null)

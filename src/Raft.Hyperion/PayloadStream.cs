@@ -1,16 +1,13 @@
-using System.Runtime.CompilerServices;
+using Raft.Actors.Serialization;
 
 namespace Raft.Hyperion;
 
-/// <summary>
-/// The output stream for Hyperion. It buffers up to a limit and only counts the bytes beyond it. It also aborts the
-/// serialization of a cyclic object graph before the stack overflows.
-/// </summary>
+/// <summary>The output stream for Hyperion. It ends the serialization at the first write beyond a size limit.</summary>
 internal sealed class PayloadStream(int limit) : Stream
 {
     private byte[] _buffer = new byte[Math.Min(256, limit)];
 
-    /// <summary>The total number of bytes written, including those beyond the limit.</summary>
+    /// <summary>The total number of bytes written, including the write that exceeded the limit.</summary>
     public long Written { get; private set; }
 
     /// <summary>The written bytes, up to the limit.</summary>
@@ -44,19 +41,19 @@ internal sealed class PayloadStream(int limit) : Stream
     /// <inheritdoc />
     public override void Write(ReadOnlySpan<byte> buffer)
     {
-        RuntimeHelpers.EnsureSufficientExecutionStack();
-        var end = Written + buffer.Length;
-        if (end <= limit)
+        var start = Written;
+        Written += buffer.Length;
+        if (Written > limit)
         {
-            if (end > _buffer.Length)
-            {
-                Array.Resize(ref _buffer, (int)Math.Min(limit, Math.Max(end, _buffer.Length * 2L)));
-            }
-
-            buffer.CopyTo(_buffer.AsSpan((int)Written));
+            throw new PayloadException(Written, limit);
         }
 
-        Written = end;
+        if (Written > _buffer.Length)
+        {
+            Array.Resize(ref _buffer, (int)Math.Min(limit, Math.Max(Written, _buffer.Length * 2L)));
+        }
+
+        buffer.CopyTo(_buffer.AsSpan((int)start));
     }
 
     /// <inheritdoc />

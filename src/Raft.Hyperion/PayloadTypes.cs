@@ -35,6 +35,7 @@ internal sealed class PayloadTypes : ITypeFilter
     private readonly Dictionary<string, PayloadShape> _shapes = new(StringComparer.Ordinal);
     private readonly Dictionary<string, PayloadShape>.AlternateLookup<ReadOnlySpan<char>> _shapesBySpan;
     private readonly HashSet<Type> _allowed = [];
+    private readonly Dictionary<Type, PayloadShape> _shapesByType = [];
     private readonly FrozenSet<string> _qualifiedNames;
     private readonly FrozenDictionary<ulong, PayloadShape> _withFields;
 
@@ -79,6 +80,9 @@ internal sealed class PayloadTypes : ITypeFilter
     /// </summary>
     public PayloadShape? Find(ulong hash) => _withFields.GetValueOrDefault(hash);
 
+    /// <summary>Returns the layout of a type, or null for a primitive, an array of them, or an unlisted type.</summary>
+    public PayloadShape? Find(Type type) => _shapesByType.GetValueOrDefault(type);
+
     /// <inheritdoc />
     public bool IsAllowed(string typeName) => _shapes.ContainsKey(typeName) || _qualifiedNames.Contains(typeName);
 
@@ -94,6 +98,7 @@ internal sealed class PayloadTypes : ITypeFilter
 
         var shape = PayloadShape.Of(type);
         _shapes.Add(shape.Name, shape);
+        _shapesByType.Add(type, shape);
         if (type.IsGenericType)
         {
             foreach (var argument in type.GetGenericArguments())
