@@ -117,30 +117,29 @@ internal ref struct JsonUsage
 
     private void ScanProperty(JsonShape owner, string name, JsonShape? shape, Dictionary<string, JsonElement>? defaults)
     {
-        var start = (int)_reader.TokenStartIndex;
-        if (defaults is not null && defaults.TryGetValue(name, out var stated))
+        var isUsed = defaults is not null && defaults.TryGetValue(name, out var stated) ? !IsAt(stated) : !IsAtImplicitDefault();
+        if (isUsed && (shape is not null || !(owner.KeepsUnknownProperties || owner.RemovedProperties.Contains(name))))
         {
-            var ahead = _reader;
-            ahead.Skip();
-            if (!_json[start..(int)ahead.BytesConsumed].SequenceEqual(JsonMarshal.GetRawUtf8Value(stated)))
-            {
-                AddProperty(owner, name, isKnown: shape is not null);
-            }
-            else if (_includesKnown)
-            {
-                // A release that lacks the property needs nothing that its default contains.
-                shape = null;
-            }
-
-            ScanValue(shape ?? JsonShape.Opaque);
-            return;
+            Add(new JsonMember(owner.Type, name), isKnown: shape is not null);
         }
 
-        ScanValue(shape ?? JsonShape.Opaque);
-        if (!JsonDefaults.IsImplicitDefault(_json[start..(int)_reader.BytesConsumed]))
-        {
-            AddProperty(owner, name, isKnown: shape is not null);
-        }
+        // A release that lacks an unused property needs nothing that its default contains.
+        ScanValue(shape is null || (_includesKnown && !isUsed) ? JsonShape.Opaque : shape);
+    }
+
+    private readonly bool IsAt(JsonElement value)
+    {
+        var ahead = _reader;
+        ahead.Skip();
+        return _json[(int)_reader.TokenStartIndex..(int)ahead.BytesConsumed].SequenceEqual(JsonMarshal.GetRawUtf8Value(value));
+    }
+
+    private readonly bool IsAtImplicitDefault()
+    {
+        // An empty object or array ends with the byte after its start.
+        var isContainer = _reader.TokenType is JsonTokenType.StartObject or JsonTokenType.StartArray;
+        var end = Math.Min(_json.Length, (int)_reader.BytesConsumed + (isContainer ? 1 : 0));
+        return JsonDefaults.IsImplicitDefault(_json[(int)_reader.TokenStartIndex..end]);
     }
 
     private void ScanEnum(EnumShape members)
@@ -162,14 +161,6 @@ internal ref struct JsonUsage
         ReadOnlySpan<char> name = buffer[.._reader.CopyString(buffer)];
         var properties = owner.Properties.GetAlternateLookup<ReadOnlySpan<char>>();
         return properties.TryGetValue(name, out var known, out property) ? known : name.ToString();
-    }
-
-    private void AddProperty(JsonShape owner, string name, bool isKnown)
-    {
-        if (isKnown || !(owner.KeepsUnknownProperties || owner.RemovedProperties.Contains(name)))
-        {
-            Add(new JsonMember(owner.Type, name), isKnown);
-        }
     }
 
     private void Add(JsonMember member, bool isKnown)

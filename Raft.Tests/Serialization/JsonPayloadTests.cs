@@ -63,7 +63,7 @@ public sealed class JsonPayloadTests
     }
 
     [Fact]
-    public void Unknown_properties_and_enum_values_are_tolerated()
+    public void Unknown_properties_and_enum_values_are_tolerated_in_a_result()
     {
         Assert.Equal(new Deposit("a", 7), Read<Deposit>("""{"Later":{"X":[1]},"Amount":7,"Account":"a","Last":null}"""));
         Assert.Equal((Size)7, Read<Order2>("""{"Size":7}""").Size);
@@ -111,7 +111,9 @@ public sealed class JsonPayloadTests
         var plan = codec.Encode(new Plan([new Put(3), new Take("all")]));
         Assert.Equal([new Put(3), new Take("all")], Assert.IsType<Plan>(codec.Decode(plan)).Steps);
         Assert.Equal(
-            ["Plan", "Plan:put", "Plan:take"], codec.TypesIn(plan).Select(static type => type.Name.Split('+')[^1]).Order());
+            ["Plan", "Plan:put", "Plan:take"],
+            codec.TypesIn(plan).Select(static type => type.Name.Split('+')[^1])
+                .Where(static name => !name.Contains('.')).Order());
         var capabilities = codec.GetCapabilities("x");
         Assert.All(codec.TypesIn(plan), type => Assert.True(capabilities.SupportsType(type.Hash)));
         Assert.All(
@@ -267,7 +269,7 @@ public sealed class JsonPayloadTests
     private static EncodedPayload Payload(string text) => new(PayloadFormat.Json, Encoding.UTF8.GetBytes(text.Trim()));
 
     private static T Read<T>(string json) =>
-        Assert.IsType<T>(new PayloadCodec([typeof(T)]).Decode(Payload($"{typeof(T).FullName} {json}")));
+        Assert.IsType<T>(new PayloadCodec([typeof(T)]).DecodeResult(Payload($"{typeof(T).FullName} {json}")));
 
     public sealed record Order2(
         string Item,

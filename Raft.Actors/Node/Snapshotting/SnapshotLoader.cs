@@ -48,7 +48,7 @@ internal sealed class SnapshotLoader(NodeState state, Outbox outbox, RetainedSna
     /// </summary>
     public void OnLoadFailed(RestoreFailed failed)
     {
-        if (!machine.TryFailLoad(failed.Snapshot))
+        if (!machine.TryFailLoad(failed.Snapshot, failed.Reason))
         {
             return;
         }

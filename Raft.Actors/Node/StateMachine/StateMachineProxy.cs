@@ -19,6 +19,7 @@ internal sealed class StateMachineProxy(
     NodeState state, Outbox outbox, VersionSupport version, ReplicaIntegrity integrity, PayloadCodec codec)
 {
     private IActorRef _actor = ActorRefs.Nobody;
+    private string? _loadFailure;
     private bool _hasQueriedVersion;
 
     // A snapshot that is not loaded yet, because the state machine does not support its version.
@@ -101,8 +102,8 @@ internal sealed class StateMachineProxy(
         : HasState ? null
         : Loading is { } snapshot ? $"it is still loading its state from the snapshot at index {snapshot.Index}"
         : IsDurable ? "its on-disk state does not match its log; it waits for the leader's state"
-        : "it has no state, because its snapshot is unreadable or includes a skipped entry; it waits for a snapshot from the "
-            + "leader";
+        : $"it has no state, because its snapshot is unreadable or includes a skipped entry{_loadFailure}; it waits for a "
+            + "snapshot from the leader";
 
     /// <summary>Attaches the state machine actor that the node has started.</summary>
     public void Start(IActorRef actor) => _actor = actor;
@@ -273,13 +274,14 @@ internal sealed class StateMachineProxy(
     /// <summary>
     /// Records that a snapshot failed to load. Returns false if it is not the most recently requested snapshot.
     /// </summary>
-    public bool TryFailLoad(StoredSnapshot snapshot)
+    public bool TryFailLoad(StoredSnapshot snapshot, string reason)
     {
         if (Loading != snapshot)
         {
             return false;
         }
 
+        _loadFailure = $" ({reason})";
         Loading = null;
         return true;
     }
