@@ -162,28 +162,24 @@ public sealed class ClusterLeaseTests : IAsyncLifetime, IDisposable
         await system.WhenTerminated.WaitAsync(Timeout);
     }
 
-    /// <summary>
-    /// After a graceful leave, the other members need the split brain resolver's lease for the next failure. After a member
-    /// is downed, they rely on its lease staying held.
-    /// </summary>
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    [Trait("Category", LongTest.Category)]
-    public async Task Split_brain_resolver_lease_is_freed_by_a_leaving_member_but_not_by_a_downed_one(bool isDowned)
+    [Fact]
+    public async Task Overlapping_health_checks_are_all_healthy()
     {
-        const string Name = "app-akka-sbr";
-        var (system, _) = await JoinWithoutLeaseAsync("any");
-        var cluster = Akka.Cluster.Cluster.Get(system);
-        var lease = LeaseProvider.Get(system).GetLease(
-            Name, "akka.coordination.lease.raft-split-brain-resolver", cluster.SelfAddress.HostPort());
-        Assert.True(await lease.Acquire());
+        var health = _host.Services.GetRequiredService<HealthCheckService>();
+        await Coordination.AcquireAsync("ready", Timeout);
 
-        await (isDowned ? Task.Run(() => cluster.Down(cluster.SelfAddress)) : cluster.LeaveAsync());
-        await system.WhenTerminated.WaitAsync(Timeout);
-
-        Assert.Equal(isDowned, await Coordination.AcquireAsync(Name, TimeSpan.FromSeconds(5)) is null);
+        await Parallel.ForAsync(0, 400, new ParallelOptions { MaxDegreeOfParallelism = 8 }, async (_, stop) =>
+        {
+            var report = await health.CheckHealthAsync(static check => check.Name == "raft-lease raft", stop);
+            Assert.Equal("Acquired and released a lease", Assert.Single(report.Entries).Value.Description);
+        });
     }
+
+    [Fact]
+    public void Sharded_daemons_use_the_lease_of_sharding() => Assert.Equal(
+        "akka.coordination.lease.raft",
+        _host.Services.GetRequiredService<ActorSystem>().Settings.Config
+            .GetString("akka.cluster.sharded-daemon-process.sharding.use-lease"));
 
     /// <summary>Joins the cluster while another owner holds the named lease.</summary>
     private async Task<(ActorSystem System, HeldResource Held)> JoinWithoutLeaseAsync(string name)

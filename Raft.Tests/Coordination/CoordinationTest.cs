@@ -62,11 +62,19 @@ public abstract class CoordinationTest
 
         public int ResponsesToLose { get; set; }
 
+        /// <summary>Whether commands complete asynchronously, and releases more slowly, so that others overtake them.</summary>
+        public bool IsSlow { get; init; }
+
         public async Task<CoordinationResult> ApplyAsync(
             CoordinationCommand command, TimeSpan timeout, CancellationToken cancellationToken)
         {
             cancellationToken.ThrowIfCancellationRequested();
             await WaitForConnectionAsync(timeout, cancellationToken);
+            for (var turn = command is Release ? 20 : 1; IsSlow && turn > 0; turn--)
+            {
+                await Task.Yield();
+            }
+
             object? result;
             lock (test._log)
             {

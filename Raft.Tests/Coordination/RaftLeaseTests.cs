@@ -153,52 +153,58 @@ public sealed class RaftLeaseTests : CoordinationTest
         Assert.True(await AdvanceUntil(LeaseOf(second).Acquire()));
     }
 
-    /// <summary>
-    /// The split brain resolver's lease stays held for a delay after its member has left, because the other side of a network
-    /// partition may still be about to request it.
-    /// </summary>
+    /// <summary>The model: the last call decides, and an acquisition fails only if a release follows it.</summary>
     [Fact]
-    public async Task Split_brain_resolver_lease_is_freed_after_a_delay_measured_from_its_last_use()
+    public async Task Calls_that_are_not_awaited_take_effect_in_order()
     {
-        var after = TimeSpan.FromSeconds(4);
-        var first = new CoordinationClient(Connect(), Settings with { Address = "a" }, Time, CoordinationClient.NewName);
-        await using var second = ClientOf(Connect(), "b");
-        var (a, b) = (LeaseOf(first), LeaseOf(second));
-        Assert.True(await a.Acquire());
-        await AdvanceAsync(TimeSpan.FromSeconds(3));
-        Assert.True(a.CheckLease());
-        await AdvanceAsync(TimeSpan.FromSeconds(2));
+        var random = new Random(1);
+        await using var client = ClientOf(new Connection(this) { IsSlow = true }, "a");
+        await using var rival = ClientOf(Connect(), "b");
+        var lease = LeaseOf(client);
+        for (var round = 0; round < 300; round++)
+        {
+            var calls = new List<(bool IsAcquire, Task<bool> Result)>();
+            for (var count = random.Next(1, 6); count > 0; count--)
+            {
+                calls.Add(random.Next(2) == 0 ? (true, lease.Acquire()) : (false, lease.Release()));
+                Assert.True(calls[^1].IsAcquire || !lease.CheckLease());
+                await (random.Next(4) == 0 ? calls[random.Next(calls.Count)].Result : Task.CompletedTask);
+            }
 
-        await a.ExpireAfterAsync(after);
-        await first.StopAsync(isLeaving: false);
-        await AdvanceAsync(TimeSpan.FromSeconds(1.5));
-        Assert.False(await b.Acquire());
-        await AdvanceAsync(TimeSpan.FromSeconds(1));
-        Assert.True(await b.Acquire());
+            var results = await Task.WhenAll(calls.Select(static call => call.Result));
 
-        await AdvanceAsync(after);
-        await b.ExpireAfterAsync(after);
-        await using var third = ClientOf(Connect(), "c");
-        Assert.True(await LeaseOf(third).Acquire());
+            Assert.All(results.Skip(calls.FindLastIndex(static call => !call.IsAcquire)), Assert.True);
+            Assert.Equal(calls[^1].IsAcquire, lease.CheckLease());
+            await using var probe = await (calls[^1].IsAcquire ? rival : client).AcquireAsync(Name);
+            Assert.Equal(calls[^1].IsAcquire, probe is null);
+        }
     }
 
-    /// <summary>
-    /// A member that has just acquired the lease is about to rely on it, as the surviving side of a network partition does.
-    /// </summary>
+    /// <summary>The model: a semaphore grants a permit whenever fewer than two are held, counting a release at once.</summary>
     [Fact]
-    public async Task Just_acquired_split_brain_resolver_lease_is_freed_only_after_the_full_delay()
+    public async Task Lock_client_sees_its_own_release_without_awaiting_it()
     {
-        var first = new CoordinationClient(Connect(), Settings with { Address = "a" }, Time, CoordinationClient.NewName);
-        await using var second = ClientOf(Connect(), "b");
-        var (a, b) = (LeaseOf(first), LeaseOf(second));
-        Assert.True(await a.Acquire());
+        var random = new Random(1);
+        await using var client = ClientOf(new Connection(this) { IsSlow = true }, "a");
+        var held = new Queue<HeldResource>();
+        var releases = new List<Task>();
+        for (var call = 0; call < 1000; call++)
+        {
+            if (random.Next(3) == 0 && held.TryDequeue(out var oldest))
+            {
+                releases.Add(oldest.DisposeAsync().AsTask());
+                continue;
+            }
 
-        await a.ExpireAfterAsync(TimeSpan.FromSeconds(4));
-        await first.StopAsync(isLeaving: false);
-        await AdvanceAsync(TimeSpan.FromSeconds(3));
-        Assert.False(await b.Acquire());
-        await AdvanceAsync(TimeSpan.FromSeconds(1));
-        Assert.True(await b.Acquire());
+            var granted = await client.AcquireAsync(Name, permits: 2);
+            Assert.Equal(held.Count < 2, granted is not null);
+            if (granted is not null)
+            {
+                held.Enqueue(granted);
+            }
+        }
+
+        await Task.WhenAll(releases);
     }
 
     /// <summary>

@@ -10,18 +10,17 @@ using Raft.Tests.Processes.Applications;
 namespace Raft.Tests.Processes;
 
 /// <summary>
-/// Tests the lease of Akka.Cluster's split brain resolver when a deployment stops the member that holds it.
+/// Tests the lease of Akka.Cluster's split brain resolver when the member that has just used it crashes.
 /// </summary>
 [Collection(ProcessGroup.Name)]
 [Trait("Category", ProcessGroup.Category)]
 public sealed class ResolverLeaseTests(ITestOutputHelper output)
 {
     private const int Size = 5;
-    private const string Lease = "app-akka-sbr";
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
     [Fact]
-    public async Task Cluster_survives_a_crash_a_graceful_stop_of_the_lease_holder_and_another_crash()
+    public async Task Cluster_survives_two_crashes_at_once_and_then_the_crash_of_its_leader()
     {
         using var directory = new TemporaryDirectory();
         // The member with the lowest address is the cluster leader, and acquires the lease.
@@ -29,7 +28,6 @@ public sealed class ResolverLeaseTests(ITestOutputHelper output)
         var address = $"akka.tcp://raft@127.0.0.1:{ports[Size]}";
         using var group = BuildGroup(address, directory["group"]);
         await group.StartAsync();
-        var coordination = group.Services.GetRequiredService<CoordinationClient>();
         var members = Enumerable.Range(0, Size)
             .Select(number => new HostProcess(MemberApplication.Options(number, ports[..Size], address, directory[$"{number}"])))
             .ToList();
@@ -38,12 +36,11 @@ public sealed class ResolverLeaseTests(ITestOutputHelper output)
             members.ForEach(static member => member.Start());
             await UntilAsync(members, () => members.TrueForAll(member => SeesMemberCount(member, Size)));
 
-            Crash(members);
-            await UntilAsync(members, () => members.TrueForAll(member => SeesMemberCount(member, Size - 1)));
-            Assert.Single((await coordination.InspectAsync(Lease)).Holders);
-            Assert.Equal(0, await members[0].TerminateAsync());
-            members.RemoveAt(0);
-            Crash(members);
+            Crash(Size - 1);
+            Crash(Size - 2);
+            await UntilAsync(members, () => members.TrueForAll(member => SeesMemberCount(member, Size - 2)));
+
+            Crash(0);
             await UntilAsync(members, () => members.TrueForAll(static member => SeesMemberCount(member, Size - 3)));
 
             Assert.All(members, static member => Assert.True(member.IsRunning));
@@ -54,10 +51,10 @@ public sealed class ResolverLeaseTests(ITestOutputHelper output)
             await group.StopAsync();
         }
 
-        void Crash(List<HostProcess> running)
+        void Crash(int position)
         {
-            running[^1].Dispose();
-            running.RemoveAt(running.Count - 1);
+            members[position].Dispose();
+            members.RemoveAt(position);
         }
     }
 

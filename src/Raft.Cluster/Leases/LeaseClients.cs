@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using System.Globalization;
 using Akka;
 using Akka.Actor;
-using Akka.Cluster.SBR;
 using Akka.Coordination;
 using Raft.Actors.Client;
 using Raft.Coordination.Client;
@@ -16,19 +15,15 @@ namespace Raft.Cluster.Leases;
 /// </summary>
 internal sealed class LeaseClients : IExtension
 {
-    private const string Resolver = "akka.cluster.split-brain-resolver";
-
     private readonly ExtendedActorSystem _system;
     private readonly ConcurrentDictionary<LeaseGroup, Lazy<CoordinationClient>> _clients = new();
     private int _started;
-    private RaftLease? _resolverLease;
-    private IActorRef? _leaveTracker;
 
     private LeaseClients(ExtendedActorSystem system)
     {
         _system = system;
 
-        // Stop in the last possible phase. All lease holders except the split brain resolver release their leases earlier.
+        // Stop in the last possible phase. Lease holders release their leases earlier.
         CoordinatedShutdown.Get(system).AddTask(CoordinatedShutdown.PhaseBeforeActorSystemTerminate, "raft-leases", StopAsync);
     }
 
@@ -43,31 +38,9 @@ internal sealed class LeaseClients : IExtension
         return () => client.Value;
     }
 
-    /// <summary>
-    /// Records a lease if it belongs to the split brain resolver, because Akka never releases that lease on shutdown.
-    /// </summary>
-    public void Add(RaftLease lease)
-    {
-        var config = _system.Settings.Config;
-        if (config.GetString($"{Resolver}.active-strategy", string.Empty) != SplitBrainResolverSettings.LeaseMajorityName)
-        {
-            return;
-        }
-
-        var resolver = new SplitBrainResolverSettings(config).LeaseMajoritySettings;
-        if (lease.Settings.LeaseName == resolver.SafeLeaseName(_system.Name))
-        {
-            _resolverLease = lease;
-        }
-    }
-
     private CoordinationClient Start(LeaseGroup group)
     {
         var number = Interlocked.Increment(ref _started);
-        if (number == 1 && _resolverLease is not null)
-        {
-            _leaveTracker = _system.SystemActorOf(Props.Create(static () => new GracefulLeaveTracker()), "raft-departure");
-        }
 
         var localAddress = _system.Provider.DefaultAddress.ToString();
         if (group.UsesRuntime())
@@ -96,41 +69,12 @@ internal sealed class LeaseClients : IExtension
 
     private async Task<Done> StopAsync()
     {
-        try
+        foreach (var client in _clients.Values.Where(static client => client.IsValueCreated))
         {
-            await ExpireResolverLeaseAsync().ConfigureAwait(false);
-        }
-        finally
-        {
-            foreach (var client in _clients.Values.Where(static client => client.IsValueCreated))
-            {
-                await client.Value.StopAsync(isLeaving: false).ConfigureAwait(false);
-            }
+            await client.Value.StopAsync(isLeaving: false).ConfigureAwait(false);
         }
 
         return Done.Instance;
-    }
-
-    /// <summary>
-    /// Shortens the split brain resolver's lease after this member has left the cluster gracefully. The remaining members
-    /// must be able to acquire the lease when the next member fails, or they all down themselves. They need it only after
-    /// detecting that failure and waiting for <c>stable-after</c>, so it stays held that long: the other side of a network
-    /// partition may still try to acquire it.
-    /// </summary>
-    /// <remarks>
-    /// A member that was downed does not release the lease: the resolver relies on only one side being able to hold it.
-    /// </remarks>
-    private async Task ExpireResolverLeaseAsync()
-    {
-        if (_resolverLease is { } lease
-            && _leaveTracker is { } leaveTracker
-            && await leaveTracker.Ask<bool>(new GracefulLeaveTracker.HasLeftGracefully(), TimeSpan.FromSeconds(1))
-                .ConfigureAwait(false))
-        {
-            var config = _system.Settings.Config;
-            var detectionTime = config.GetTimeSpan("akka.cluster.failure-detector.acceptable-heartbeat-pause");
-            await lease.ExpireAfterAsync(detectionTime + config.GetTimeSpan($"{Resolver}.stable-after")).ConfigureAwait(false);
-        }
     }
 
     private sealed class Provider : ExtensionIdProvider<LeaseClients>

@@ -35,6 +35,7 @@ public static class LeaseExtensions
     /// </param>
     /// <returns>The same builder, for chaining.</returns>
     /// <remarks>
+    /// The loss of a single member is decided without the group, as Akka's default strategy decides it.
     /// The other sides down themselves, as does a member that the cluster removed while it was paused. To use other timeouts,
     /// pass a <see cref="RaftLeaseOption"/> to Akka's <c>LeaseMajorityOption</c> instead.
     /// </remarks>

@@ -11,6 +11,9 @@ namespace Raft.Cluster.Leases;
 /// <summary>Adds a lease's settings and its health check to the application's actor system.</summary>
 internal class LeaseFeature(string name, RaftLeaseOption lease) : RaftFeature(name)
 {
+    private readonly Lock _lock = new();
+    private Task<HealthCheckResult>? _check;
+
     public override bool RequiresAkkaHosting => true;
 
     protected string ConfigPath => lease.ConfigPath;
@@ -28,6 +31,7 @@ internal class LeaseFeature(string name, RaftLeaseOption lease) : RaftFeature(na
     public override void Configure(AkkaConfigurationBuilder application, Config settings)
     {
         lease.Apply(application);
+        ExtendToDaemons(application);
         application.WithHealthCheck(
             $"raft-lease {ConfigPath[(ConfigPath.LastIndexOf('.') + 1)..]}",
             (system, _, cancellationToken) => CheckHealthAsync(system, cancellationToken),
@@ -35,14 +39,35 @@ internal class LeaseFeature(string name, RaftLeaseOption lease) : RaftFeature(na
             ["raft", "ready"]);
     }
 
-    private async Task<HealthCheckResult> CheckHealthAsync(ActorSystem system, CancellationToken cancellationToken)
+    // In Akka.NET 1.5.75, ShardedDaemonProcess ignores the lease of sharding, and would silently run without one.
+    private void ExtendToDaemons(AkkaConfigurationBuilder application)
+    {
+        const string DaemonLease = "akka.cluster.sharded-daemon-process.sharding.use-lease";
+        var config = application.Configuration.GetOrElse(Config.Empty);
+        if (config.GetString("akka.cluster.sharding.use-lease") == ConfigPath && config.GetString(DaemonLease) is null or "")
+        {
+            application.AddHocon($"{DaemonLease} = \"{ConfigPath}\"", HoconAddMode.Prepend);
+        }
+    }
+
+    // Overlapping checks share one probe, because the release of one would cancel the acquisition of the other.
+    private Task<HealthCheckResult> CheckHealthAsync(ActorSystem system, CancellationToken cancellationToken)
+    {
+        lock (_lock)
+        {
+            _check = _check is { IsCompleted: false } ? _check : ProbeAsync(system);
+            return _check.WaitAsync(cancellationToken);
+        }
+    }
+
+    private async Task<HealthCheckResult> ProbeAsync(ActorSystem system)
     {
         var localAddress = ((ExtendedActorSystem)RaftRuntime.Of(system).ActorSystem).Provider.DefaultAddress.ToString();
         try
         {
             var probe = LeaseProvider.Get(system).GetLease($"{localAddress} {ConfigPath} health", ConfigPath, localAddress);
-            var isHeld = await probe.Acquire().WaitAsync(cancellationToken).ConfigureAwait(false);
-            await probe.Release().WaitAsync(cancellationToken).ConfigureAwait(false);
+            var isHeld = await probe.Acquire().ConfigureAwait(false);
+            await probe.Release().ConfigureAwait(false);
             return isHeld
                 ? HealthCheckResult.Healthy("Acquired and released a lease")
                 : HealthCheckResult.Degraded($"Another process at {localAddress} holds this process's lease");
@@ -54,18 +79,10 @@ internal class LeaseFeature(string name, RaftLeaseOption lease) : RaftFeature(na
     }
 }
 
-/// <summary>
-/// Configures the split brain resolver to use a Raft lease. The lease lasts long enough for both sides of a network partition
-/// to make their downing decisions, one after the other.
-/// </summary>
+/// <summary>Configures the split brain resolver to ask a <see cref="DowningArbiter"/>, through a Raft lease.</summary>
 internal sealed class SplitBrainResolverFeature(string? role) : LeaseFeature(
     nameof(LeaseExtensions.AddSplitBrainResolver),
-    new RaftLeaseOption("raft-split-brain-resolver")
-    {
-        TimeToLive = TimeSpan.FromMinutes(2),
-        RenewalInterval = TimeSpan.FromSeconds(12),
-        OperationTimeout = TimeSpan.FromSeconds(15),
-    })
+    new RaftLeaseOption("raft-split-brain-resolver") { OperationTimeout = TimeSpan.FromSeconds(15) })
 {
     public override void Configure(AkkaConfigurationBuilder application, Config settings)
     {

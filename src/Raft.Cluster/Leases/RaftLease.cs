@@ -12,7 +12,8 @@ namespace Raft.Cluster.Leases;
 /// machine is a <see cref="Coordinator"/>.
 /// </summary>
 /// <remarks>
-/// Specify this type as <c>lease-class</c>; docs/guide/locks.md describes the settings. Instances are thread-safe.
+/// Specify this type as <c>lease-class</c>; docs/guide/locks.md describes the settings. Instances are thread-safe, and
+/// calls take effect in the order in which they are made, even if they are not awaited.
 /// </remarks>
 [SuppressMessage(
     "Design", "CA1001",
@@ -21,10 +22,14 @@ public sealed class RaftLease : Lease
 {
     private readonly Func<CoordinationClient> _client;
     private readonly TimeProvider _time;
+    private readonly DowningArbiter? _arbiter;
+
+    // Acquisitions take turns. A release does not wait for its turn: it takes effect under the lock, within the call.
     private readonly SemaphoreSlim _mutex = new(1);
+    private readonly Lock _lock = new();
     private volatile HeldLease? _held;
     private CancellationTokenSource _released = new();
-    private long _lastCheckedAt;
+    private Task _lastRelease = Task.CompletedTask;
 
     /// <summary>
     /// Initializes a lease. Akka calls this constructor. Nothing is sent before the first <see cref="Acquire()"/>, so the
@@ -34,7 +39,8 @@ public sealed class RaftLease : Lease
     /// <param name="system">The actor system that uses the lease.</param>
     /// <exception cref="Actors.Settings.RaftConfigurationException">A setting is invalid.</exception>
     public RaftLease(LeaseSettings settings, ExtendedActorSystem system)
-        : this(settings, LeaseClients.Get(system).ClientOf(settings), TimeProvider.System) => LeaseClients.Get(system).Add(this);
+        : this(settings, LeaseClients.Get(system).ClientOf(settings), TimeProvider.System) =>
+        _arbiter = DowningArbiter.CreateFor(settings, system, _client);
 
     internal RaftLease(LeaseSettings settings, Func<CoordinationClient> client, TimeProvider time)
         : base(settings) => (_client, _time) = (client, time);
@@ -51,13 +57,8 @@ public sealed class RaftLease : Lease
     /// <returns><see langword="true"/> if the lease is held.</returns>
     public override bool CheckLease()
     {
-        if (_held is not { IsHeld: true })
-        {
-            return false;
-        }
-
-        Interlocked.Exchange(ref _lastCheckedAt, _time.GetTimestamp());
-        return true;
+        _arbiter?.OnDecided();
+        return _held is { IsHeld: true };
     }
 
     /// <inheritdoc cref="Acquire(Action{Exception})" />
@@ -81,14 +82,19 @@ public sealed class RaftLease : Lease
     {
         var timeout = Settings.TimeoutSettings.OperationTimeout;
         using var timeoutSource = new CancellationTokenSource(timeout, _time);
-        using var linkedSource = CancellationTokenSource.CreateLinkedTokenSource(
-            timeoutSource.Token, Volatile.Read(ref _released).Token);
+        var released = Volatile.Read(ref _released).Token;
+        using var linkedSource = CancellationTokenSource.CreateLinkedTokenSource(timeoutSource.Token, released);
         try
         {
+            if (_arbiter is not null)
+            {
+                return await _arbiter.MaySurviveAsync().ConfigureAwait(false);
+            }
+
             await _mutex.WaitAsync(linkedSource.Token).ConfigureAwait(false);
             try
             {
-                return await AcquireCoreAsync(leaseLostCallback, linkedSource.Token).ConfigureAwait(false);
+                return await AcquireCoreAsync(leaseLostCallback, released, linkedSource.Token).ConfigureAwait(false);
             }
             finally
             {
@@ -121,17 +127,19 @@ public sealed class RaftLease : Lease
     /// </exception>
     public override async Task<bool> Release()
     {
-        // A caller that releases the lease no longer wants a pending acquisition.
-        await Interlocked.Exchange(ref _released, new CancellationTokenSource()).CancelAsync().ConfigureAwait(false);
-        await _mutex.WaitAsync().ConfigureAwait(false);
+        Task release;
+        lock (_lock)
+        {
+            // The token is cancelled at once, and its callbacks run later, outside the lock.
+            var cancellation = Interlocked.Exchange(ref _released, new CancellationTokenSource()).CancelAsync();
+            _lastRelease = _held?.ReleaseAsync() ?? _lastRelease;
+            _held = null;
+            release = Task.WhenAll(cancellation, _lastRelease);
+        }
+
         try
         {
-            if (_held is { } held)
-            {
-                _held = null;
-                await held.ReleaseAsync().WaitAsync(Settings.TimeoutSettings.OperationTimeout, _time).ConfigureAwait(false);
-            }
-
+            await release.WaitAsync(Settings.TimeoutSettings.OperationTimeout, _time).ConfigureAwait(false);
             return true;
         }
         catch (TimeoutException failure)
@@ -141,51 +149,33 @@ public sealed class RaftLease : Lease
                 + $"{Settings.TimeoutSettings.OperationTimeout}; other processes may have to wait until it expires.",
                 failure);
         }
-        finally
-        {
-            _mutex.Release();
-        }
     }
 
-    /// <summary>
-    /// Makes the lease expire a given time after it was last acquired or checked here, even if this process exits earlier.
-    /// </summary>
-    internal async Task ExpireAfterAsync(TimeSpan after)
+    private async Task<bool> AcquireCoreAsync(
+        Action<Exception?>? onLost, CancellationToken released, CancellationToken cancellationToken)
     {
-        if (_held is not { IsHeld: true })
+        lock (_lock)
         {
-            return;
+            released.ThrowIfCancellationRequested();
+            if (_held is { IsHeld: true } held)
+            {
+                held.SetLostCallback(onLost);
+                return true;
+            }
         }
 
-        var remaining = after - _time.GetElapsedTime(Interlocked.Read(ref _lastCheckedAt));
-        if (remaining > TimeSpan.Zero)
-        {
-            await _client().ExpireAfterAsync(Settings.LeaseName, remaining).ConfigureAwait(false);
-        }
-        else
-        {
-            await Release().ConfigureAwait(false);
-        }
-    }
-
-    private async Task<bool> AcquireCoreAsync(Action<Exception?>? onLost, CancellationToken cancellationToken)
-    {
-        if (_held is { IsHeld: true } held)
-        {
-            held.SetLostCallback(onLost);
-            return true;
-        }
-
-        _held = null;
         var resource = await _client().AcquireAsync(Settings.LeaseName, cancellationToken: cancellationToken)
             .ConfigureAwait(false);
-        if (resource is not { IsHeld: true })
+        lock (_lock)
         {
-            return false;
+            if (resource is { IsHeld: true } && !released.IsCancellationRequested)
+            {
+                _held = new HeldLease(resource, onLost);
+                return true;
+            }
         }
 
-        _held = new HeldLease(resource, onLost);
-        Interlocked.Exchange(ref _lastCheckedAt, _time.GetTimestamp());
-        return true;
+        resource?.ReleaseInBackground();
+        return false;
     }
 }

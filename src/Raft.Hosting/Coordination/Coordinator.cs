@@ -124,6 +124,7 @@ public sealed class Coordinator(CoordinationLimits? limits = null)
         Release release => ReleaseClaim(release, revision),
         Proclaim proclaim => SetValue(proclaim),
         Add add => AddToCounter(add),
+        Down down => RecordDowned(down, revision),
         _ => new Refused("these bytes are no command of this version: send what CoordinationClient sends"),
     };
 
@@ -367,6 +368,11 @@ public sealed class Coordinator(CoordinationLimits? limits = null)
             return problem;
         }
 
+        if (add.Name.StartsWith(Down.CounterPrefix, StringComparison.Ordinal))
+        {
+            return new Refused($"the name '{add.Name}' is reserved: use another prefix");
+        }
+
         var current = _counters.GetValueOrDefault(add.Name);
         if (current == 0 && add.Delta != 0 && _counters.Count >= _limits.Counters)
         {
@@ -383,6 +389,25 @@ public sealed class Coordinator(CoordinationLimits? limits = null)
         _usedBytes += growth;
         _counters = value == 0 ? _counters.Remove(add.Name) : _counters.SetItem(add.Name, value);
         return new Counted(value);
+    }
+
+    // No quota applies, because a refusal would down a healthy cluster.
+    private CoordinationResult RecordDowned(Down down, long revision)
+    {
+        if (_counters.ContainsKey(NameOf(down.Member)))
+        {
+            return new Expired();
+        }
+
+        var countBefore = _counters.Count;
+        _counters = _counters.SetItems(down.Others.Select(other => KeyValuePair.Create(NameOf(other), revision)));
+        var downed = _counters.Where(static counter => counter.Key.StartsWith(Down.CounterPrefix, StringComparison.Ordinal));
+        var forgotten = downed.OrderByDescending(static counter => counter.Value).Skip(Down.MaxRemembered);
+        _counters = _counters.RemoveRange(forgotten.Select(static counter => counter.Key));
+        _usedBytes += (_counters.Count - countBefore) * CoordinationQuota.SizeOfEntry(NameOf(0));
+        return new Done();
+
+        static string NameOf(ulong member) => $"{Down.CounterPrefix}{member:x16}";
     }
 
     private void EndOwner(string name, long revision)

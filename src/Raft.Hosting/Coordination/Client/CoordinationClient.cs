@@ -250,19 +250,15 @@ public sealed class CoordinationClient : IAsyncDisposable
         _stopping.Dispose();
     }
 
-    /// <summary>
-    /// Makes a held resource expire after a fixed time, regardless of what happens to this process. A new owner with the same
-    /// address takes the resource over, and is never renewed.
-    /// </summary>
-    /// <param name="name">The resource's name.</param>
-    /// <param name="time">The remaining time to live; at least one second is used.</param>
-    internal async Task ExpireAfterAsync(string name, TimeSpan time)
+    /// <summary>Records that a cluster member downs others. Returns false if it has been downed itself.</summary>
+    /// <exception cref="RaftRequestException">The group did not respond.</exception>
+    internal async Task<bool> TryDownAsync(string member, string[] others)
     {
-        var minimum = TimeSpan.FromSeconds(1);
-        var settings = _settings with { TimeToLive = time > minimum ? time : minimum, RenewalInterval = null };
-        var last = new CoordinationClient(BucketOf(name).Group, settings, _time, _newName);
-        await last.AcquireAsync(name).ConfigureAwait(false);
-        await last.StopAsync(isLeaving: false).ConfigureAwait(false);
+        var down = new Down(HashOf(member), Array.ConvertAll(others, HashOf));
+        var result = await ApplyAsync(Down.CounterPrefix, down, CancellationToken.None).ConfigureAwait(false);
+        return result is Done or Expired ? result is Done : throw CoordinationException.From(result);
+
+        static ulong HashOf(string id) => Capabilities.Hash(Encoding.UTF8.GetBytes(id));
     }
 
     /// <summary>Tracks a background release, so that this process's next acquisition of the resource waits for it.</summary>

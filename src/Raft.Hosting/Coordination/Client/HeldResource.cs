@@ -58,7 +58,10 @@ public sealed class HeldResource : IAsyncDisposable
     {
         if (Interlocked.Exchange(ref _isReleased, 1) == 0)
         {
-            await _client.ReleaseAsync(_incarnation, Name, _claim).ConfigureAwait(false);
+            // The caller may acquire the resource again without awaiting this call, and must not find its own old claim.
+            var release = _client.ReleaseAsync(_incarnation, Name, _claim);
+            _client.TrackRelease(Name, release);
+            await release.ConfigureAwait(false);
         }
     }
 

@@ -13,6 +13,7 @@ namespace Raft.Coordination.Messages;
 [JsonDerivedType(typeof(Release), "release")]
 [JsonDerivedType(typeof(Proclaim), "proclaim")]
 [JsonDerivedType(typeof(Add), "add")]
+[JsonDerivedType(typeof(Down), "down")]
 internal abstract record CoordinationCommand;
 
 /// <summary>Registers an owner, or renews it. The result is <see cref="Entered"/>.</summary>
@@ -98,3 +99,16 @@ internal sealed record Proclaim(string Name, long Token, string Value) : Coordin
 /// <param name="Name">The counter's name.</param>
 /// <param name="Delta">The amount to add; 0 only reads the counter.</param>
 internal sealed record Add(string Name, long Delta) : CoordinationCommand;
+
+/// <summary>
+/// Records that a member of an Akka.Cluster downs others, unless it has been downed itself. The result is <see cref="Done"/> or
+/// <see cref="Expired"/>. Members are identified by the hashes of their unique addresses.
+/// </summary>
+internal sealed record Down(ulong Member, ulong[] Others) : CoordinationCommand
+{
+    /// <summary>Starts the names of the counters that hold the revision at which each member was downed.</summary>
+    public const string CounterPrefix = "\u0001downed/";
+
+    /// <summary>The number of downed members that are remembered. The oldest are forgotten first.</summary>
+    public const int MaxRemembered = 4096;
+}
