@@ -1,10 +1,10 @@
 namespace Raft.Coordination;
 
 /// <summary>
-/// The limits that bound the memory use of a <see cref="Coordinator"/>. They affect the results of commands, so they must be
-/// identical on all servers.
+/// The limits that bound the memory use of a <see cref="Coordinator"/>. Only tests change them. They decide the
+/// results of commands and the names under which locks are held, so a change during a deploy could give a lock two holders.
 /// </summary>
-public sealed record CoordinationLimits
+internal sealed record CoordinationLimits
 {
     /// <summary>
     /// The maximum total size of the held resources, their holders, waiters and values, and the counters, in bytes. Each counts

@@ -5,20 +5,18 @@ using Raft.Coordination.State;
 namespace Raft.Coordination;
 
 /// <summary>The state machine for distributed locks, leases, leader elections, semaphores and counters.</summary>
-/// <param name="limits">The limits on its memory use; <see langword="null"/> for the defaults.</param>
 /// <remarks>
 /// Every grant has a fencing token that is higher than all earlier ones, like Hazelcast's FencedLock and Chubby's sequencers.
 /// Owners expire by log time, which is unaffected by wall clock adjustments. An expired owner's permits pass to the waiters
 /// in FIFO order.
 /// <para>Instances are not thread-safe. The server never calls a state machine concurrently.</para>
 /// </remarks>
-public sealed class Coordinator(CoordinationLimits? limits = null)
-    : IStateMachine, ITimedStateMachine, IRestoreObserver, IDiskReserveRule, IQuotaReporter
+public sealed class Coordinator : IStateMachine, ITimedStateMachine, IRestoreObserver, IDiskReserveRule, IQuotaReporter
 {
     // A no-op command. Applying any command expires the owners whose time to live has elapsed.
     private static readonly byte[] ExpiryTick = CoordinationJson.Write(new KeepAlive(string.Empty));
 
-    private readonly CoordinationLimits _limits = limits ?? new CoordinationLimits();
+    private readonly CoordinationLimits _limits;
     private OwnerTable _owners = new();
     private ImmutableSortedDictionary<string, Resource> _resources = CoordinationState.Empty.Resources;
     private ImmutableSortedDictionary<string, long> _counters = CoordinationState.Empty.Counters;
@@ -29,6 +27,14 @@ public sealed class Coordinator(CoordinationLimits? limits = null)
 
     // The state that the latest restore replaced. An import uses it to preserve the locks that are currently held.
     private CoordinationState _stateBeforeRestore = CoordinationState.Empty;
+
+    /// <summary>Creates an empty coordinator. docs/guide/locks.md lists its limits.</summary>
+    public Coordinator()
+        : this(new CoordinationLimits())
+    {
+    }
+
+    internal Coordinator(CoordinationLimits limits) => _limits = limits;
 
     /// <summary>
     /// The command that expires the next owner on time even if the group is idle, or <see langword="null"/> if no owner is
@@ -444,7 +450,7 @@ public sealed class Coordinator(CoordinationLimits? limits = null)
     private Refused? RefusalOf(long growth) => growth > 0 && _usedBytes + growth > _limits.Bytes
         ? new Refused(
             $"the request needs {growth} more bytes, but locks and counters use {_usedBytes} of {_limits.Bytes} "
-            + "(CoordinationLimits.Bytes): release some, or set counters to 0")
+            + "(a fixed limit): release some, or set counters to 0")
         : null;
 
     /// <summary>Issues the next fencing token: the entry's revision, or the last token plus one if that is higher.</summary>

@@ -11,17 +11,16 @@ namespace Raft.Coordination.DistributedLock;
 public sealed class RaftLockProvider(CoordinationClient client) : IDistributedLockProvider, IDistributedSemaphoreProvider
 {
     /// <summary>Creates a lock. Nothing is sent until it is acquired.</summary>
-    /// <param name="name">Any string; case-sensitive. An empty name, or one above the group's
-    /// <see cref="CoordinationLimits.NameLength"/>, is held under its SHA-256 hash.</param>
+    /// <param name="name">Any string; case-sensitive. An empty name, or one above 256 characters, is held
+    /// under its SHA-256 hash.</param>
     /// <exception cref="ArgumentNullException">The name is null.</exception>
     public IDistributedLock CreateLock(string name) => Create(name, 1);
 
     /// <summary>Creates a semaphore. Nothing is sent until it is acquired.</summary>
     /// <param name="name">The semaphore's name, with the same rules as for <see cref="CreateLock"/>.</param>
     /// <param name="maxCount">
-    /// The number of permits: at least 1, and the same in all processes. Above the group's
-    /// <see cref="CoordinationLimits.PermitsPerResource"/>, the permits are sharded over several resources and waiters are no
-    /// longer served in FIFO order.
+    /// The number of permits: at least 1, and the same in all processes. Above 1,000, the permits are sharded over several
+    /// resources and waiters are no longer served in FIFO order.
     /// </param>
     /// <exception cref="ArgumentNullException">The name is null.</exception>
     /// <exception cref="ArgumentOutOfRangeException">The count is below 1.</exception>
