@@ -12,6 +12,12 @@ namespace Raft.Tests.Persistence.Migration;
 /// <summary>Tests each phase of an import from two Akka.Persistence.Sql journals.</summary>
 public sealed class SqlImportTests : IAsyncLifetime, IDisposable
 {
+    private static readonly string OpaqueSource = $"""
+        akka.actor.serializers.opaque = "{typeof(OpaqueSerializer).FullName}, Raft.Tests"
+        {JournalOf(Main)}.serializer = opaque
+        {SnapshotsOf(Main)}.serializer = opaque
+        """;
+
     private readonly SqlJournals _sql = new();
     private readonly SingleEntityServer _server = new();
     private readonly List<Application> _applications = [];
@@ -107,6 +113,7 @@ public sealed class SqlImportTests : IAsyncLifetime, IDisposable
     [InlineData("UPDATE journal SET sequence_number = 3 WHERE sequence_number = 2", "is 3 in the source but 2 in the target")]
     [InlineData("UPDATE journal SET created = 1 WHERE sequence_number = 2", "event 2 is missing or different")]
     [InlineData("UPDATE tags SET tag = 'other' WHERE sequence_nr = 1", "event 1 is missing or different")]
+    [InlineData("UPDATE journal SET message = (SELECT max(message) FROM journal)", "event 2 is missing or different")]
     [InlineData("UPDATE snapshot SET sequence_number = 2", "snapshot 2 is missing or different")]
     public async Task Source_that_changes_after_the_copy_fails_verification(string change, string difference)
     {
@@ -119,18 +126,83 @@ public sealed class SqlImportTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
-    public async Task Payload_that_the_Raft_journal_cannot_deserialize_fails_verification()
+    public async Task Payloads_and_tags_are_copied_as_they_are_stored()
     {
-        // The SQL journal names a serializer for types without a binding, and the Raft journal's default cannot read this one.
-        var system = Start($"""
-            akka.actor.serializers.opaque = "{typeof(OpaqueSerializer).FullName}, Raft.Tests"
-            {JournalOf(Main)}.serializer = opaque
-            """).System;
-        await WriteAsync(system, Main, ["order"], 1, new Opaque(1));
+        var application = Start($"""
+            {OpaqueSource}
+            {RaftPersistence.JournalPlugin}.serializer = json
+            {RaftPersistence.SnapshotPlugin}.serializer = json
+            """);
+        await WriteAsync(application.System, Main, ["order"], 1, "placed", new Opaque(1));
+        await SaveAsync(application.System, Main, "order", 1, new Opaque(1));
+        _sql.Execute(Main, "UPDATE tags SET tag = 'eu;west'; UPDATE journal SET message = x'0107'");
 
-        await AssertFailsAsync(
-            "stopped at 'order'", () => JournalImport.RunAsync(system, [ImportSource.Sql(JournalOf(Main), null)]));
-        Assert.Equal(1, await _server.HighestAsync("order"));
+        await JournalImport.RunAsync(application.System, [Sources[0]]);
+
+        var copy = (await _server.EventsAsync())[1].Data;
+        Assert.Equal((7003, "0107", "eu;west"), (copy.Serializer, Convert.ToHexString(copy.Payload.Span), copy.Tags.Single()));
+        Assert.Equal(2, (await application.RecoverAsync("order")).OfType<Opaque>().Count());
+    }
+
+    [Fact]
+    public async Task Serializer_that_only_the_source_uses_is_refused()
+    {
+        var refusal = await Assert.ThrowsAsync<ArgumentException>(
+            () => JournalImport.RunAsync(Start(OpaqueSource).System, [Sources[0]]));
+
+        Assert.Contains($"Set {RaftPersistence.JournalPlugin}.serializer = opaque", refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Row_without_a_serializer_ID_is_copied_and_one_with_an_unknown_ID_fails_verification()
+    {
+        var application = Start();
+        var source = ImportSource.Sql(JournalOf(Main), null);
+        await WriteAsync(application.System, Main, ["legacy", "unknown"], 1, "placed");
+        _sql.Execute(Main, "UPDATE journal SET manifest = 'System.String', identifier = iif(persistence_id = 'legacy', NULL, 7)");
+
+        await AssertFailsAsync("stopped at 'unknown'", () => JournalImport.RunAsync(application.System, [source]));
+
+        Assert.Equal(["placed"], await application.RecoverAsync("legacy"));
+    }
+
+    [Fact]
+    public async Task Entity_that_moved_to_another_node_and_back_is_copied_whole_and_reported()
+    {
+        var application = Start();
+        await WriteAsync(application.System, Main, ["moved", "covered"], 1, "here", "there", "back");
+        await SaveAsync(application.System, Main, "covered", 1, "state");
+        _sql.Execute(Main, "UPDATE journal SET writer_uuid = 'other node' WHERE sequence_number = 2");
+
+        var report = await JournalImport.RunAsync(application.System, [Sources[0]]);
+
+        Assert.Equal(1, report.Revived);
+        Assert.Equal(["here", "there", "back"], await application.RecoverAsync("moved"));
+    }
+
+    [Fact]
+    public async Task Run_after_the_application_has_written_copies_no_events_unless_it_is_allowed()
+    {
+        var application = Start();
+        ImportSource[] sources = [ImportSource.Sql(JournalOf(Main), null)];
+        await WriteAsync(application.System, Main, ["early"], 1, "placed");
+        await JournalImport.RunAsync(application.System, sources);
+        await (await application.StartAsync("new")).WriteAsync("placed");
+        await WriteAsync(application.System, Main, ["late"], 1, "placed");
+
+        await AssertFailsAsync("before the application wrote", () => JournalImport.RunAsync(application.System, sources));
+
+        var report = await JournalImport.RunAsync(application.System, sources, new() { AllowOverlappingOffsets = true });
+        Assert.Equal(1, report.Events);
+    }
+
+    [Fact]
+    public void Event_of_the_durable_queue_is_refused_without_its_serializer()
+    {
+        var serializer = new EntityPayloadSerializer(Start().System);
+        var sent = new Akka.Delivery.DurableProducerQueue.MessageSent<string>(1, "message", false, "qualifier", 0);
+
+        Assert.Contains("Akka.Cluster", Assert.Throws<RaftPersistenceException>(() => serializer.Write(sent)).Message);
     }
 
     [Fact]

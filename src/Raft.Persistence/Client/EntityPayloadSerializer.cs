@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Akka.Configuration;
+using Akka.Delivery;
 using Akka.Persistence;
 using Akka.Persistence.Journal;
 using Akka.Serialization;
@@ -19,6 +20,12 @@ internal sealed class EntityPayloadSerializer(ActorSystem system, Config? plugin
     public (int Serializer, string Manifest, byte[] Bytes) Write(object payload)
     {
         var serializer = system.Serialization.FindSerializerFor(payload, _fallbackSerializer);
+        if (serializer is NewtonSoftJsonSerializer && payload.GetType().DeclaringType == typeof(DurableProducerQueue))
+        {
+            throw new RaftPersistenceException(
+                $"Akka's JSON serializer would lose the content of a '{payload.GetType()}'. Use Akka.Cluster, which supplies the "
+                + "serializer of reliable delivery's durable queue.");
+        }
 
         // With the transport information set, actor references in the payload are serialized with their full address.
         var bytes = Serialization.WithTransport(

@@ -28,13 +28,26 @@ internal sealed class EntityImport(
 {
     private bool _hasCopiedSnapshot;
 
-    public async Task<ImportOutcome> RunAsync()
+    public async Task<ImportOutcome> RunAsync(Lazy<Task<bool>> mayAppend)
     {
         var highest = await source.HighestAsync(entity, cancellationToken).ConfigureAwait(false);
         var first = await ApplyAsync(new ImportEvents(entity, 0, [], 0)).ConfigureAwait(false);
 
         // Copy snapshots before events, so that an entity whose last event was imported has all of its data when it resumes
         // writing.
+        if ((first as EntityState)?.Highest < highest && !await mayAppend.Value.ConfigureAwait(false))
+        {
+            // A concurrent run may have finished the import since, and started the application.
+            first = await ApplyAsync(new ImportEvents(entity, 0, [], 0)).ConfigureAwait(false);
+            if ((first as EntityState)?.Highest < highest)
+            {
+                throw new InvalidOperationException(
+                    $"It has events that were not copied before the application wrote to {group.Name}. They would follow the "
+                    + "application's events, which a projection that resumes after the import would skip. Import into new "
+                    + $"servers, or set {nameof(ImportOptions.AllowOverlappingOffsets)} and reset every projection yourself.");
+            }
+        }
+
         var result = first is EntityState begun ? await CopySnapshotsAsync(begun.Revision).ConfigureAwait(false) ?? first : first;
         while (result is EntityState state && state.Highest < highest)
         {

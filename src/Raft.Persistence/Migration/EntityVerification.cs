@@ -9,7 +9,12 @@ namespace Raft.Persistence.Migration;
 internal sealed class EntityVerification(
     IEntitySource source, EntityClient group, string entity, CancellationToken cancellationToken)
 {
+    private readonly List<string> _writers = [];
+    private long _newestSnapshot;
     private bool _isStale;
+
+    /// <summary>The first event that the entity recovers from the target, but did not recover from the source; or null.</summary>
+    public long? RevivedEvent { get; private set; }
 
     /// <summary>
     /// Throws unless the group has all of the source's data. Returns whether it also has data that the source has deleted.
@@ -20,7 +25,7 @@ internal sealed class EntityVerification(
         var state = await group.ReadAsync<EntityState>(new ReadEntity(entity), null, cancellationToken).ConfigureAwait(false);
         var difference = state.Highest != highest
             ? $"its highest sequence number is {highest} in the source but {state.Highest} in the target"
-            : await CompareEventsAsync(highest).ConfigureAwait(false) ?? await CompareSnapshotsAsync().ConfigureAwait(false);
+            : await CompareSnapshotsAsync().ConfigureAwait(false) ?? await CompareEventsAsync(highest).ConfigureAwait(false);
         if (difference is null && !_isStale)
         {
             return false;
@@ -51,6 +56,7 @@ internal sealed class EntityVerification(
             var page = await source.ReadAsync(entity, after, highest, cancellationToken).ConfigureAwait(false);
             foreach (var original in page)
             {
+                TrackWriter(original);
                 bool hasCopy;
                 while ((hasCopy = await copies.MoveNextAsync().ConfigureAwait(false))
                     && copies.Current.Data.Number < original.Data.Number)
@@ -69,6 +75,30 @@ internal sealed class EntityVerification(
 
         _isStale |= await copies.MoveNextAsync().ConfigureAwait(false);
         return null;
+    }
+
+    /// <summary>
+    /// Follows the source's replay filter through a recovery. Akka.Persistence.Sql 1.5.73 has one writer ID per process, so an
+    /// entity that moved to another node and back looks like an old writer that kept writing.
+    /// </summary>
+    private void TrackWriter(StoredEvent replayed)
+    {
+        if (replayed.Data.Number <= _newestSnapshot || replayed.Writer == _writers.LastOrDefault())
+        {
+            return;
+        }
+
+        if (replayed.Writer.Length > 0 && _writers.Contains(replayed.Writer))
+        {
+            RevivedEvent ??= replayed.Data.Number;
+            return;
+        }
+
+        _writers.Add(replayed.Writer);
+        if (_writers.Count > source.DiscardedWriters + 1)
+        {
+            _writers.RemoveAt(0);
+        }
     }
 
     private bool IsCopy(StoredEvent original, StoredEvent copy)
@@ -96,6 +126,7 @@ internal sealed class EntityVerification(
             }
         }
 
+        _newestSnapshot = newest;
         var newer = new FindSnapshot(entity, SnapshotRange.All with { MinNumber = newest + 1 });
         _isStale |= await group.ReadAsync<EntityResult>(newer, null, cancellationToken).ConfigureAwait(false) is SnapshotPart;
         return null;

@@ -15,6 +15,11 @@ internal interface IEntitySource
     /// <summary>Whether concurrent requests slow the source down.</summary>
     bool IsSerial { get; }
 
+    /// <summary>
+    /// The number of an entity's previous writers whose later events the source's replay filter discards; 0 without a filter.
+    /// </summary>
+    int DiscardedWriters => 0;
+
     /// <summary>Lists each entity once. Unlike the methods below, it may be called before <see cref="StartAsync"/>.</summary>
     IAsyncEnumerable<string> Entities();
 

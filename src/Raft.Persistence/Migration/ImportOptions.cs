@@ -32,7 +32,7 @@ public sealed record ImportOptions
     /// <summary>
     /// Whether to allow an import into a group that had data before its first import; false by default. Such a group keeps
     /// its own offsets, so a query cannot distinguish them from the source's. A projection that still uses an offset of the
-    /// source then silently skips or repeats events.
+    /// source then silently skips or repeats events. It also allows a run to copy events after the application has written.
     /// </summary>
     public bool AllowOverlappingOffsets { get; init; }
 }
@@ -75,8 +75,15 @@ public sealed record ImportProgress(ImportPhase Phase, long Done, long Total, lo
 /// <param name="Snapshots">The number of snapshots that this run copied.</param>
 /// <param name="LastOffset">
 /// The offset of the last imported event: a <see cref="Sequence"/>, or a <see cref="RaftOffset"/> with partitions. A
-/// projection that has read the whole source can resume from it, unless a run copied events after the application began to
-/// write; the projection would then skip the application's events.
+/// projection that has read the whole source can resume from it, unless <see cref="ImportOptions.AllowOverlappingOffsets"/>
+/// was needed.
 /// </param>
 public sealed record ImportReport(
-    long Copied, long Unchanged, long WrittenOn, long Stale, long Events, long Snapshots, Offset LastOffset);
+    long Copied, long Unchanged, long WrittenOn, long Stale, long Events, long Snapshots, Offset LastOffset)
+{
+    /// <summary>
+    /// The number of entities that now recover acknowledged events which the source's replay filter discarded. The log names
+    /// each. Always 0 with <see cref="ImportOptions.CopyOnly"/>.
+    /// </summary>
+    public long Revived { get; init; }
+}

@@ -22,6 +22,7 @@ internal sealed class ImportRun
     private readonly long[] _outcomes = new long[Enum.GetValues<ImportOutcome>().Length];
     private readonly EntitySample _conflicts = new();
     private readonly EntitySample _stale = new();
+    private long _revived;
 
     public ImportRun(
         ActorSystem application, IEnumerable<ImportSource> sources, ImportOptions options, CancellationToken cancellationToken)
@@ -54,7 +55,11 @@ internal sealed class ImportRun
 
         var report = new ImportReport(
             _outcomes[(int)ImportOutcome.Copied], _outcomes[(int)ImportOutcome.Unchanged],
-            _outcomes[(int)ImportOutcome.WrittenOn], _stale.Count, _tracker.Events, _tracker.Snapshots, end);
+            _outcomes[(int)ImportOutcome.WrittenOn], _stale.Count, _tracker.Events, _tracker.Snapshots,
+            end)
+        {
+            Revived = _revived,
+        };
         _logger.Info(
             "Import finished {Verification}: {Copied} entities copied, {Unchanged} unchanged, {WrittenOn} already in use; last "
                 + "offset {Offset}",
@@ -130,9 +135,13 @@ internal sealed class ImportRun
     {
         await ImportedOffsets.StartRangeAsync(
             _target, [.. _sources.Select(static source => source.Range)], _options, _cancellationToken).ConfigureAwait(false);
+        var guards = _target.All.ToDictionary(
+            static group => group,
+            group => new Lazy<Task<bool>>(() => ImportedOffsets.MayAppendAsync(group, _options, _cancellationToken)));
         await ForEachOwnedAsync(async (source, entity, stop) =>
         {
-            var outcome = await new EntityImport(source, _target.For(entity), entity, _tracker, stop).RunAsync()
+            var group = _target.For(entity);
+            var outcome = await new EntityImport(source, group, entity, _tracker, stop).RunAsync(guards[group])
                 .ConfigureAwait(false);
             Interlocked.Increment(ref _outcomes[(int)outcome]);
             if (outcome == ImportOutcome.Conflict)
@@ -158,9 +167,21 @@ internal sealed class ImportRun
     {
         await ForEachOwnedAsync(async (source, entity, stop) =>
         {
-            if (await new EntityVerification(source, _target.For(entity), entity, stop).RunAsync().ConfigureAwait(false))
+            var verification = new EntityVerification(source, _target.For(entity), entity, stop);
+            if (await verification.RunAsync().ConfigureAwait(false))
             {
                 _stale.Add($"'{entity}'");
+            }
+
+            if (verification.RevivedEvent is { } number)
+            {
+                Interlocked.Increment(ref _revived);
+                _logger.Warning(
+                    "{Entity} will recover differently: the replay filter of {Source} discarded its acknowledged event {Number}, "
+                    + "and perhaps later ones, which the import has brought back. Check its state",
+                    entity,
+                    source.Name,
+                    number);
             }
         }).ConfigureAwait(false);
         if (_stale.Count > 0)

@@ -106,4 +106,12 @@ internal static class ImportedOffsets
             return entity.LastOrDefault(stored => stored.Data.Number <= importedTo)?.Position ?? 0;
         }
     }
+
+    /// <summary>Returns whether more events may be imported: no event of the application may precede an imported one.</summary>
+    public static async Task<bool> MayAppendAsync(EntityClient group, ImportOptions options, CancellationToken cancellationToken)
+    {
+        var before = await group.ReadAsync<EntityStatistics>(new ReadStatistics(), null, cancellationToken).ConfigureAwait(false);
+        return options.AllowOverlappingOffsets
+            || await FindEndAsync(group, cancellationToken).ConfigureAwait(false) >= before.LastPosition;
+    }
 }

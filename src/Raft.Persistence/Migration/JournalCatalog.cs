@@ -11,6 +11,9 @@ internal interface IJournalCatalog
     /// <inheritdoc cref="IEntitySource.IsSerial"/>
     bool IsSerial { get; }
 
+    /// <summary>The stored rows; null if the journal can be read only through its plugin.</summary>
+    SqlRows? Rows { get; }
+
     /// <summary>Lists each entity once.</summary>
     IAsyncEnumerable<string> Entities();
 
@@ -23,6 +26,8 @@ internal sealed class QueryCatalog(ActorSystem system, ICurrentPersistenceIdsQue
     : IJournalCatalog
 {
     public bool IsSerial => false;
+
+    public SqlRows? Rows => null;
 
     public IAsyncEnumerable<string> Entities() => queries.CurrentPersistenceIds()
         .Where(entity => !more.Contains(entity))

@@ -9,8 +9,8 @@ using Raft.Persistence.Messages;
 namespace Raft.Persistence.Migration;
 
 /// <summary>
-/// An import source backed by another Akka.Persistence journal. It combines a replay, which provides manifests, writer IDs
-/// and the highest sequence number, with a query, which provides tags.
+/// An import source backed by another Akka.Persistence journal. Without access to its rows, it combines a replay, which
+/// provides manifests, writer IDs and the highest sequence number, with a query, which provides tags.
 /// </summary>
 internal sealed class SourceJournal : IEntitySource
 {
@@ -36,8 +36,8 @@ internal sealed class SourceJournal : IEntitySource
         }
 
         (_system, Name, SnapshotStore, _timeout, _catalog) = (system, journal, snapshotStore, timeout, catalog);
-        _events = new EntityPayloadSerializer(system, config.GetConfig(RaftPersistence.JournalPlugin));
-        _snapshots = new EntityPayloadSerializer(system, config.GetConfig(RaftPersistence.SnapshotPlugin));
+        _events = SerializerOf(system, journal, RaftPersistence.JournalPlugin);
+        _snapshots = snapshotStore is null ? _events : SerializerOf(system, snapshotStore, RaftPersistence.SnapshotPlugin);
     }
 
     public string Name { get; }
@@ -45,6 +45,17 @@ internal sealed class SourceJournal : IEntitySource
     public string? SnapshotStore { get; }
 
     public bool IsSerial => _catalog.IsSerial;
+
+    public int DiscardedWriters
+    {
+        get
+        {
+            var config = _system.Settings.Config;
+            var plugin = config.GetConfig(Name).WithFallback(config.GetConfig("akka.persistence.journal-plugin-fallback"));
+            var discards = plugin.GetString("replay-filter.mode") == "repair-by-discard-old";
+            return discards ? plugin.GetInt("replay-filter.max-old-writers") : 0;
+        }
+    }
 
     public IAsyncEnumerable<string> Entities() => _catalog.Entities();
 
@@ -73,6 +84,12 @@ internal sealed class SourceJournal : IEntitySource
 
     public async Task<StoredEvent[]> ReadAsync(string entity, long after, long to, CancellationToken cancellationToken)
     {
+        if (_catalog.Rows is { } rows)
+        {
+            return await QueryAsync(() => rows.ReadEvents(entity, after, to, PageEvents), cancellationToken)
+                .ConfigureAwait(false);
+        }
+
         var (events, _) = await ReplayAsync(entity, after + 1, to, cancellationToken).ConfigureAwait(false);
         var envelopes = await ((ICurrentEventsByPersistenceIdQuery)_queries!)
             .CurrentEventsByPersistenceId(entity, after + 1, events is [.., var last] ? last.SequenceNr : to)
@@ -117,7 +134,10 @@ internal sealed class SourceJournal : IEntitySource
         }
 
         var time = metadata.Timestamp.Kind == DateTimeKind.Local ? metadata.Timestamp.ToUniversalTime() : metadata.Timestamp;
-        var (serializer, manifest, bytes) = _snapshots.Write(found.Snapshot);
+        var (serializer, manifest, bytes) = _catalog.Rows is { } rows
+            ? await QueryAsync(() => rows.ReadSnapshot(entity, metadata.SequenceNr, found.Snapshot), cancellationToken)
+                .ConfigureAwait(false)
+            : _snapshots.Write(found.Snapshot);
         return (new SnapshotHeader(metadata.SequenceNr, time.Ticks, serializer, manifest, 1), bytes);
     }
 
@@ -133,10 +153,29 @@ internal sealed class SourceJournal : IEntitySource
         return events.Select(static item => (item.PersistenceId, item.SequenceNr)).RunAsAsyncEnumerable(_system.Materializer());
     }
 
-    // The bytes are not compared, because serialization need not be repeatable: the order of a hash set, for example, differs
-    // between the process that copied a payload and the one that verifies it.
+    // Bytes that were serialized again cannot be compared: the order of a hash set, for example, differs between the process
+    // that copied a payload and the one that verifies it.
     public bool IsValidCopy(int serializer, string manifest, ReadOnlyMemory<byte> original, ReadOnlyMemory<byte> copy) =>
-        _events.Read(serializer, manifest, copy.ToArray()) is not null;
+        (_catalog.Rows is null || original.Span.SequenceEqual(copy.Span))
+        && _events.Read(serializer, manifest, copy.ToArray()) is not null;
+
+    /// <summary>Returns the serializer of a source plugin, which the application must not leave behind by accident.</summary>
+    private static EntityPayloadSerializer SerializerOf(ActorSystem system, string source, string target)
+    {
+        var config = system.Settings.Config;
+        if (config.GetString($"{source}.serializer") is { Length: > 0 } and not "json" and var name
+            && string.IsNullOrEmpty(config.GetString($"{target}.serializer")))
+        {
+            throw new ArgumentException(
+                $"{source}.serializer is '{name}', but {target}.serializer is not set. New data would be written with Akka's "
+                + $"default serializer, which silently omits private fields. Set {target}.serializer = {name}.");
+        }
+
+        return new EntityPayloadSerializer(system, config.GetConfig(source));
+    }
+
+    private Task<T> QueryAsync<T>(Func<T> query, CancellationToken cancellationToken) =>
+        Task.Run(query, cancellationToken).WaitAsync(_timeout, cancellationToken);
 
     private async Task<Replay> ReplayAsync(string entity, long from, long to, CancellationToken cancellationToken)
     {

@@ -20,7 +20,7 @@ internal sealed class SqlCatalog : IJournalCatalog
     public SqlCatalog(ActorSystem system, string journal, string? snapshotStore, TimeSpan timeout)
     {
         (_system, _journal, _timeout) = (system, new SqlPlugin(system, journal, "Journal"), timeout);
-        List<SqlTable> tables = [new(_journal, "Journal.Types.JournalRow")];
+        List<SqlTable> tables = [new(_journal, SqlRows.JournalRow)];
 
         // In this mode, the journal also reads the highest sequence numbers that the legacy SQL plugins left after deletions.
         if (_journal.Config.GetBoolean("delete-compatibility-mode"))
@@ -28,15 +28,17 @@ internal sealed class SqlCatalog : IJournalCatalog
             tables.Add(new(_journal, "Journal.Types.JournalMetaData"));
         }
 
-        if (snapshotStore is not null)
+        var store = snapshotStore is null ? null : new SqlPlugin(system, snapshotStore, "Snapshot");
+        if (store is not null)
         {
-            var store = new SqlPlugin(system, snapshotStore, "Snapshot");
-            var isSqlServer = store.Config.GetString("provider-name").Contains("sqlserver", StringComparison.OrdinalIgnoreCase);
-            tables.Add(new(store, isSqlServer ? "Snapshot.DateTimeSnapshotRow" : "Snapshot.LongSnapshotRow"));
+            tables.Add(new(store, SqlRows.SnapshotRowOf(store)));
         }
 
         _tables = [.. tables];
+        Rows = new SqlRows(system, _journal, store);
     }
+
+    public SqlRows Rows { get; }
 
     // On SQLite, 16 concurrent readers of the plugin were measured to be four times slower than one.
     public bool IsSerial => _journal.Config.GetString("provider-name").Contains("sqlite", StringComparison.OrdinalIgnoreCase);

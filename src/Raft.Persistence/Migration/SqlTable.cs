@@ -60,6 +60,35 @@ internal sealed class SqlPlugin
         return [.. query(table.Provider.CreateQuery<string>(select))];
     }
 
+    /// <summary>Reads an entity's rows in a range of sequence numbers, with both bounds included.</summary>
+    /// <param name="rowType">The name of the library's row type.</param>
+    /// <param name="entity">The persistence ID.</param>
+    /// <param name="from">The lowest sequence number.</param>
+    /// <param name="to">The highest sequence number.</param>
+    /// <param name="count">The maximum number of rows, which are those with the lowest numbers.</param>
+    public SqlRow[] ReadRows(string rowType, string entity, long from, long to, int count)
+    {
+        var row = Expression.Parameter(TypeOf(rowType));
+        var number = Expression.Property(row, "SequenceNumber");
+        var filter = Expression.AndAlso(
+            Expression.Equal(Expression.Property(row, "PersistenceId"), Parameter(() => entity)),
+            Expression.AndAlso(
+                Expression.GreaterThanOrEqual(number, Parameter(() => from)),
+                Expression.LessThanOrEqual(number, Parameter(() => to))));
+        using var connection = (IDisposable)Invoke(_connections.Value, "GetConnection");
+        var table = (IQueryable)Invoke(connection, "GetTable", row.Type);
+        var query = Call(nameof(Queryable.Where), [row.Type], table.Expression, Expression.Lambda(filter, row));
+        query = Call(nameof(Queryable.OrderBy), [row.Type, typeof(long)], query, Expression.Lambda(number, row));
+        query = Call(nameof(Queryable.Take), [row.Type], query, Expression.Constant(count));
+        return [.. ((IEnumerable<object>)table.Provider.CreateQuery(query)).Select(static one => new SqlRow(one))];
+
+        // A captured variable becomes a SQL parameter, so that the query is compiled once.
+        static Expression Parameter<T>(Expression<Func<T>> captured) => captured.Body;
+
+        static Expression Call(string method, Type[] types, Expression source, Expression argument) =>
+            Expression.Call(typeof(Queryable), method, types, source, argument);
+    }
+
     private Type TypeOf(string name) => _assembly.GetType($"{Library}.{name}") ?? throw Unsupported(name);
 
     private object Create(string type, object argument) =>
@@ -113,4 +142,14 @@ internal sealed class SqlTable(SqlPlugin plugin, string rowType)
                 cause: failure);
         }
     }
+}
+
+/// <summary>A row of one of Akka.Persistence.Sql's tables.</summary>
+internal readonly struct SqlRow(object row)
+{
+    public long Number => Get<long>("SequenceNumber");
+
+    public T? Get<T>(string property) => row.GetType().GetProperty(property) is { } found
+        ? (T?)found.GetValue(row)
+        : throw new NotSupportedException($"{row.GetType()} has no {property}. Use {SqlPlugin.Library} 1.5.73 for the import.");
 }
