@@ -1,8 +1,8 @@
-using Akka.Cluster;
 using Akka.Event;
 using Raft.Cluster.Leases;
 using Raft.Coordination.Client;
 using Raft.Coordination.Messages;
+using MemberStatus = Akka.Cluster.MemberStatus;
 
 namespace Raft.Tests.Coordination;
 

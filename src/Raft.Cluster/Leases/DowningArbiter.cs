@@ -1,3 +1,4 @@
+using Akka.Actor;
 using Akka.Cluster.SBR;
 using Akka.Coordination;
 using Akka.Event;
