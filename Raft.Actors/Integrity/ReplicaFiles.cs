@@ -67,7 +67,7 @@ internal sealed class ReplicaFiles(string directory) : IReplicaFiles
         writer.Bool(marks.IsDisputed);
         writer.Checksum();
         var bytes = writer.ToArray();
-        Directory.CreateDirectory(directory);
+        PrivateFiles.CreateRoot(directory);
         AtomicFile.Replace(MarksPath, _ => bytes, isDurable: true);
     }
 
@@ -113,7 +113,7 @@ internal sealed class ReplicaFiles(string directory) : IReplicaFiles
         File.Delete(partial);
         try
         {
-            using (var file = ArchiveRecords.CreateFile(partial))
+            using (var file = PrivateFiles.Create(partial))
             {
                 foreach (var bytes in content)
                 {
@@ -144,5 +144,6 @@ internal sealed class ReplicaFiles(string directory) : IReplicaFiles
 
     public void DeleteQuarantine() => Directory.Delete(CreateQuarantine(), recursive: true);
 
-    private string CreateQuarantine() => Directory.CreateDirectory(Path.Combine(directory, Quarantine)).FullName;
+    private string CreateQuarantine() =>
+        PrivateFiles.CreateDirectory(Path.Combine(PrivateFiles.CreateRoot(directory).FullName, Quarantine));
 }

@@ -46,19 +46,6 @@ internal sealed class ArchiveRecords
     /// <summary>The number of bytes that <see cref="Take"/> would return.</summary>
     public int BufferedBytes => _buffer.WrittenCount;
 
-    /// <summary>Creates a new, unbuffered file for an archive.</summary>
-    public static FileStream CreateFile(string path)
-    {
-        var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write, BufferSize = 0 };
-        if (!OperatingSystem.IsWindows())
-        {
-            // An archive holds all data, including the keys of ASP.NET Core Data Protection.
-            options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead;
-        }
-
-        return new FileStream(path, options);
-    }
-
     public void Append(RecordKind kind, ReadOnlySpan<byte> payload)
     {
         var length = PrefixBytes + payload.Length;

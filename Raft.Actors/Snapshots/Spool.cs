@@ -76,8 +76,8 @@ internal sealed class Spool(string? directory) : IDisposable
     // Unlink the file at once, so that a crash leaves nothing to clean up.
     private static SafeFileHandle CreateFile(string directory)
     {
-        var path = Path.Combine(Directory.CreateDirectory(directory).FullName, $"spool-{Path.GetRandomFileName()}");
-        var file = File.OpenHandle(path, FileMode.CreateNew, FileAccess.ReadWrite, FileShare.Delete);
+        var path = Path.Combine(PrivateFiles.CreateRoot(directory).FullName, $"spool-{Path.GetRandomFileName()}");
+        var file = PrivateFiles.CreateHandle(path, FileShare.Delete);
         File.Delete(path);
         return file;
     }

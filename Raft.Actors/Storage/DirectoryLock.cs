@@ -93,7 +93,7 @@ internal sealed class DirectoryLock : IDisposable
     {
         try
         {
-            file = new FileStream(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None);
+            file = PrivateFiles.OpenOrCreate(path, FileShare.None);
             return true;
         }
         catch (IOException exception) when (LockedErrorCodes.Contains(exception.HResult))

@@ -32,7 +32,7 @@ internal static class FormatMarker
         var path = Path.Combine(directory, FileName);
         if (!File.Exists(path))
         {
-            File.OpenHandle(path, FileMode.CreateNew, FileAccess.Write).Dispose();
+            PrivateFiles.Create(path).Dispose();
             DurableDirectory.Sync(directory);
         }
     }

@@ -29,7 +29,7 @@ internal static class JournalConversion
     {
         var next = Path.Combine(directory, Unfinished);
         Remove(next);
-        Directory.CreateDirectory(next);
+        PrivateFiles.CreateDirectory(next);
         var deletedTo = old.Read().FirstOrDefault() is { } first ? first.SequenceNr - 1 : old.LastSequenceNr();
         using (var target = open(next))
         {

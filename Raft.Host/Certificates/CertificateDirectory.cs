@@ -13,9 +13,6 @@ namespace Raft.Host.Certificates;
 /// <param name="authorityDirectory">The directory that holds the CA's private key.</param>
 internal sealed class CertificateDirectory(string directory, string authorityDirectory)
 {
-    private const UnixFileMode OwnerOnlyFile = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-    private const UnixFileMode OwnerOnlyDirectory = OwnerOnlyFile | UnixFileMode.UserExecute;
-
     /// <summary>The path of the CA certificate that is distributed to all servers and clients.</summary>
     public string AuthorityFile { get; } = Path.Combine(directory, "authority.pem");
 
@@ -52,7 +49,7 @@ internal sealed class CertificateDirectory(string directory, string authorityDir
         if (isNew)
         {
             authority = create();
-            CreateDirectory(authorityDirectory);
+            PrivateFiles.CreateRoot(authorityDirectory);
             Write(AuthorityKey, authority.GetECDsaPrivateKey()!.ExportPkcs8PrivateKeyPem(), isSecret: true);
             Write(AuthorityCertificate, authority.ExportCertificatePem(), isSecret: false);
         }
@@ -87,7 +84,7 @@ internal sealed class CertificateDirectory(string directory, string authorityDir
     public void Write(CertificateOwner owner, X509Certificate2 certificate)
     {
         var ownerDirectory = Path.Combine(directory, owner.Name);
-        CreateDirectory(ownerDirectory);
+        PrivateFiles.CreateRoot(ownerDirectory);
         var key = certificate.GetECDsaPrivateKey()!.ExportPkcs8PrivateKeyPem();
         Write(Path.Combine(ownerDirectory, owner.Name + ".key"), key, isSecret: true);
         Write(Path.Combine(ownerDirectory, owner.Name + ".pem"), certificate.ExportCertificatePem(), isSecret: false);
@@ -117,17 +114,5 @@ internal sealed class CertificateDirectory(string directory, string authorityDir
         Write(path, System.Text.Encoding.ASCII.GetBytes(text.EndsWith('\n') ? text : text + "\n"), isSecret);
 
     private static void Write(string path, byte[] bytes, bool isSecret) =>
-        AtomicFile.Replace(path, _ => bytes, isDurable: true, isSecret ? OwnerOnlyFile : null);
-
-    private static void CreateDirectory(string path)
-    {
-        if (OperatingSystem.IsWindows())
-        {
-            Directory.CreateDirectory(path);
-        }
-        else
-        {
-            Directory.CreateDirectory(path, OwnerOnlyDirectory);
-        }
-    }
+        AtomicFile.Replace(path, _ => bytes, isDurable: true, isPublic: !isSecret);
 }

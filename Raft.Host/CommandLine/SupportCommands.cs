@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.IO.Compression;
 using System.Text.Json.Nodes;
+using Raft.Actors.Storage.Files;
 
 namespace Raft.Host.CommandLine;
 
@@ -57,7 +58,7 @@ internal static class SupportCommands
             await RequireSingleServerAsync(url, cancellationToken);
         }
 
-        await using var written = new FileStream(file, FileMode.CreateNew);
+        await using var written = PrivateFiles.CreateStandalone(file);
         await using var bundle = new ZipArchive(written, ZipArchiveMode.Create);
         foreach (var url in urls)
         {

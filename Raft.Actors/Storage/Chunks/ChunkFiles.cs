@@ -28,7 +28,7 @@ internal sealed class ChunkFiles(string directory, string persistenceId) : ISnap
     /// <inheritdoc />
     public void PrepareForWriting()
     {
-        Directory.CreateDirectory(_folder);
+        PrivateFiles.CreateDirectory(_folder);
         DurableDirectory.Sync(directory);
         new ChunkFolder(_folder).DeleteTemporaryFiles();
     }

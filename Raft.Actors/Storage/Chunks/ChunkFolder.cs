@@ -37,7 +37,7 @@ internal sealed class ChunkFolder(string path)
         // The directory may have been deleted while the server was running. A later read detects the missing chunks.
         if (!Directory.Exists(path))
         {
-            Directory.CreateDirectory(path);
+            PrivateFiles.CreateDirectory(path);
             DurableDirectory.Sync(Path.GetDirectoryName(path)!);
         }
 

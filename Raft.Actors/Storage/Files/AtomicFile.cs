@@ -14,24 +14,15 @@ internal static class AtomicFile
     /// Produces the content. It is called with the temporary file's path after that file is created.
     /// </param>
     /// <param name="isDurable">Whether to fsync the file and its directory.</param>
-    /// <param name="mode">
-    /// The permissions with which a new file is created, or null for the process default. A replaced file keeps its owner and
-    /// mode. Ignored on Windows.
-    /// </param>
+    /// <param name="isPublic">Whether other users may read a new file. A replaced file keeps its owner and mode.</param>
     /// <exception cref="IOException">The write failed, or another process is creating the file concurrently.</exception>
-    public static void Replace(string path, Func<string, byte[]> content, bool isDurable, UnixFileMode? mode = null)
+    public static void Replace(string path, Func<string, byte[]> content, bool isDurable, bool isPublic = false)
     {
-        var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };
-        if (mode is not null && !OperatingSystem.IsWindows())
-        {
-            options.UnixCreateMode = mode;
-        }
-
         var tempPath = path + ".new";
 
         // A crash may have left a temporary file. If it is a symbolic link, this deletes only the link.
         File.Delete(tempPath);
-        using (var file = new FileStream(tempPath, options))
+        using (var file = PrivateFiles.Create(tempPath, isPublic))
         {
             file.Write(content(tempPath));
             FileOwner.Of(path)?.ApplyTo(tempPath);

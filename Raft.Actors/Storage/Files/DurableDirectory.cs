@@ -21,7 +21,7 @@ internal static class DurableDirectory
             missing.Push(ancestor);
         }
 
-        Directory.CreateDirectory(path);
+        PrivateFiles.CreateRoot(path);
 
         // Sync the entries of the group and server directories even if they already existed: the power may have failed before
         // an earlier start synced them.

@@ -35,8 +35,7 @@ internal static class JournalQuarantine
         var keptSnapshots = Path.Combine(partial, ChunkFiles.Folder);
         foreach (var path in new[] { quarantine, partial, keptSnapshots })
         {
-            AtomicFile.RefuseLink(path);
-            Directory.CreateDirectory(path);
+            PrivateFiles.CreateDirectory(path);
             DurableDirectory.Sync(Path.GetDirectoryName(path)!);
         }
 

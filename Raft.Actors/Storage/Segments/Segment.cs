@@ -60,7 +60,7 @@ internal sealed class Segment : IDisposable
             File.Delete(path);
         }
 
-        var file = File.OpenHandle(path, FileMode.CreateNew, FileAccess.ReadWrite, FileShare.Read | FileShare.Delete);
+        var file = PrivateFiles.CreateHandle(path, FileShare.Read | FileShare.Delete);
         try
         {
             var bytes = header.Encode();

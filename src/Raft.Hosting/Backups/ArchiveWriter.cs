@@ -30,7 +30,7 @@ internal sealed class ArchiveWriter(Stream output)
         }
 
         var partial = PartialPathOf(path, Path.GetRandomFileName());
-        var file = ArchiveRecords.CreateFile(partial);
+        var file = PrivateFiles.CreateStandalone(partial);
         try
         {
             T result;

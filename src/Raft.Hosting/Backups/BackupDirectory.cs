@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
 using Akka.Event;
+using Raft.Actors.Storage.Files;
 
 namespace Raft.Backups;
 
@@ -84,7 +85,7 @@ internal sealed class BackupDirectory(string directory, IReadOnlyDictionary<stri
             return now - first.Time < interval;
         }
 
-        File.OpenHandle(PathAt(now) + WaitingExtension, FileMode.CreateNew, FileAccess.Write).Dispose();
+        PrivateFiles.Create(PathAt(now) + WaitingExtension).Dispose();
         return true;
     }
 
@@ -139,7 +140,7 @@ internal sealed class BackupDirectory(string directory, IReadOnlyDictionary<stri
     private List<Entry> List(string ending, DateTimeOffset now)
     {
         var files = new List<Entry>();
-        foreach (var file in Directory.CreateDirectory(directory).GetFiles($"*{ending}"))
+        foreach (var file in PrivateFiles.CreateRoot(directory).GetFiles($"*{ending}"))
         {
             var hasTime = DateTimeOffset.TryParseExact(
                 file.Name.Split('-')[0], TimeFormat, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var time);

@@ -130,7 +130,7 @@ internal sealed class ReplicaDirectories(RaftSettings server, RaftStorageSetting
         var marker = Path.Combine(directory, name);
         if (!File.Exists(marker))
         {
-            File.OpenHandle(marker, FileMode.CreateNew, FileAccess.Write).Dispose();
+            PrivateFiles.Create(marker).Dispose();
             DurableDirectory.Sync(directory);
         }
     }

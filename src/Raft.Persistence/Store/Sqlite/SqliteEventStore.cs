@@ -41,6 +41,12 @@ internal sealed class SqliteEventStore(StoreLimits limits) : IEventStore
         directory = Path.GetFullPath(directory);
         var path = Path.Combine(directory, Schema.FileName);
         Schema.ThrowIfTruncated(path);
+        if (!File.Exists(path))
+        {
+            // SQLite would create a file that everybody can read. Its other files get this one's permissions.
+            PrivateFiles.Create(path).Dispose();
+        }
+
         var database = new Database(path, isReadOnly: false);
         _rows = new SqliteRows(database);
         database.Execute($"{Schema.SyncPragmas} PRAGMA cache_size = -32768; PRAGMA temp_store = MEMORY");

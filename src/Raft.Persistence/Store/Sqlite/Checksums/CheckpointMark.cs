@@ -45,7 +45,8 @@ internal readonly record struct CheckpointMark(ulong Salt, uint Frames, bool IsC
         BinaryPrimitives.WriteUInt32LittleEndian(bytes[8..], Frames);
         bytes[12] = IsComplete ? (byte)1 : (byte)0;
         BinaryPrimitives.WriteUInt32LittleEndian(bytes[ContentBytes..], Crc32C.Of(bytes[..ContentBytes]));
-        using var file = File.OpenHandle(database + Suffix, FileMode.OpenOrCreate, FileAccess.Write, FileShare.ReadWrite);
+        using var stream = PrivateFiles.OpenOrCreate(database + Suffix, FileShare.ReadWrite);
+        var file = stream.SafeFileHandle;
         RandomAccess.Write(file, bytes, 0);
 
         // Fsync the record of a completed checkpoint. Otherwise a power failure could revert it to an incomplete one, and
