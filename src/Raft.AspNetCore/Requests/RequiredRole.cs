@@ -1,21 +1,5 @@
 namespace Raft.AspNetCore.Requests;
 
-/// <summary>A user's permissions in the HTTP API. Each role includes the roles before it.</summary>
-internal enum Role
-{
-    /// <summary>May call the liveness and readiness probes, and load the dashboard page, which contains no data.</summary>
-    None,
-
-    /// <summary>May read keys, changes, locks, metrics and the group's status.</summary>
-    Read,
-
-    /// <summary>May write keys and acquire locks.</summary>
-    Write,
-
-    /// <summary>May change the membership, transfer leadership, export and import the state, and skip commands.</summary>
-    Operate,
-}
-
 /// <summary>Route metadata that specifies the roles that an endpoint requires.</summary>
 /// <param name="ReadRole">The role for GET and HEAD.</param>
 /// <param name="WriteRole">The role for all other methods.</param>
