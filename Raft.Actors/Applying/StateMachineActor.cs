@@ -70,7 +70,7 @@ internal sealed partial class StateMachineActor(
             build = build with { Build = fixedBuild, Runtime = fixedBuild };
         }
 
-        Context.Parent.Tell(new StateMachineCreated(build));
+        Context.Parent.Tell(new StateMachineCreated(build, _stateMachine as IOperatorRule));
 
         OpenIfDurable();
         if (SupportedVersion is > 0 and var version)

@@ -1,7 +1,7 @@
 namespace Raft.Actors.Integrity;
 
 /// <summary>From the state machine's actor to the node: the state machine was created.</summary>
-internal sealed record StateMachineCreated(ServerBuild Build);
+internal sealed record StateMachineCreated(ServerBuild Build, StateMachine.IOperatorRule? OperatorRule = null);
 
 /// <summary>From the node to the state machine's actor: report whether the state has a canonical snapshot.</summary>
 internal sealed record ProbeHashing

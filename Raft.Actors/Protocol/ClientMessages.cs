@@ -58,8 +58,7 @@ public sealed record Apply(object Command) : IRaftRequest
     /// <summary>
     /// The lowest command version of the group (<see cref="StateMachine.IVersionedStateMachine"/>) at which the command may
     /// be applied; 0, the default, allows any version. While the group's version is lower, the leader responds with
-    /// <see cref="Unavailable"/>: the command was not applied, and can be retried once all servers are upgraded. A server
-    /// whose library predates this field also rejects the command.
+    /// <see cref="Unavailable"/>: the command was not applied, and can be retried once all servers are upgraded.
     /// </summary>
     public int MinimumVersion { get; init; }
 
@@ -72,6 +71,9 @@ public sealed record Apply(object Command) : IRaftRequest
 
     /// <summary>The command as an object, if it is small and came from another process.</summary>
     internal DecodedCommand? Decoded { get; init; }
+
+    /// <summary>Whether the sender lacks <see cref="Role.Operate"/>, which some built-in commands require.</summary>
+    internal bool IsRestricted { get; init; }
 
     /// <summary>Sets the command without copying it, for bytes that nobody will change.</summary>
     internal object OwnedCommand

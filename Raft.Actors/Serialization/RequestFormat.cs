@@ -1,3 +1,5 @@
+using System.Runtime.InteropServices;
+
 namespace Raft.Actors.Serialization;
 
 /// <summary>
@@ -16,18 +18,22 @@ internal static class RequestFormat
     private const byte WithPayload = 0;
     private const byte WithoutPayload = 1;
 
-    // Marks a command that requires a minimum state machine version, and precedes the payload marker. Older servers reject
-    // this unknown marker instead of ignoring the requirement.
-    private const byte WithMinimumVersion = 2;
+    /// <summary>
+    /// Sets <see cref="Apply.IsRestricted"/> in a received, serialized command. The inbound filter knows the sender, but only the
+    /// state machine knows the command, and the bytes are all that Akka.Remote carries from one to the other.
+    /// </summary>
+    public static void MarkRestricted(ReadOnlySpan<byte> apply)
+    {
+        if (apply is [_, _, ..])
+        {
+            MemoryMarshal.GetReference(apply[1..]) = 1;
+        }
+    }
 
     public static void Write(ref WireWriter writer, Apply message, PayloadCodec codec)
     {
-        if (message.MinimumVersion > 0)
-        {
-            writer.Byte(WithMinimumVersion);
-            writer.Index(message.MinimumVersion);
-        }
-
+        writer.Bool(message.IsRestricted);
+        writer.Index(message.MinimumVersion);
         if (WritePayload(ref writer, message.Command, codec))
         {
             writer.Bytes(message.Extensions.Span);
@@ -43,7 +49,8 @@ internal static class RequestFormat
     /// </summary>
     public static IRaftRequest ReadApply(ref WireReader reader, PayloadCodec codec)
     {
-        var minimumVersion = reader.TryConsume(WithMinimumVersion) ? reader.Int() : 0;
+        var isRestricted = reader.Bool();
+        var minimumVersion = reader.Int();
         if (!ReadPayload(ref reader, out var payload, out var unreadable))
         {
             return unreadable;
@@ -58,6 +65,7 @@ internal static class RequestFormat
             EnqueueTimeout = reader.Duration(),
             Session = SessionFormat.ReadOptional(ref reader),
             MinimumVersion = minimumVersion,
+            IsRestricted = isRestricted,
             TraceParent = reader.TraceParent(),
             Decoded = payload is { IsObject: true, Length: <= DecodedCommand.MaxBytes } ? new(payload, decoded) : null,
         };

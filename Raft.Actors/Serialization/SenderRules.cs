@@ -14,7 +14,7 @@ internal enum AllowedSender
     /// <summary>Any server may send the message, but no client. Used for responses.</summary>
     AnyServer,
 
-    /// <summary>Any peer that may connect to the group, including a client, may send the message.</summary>
+    /// <summary>Any server may send the message, and so may a client whose <see cref="Role"/> suffices.</summary>
     Anyone,
 }
 
@@ -23,6 +23,15 @@ internal enum AllowedSender
 /// </summary>
 internal static class SenderRules
 {
+    private static readonly Type[] ReadRequests =
+    [
+        typeof(Read), typeof(ReadChanges), typeof(GetLeader), typeof(GetStatus), typeof(GetConfiguration), typeof(VerifyLeader),
+        typeof(DescribeServer),
+    ];
+
+    private static readonly Type[] WriteRequests =
+        [typeof(Apply), typeof(ApplyBarrier), typeof(RegisterSession), typeof(KeepSessionAlive), typeof(CloseSession)];
+
     /// <summary>
     /// Returns the authorized sender for a manifest (<see cref="MessageTable"/>). Manifests added by later versions are
     /// classified by their first letter.
@@ -36,6 +45,17 @@ internal static class SenderRules
         [(byte)'q', ..] => AllowedSender.Anyone,
         _ => AllowedSender.AnyServer,
     };
+
+    /// <summary>Returns the role that a client needs for a request. A request that is not listed needs the highest.</summary>
+    public static Role RoleFor(Type? request)
+    {
+        if (Array.IndexOf(ReadRequests, request) >= 0)
+        {
+            return Role.Read;
+        }
+
+        return Array.IndexOf(WriteRequests, request) >= 0 ? Role.Write : Role.Operate;
+    }
 
     /// <summary>
     /// Reads the group and sender of a <see cref="AllowedSender.ServerInHeader"/> message from the version-independent part of

@@ -27,11 +27,12 @@ internal static class ConfigurationKeys
 {
     /// <summary>
     /// Sections of <c>raft</c> that may contain keys beyond those in reference.conf: Akka dispatchers and mailboxes, server
-    /// certificates, and groups (which are checked separately).
+    /// certificates, roles, and groups (which are checked separately).
     /// </summary>
     private static readonly ImmutableArray<string> UncheckedSections =
     [
-        "raft.node-dispatcher", "raft.state-machine-dispatcher", "raft.node-mailbox", "raft.tls.servers", GroupSections.Path,
+        "raft.node-dispatcher", "raft.state-machine-dispatcher", "raft.node-mailbox", "raft.tls.servers", "raft.tls.roles",
+        GroupSections.Path,
     ];
 
     /// <summary>The keys that all groups of an actor system share. A group's section cannot override them.</summary>

@@ -51,6 +51,22 @@ internal sealed class UserList(ImmutableArray<User> users)
     public User? FindByCertificate(X509Certificate2 certificate) =>
         _usersByCertificate.GetValue(certificate, presented => new StrongBox<User?>(ResolveUser(presented))).Value;
 
+    /// <summary>Gives each user's client certificate the same role on the Raft port.</summary>
+    /// <exception cref="RaftConfigurationException"><c>raft.tls.roles</c> gives a user another role.</exception>
+    public Config AddRolesTo(Config config)
+    {
+        var listed = IdentitySettings.Create(config).Roles;
+        if (users.FirstOrDefault(user => listed.GetValueOrDefault(user.Name, user.Role) != user.Role) is { } conflicting)
+        {
+            throw new RaftConfigurationException(
+                $"raft.tls.roles.{conflicting.Name} differs from {Section}.{conflicting.Name}.role; a user has one role on both "
+                + "ports, so remove the first");
+        }
+
+        var roles = users.Select(static user => $"{HoconText.Quote(user.Name)} = {user.Role.ToString().ToLowerInvariant()}");
+        return ConfigurationFactory.ParseString($"raft.tls.roles {{\n{string.Join('\n', roles)}\n}}").WithFallback(config);
+    }
+
     private User? ResolveUser(X509Certificate2 certificate)
     {
         var names = CertificateIdentity.Of(certificate, listed: []).Clients.Select(static client => client.Name).ToArray();
@@ -72,16 +88,7 @@ internal sealed class UserList(ImmutableArray<User> users)
         }
 
         var role = fields.TryGetValue("role", out var setting) ? setting.GetString() : string.Empty;
-        return new User(
-            name,
-            role switch
-            {
-                "read" => Role.Read,
-                "write" => Role.Write,
-                "operate" => Role.Operate,
-                _ => throw new RaftConfigurationException($"{Section}.{name}.role = '{role}': use read, write or operate"),
-            },
-            TokenHash(name, fields));
+        return new User(name, IdentitySettings.ParseRole($"{Section}.{name}.role", role), TokenHash(name, fields));
     }
 
     private static ImmutableArray<byte> TokenHash(string name, Dictionary<string, HoconValue> fields)

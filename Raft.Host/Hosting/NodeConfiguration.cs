@@ -8,8 +8,9 @@ using Akka.Remote;
 using Raft.Actors.Remoting;
 using Raft.Actors.Settings;
 using Raft.AspNetCore.Requests;
-using Raft.Collections.Hosting;
 using Raft.Backups;
+using Raft.Collections.Hosting;
+using Raft.Host.Access;
 using Raft.Hosting;
 
 namespace Raft.Host.Hosting;
@@ -103,6 +104,7 @@ internal sealed record NodeConfiguration(
         }
 
         config = WithOwnAddress(config, groups, host, out var bindHost, out var port);
+        config = UserList.Create(config).AddRolesTo(config);
         var remote = config.WithFallback(
             ConfigurationFactory.FromResource<RemoteActorRefProvider>("Akka.Remote.Configuration.Remote.conf"));
         foreach (var group in groups)

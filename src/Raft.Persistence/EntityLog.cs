@@ -15,7 +15,7 @@ namespace Raft.Persistence;
 /// The state machine of a group that stores the events and snapshots of persistent actors. Each server stores them as opaque
 /// bytes in a SQLite file, so it needs none of the application's types (docs/guide/entities.md).
 /// </summary>
-public sealed class EntityLog : IDurableStateMachine, IRestoreObserver, IDiskReserveRule, IBackupSource
+public sealed class EntityLog : IDurableStateMachine, IRestoreObserver, IDiskReserveRule, IBackupSource, IOperatorRule
 {
     private readonly IEventStore _store;
     private readonly ChangeFeed? _changes;
@@ -87,6 +87,9 @@ public sealed class EntityLog : IDurableStateMachine, IRestoreObserver, IDiskRes
     /// <inheritdoc />
     public bool MayUseDiskReserve(object command, ReadOnlyMemory<byte> extensions) =>
         EntityCodec.IsDeletion(BytesOf(command).Span);
+
+    bool IOperatorRule.RequiresOperator(ReadOnlySpan<byte> command, ReadOnlySpan<byte> extensions) =>
+        EntityCodec.IsRestore(command);
 
     /// <inheritdoc />
     public ReadOnlyMemory<byte> Mark() => StateMark.Of(_store.Totals).ToBytes();

@@ -46,6 +46,11 @@ internal sealed class AdmissionController(
         {
             Refuse(outbox.Sender, new TooLarge(size, state.Settings.Admission.MaxCommandBytes));
         }
+        else if (apply.IsRestricted && machine.OperatorRule?.RequiresOperator(data.Bytes.Span, apply.Extensions.Span) == true)
+        {
+            const string Reason = "this command requires the role operate; see raft.tls.roles on the servers";
+            Refuse(outbox.Sender, new InvalidRequest(Reason));
+        }
         else if (apply.Session?.ValidationError is { } error)
         {
             Refuse(outbox.Sender, new InvalidRequest(error));

@@ -61,6 +61,9 @@ internal sealed class StateMachineProxy(
     /// <summary>Selects the commands that may use the disk reserve; null if the state machine has no such rule.</summary>
     public IDiskReserveRule? DiskReserveRule { get; set; }
 
+    /// <summary>Decides which commands only an operator may send; null if there are none.</summary>
+    public IOperatorRule? OperatorRule { get; set; }
+
     /// <summary>The index of the last entry sent to the state machine, which may not have applied it yet.</summary>
     public long LastDispatched { get; private set; }
 

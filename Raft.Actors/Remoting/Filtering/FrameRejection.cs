@@ -35,6 +35,9 @@ internal enum FrameRejectionKind
 
     /// <summary>A handshake whose address does not match the certificate.</summary>
     Address,
+
+    /// <summary>A request that the role of the client's certificate does not allow.</summary>
+    Forbidden,
 }
 
 /// <summary>Describes why a frame was rejected.</summary>
@@ -48,7 +51,8 @@ internal readonly record struct FrameRejection(FrameRejectionKind Kind, int Seri
 
     /// <summary>Whether the rejection is due to the peer's identity rather than the message.</summary>
     public bool IsIdentityViolation =>
-        Kind is FrameRejectionKind.Impersonation or FrameRejectionKind.NotAServer or FrameRejectionKind.Address;
+        Kind is FrameRejectionKind.Impersonation or FrameRejectionKind.NotAServer or FrameRejectionKind.Address
+            or FrameRejectionKind.Forbidden;
 
     /// <summary>The explanation to log for an operator.</summary>
     public string Reason => Kind switch
@@ -63,6 +67,7 @@ internal readonly record struct FrameRejection(FrameRejectionKind Kind, int Seri
         FrameRejectionKind.Impersonation => $"it is a message {Text}, but the sender's certificate is {Holder}",
         FrameRejectionKind.NotAServer =>
             $"it is the {Text}, which only servers may send, but the sender's certificate is {Holder}",
+        FrameRejectionKind.Forbidden => $"{Text}, but the certificate is {Holder}; see raft.tls.roles on the servers",
         FrameRejectionKind.Address => $"it is a handshake, and the sender's certificate {Text}",
         FrameRejectionKind.Message =>
             $"serializer {Serializer} is allowed, but its message '{Text}' is not; {AllowHint(Serializer)}",

@@ -162,6 +162,10 @@ internal sealed class FrameRules(InboundFilterSettings settings, IdentityRules? 
         {
             parts = found with { Recipient = to, Sender = from };
         }
+        else if (refusal?.Kind == FrameRejectionKind.Forbidden)
+        {
+            parts = new PeerFrame { Sender = from };
+        }
 
         return refusal;
     }

@@ -53,7 +53,7 @@ internal sealed class IdentityRules(IdentitySettings settings, bool checksHosts)
         return violation is null ? null : new FrameRejection(FrameRejectionKind.Address, Text: violation);
     }
 
-    private static FrameRejection? CheckRaftMessage(
+    private FrameRejection? CheckRaftMessage(
         CertificateIdentity holder, ReadOnlySpan<byte> manifest, ReadOnlySpan<byte> message)
     {
         try
@@ -73,6 +73,8 @@ internal sealed class IdentityRules(IdentitySettings settings, bool checksHosts)
                     return new FrameRejection(
                         FrameRejectionKind.NotAServer, Text: $"response '{FrameRejection.Sanitize(manifest)}'",
                         Holder: holder.ToString());
+                case AllowedSender.Anyone:
+                    return CheckRole(holder, manifest, message);
                 default:
                     return null;
             }
@@ -81,6 +83,34 @@ internal sealed class IdentityRules(IdentitySettings settings, bool checksHosts)
         {
             return new FrameRejection(FrameRejectionKind.Malformed);
         }
+    }
+
+    private FrameRejection? CheckRole(CertificateIdentity holder, ReadOnlySpan<byte> manifest, ReadOnlySpan<byte> message)
+    {
+        var role = settings.RoleOf(holder);
+        if (role == Role.Operate)
+        {
+            return null;
+        }
+
+        var request = MessageTable.ByManifest.GetValueOrDefault(MessageTable.DecodeManifest(manifest))?.Type;
+        var needed = SenderRules.RoleFor(request);
+        if (role < needed)
+        {
+            return new FrameRejection(
+                FrameRejectionKind.Forbidden,
+                Text: $"{request?.Name ?? FrameRejection.Sanitize(manifest)} requires the role {NameOf(needed)}",
+                Holder: $"{holder}, which has the role {NameOf(role)}");
+        }
+
+        if (request == typeof(Apply) && Mode == IdentityMode.On)
+        {
+            RequestFormat.MarkRestricted(message);
+        }
+
+        return null;
+
+        static string NameOf(Role role) => role.ToString().ToLowerInvariant();
     }
 
     private static FrameRejection Impersonation(CertificateIdentity holder, ReadOnlySpan<byte> manifest, string claimed) =>

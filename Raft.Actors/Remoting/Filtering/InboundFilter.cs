@@ -1,5 +1,8 @@
+using System.Text;
 using Akka.Event;
+using Akka.Remote;
 using Akka.Remote.Transport;
+using Raft.Actors.Dispatch;
 using Raft.Actors.Logging;
 using Raft.Actors.Remoting.FastPath;
 using Raft.Actors.Remoting.Frames;
@@ -88,6 +91,13 @@ internal sealed class InboundFilter
                     ? "accepted a message from {0} that raft.tls.identities = on would reject: {1}{2}"
                     : "rejected a message from {0}: {1}{2}",
                 from, refusal.Reason, LogRateLimiter.FormatSuppressed(suppressed));
+        }
+
+        // The client is authenticated, and would otherwise retry until its timeout without learning why.
+        if (refusal.Kind == FrameRejectionKind.Forbidden && !isOnlyLogged && !parts.Sender.IsEmpty
+            && _system.Provider.ResolveCurrent(Encoding.UTF8.GetString(parts.Sender)) is RemoteActorRef client)
+        {
+            client.Tell(new InvalidRequest(refusal.Reason), ActorRefs.NoSender);
         }
 
         return isOnlyLogged;

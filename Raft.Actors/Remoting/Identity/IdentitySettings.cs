@@ -36,6 +36,12 @@ internal sealed record IdentitySettings
     /// <summary>Whether clients may send Akka.Cluster messages (<c>raft.tls.clients-in-cluster</c>).</summary>
     public required bool ClientsInCluster { get; init; }
 
+    /// <summary>The roles of clients, by the names in their certificates (<c>raft.tls.roles</c>).</summary>
+    public required ImmutableDictionary<string, Role> Roles { get; init; }
+
+    /// <summary>The role of all other clients (<c>raft.tls.default-role</c>).</summary>
+    public required Role DefaultRole { get; init; }
+
     /// <summary>The certificates that are explicitly mapped to servers (<c>raft.tls.servers</c>).</summary>
     public required ImmutableArray<ListedCertificate> ListedCertificates { get; init; }
 
@@ -75,6 +81,8 @@ internal sealed record IdentitySettings
                 var other => throw new RaftConfigurationException($"{Section}.clients = '{other}': use named or any"),
             },
             ClientsInCluster = raft.GetBoolean("tls.clients-in-cluster", false),
+            Roles = ReadRoles(raft.GetValue("tls.roles")),
+            DefaultRole = ParseRole($"{Section}.default-role", raft.GetString("tls.default-role")),
             ListedCertificates = ReadListedCertificates(raft, groups),
             Servers = mode == IdentityMode.Off ? [] :
                 [.. groups.SelectMany(group => GroupSections.Read(config, group, own => ReadKnownServers(own, group)))],
@@ -104,6 +112,41 @@ internal sealed record IdentitySettings
                 ? null
                 : $"is {holder}, but raft.servers lists {host}:{port} as the address of server {serversAtAddress[0].Name}";
     }
+
+    /// <summary>Returns a peer's role. If its certificate has several names with a role, the lowest counts.</summary>
+    public Role RoleOf(CertificateIdentity holder)
+    {
+        if (!holder.Servers.IsEmpty)
+        {
+            return Role.Operate;
+        }
+
+        Role? lowest = null;
+        foreach (var client in holder.Clients)
+        {
+            if (Roles.TryGetValue(client.Name, out var role) && !(lowest <= role))
+            {
+                lowest = role;
+            }
+        }
+
+        return lowest ?? DefaultRole;
+    }
+
+    /// <summary>Parses the value of a setting that names a role.</summary>
+    /// <exception cref="RaftConfigurationException">It names none.</exception>
+    public static Role ParseRole(string setting, string? text) => text switch
+    {
+        "read" => Role.Read,
+        "write" => Role.Write,
+        "operate" => Role.Operate,
+        _ => throw new RaftConfigurationException($"{setting} = '{text}': use read, write or operate"),
+    };
+
+    private static ImmutableDictionary<string, Role> ReadRoles(Hocon.HoconValue section) => section.IsObject()
+        ? section.GetObject().Items.ToImmutableDictionary(
+            static client => client.Key, static client => ParseRole($"{Section}.roles.{client.Key}", client.Value.GetString()))
+        : throw new RaftConfigurationException($"{Section}.roles = '{section}': use {{ NAME = ROLE }}");
 
     private static ImmutableArray<KnownServer> ReadKnownServers(Config config, string group) =>
     [

@@ -55,14 +55,22 @@ public sealed class IdentityRulesTests : IDisposable
         }
     }
 
-    [Fact]
-    public void Client_certificate_may_send_requests_but_not_responses()
+    [Theory]
+    [InlineData("roles.app = read", "q.c q.ds q.l q.r q.s q.v q.w")]
+    [InlineData("default-role = read", "q.c q.ds q.l q.r q.s q.v q.w")]
+    [InlineData("roles.other = operate", "q.a q.b q.c q.ds q.l q.r q.s q.sc q.sk q.sr q.v q.w")]
+    [InlineData("roles.app = operate", null)]
+    public void Client_certificate_may_send_the_requests_of_its_role_but_no_responses(string section, string? allowed)
     {
         var holder = Holder("raft://bank/client/app");
+        var rules = Rules(section);
         foreach (var (name, message) in WireMessages().Where(static sample => sample.Message is not IPeerMessage))
         {
-            var refusal = Check(holder, message);
-            Assert.Equal((name, message is IRaftRequest and not DiscoveryVoteRequest), (name, refusal is null));
+            var manifest = Serializer.Manifest(message);
+            var frame = Frame(RaftMessageSerializer.FixedIdentifier, manifest, Serializer.ToBinary(message));
+            var refusal = rules.Check(frame, holder);
+            var isAllowed = allowed?.Split(' ').Contains(manifest) ?? message is IRaftRequest and not DiscoveryVoteRequest;
+            Assert.Equal((name, isAllowed), (name, refusal is null));
             Assert.True(refusal is not { IsIdentityViolation: false });
         }
     }

@@ -28,6 +28,7 @@ internal sealed partial class SectionReader(
     /// <summary>The enum-like settings. Their values are capitalized in .NET configuration, and lowercase in HOCON.</summary>
     private static readonly string[] EnumSettings =
     [
+        "tls.default-role",
         "apply-on-follower", "object-formats", "remoting.transport", "tls.identities", "tls.clients", "discovery.join-as",
         "storage.provider", "storage.journal",
     ];
@@ -173,6 +174,8 @@ internal sealed partial class SectionReader(
         "servers" => $"[{string.Join(", ", Servers(section))}]",
         "groups" => Block(Children(section).Select(group =>
             $"{Quote(GroupName(group))} {Section(group, _reference, string.Empty, isGroupSection: true)}")),
+        "tls.roles" => Block(
+            Children(section).Select(static client => $"{Quote(client.Key)} = {Quote(client.Value?.ToLowerInvariant() ?? "")}")),
         "tls.servers" => Block(Children(section).Select(server => $"{Quote(server.Key)} = {List(server, path)}")),
         "tls.authority" when section.GetChildren().Any() => List(section, path),
         _ when defaultValue.IsObject() => Section(section, defaultValue.GetObject(), path + ".", isGroupSection),

@@ -23,6 +23,9 @@ internal static class EntityCodec
     /// </summary>
     public static bool IsDeletion(ReadOnlySpan<byte> command) => command is [Version, 2 or 4, ..];
 
+    /// <summary>Returns whether the bytes start a <see cref="RestoreItems"/> command.</summary>
+    public static bool IsRestore(ReadOnlySpan<byte> command) => command is [Version, 7, ..];
+
     public static EntityQuery DecodeQuery(ReadOnlyMemory<byte> bytes) => Decode(bytes, ReadQuery);
 
     public static EntityResult DecodeResult(ReadOnlyMemory<byte> bytes) => Decode(bytes, ReadResultBody);

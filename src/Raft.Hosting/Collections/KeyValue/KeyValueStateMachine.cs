@@ -13,7 +13,7 @@ namespace Raft.Collections.KeyValue;
 /// <para>A write that would increase the usage beyond the quota is refused (docs/guide/collections.md, Quota).</para>
 /// <para>Instances are not thread-safe. The server never calls a state machine concurrently.</para>
 /// </remarks>
-public sealed class KeyValueStateMachine : IStateMachine, IRestoreObserver, IDiskReserveRule, IQuotaReporter
+public sealed class KeyValueStateMachine : IStateMachine, IRestoreObserver, IDiskReserveRule, IQuotaReporter, IOperatorRule
 {
     private readonly ChangeFeed? _feed;
     private ImmutableSortedSet<KeyValueEntry>.Builder _entries = ImmutableSortedSet.CreateBuilder(KeyOrder.Instance);
@@ -99,6 +99,9 @@ public sealed class KeyValueStateMachine : IStateMachine, IRestoreObserver, IDis
                 ? KeyValueTransaction.TryDecode(bytes, out var changes, out _)
                     && changes.All(static change => change.Kind != KeyValueCommandKind.Put)
                 : KeyValueCommandCodec.TryDecode(bytes, out var single, out _) && single.Kind != KeyValueCommandKind.Put));
+
+    bool IOperatorRule.RequiresOperator(ReadOnlySpan<byte> command, ReadOnlySpan<byte> extensions) =>
+        KeyValueQuota.IsCommand(command);
 
     /// <inheritdoc />
     public void OnRestored(long revision) => _feed?.Restored(revision);

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using Raft.Actors.Serialization;
+using Raft.Actors.StateMachine;
 
 namespace Raft.Partitions.Messages;
 
@@ -25,6 +26,10 @@ internal static class SlotEnvelope
     /// <summary>Returns the slot in an envelope; null if the bytes are not an envelope.</summary>
     public static int? SlotOf(ReadOnlySpan<byte> bytes) =>
         bytes is [ApplicationTag, _, _, ..] ? BinaryPrimitives.ReadUInt16LittleEndian(bytes[1..]) : null;
+
+    /// <summary>Returns whether a command controls the partition itself, or is an operator's command for one slot.</summary>
+    public static bool RequiresOperator(IStateMachine inner, ReadOnlySpan<byte> command, ReadOnlySpan<byte> extensions) =>
+        SlotOf(extensions) is null || (inner is IOperatorRule rule && rule.RequiresOperator(command, extensions[Length..]));
 
     public static byte[] WrapQuery(int slot, EncodedPayload query) => Wrap(slot, [(byte)query.Format, .. query.Bytes.Span]);
 

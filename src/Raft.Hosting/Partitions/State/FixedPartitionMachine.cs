@@ -13,7 +13,7 @@ namespace Raft.Partitions.State;
 /// </summary>
 internal sealed class FixedPartitionMachine(IDurableStateMachine state, PayloadCodec codec)
     : IDurableStateMachine, IConfigurationObserver, IVersionedStateMachine, IRestoreObserver, IStateMachineWrapper,
-        IDiskReserveRule, IBackupSource
+        IDiskReserveRule, IBackupSource, IOperatorRule
 {
     // The header's first byte. It cannot be confused with a bookmark without a header, which starts with a small format
     // number.
@@ -107,6 +107,9 @@ internal sealed class FixedPartitionMachine(IDurableStateMachine state, PayloadC
         SlotEnvelope.SlotOf(extensions.Span) is null
             ? PartitionJson.TryRead<PartitionCommand>(command) is OpenPartition or StartPartitionEpoch
             : state is IDiskReserveRule rule && rule.MayUseDiskReserve(command, extensions[SlotEnvelope.Length..]);
+
+    bool IOperatorRule.RequiresOperator(ReadOnlySpan<byte> command, ReadOnlySpan<byte> extensions) =>
+        SlotEnvelope.RequiresOperator(Inner, command, extensions);
 
     public ReadOnlyMemory<byte> Mark() => state.Mark();
 

@@ -6,12 +6,15 @@ using Raft.Partitions.Model;
 namespace Raft.Partitions.State;
 
 /// <summary>The state machine that replicates the <see cref="PartitionMap"/>.</summary>
-internal sealed class MapMachine : IStateMachine, IConfigurationObserver, IRestoreObserver, IRemovalGuard, IDiskReserveRule
+internal sealed class MapMachine : IStateMachine, IConfigurationObserver, IRestoreObserver, IRemovalGuard, IDiskReserveRule,
+    IOperatorRule
 {
     public PartitionMap Map { get; private set; } = new();
 
     /// <summary>Admits every command, because adding servers and moving replicas is a remedy for full disks.</summary>
     public bool MayUseDiskReserve(object command, ReadOnlyMemory<byte> extensions) => true;
+
+    bool IOperatorRule.RequiresOperator(ReadOnlySpan<byte> command, ReadOnlySpan<byte> extensions) => true;
 
     public Func<ServerId, string?> CreateRemovalCheck()
     {

@@ -12,7 +12,7 @@ namespace Raft.Partitions.State;
 /// </summary>
 internal sealed partial class PartitionMachine
     : IStateMachine, IConfigurationObserver, IVersionedStateMachine, ITimedStateMachine, IRestoreObserver, IStateMachineWrapper,
-        IDiskReserveRule, IQuotaReporter
+        IDiskReserveRule, IQuotaReporter, IOperatorRule
 {
     private readonly Func<IStateMachine> _factory;
     private readonly PayloadCodec _codec;
@@ -116,6 +116,9 @@ internal sealed partial class PartitionMachine
         SlotEnvelope.SlotOf(extensions.Span) is null
             ? PartitionJson.TryRead<PartitionCommand>(command) is not (null or InstallSlotChunk)
             : _blank is IDiskReserveRule rule && rule.MayUseDiskReserve(command, extensions[SlotEnvelope.Length..]);
+
+    bool IOperatorRule.RequiresOperator(ReadOnlySpan<byte> command, ReadOnlySpan<byte> extensions) =>
+        SlotEnvelope.RequiresOperator(Inner, command, extensions);
 
     public void OnConfiguration(long index, Configuration configuration) => _members = Members.Of(index, configuration);
 
