@@ -125,6 +125,9 @@ internal sealed partial class StateMachineActor(
             case ExportRequested export:
                 OnExportRequest(export);
                 break;
+            case EraseState erase:
+                OnErase(erase);
+                break;
             case RestoreState restore:
                 OnRestore(restore);
                 break;

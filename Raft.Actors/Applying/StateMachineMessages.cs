@@ -136,3 +136,12 @@ internal sealed record FailedEntries(long First, long Last, int Occurrences)
     /// <summary>Returns whether a later fault lies within this range, and so may be the same fault.</summary>
     public bool Contains(StateMachineFault fault) => fault.Index >= First && fault.LastIndex <= Last;
 }
+
+/// <summary>
+/// From the node: take a step in erasing deleted data from the state and the quarantine, and report to the client what is
+/// pending. When nothing is, the node gets <see cref="StateErased"/>.
+/// </summary>
+internal sealed record EraseState(long Index, IActorRef Client);
+
+/// <summary>To the node: the state no longer holds anything that was deleted up to an index.</summary>
+internal sealed record StateErased(long Index);

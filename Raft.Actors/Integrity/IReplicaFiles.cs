@@ -50,6 +50,13 @@ internal interface IReplicaFiles
 
     /// <summary>Deletes the quarantined state.</summary>
     void DeleteQuarantine();
+
+    /// <summary>Verifies that deleting journal events and snapshots also removes their bytes.</summary>
+    /// <exception cref="NotSupportedException">They are in a database.</exception>
+    void RequireErasable();
+
+    /// <summary>Returns whether a file of a snapshot with a lower number is left.</summary>
+    bool HasSnapshotBefore(long number);
 }
 
 /// <summary>Keeps the integrity flags in memory and discards replaced states, for tests and simulations.</summary>
@@ -73,6 +80,13 @@ internal sealed class TransientReplicaFiles(Action deleteState) : IReplicaFiles
         content.Select(static block => (long)block.Length);
 
     public long MeasureQuarantine() => 0;
+
+    public bool HasSnapshotBefore(long number) => false;
+
+    public void RequireErasable()
+    {
+        // There are no files.
+    }
 
     public void DeleteQuarantine()
     {

@@ -1,5 +1,6 @@
 using Raft.Actors.Serialization;
 using Raft.Actors.Snapshots;
+using Raft.Actors.Storage.Chunks;
 using Raft.Actors.Storage.Files;
 
 namespace Raft.Actors.Integrity;
@@ -143,6 +144,19 @@ internal sealed class ReplicaFiles(string directory) : IReplicaFiles
     }
 
     public void DeleteQuarantine() => Directory.Delete(CreateQuarantine(), recursive: true);
+
+    public void RequireErasable()
+    {
+        if (!ChunkFiles.ExistIn(directory) || Directory.EnumerateFiles(directory, "*.db").Any())
+        {
+            throw new NotSupportedException(
+                "its journal or its snapshots are in a database, which keeps deleted rows in its files. Replace the server "
+                + "with one that uses the default storage");
+        }
+    }
+
+    public bool HasSnapshotBefore(long number) =>
+        new ChunkFolder(Path.Combine(directory, ChunkFiles.Folder)).FindAtOrBelow(SnapshotKeys.SequenceNr(number, 0)) is not null;
 
     private string CreateQuarantine() =>
         PrivateFiles.CreateDirectory(Path.Combine(PrivateFiles.CreateRoot(directory).FullName, Quarantine));

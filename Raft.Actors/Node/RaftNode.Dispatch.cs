@@ -83,7 +83,8 @@ internal sealed partial class RaftNode
     /// <summary>Offers a message to the components that are active in every role.</summary>
     private bool DispatchToComponents(object message) =>
         _snapshots.Handle(message) || _bootstrapper.Handle(message) || _followerReads.Handle(message)
-        || _forwarder.Handle(message) || HandleIntegrityMessage(message) || _storageRepair.Handle(message);
+        || _forwarder.Handle(message) || HandleIntegrityMessage(message) || _storageRepair.Handle(message)
+        || _erasure.Handle(message);
 
     /// <summary>Handles the messages that are treated the same way in every role.</summary>
     private bool HandleCommon(object message)

@@ -38,6 +38,9 @@ internal sealed partial class RaftNode
             case OpenExport or ReadExport:
                 _machine.Tell(new ExportRequested(request, Sender));
                 break;
+            case EraseDeleted erase:
+                _erasure.OnRequest(erase);
+                break;
             case CheckRestore check:
                 _restores.OnCheck(check, _environment.MeasureDisk?.Invoke());
                 break;

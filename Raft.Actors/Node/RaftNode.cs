@@ -12,6 +12,7 @@ using Raft.Actors.Node.Snapshotting;
 using Raft.Actors.Node.State;
 using Raft.Actors.Node.StateMachine;
 using Raft.Actors.Settings;
+using Raft.Actors.Storage.Segments;
 
 namespace Raft.Actors.Node;
 
@@ -44,6 +45,7 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
     private readonly LogCompactor _compaction;
     private readonly SnapshotCleaner _snapshotCleaner;
     private readonly StorageRepair _storageRepair;
+    private readonly Erasure _erasure;
     private readonly DiskMonitor _disk;
     private readonly LeadershipTransferTracker _leadershipTransfer;
     private readonly RestoreRequests _restores;
@@ -92,6 +94,9 @@ internal sealed partial class RaftNode : UntypedPersistentActor, IWithTimers
         _compaction = new LogCompactor(state, outbox, _retainedSnapshots, _machine);
         _snapshotCleaner = new SnapshotCleaner(state, outbox, _retainedSnapshots, _snapshots);
         _storageRepair = new StorageRepair(state, outbox, _machine, _retainedSnapshots, _snapshots, _compaction);
+        _erasure = new Erasure(
+            state, outbox, _machine, _retainedSnapshots, _snapshots, _compaction, environment.Files,
+            () => SegmentJournals.Of(Context.System).GetValueOrDefault(PersistenceId));
         _disk = new DiskMonitor(state, outbox, _machine, _snapshots, environment.UsesDatabase);
         _bootstrapper = new GroupBootstrapper(state, outbox);
         _forwarder = new RequestForwarder(state, outbox);

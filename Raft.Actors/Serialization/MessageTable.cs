@@ -106,6 +106,7 @@ internal static class MessageTable
         Request<SkipEntry>("q.se", (ref f, m) => new(f.Index(m?.Index), f.Index(m?.Term))),
         Request<WitnessState>("q.ws", IntegrityFormat.Write, IntegrityFormat.ReadWitnessState),
         Request<ReadWitness>("q.wr", (ref f, m) => new(f.Index(m?.Index))),
+        Request<EraseDeleted>("q.ed", (ref f, m) => new(f.Index(m?.Index))),
         Request<VerifyReplicas>("q.vr", (ref f, m) => new() { Source = f.Server(m?.Source) }),
 
         Reply<Applied>("r.a", ReplyFormat.Write, ReplyFormat.ReadApplied),
@@ -141,6 +142,7 @@ internal static class MessageTable
         Reply<ChangesRead>("r.w", WatchFormat.Write, WatchFormat.ReadChangesRead),
         Reply<StateWitnessed>("r.ws", (ref f, m) => new(f.Index(m?.Index), f.Index(m?.Term), f.Configuration(m?.Configuration))),
         Reply<WitnessReport>("r.wr", IntegrityFormat.Write, IntegrityFormat.ReadWitnessReport),
+        Reply<ErasureProgress>("r.ed", (ref f, m) => new(f.OptionalText(m?.Pending))),
         Reply<EntrySkipped>("r.se", (ref f, m) => new(f.Index(m?.Index), f.Index(m?.Term), f.Index(m?.At))),
 
         Reply<NotLeader>("f.nl", (ref f, m) => new(f.Server(m?.LeaderId), f.OptionalText(m?.LeaderAddress))),

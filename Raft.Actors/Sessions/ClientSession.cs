@@ -31,6 +31,9 @@ internal sealed class ClientSession(long id, long timeout)
     /// <summary>The total size of the retained results in bytes.</summary>
     public long Bytes { get; private set; }
 
+    /// <summary>Returns whether the session retains the content of a result from an entry up to an index.</summary>
+    public bool RetainsResultUpTo(long index) => _results.Values.Any(result => result is { Size: > 0 } && result.Index <= index);
+
     /// <summary>Discards the results below the client's lowest pending sequence number.</summary>
     public void DiscardResultsBelow(long lowestPendingSequence)
     {

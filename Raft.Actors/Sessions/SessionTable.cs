@@ -219,6 +219,10 @@ internal sealed class SessionTable(PayloadCodec codec)
         return writer.ToArray();
     }
 
+    /// <summary>Returns the lowest ID of a session that retains a result from an entry up to an index, or null.</summary>
+    public long? FindRetainer(long index) =>
+        _sessions.Values.Where(session => session.RetainsResultUpTo(index)).Min(static session => (long?)session.Id);
+
     /// <summary>Deserializes a table from a buffer that contains nothing else.</summary>
     public static SessionTable Read(ReadOnlySpan<byte> bytes, PayloadCodec codec)
     {

@@ -100,4 +100,13 @@ public interface IDurableStateMachine : IStateMachine, IDisposable
     /// (<c>raft.admission.disk-reserve</c>), and again as long as it returns true. Commands wait for each call, so keep it short.
     /// </remarks>
     bool ReleaseSpace() => false;
+
+    /// <summary>
+    /// Takes one step in removing every trace of deleted data and of earlier bookmarks from the files, for <c>raftctl erase</c>.
+    /// It must not change the state or its bookmark.
+    /// </summary>
+    /// <returns>True if no trace is left. Otherwise it is called again.</returns>
+    /// <exception cref="NotSupportedException">The state machine cannot do this, which is the default.</exception>
+    /// <remarks>Called after a <see cref="Commit"/>. Commands wait for each call, so keep it short.</remarks>
+    bool EraseDeleted() => throw new NotSupportedException($"{GetType()} does not implement {nameof(EraseDeleted)}");
 }

@@ -15,6 +15,7 @@ internal static class BackupCommands
 
     // A load balancer needs some seconds to notice that a server has failed.
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan EraseTimeout = TimeSpan.FromHours(1);
 
     // A server sends a record at least every minute, even while it waits for a group.
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromMinutes(2);
@@ -47,6 +48,10 @@ internal static class BackupCommands
         });
         yield return new Command("restore", "Replace the cluster's state with an archive's") { groups, from, partition, yes }
             .WithFile(RestoreAsync);
+        yield return options.WithRequest(
+            new("erase", "Remove deleted data, and the quarantines, from the files of all servers") { groups },
+            parsed => (HttpMethod.Post, "/erase" + Query(TargetsOf(options.UrlsOf(parsed), parsed.All(groups)))),
+            EraseTimeout);
         yield return new Command("snapshot", "Manage a server's snapshots")
         {
             options.WithRequest(

@@ -16,12 +16,12 @@ public sealed class SenderRulesTests
         [AllowedSender.ServerInFirstField] = "q.pb r.pb r.ds",
         [AllowedSender.Anyone] =
             "q.a q.b q.v q.r q.l q.s q.x q.sr q.sk q.sc q.c q.t q.bs q.av q.an q.dv q.rm q.ts q.ds q.rs q.rb q.rp q.rc "
-            + "q.rx q.rk q.ry q.w q.se q.vr q.wr q.ws q.eo q.er",
+            + "q.rx q.rk q.ry q.w q.se q.vr q.wr q.ed q.ws q.eo q.er",
         [AllowedSender.AnyServer] =
             "r.a r.r r.v r.l r.s r.x r.sr r.sk r.sc r.t r.c r.cc r.ts r.rs r.rb r.rp r.rc r.w r.se r.wr r.ws "
             + "f.nl f.et f.ol f.tl "
             + "f.ir f.ll f.lg f.lt f.st f.sm f.sd f.un f.se f.sl f.dp f.an f.tf f.cr f.ns f.sf f.rr f.rt f.ts f.nf f.cf "
-            + "r.rx r.rk r.rg r.ry f.sr f.cs f.df r.e",
+            + "r.rx r.rk r.rg r.ry f.sr f.cs f.df r.e r.ed",
     };
 
     [Fact]

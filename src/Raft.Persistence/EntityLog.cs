@@ -83,6 +83,9 @@ public sealed class EntityLog : IDurableStateMachine, IRestoreObserver, IDiskRes
     /// <inheritdoc />
     public bool ReleaseSpace() => _store.ReleaseSpace();
 
+    /// <inheritdoc />
+    public bool EraseDeleted() => _store.EraseDeleted();
+
     /// <summary>Admits the deletion of events and of snapshots.</summary>
     /// <inheritdoc />
     public bool MayUseDiskReserve(object command, ReadOnlyMemory<byte> extensions) =>

@@ -39,6 +39,9 @@ internal sealed class SnapshotCoordinator(
     /// <summary>The snapshot being taken or received; null if there is none.</summary>
     public PendingSnapshot? Pending { get; private set; }
 
+    /// <summary>The snapshots up to this number hold erased data, and are not retained beside a newer one.</summary>
+    public long DiscardUpTo { get; set; }
+
     /// <summary>Whether the backoff after a failed snapshot is still running.</summary>
     public bool IsBackingOff => _policy.IsBackingOff(state.Now);
 
@@ -296,8 +299,8 @@ internal sealed class SnapshotCoordinator(
         // disk they hold the deleted data, and the room that the next snapshot needs.
         var needsRoom = state.Disk.Shortage is not null
             || (state.Disk is { BaseBytes: > 0 } disk && disk.Space?.FreeBytes < disk.BaseBytes + snapshot.Content.Bytes);
-        ImmutableArray<StoredSnapshot> snapshots =
-            [snapshot, .. discardsLog || needsRoom ? [] : retained.All.Take(state.Settings.Snapshots.Retain - 1)];
+        var older = retained.All.Where(one => one.Number > DiscardUpTo).Take(state.Settings.Snapshots.Retain - 1);
+        ImmutableArray<StoredSnapshot> snapshots = [snapshot, .. discardsLog || needsRoom ? [] : older];
         var completed = new SnapshotCompleted(snapshots, discardsLog, state.Term, state.VotedFor)
         {
             Journal = state.Identity.Journal,

@@ -91,7 +91,8 @@ internal sealed record SegmentsListed(ImmutableArray<SegmentExtent> Segments);
 /// Asks a <see cref="SegmentJournal"/> to stop appending to a segment, so that compaction can delete it. The response is
 /// <see cref="SegmentSealed"/>.
 /// </summary>
-internal sealed record SealSegment(string Path);
+/// <param name="Path">The segment's file; null for the last segment.</param>
+internal sealed record SealSegment(string? Path);
 
 /// <summary>
 /// The response to <see cref="SealSegment"/>: the sequence number of the segment's last event, or null if compaction has

@@ -176,9 +176,9 @@ internal sealed class SegmentedLog : IDisposable
 
     /// <summary>Closes a segment for further writes, so that <see cref="DeleteTo"/> can remove its file.</summary>
     /// <returns>The sequence number of its last event; null if the segment was deleted.</returns>
-    public long? Seal(string path)
+    public long? Seal(string? path)
     {
-        var segment = _segments.Find(segment => segment.Path == path);
+        var segment = _segments.FindLast(segment => path is null || segment.Path == path);
         _mustRoll |= segment is not null && segment == _segments[^1];
         return segment?.LastSequenceNr;
     }

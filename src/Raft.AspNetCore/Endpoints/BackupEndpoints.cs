@@ -18,6 +18,21 @@ internal sealed class BackupEndpoints(BackupClient client, EndpointSettings sett
         var operated = routes.WithRequiredRole(Role.Operate, Role.Operate);
         operated.MapPost("/backup", context => resolve(context).WriteAsync(context));
         operated.MapPost("/restore", context => resolve(context).RestoreAsync(context));
+        operated.MapPost("/erase", context => resolve(context).EraseAsync(context));
+    }
+
+    private async Task EraseAsync(HttpContext context)
+    {
+        var options = new BackupOptions { Groups = Allow(context, "groups").Parameter("groups")?.Split(',') ?? [] };
+        try
+        {
+            var erased = await client.EraseDeletedAsync(options, context.RequestAborted);
+            await JsonResponse.WriteAsync(context, StatusCodes.Status200OK, new { Erased = erased });
+        }
+        catch (BackupException failure)
+        {
+            await JsonResponse.ErrorAsync(context, StatusCodes.Status409Conflict, failure.Message, failure.Outcome);
+        }
     }
 
     private static RequestTarget Allow(HttpContext context, params ReadOnlySpan<string> parameters)

@@ -104,6 +104,25 @@ public sealed class BackupClient
         }
     }
 
+    /// <summary>
+    /// Removes all data that was deleted or overwritten before this call from the files of every member: journals, snapshots,
+    /// states on disk and quarantines. Backups are not changed. The groups keep serving.
+    /// </summary>
+    /// <param name="options">
+    /// The groups, by default all, and <see cref="BackupOptions.RetryTimeout"/> as the time limit for each replica.
+    /// </param>
+    /// <param name="cancellationToken">Stops the erasure, which is safe to repeat.</param>
+    /// <returns>The names of the groups.</returns>
+    /// <exception cref="BackupException">A member is down, unhealthy, too slow, or keeps its journal in a database.</exception>
+    public async Task<IReadOnlyList<string>> EraseDeletedAsync(
+        BackupOptions? options = null, CancellationToken cancellationToken = default)
+    {
+        options ??= new();
+        var groups = Select(options);
+        await Task.WhenAll(groups.Select(new ErasureRun(options.RetryTimeout, cancellationToken).RunAsync)).ConfigureAwait(false);
+        return [.. groups.Select(static group => group.Name)];
+    }
+
     /// <summary>Returns whether a restore may read the archive a second time, because entities are not staged.</summary>
     internal static bool NeedsSecondPass(BackupManifest manifest) =>
         manifest.Groups.Any(static group => group.Kind == BackupGroupKind.Entities);

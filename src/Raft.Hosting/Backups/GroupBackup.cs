@@ -1,4 +1,5 @@
 using Raft.Actors.Client;
+using Raft.Partitions;
 
 namespace Raft.Backups;
 
@@ -25,6 +26,9 @@ internal abstract class GroupBackup(string name, BackupGroupKind kind)
 
     /// <summary>The client of the group, or of its partition map.</summary>
     public abstract RaftClient Client { get; }
+
+    /// <summary>The client of the group's partitions; null if it has none.</summary>
+    public virtual PartitionClient? Partitions => null;
 
     /// <summary>Returns the group's identity, from any of its servers.</summary>
     /// <exception cref="RaftRequestException">No server responded that knows it.</exception>

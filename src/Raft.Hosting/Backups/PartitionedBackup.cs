@@ -18,6 +18,8 @@ internal sealed class PartitionedBackup(ActorSystem system, string name, Func<Pa
 {
     public override RaftClient Client => client().MapGroup;
 
+    public override PartitionClient Partitions => client();
+
     public override Task WriteAsync(BackupRun run)
     {
         var missing = new SortedSet<int>(Enumerable.Range(0, Slots.Count));

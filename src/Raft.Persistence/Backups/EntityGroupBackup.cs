@@ -2,6 +2,7 @@ using Akka.Actor;
 using Raft.Actors.Client;
 using Raft.Actors.Protocol;
 using Raft.Backups;
+using Raft.Partitions;
 using Raft.Persistence.Client;
 using Raft.Persistence.Messages;
 
@@ -18,6 +19,8 @@ internal sealed class EntityGroupBackup(ActorSystem system, RaftClient client, E
     private static readonly byte[] Everything = [1];
 
     public override RaftClient Client => groups.Partitions?.MapGroup ?? client;
+
+    public override PartitionClient? Partitions => groups.Partitions;
 
     public override async Task WriteAsync(BackupRun run)
     {

@@ -98,6 +98,9 @@ internal interface IEventStore : IDisposable
     /// <inheritdoc cref="Actors.StateMachine.IDurableStateMachine.ReleaseSpace" />
     bool ReleaseSpace();
 
+    /// <summary>Takes a step in erasing deleted rows from the files, and returns whether none is left.</summary>
+    bool EraseDeleted();
+
     /// <summary>Removes all rows in constant time.</summary>
     void Clear();
 

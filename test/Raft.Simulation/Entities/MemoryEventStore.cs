@@ -93,6 +93,8 @@ internal class MemoryEventStore : IEventStore
 
     public bool ReleaseSpace() => false;
 
+    public bool EraseDeleted() => true;
+
     public void Clear() => _rows = MemoryRows.Empty;
 
     public void Put(EntityHead? before, EntityHead head) => _rows = _rows with

@@ -145,6 +145,8 @@ internal sealed class DurableLedger(LedgerService service, Replica replica, Seed
 
     public void Sync() => _replica.Sync();
 
+    public bool EraseDeleted() => true;
+
     public IEnumerable<long> Scrub() => _replica.Scrub();
 
     public void Dispose()

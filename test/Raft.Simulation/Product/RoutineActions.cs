@@ -1,3 +1,4 @@
+using Raft.Backups;
 using Raft.Partitions.Model;
 
 namespace Raft.Simulation.Product;
@@ -41,6 +42,18 @@ internal static class RoutineActions
         }
 
         return check;
+    }
+
+    /// <summary>Erases deleted data, which discards logs and snapshots early.</summary>
+    public static async Task EraseAsync(StepRun run)
+    {
+        var service = run.Pick(run.Cluster.Services)!;
+        var group = service.Backup ?? new UnpartitionedBackup(run.Cluster.World.System, service.Name, () => service.Admin);
+        run.Begin(service.Name);
+        if (await run.Cluster.TryAsync(new BackupClient([group]).EraseDeletedAsync(new() { RetryTimeout = 2 * Timeout })))
+        {
+            run.Cluster.Coverage.Count("erased");
+        }
     }
 
     public static async Task TransferAsync(StepRun run)

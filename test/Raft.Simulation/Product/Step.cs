@@ -25,6 +25,7 @@ internal sealed record Step(StepKind Action, ulong Seed) : ScheduledEvent
         new("divergence", IsFault: true, ClusterFaults.DivergeAsync),
         new("backup", IsFault: false, RoutineActions.BackUpAsync),
         new("verify", IsFault: false, RoutineActions.VerifyAsync),
+        new("erase", IsFault: false, RoutineActions.EraseAsync),
         new("transfer", IsFault: false, RoutineActions.TransferAsync),
         new("split", IsFault: false, RoutineActions.SplitAsync),
         new("merge", IsFault: false, RoutineActions.MergeAsync),

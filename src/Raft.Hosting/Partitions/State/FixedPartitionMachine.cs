@@ -103,6 +103,8 @@ internal sealed class FixedPartitionMachine(IDurableStateMachine state, PayloadC
 
     public bool ReleaseSpace() => state.ReleaseSpace();
 
+    public bool EraseDeleted() => state.EraseDeleted();
+
     public bool MayUseDiskReserve(object command, ReadOnlyMemory<byte> extensions) =>
         SlotEnvelope.SlotOf(extensions.Span) is null
             ? PartitionJson.TryRead<PartitionCommand>(command) is OpenPartition or StartPartitionEpoch

@@ -1,4 +1,5 @@
 using Raft.Actors.Storage.Files;
+using Raft.Persistence.Store.Sqlite.Checksums;
 
 namespace Raft.Persistence.Store.Sqlite;
 
@@ -50,6 +51,7 @@ internal sealed class SqliteEventStore(StoreLimits limits) : IEventStore
         var database = new Database(path, isReadOnly: false);
         _rows = new SqliteRows(database);
         database.Execute($"{Schema.SyncPragmas} PRAGMA cache_size = -32768; PRAGMA temp_store = MEMORY");
+        database.Execute($"PRAGMA secure_delete = ON; PRAGMA max_page_count = {UnusedSpace.MaxPages}");
         Schema.Prepare(database);
 
         // The first read triggers WAL recovery. Verify the WAL before loading any rows, because a truncated WAL would yield
@@ -133,6 +135,26 @@ internal sealed class SqliteEventStore(StoreLimits limits) : IEventStore
         }
 
         Commit(StateRow.ReadBookmark(database));
+        return true;
+    }
+
+    public bool EraseDeleted()
+    {
+        if (_cleaner.HasWork)
+        {
+            var database = EnsureTransaction();
+            _cleaner.Clean(ReleaseStepBytes);
+            Commit(StateRow.ReadBookmark(database));
+        }
+
+        if (_cleaner.HasWork || !_wal.TryTruncate())
+        {
+            return false;
+        }
+
+        // Cached pages still have what the checkpoint has cleared, and the next write would bring it back.
+        _rows.Database.Execute("PRAGMA shrink_memory");
+        _wal.Sync();
         return true;
     }
 

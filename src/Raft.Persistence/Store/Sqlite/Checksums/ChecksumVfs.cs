@@ -217,6 +217,7 @@ internal static unsafe class ChecksumVfs
         }
 
         ShimOf(file)->FirstNewPage = 0;
+        UnusedSpace.Clear(page);
         PageTrailer.Write(page, (uint)(offset / PageBytes) + 1);
         return ShimOf(file)->Checkpoint == CheckpointPhase.Starting ? WriteMark(file, isComplete: false) : raw.SQLITE_OK;
     }

@@ -1,0 +1,119 @@
+using Raft.Actors.Applying;
+using Raft.Actors.Integrity;
+using Raft.Actors.Node.Effects;
+using Raft.Actors.Node.State;
+using Raft.Actors.Node.StateMachine;
+using Raft.Actors.Storage.Segments;
+
+namespace Raft.Actors.Node.Snapshotting;
+
+/// <summary>
+/// Removes deleted data from this server's files (docs/operations/security.md, Erase deleted data). The state is cleaned first.
+/// Then the journal starts a new segment, and a new snapshot replaces all older snapshots and segments. Each request of the
+/// client takes one step, so nothing needs to survive a restart: the steps simply begin again.
+/// </summary>
+internal sealed class Erasure(
+    NodeState state,
+    Outbox outbox,
+    StateMachineProxy machine,
+    RetainedSnapshots retained,
+    SnapshotCoordinator snapshots,
+    LogCompactor compaction,
+    IReplicaFiles files,
+    Func<IActorRef?> segmentJournal)
+{
+    private long _stateErasedTo;
+    private int _pendingSeals;
+
+    // The last event in a sealed segment, and the number of the last snapshot that began before the seal.
+    private long _deleteTo;
+    private long _staleSnapshotNumber;
+
+    /// <summary>Handles the results of the state machine and the journal.</summary>
+    /// <returns>False for any other message.</returns>
+    public bool Handle(object message)
+    {
+        switch (message)
+        {
+            case StateErased erased when erased.Index > _stateErasedTo:
+                _stateErasedTo = erased.Index;
+                _pendingSeals++;
+
+                // A leader can apply an entry before its own journal has stored it.
+                state.Journal.WhenDurable(Seal);
+                return true;
+            case SegmentSealed sealedSegment:
+                OnSealed(sealedSegment.LastSequenceNr ?? 0);
+                return true;
+            default:
+                return message is StateErased;
+        }
+    }
+
+    /// <summary>Takes the next step, and reports what is pending.</summary>
+    public void OnRequest(EraseDeleted request)
+    {
+        if (!state.Settings.Snapshots.IsEnabled)
+        {
+            outbox.Reply(new InvalidRequest("its log is never compacted, because raft.snapshots.plugin = none"));
+        }
+        else if ((machine.UnavailableReason ?? machine.Integrity.Status.Problem) is { } problem)
+        {
+            // The log, an older snapshot or the quarantine may be needed for the repair.
+            outbox.Reply(new ErasureProgress(problem));
+        }
+        else if (request.Index > _stateErasedTo)
+        {
+            machine.Tell(new EraseState(request.Index, outbox.Sender));
+        }
+        else
+        {
+            outbox.Reply(new ErasureProgress(_pendingSeals > 0 ? "it is waiting for its journal" : ReplaceFiles()));
+        }
+    }
+
+    private void Seal()
+    {
+        if (segmentJournal() is { } journal)
+        {
+            outbox.Tell(journal, new SealSegment(Path: null));
+        }
+        else
+        {
+            OnSealed(0);
+        }
+    }
+
+    private void OnSealed(long lastSequenceNr)
+    {
+        _pendingSeals--;
+        _deleteTo = Math.Max(lastSequenceNr, compaction.DeletedSequenceNr + 1);
+        _staleSnapshotNumber = retained.HighestNumber;
+        snapshots.DiscardUpTo = _staleSnapshotNumber;
+    }
+
+    private string? ReplaceFiles()
+    {
+        if (retained.Newest is not { } newest || newest.Index < _stateErasedTo
+            || retained.Recorded.Any(snapshot => snapshot.Number <= _staleSnapshotNumber))
+        {
+            snapshots.TakeEvenIfUpToDate();
+            return "it is taking a snapshot";
+        }
+
+        // The entries in memory would otherwise reach the journal of the next new member.
+        state.Log.CompactTo(Math.Max(state.Log.BaseIndex, Math.Min(_stateErasedTo, machine.LastApplied)));
+        if (compaction.DeletedSequenceNr < _deleteTo)
+        {
+            // The last sealed events may share a batch with entries that only a later snapshot covers.
+            if (!compaction.IsDeleting && !compaction.TryDeleteJournalPast(_deleteTo) && machine.LastApplied > newest.Index)
+            {
+                snapshots.TakeEvenIfUpToDate();
+            }
+
+            return "it is compacting its journal";
+        }
+
+        return files.HasSnapshotBefore(_staleSnapshotNumber + 1) ? "it is deleting its old snapshots" : null;
+    }
+}

@@ -1,0 +1,12 @@
+namespace Raft.Actors.Protocol;
+
+/// <summary>
+/// Makes one server take the next step in removing from its files all data that was deleted up to a log index. Repeat it until
+/// the <see cref="ErasureProgress"/> has nothing pending. A server that can never finish responds with
+/// <see cref="InvalidRequest"/>.
+/// </summary>
+internal sealed record EraseDeleted(long Index) : IRaftRequest;
+
+/// <summary>The response to <see cref="EraseDeleted"/>.</summary>
+/// <param name="Pending">What the server is waiting for; null if it is done.</param>
+internal sealed record ErasureProgress(string? Pending) : IRaftReply;

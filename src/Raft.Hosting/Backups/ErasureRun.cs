@@ -1,0 +1,125 @@
+using Akka.Actor;
+using Raft.Actors.Client;
+using Raft.Actors.Dispatch;
+using Raft.Actors.Model;
+using Raft.Actors.Protocol;
+using Raft.Partitions;
+using Raft.Partitions.Model;
+
+namespace Raft.Backups;
+
+/// <summary>Drives every replica of a group through its erasure, and succeeds only if all of them finish.</summary>
+/// <param name="timeout">The time limit for each replica.</param>
+/// <param name="cancellationToken">Stops the run.</param>
+internal sealed class ErasureRun(TimeSpan timeout, CancellationToken cancellationToken)
+{
+    // Each partition's replicas take a snapshot.
+    private const int ConcurrentPartitions = 8;
+
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan AttemptTimeout = TimeSpan.FromSeconds(3);
+
+    public async Task RunAsync(GroupBackup group)
+    {
+        try
+        {
+            await (group.Partitions is { } partitions ? EraseAsync(partitions) : EraseAsync(group.Client)).ConfigureAwait(false);
+        }
+        catch (Exception failure) when (failure is BackupException or RaftRequestException)
+        {
+            throw new BackupException(
+                $"failed to erase the deleted data of group '{group.Name}': {failure.Message.TrimEnd('.')}. Run it again once "
+                + "that is resolved",
+                Outcome.Unknown,
+                failure);
+        }
+    }
+
+    private async Task EraseAsync(PartitionClient client)
+    {
+        var map = await GetSettledMapAsync(client).ConfigureAwait(false);
+        foreach (var partitions in map.Partitions.Chunk(ConcurrentPartitions))
+        {
+            await Task.WhenAll(partitions.Select(async partition =>
+            {
+                using var connection = client.Connect(map, partition.Id);
+                await EraseAsync(connection.Client).ConfigureAwait(false);
+            })).ConfigureAwait(false);
+        }
+
+        var after = await GetSettledMapAsync(client).ConfigureAwait(false);
+        if (after.LastId != map.LastId || !after.Owners.SequenceEqual(map.Owners))
+        {
+            throw new BackupException("its slots moved meanwhile");
+        }
+    }
+
+    private async Task<PartitionMap> GetSettledMapAsync(PartitionClient client)
+    {
+        var map = await client.GetMapAsync(cancellationToken).ConfigureAwait(false);
+        if (map.Owners.IsEmpty || map.Reshaping is not null || map.Move is not null
+            || map.Partitions.Any(static partition => !partition.IsBootstrapped || partition.UnfinishedMove is not null))
+        {
+            throw new BackupException("its slots are moving or not yet served; see 'raftctl partitions'");
+        }
+
+        return map.Servers.FirstOrDefault(static server => !server.Discards.IsEmpty) is { } late
+            ? throw new BackupException($"server {late.Id} has yet to delete its old replicas")
+            : map;
+    }
+
+    private async Task EraseAsync(RaftClient client)
+    {
+        var erase = new EraseDeleted((await AskAsync<Applied>(client, new ApplyBarrier()).ConfigureAwait(false)).Index);
+        var members = await GetMembersAsync(client).ConfigureAwait(false);
+        await Task.WhenAll(members.Servers.Select(server => PollAsync(client, server, erase))).ConfigureAwait(false);
+        if (!members.Servers.SequenceEqual((await GetMembersAsync(client).ConfigureAwait(false)).Servers))
+        {
+            throw new BackupException("its members changed meanwhile");
+        }
+    }
+
+    private async Task<Configuration> GetMembersAsync(RaftClient client)
+    {
+        // The first request leads the client to the leader, whose configuration is current.
+        await AskAsync<LeaderVerified>(client, new VerifyLeader()).ConfigureAwait(false);
+        return (await AskAsync<ConfigurationInfo>(client, new GetConfiguration()).ConfigureAwait(false)).Configuration;
+    }
+
+    private async Task PollAsync(RaftClient client, Server server, EraseDeleted erase)
+    {
+        var startedAt = client.Time.GetTimestamp();
+        while (await StepAsync(client, server, erase).ConfigureAwait(false) is { } pending)
+        {
+            if (client.Time.GetElapsedTime(startedAt) >= timeout)
+            {
+                throw new BackupException($"server {server.Id} has not finished after {timeout}: {pending}");
+            }
+
+            // Sessions expire only when entries advance the log time.
+            await AskAsync<Applied>(client, new ApplyBarrier()).ConfigureAwait(false);
+            await Task.Delay(PollInterval, client.Time, cancellationToken).ConfigureAwait(false);
+        }
+    }
+
+    private async Task<string?> StepAsync(RaftClient client, Server server, EraseDeleted erase)
+    {
+        try
+        {
+            var request = new AddressedRequest(server.Address, erase);
+            return await client.Actor.AskRemoteAsync(request, AttemptTimeout, cancellationToken).ConfigureAwait(false) switch
+            {
+                ErasureProgress progress => progress.Pending,
+                InvalidRequest refusal => throw new BackupException($"server {server.Id} refused: {refusal.Reason}"),
+                var other => (other as RaftFailure)?.Message ?? $"{other}",
+            };
+        }
+        catch (AskTimeoutException)
+        {
+            return "it does not respond; start it, or remove it and delete its directory";
+        }
+    }
+
+    private Task<T> AskAsync<T>(RaftClient client, IRaftRequest request) =>
+        client.RequestAsync<T>(request, null, cancellationToken);
+}
