@@ -30,9 +30,16 @@ internal sealed partial class RaftClientActor
         _logger.Info("The client of group {Group} registered session {SessionId}", _settings.Group, registered.SessionId);
     }
 
-    private void OnRegistrationFailed()
+    private void OnRegistrationFailed(object response)
     {
         _isRegistering = false;
+
+        // A client whose certificate may not write never gets a session, and its callers must learn why.
+        while (response is InvalidRequest && _waitingForSession.Min is { } waiting)
+        {
+            Finish(waiting, response);
+        }
+
         if (_waitingForSession.Count > 0)
         {
             Timers.StartSingleTimer(Tick.Register, Tick.Register, _settings.MaxBackoff);

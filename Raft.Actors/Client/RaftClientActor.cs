@@ -418,7 +418,7 @@ internal sealed partial class RaftClientActor : UntypedActor, IWithTimers
         }
         else if (call.Request is RegisterSession)
         {
-            OnRegistrationFailed();
+            OnRegistrationFailed(response);
         }
 
         SendQueued();

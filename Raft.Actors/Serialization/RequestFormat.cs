@@ -13,7 +13,7 @@ namespace Raft.Actors.Serialization;
 internal static class RequestFormat
 {
     /// <summary>The version that this library writes.</summary>
-    public const byte Version = 2;
+    public const byte Version = 3;
 
     private const byte WithPayload = 0;
     private const byte WithoutPayload = 1;

@@ -196,19 +196,6 @@ internal ref struct WireReader
         return hashes.MoveToImmutable();
     }
 
-    /// <summary>Consumes the next varint if it equals the given value, and otherwise leaves it unread.</summary>
-    public bool TryConsume(long number)
-    {
-        var start = _position;
-        if (Varint() == (ulong)number)
-        {
-            return true;
-        }
-
-        _position = start;
-        return false;
-    }
-
     /// <summary>Reads and validates a group name or server ID; returns the empty string for an unset ID.</summary>
     public string Name()
     {

@@ -2,6 +2,7 @@ using Akka.Actor;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.Logging.Console;
+using Raft.Actors.Model;
 using Raft.Actors.Protocol;
 using Raft.Actors.Watching;
 using Raft.AspNetCore.Dashboard;

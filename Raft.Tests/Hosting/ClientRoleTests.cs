@@ -5,6 +5,7 @@ using Raft.Actors.Settings;
 using Raft.Host.Hosting;
 using Raft.Hosting;
 using Raft.Tests.Infrastructure;
+using Raft.Tests.Processes;
 
 namespace Raft.Tests.Hosting;
 
@@ -62,7 +63,7 @@ public sealed class ClientRoleTests
                     .ConfigureClients(static client => client with { Timeout = TimeSpan.FromMinutes(1) })
                     .AddDictionary<string, int>("plain", "plain")
                     .AddDictionary<string, int>("sharded", "sharded", partitions: 1),
-                new ConfigurationBuilder().AddInMemoryCollection(settings).Build().GetSection("Raft"));
+                new ConfigurationBuilder().AddInMemoryCollection(settings).Build());
         }
 
         static async Task RefusedAsync(string role, Task request) => Assert.Contains(

@@ -50,12 +50,12 @@ public sealed class FileOwnershipTests : IDisposable
     public void Replaced_file_keeps_its_owner_and_mode()
     {
         var file = _directory["n1.pfx"];
-        AtomicFile.Replace(file, static _ => [1], isDurable: true, UnixFileMode.UserRead | UnixFileMode.UserWrite);
+        AtomicFile.Replace(file, static _ => [1], isDurable: true);
         Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, FileOwner.Of(file)!.Value.Mode);
         Spawner.Run("chown", Owner, file);
         Spawner.Run("chmod", "440", file);
 
-        AtomicFile.Replace(file, static _ => [2], isDurable: true, UnixFileMode.UserRead | UnixFileMode.UserWrite);
+        AtomicFile.Replace(file, static _ => [2], isDurable: true);
 
         Assert.Equal([2], File.ReadAllBytes(file));
         Assert.Equal(new FileOwner(12345, 23456, UnixFileMode.UserRead | UnixFileMode.GroupRead), FileOwner.Of(file));

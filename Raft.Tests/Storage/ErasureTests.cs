@@ -6,6 +6,7 @@ using Raft.Hosting;
 using Raft.Persistence;
 using Raft.Persistence.Messages;
 using Raft.Tests.Infrastructure;
+using Raft.Tests.Processes;
 
 namespace Raft.Tests.Storage;
 
@@ -15,7 +16,7 @@ public sealed class ErasureTests : IDisposable
     private const string Secret = "PERSONAL";
 
     private readonly TemporaryDirectory _directory = new();
-    private readonly int[] _ports = HostGroup.FreePorts(2);
+    private readonly int[] _ports = HostGroup.FreePorts(3);
 
     public void Dispose() => _directory.Dispose();
 
@@ -24,6 +25,7 @@ public sealed class ErasureTests : IDisposable
     {
         await using (var first = Start(0))
         await using (Start(1))
+        await using (Start(2))
         {
             foreach (var name in new[] { "plain", "sharded" })
             {
@@ -128,9 +130,9 @@ public sealed class ErasureTests : IDisposable
               servers = [
                 { id = n0, address = "akka.tcp://raft@127.0.0.1:{{_ports[0]}}" }
                 { id = n1, address = "akka.tcp://raft@127.0.0.1:{{_ports[1]}}" }
+                { id = n2, address = "akka.tcp://raft@127.0.0.1:{{_ports[2]}}" }
               ]
               sessions.timeout = 10s
-              partitions.replicas = 2
               storage.directory = {{HoconText.Quote(_directory.Path)}}
             }
             """)

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Akka.Actor;
 using Microsoft.Extensions.Hosting;
 using Raft.Actors;
+using Raft.Actors.Model;
 using Raft.Actors.Settings;
 using Raft.AspNetCore.Dashboard;
 using Raft.AspNetCore.Endpoints;

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Microsoft.AspNetCore.Authentication;
 using Microsoft.AspNetCore.Authorization;
 using Microsoft.AspNetCore.Authorization.Policy;
+using Raft.Actors.Model;
 using Raft.AspNetCore.Requests;
 
 namespace Raft.AspNetCore;

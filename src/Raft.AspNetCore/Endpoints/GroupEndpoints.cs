@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Raft.Actors.Health;
+using Raft.Actors.Model;
 using Raft.AspNetCore.Gateway;
 using Raft.AspNetCore.Requests;
 

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Raft.Actors.Client;
+using Raft.Actors.Model;
 using Raft.Actors.Protocol;
 using Raft.AspNetCore.Gateway;
 using Raft.AspNetCore.Requests;

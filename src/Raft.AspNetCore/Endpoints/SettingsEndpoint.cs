@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Akka.Configuration.Hocon;
+using Raft.Actors.Model;
 using Raft.AspNetCore.Requests;
 
 namespace Raft.AspNetCore.Endpoints;

@@ -1,4 +1,5 @@
 using Raft.Actors.Health;
+using Raft.Actors.Model;
 using Raft.Actors.Protocol;
 using Raft.Actors.Remoting.Sockets.Tls;
 using Raft.AspNetCore.Gateway;

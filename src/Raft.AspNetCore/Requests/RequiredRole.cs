@@ -1,3 +1,5 @@
+using Raft.Actors.Model;
+
 namespace Raft.AspNetCore.Requests;
 
 /// <summary>Route metadata that specifies the roles that an endpoint requires.</summary>

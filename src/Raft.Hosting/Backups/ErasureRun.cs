@@ -1,8 +1,5 @@
-using Akka.Actor;
 using Raft.Actors.Client;
 using Raft.Actors.Dispatch;
-using Raft.Actors.Model;
-using Raft.Actors.Protocol;
 using Raft.Partitions;
 using Raft.Partitions.Model;
 
