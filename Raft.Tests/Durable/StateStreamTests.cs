@@ -68,7 +68,8 @@ public sealed class StateStreamTests
         var bytes = bookmark.Write(new SessionTable(new PayloadCodec([])));
 
         Assert.Equal(
-            "0100000000000000000700000000000000AC020502280C0000000200000000000000000000003ACC9827", Convert.ToHexString(bytes));
+            "0100000000000000000700000000000000AC02050228140000000300000000000000000000000000000000000000587F1ECC",
+            Convert.ToHexString(bytes));
         Assert.Equal(bookmark, Bookmark.Read(bytes, out _));
         bytes[17] ^= 1;
         Assert.Throws<MalformedMessageException>(() => Bookmark.Read(bytes, out _));

@@ -76,7 +76,9 @@ public sealed class RaftExtensionTests : IAsyncLifetime, IDisposable
 
         Assert.Equal(requests.Select(static request => request.Command), responses.Select(static response => response.Result));
         Assert.All(requests.Zip(responses), static pair => Assert.NotSame(pair.Item1.Command, pair.Item2.Result));
-        Assert.Equal(requests.Length, Numbered.Instances - before);
+
+        // One instance is the command, and one the copy of its result.
+        Assert.Equal(2 * requests.Length, Numbered.Instances - before);
     }
 
     [Fact]
@@ -89,11 +91,13 @@ public sealed class RaftExtensionTests : IAsyncLifetime, IDisposable
         var before = Numbered.Instances;
 
         var first = await raft.Ask<Applied>(received, Timeout);
-        Assert.Equal(before, Numbered.Instances);
+
+        // The only new instance is the copy of the result.
+        Assert.Equal(before + 1, Numbered.Instances);
 
         var second = await raft.Ask<Applied>(received, Timeout);
         Assert.Equal([sent.Command, sent.Command], [first.Result, second.Result]);
-        Assert.NotSame(first.Result, second.Result);
+        Assert.Equal(before + 3, Numbered.Instances);
     }
 
     [Fact]

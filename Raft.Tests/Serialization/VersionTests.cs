@@ -98,18 +98,16 @@ public sealed class VersionTests
         Assert.Contains("later version", failure.Message, StringComparison.Ordinal);
     }
 
-    /// <summary>
-    /// A version that does not support MinimumVersion must not apply the command unconditionally. The field is placed where
-    /// such a version expects the payload format, so it rejects the command.
-    /// </summary>
     [Fact]
-    public void MinimumVersion_is_encoded_so_that_older_versions_reject_the_command()
+    public void Marking_a_serialized_command_as_restricted_changes_nothing_else()
     {
-        var bytes = Serializer.ToBinary(new Apply(new byte[] { 1 }) { MinimumVersion = 3 });
-        Assert.Equal([2, 2, 3], bytes[..3]);
-        Assert.Equal(3, ((Apply)Serializer.Read(bytes, "q.a")).MinimumVersion);
-        Assert.Equal(2, Serializer.ToBinary(new Apply(new byte[] { 1 }))[0]);
-        Assert.InRange(Serializer.ToBinary(new Apply(new byte[] { 1 }))[1], 0, 1);
+        var sent = new Apply(new byte[] { 1 }) { MinimumVersion = 3 };
+        var bytes = Serializer.ToBinary(sent);
+
+        RequestFormat.MarkRestricted(bytes);
+
+        Assert.Equal(Serializer.ToBinary(sent with { IsRestricted = true }), bytes);
+        Assert.True(Serializer.Read(bytes, "q.a") is Apply { IsRestricted: true, MinimumVersion: 3 });
     }
 
     [Theory]

@@ -14,16 +14,15 @@ internal sealed class PendingReleases
     public void Add(string name, Task release)
     {
         var all = _byName.AddOrUpdate(name, release, (_, earlier) => Task.WhenAll(earlier, release));
-        _ = RemoveWhenDoneAsync(name, all);
+        _ = After(all, () => _byName.TryRemove(KeyValuePair.Create(name, all)));
     }
 
     /// <summary>Returns a task that completes when the resource's pending releases have finished.</summary>
-    public Task WaitAsync(string name) => _byName.GetValueOrDefault(name, Task.CompletedTask);
+    public Task WaitAsync(string name) =>
+        _byName.TryGetValue(name, out var all) ? After(all, static () => { }) : Task.CompletedTask;
 
-    private async Task RemoveWhenDoneAsync(string name, Task all)
-    {
-        // Failures are reported to the callers that await the release.
-        await all.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        _byName.TryRemove(KeyValuePair.Create(name, all));
-    }
+    // A task resumes only its first awaiter inline. The others would go to the thread pool, which the simulation does not have.
+    // A failure is reported to the caller that awaits the release itself.
+    private static Task After(Task task, Action action) =>
+        task.ContinueWith(_ => action(), default, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
 }
